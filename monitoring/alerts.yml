@@ -30,11 +30,19 @@ groups:
 
       - alert: ElastickvNodeNotReady
         expr: elastickv_ready == 0
-        for: 5m
+        for: 2m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.node_id }} runs, but clients cannot use it"
           runbook: docs/runbooks.md#elastickvnodenotready
+
+      # Planned restarts raise this, too. It ends after two minutes.
+      - alert: ElastickvNodeRestarted
+        expr: changes(process_start_time_seconds{job="elastickv"}[2m]) > 0
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.node_id }} was restarted"
+          runbook: docs/runbooks.md#elastickvnoderestarted
 
       - alert: ElastickvNoLeader
         expr: >-

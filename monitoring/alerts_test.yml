@@ -92,6 +92,22 @@ tests:
       - alertname: ElastickvQuorumAtRisk
         eval_time: 10m
 
+  - name: A node was restarted
+    interval: 15s
+    input_series:
+      - {series: 'process_start_time_seconds{job="elastickv", instance="a", node_id="n1"}', values: 1000x10 1200x30}
+      - {series: 'process_start_time_seconds{job="elastickv", instance="b", node_id="n2"}', values: 1000x40}
+    alert_rule_test:
+      - alertname: ElastickvNodeRestarted
+        eval_time: 2m
+      - alertname: ElastickvNodeRestarted
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: info, job: elastickv, instance: a, node_id: n1}
+            exp_annotations: {summary: n1 was restarted, runbook: docs/runbooks.md#elastickvnoderestarted}
+      - alertname: ElastickvNodeRestarted
+        eval_time: 5m
+
   - name: The cluster has lost its leader, and the cluster beside it has not
     interval: 1m
     input_series:

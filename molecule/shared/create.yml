@@ -40,7 +40,7 @@
         molecule_machines: "{{ groups['all'] }}"
 
 - name: Wait until the machines are ready
-  hosts: elastickv
+  hosts: elastickv:elastickv_monitoring
   gather_facts: false
   tasks:
     - name: Wait until the machines are ready

@@ -30,12 +30,24 @@ def problems(expected: Sequence[str], results: Mapping[str, Result]) -> list[str
     ]
 
 
+def alert(marks: Sequence[Mapping[str, Any]]) -> str:
+    """The alert of a drill: how long after the fault it was raised, and how long after the repair it was cleared."""
+    times = {mark["text"]: mark["at"] for mark in marks} | {mark["kind"]: mark["at"] for mark in marks}
+    for text, raised in times.items():
+        name, _, state = text.partition(" ")
+        if state == "raised":
+            cleared = times[f"{name} cleared"] - times["repair"]
+            return f"{name} after {raised - times['fault']:.0f} s, cleared after {cleared:.0f} s"
+    return "-"
+
+
 def table(results: Sequence[Result]) -> list[str]:
     """One line per drill; the gaps are the longest times without a successful request."""
-    rows = [("DRILL", "FAULT", "NO WRITES FOR", "NO READS FOR", "OPERATIONS", "VERDICT")]
+    rows = [("DRILL", "FAULT", "NO WRITES FOR", "NO READS FOR", "OPERATIONS", "VERDICT", "ALERT")]
     for result in results:
         gaps = [f"{result[gap]:.2f} s" if gap in result else "-" for gap in ("write_gap_seconds", "read_gap_seconds")]
-        rows.append((result["drill"], result["fault"], *gaps, str(result.get("operations", "-")), result["verdict"]))
+        operations = str(result.get("operations", "-"))
+        rows.append((result["drill"], result["fault"], *gaps, operations, result["verdict"], alert(result.get("marks", []))))
     widths = [max(len(row[column]) for row in rows) for column in range(len(rows[0]))]
     return ["  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]
 

@@ -7,19 +7,13 @@ import json
 import os
 import subprocess
 import sys
-import urllib.parse
-import urllib.request
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
-from typing import Any
-
-import yaml
 
 from tests.ansible.plugins import this_collection
 from tests.e2e.conftest import ClusterFactory
 from tests.kit.certificates import Authority
 from tests.kit.local_cluster import LocalCluster
+from tests.kit.prometheus import running, shorten
 from tests.kit.tools import program
 
 TOKEN = "only-for-this-test"
@@ -66,42 +60,6 @@ def write_configuration(directory: Path, cluster: LocalCluster, authority: Autho
     return directory / "prometheus"
 
 
-def without_waiting(rules: Path) -> None:
-    """Let alerts fire at once. monitoring/alerts_test.yml tests how long they wait."""
-    loaded = yaml.safe_load(rules.read_text(encoding="utf-8"))
-    for group in loaded["groups"]:
-        for rule in group["rules"]:
-            rule.pop("for", None)
-    rules.write_text(yaml.safe_dump(loaded), encoding="utf-8")
-
-
-@contextmanager
-def prometheus(configuration: Path, address: str) -> Iterator[None]:
-    with (configuration / "log").open("wb") as log:
-        process = subprocess.Popen(
-            ["setpriv", "--pdeathsig", "KILL", program("prometheus"),
-             f"--config.file={configuration}/prometheus.yml", f"--storage.tsdb.path={configuration}/data",
-             f"--web.listen-address={address}"],
-            stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-        )  # fmt: skip
-    try:
-        yield
-    finally:
-        process.terminate()
-        process.wait()
-
-
-def query(address: str, expression: str) -> list[dict[str, str]]:
-    """Return the labels of the series that an expression finds; nothing while Prometheus starts."""
-    url = f"http://{address}/api/v1/query?query={urllib.parse.quote(expression)}"
-    try:
-        with urllib.request.urlopen(url, timeout=5) as reply:
-            answer: dict[str, Any] = json.load(reply)
-    except OSError:
-        return []
-    return [series["metric"] for series in answer["data"]["result"]]
-
-
 def test_an_alert_fires_while_a_node_is_down(make_cluster: ClusterFactory, tmp_path: Path) -> None:
     authority = Authority(tmp_path / "authority")
     # The nodes check the certificate of Prometheus, but this test has none when it waits for them.
@@ -114,22 +72,25 @@ def test_an_alert_fires_while_a_node_is_down(make_cluster: ClusterFactory, tmp_p
     cluster.wait_until_ready()
     address = f"{cluster.nodes[0].ip}:9099"
     configuration = write_configuration(tmp_path, cluster, authority, address)
-    without_waiting(configuration / "rules" / "elastickv.yml")
+    shorten(configuration / "rules" / "elastickv.yml")
     killed = cluster.followers()[0]
 
-    def firing(name: str) -> set[str]:
-        found = query(address, f'ALERTS{{alertname="{name}", alertstate="firing"}}')
-        return {labels.get("instance", labels["cluster"]) for labels in found}
-
-    with prometheus(configuration, address):
-        cluster.wait_until(lambda: len(query(address, "up == 1")) == 3, "Prometheus reaches all nodes")
-        cluster.wait_until(lambda: not firing("ElastickvNodeDown"), "no alert")
+    with running(configuration, address) as prometheus:
+        cluster.wait_until(lambda: len(prometheus.query("up == 1")) == 3, "Prometheus reaches all nodes")
+        cluster.wait_until(lambda: not prometheus.firing("ElastickvNodeDown"), "no alert")
         killed.kill()
         # On a busy machine, other nodes may answer late, too.
-        cluster.wait_until(lambda: killed.metrics_address in firing("ElastickvNodeDown"), "an alert for the node")
-        cluster.wait_until(lambda: "elastickv" in firing("ElastickvQuorumAtRisk"), "an alert for the cluster")
+        cluster.wait_until(
+            lambda: killed.metrics_address in prometheus.firing("ElastickvNodeDown"), "an alert for the node"
+        )
+        cluster.wait_until(
+            lambda: "elastickv" in prometheus.firing("ElastickvQuorumAtRisk"), "an alert for the cluster"
+        )
         killed.start()
         cluster.wait_until(
-            lambda: query(address, "up == 1") and not firing("ElastickvNodeDown") | firing("ElastickvQuorumAtRisk"),
+            lambda: (
+                prometheus.query("up == 1")
+                and not prometheus.firing("ElastickvNodeDown") | prometheus.firing("ElastickvQuorumAtRisk")
+            ),
             "no alert any more",
         )

@@ -26,7 +26,12 @@ def summary() -> ModuleType:
 def directory(tmp_path: Path) -> Path:
     (tmp_path / "results").mkdir()
     lost = {"drill": "lose-one", "fault": "n1 stopped", "verdict": "linearizable", "operations": 1200,
-            "write_gap_seconds": 1.234, "read_gap_seconds": 0.5}  # fmt: skip
+            "write_gap_seconds": 1.234, "read_gap_seconds": 0.5, "marks": [
+                {"at": 2.0, "kind": "fault", "text": "n1 stopped"},
+                {"at": 68.9, "kind": "note", "text": "ElastickvNodeDown raised"},
+                {"at": 70.0, "kind": "repair", "text": "n1 started"},
+                {"at": 74.2, "kind": "note", "text": "ElastickvNodeDown cleared"},
+            ]}  # fmt: skip
     (tmp_path / "results" / "lose-one.json").write_text(json.dumps(lost))
     refused = {"drill": "no-stop", "fault": "stop.yml must fail", "verdict": "refused"}
     (tmp_path / "results" / "no-stop.json").write_text(json.dumps(refused))
@@ -36,9 +41,10 @@ def directory(tmp_path: Path) -> Path:
 def test_complete(summary: ModuleType, directory: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert summary.main([str(directory), "lose-one", "no-stop"]) == 0
     assert capsys.readouterr().out.splitlines() == [
-        "DRILL     FAULT               NO WRITES FOR  NO READS FOR  OPERATIONS  VERDICT",
-        "lose-one  n1 stopped          1.23 s         0.50 s        1200        linearizable",
-        "no-stop   stop.yml must fail  -              -             -           refused",
+        "DRILL     FAULT               NO WRITES FOR  NO READS FOR  OPERATIONS  VERDICT       ALERT",
+        "lose-one  n1 stopped          1.23 s         0.50 s        1200        linearizable  "
+        "ElastickvNodeDown after 67 s, cleared after 4 s",
+        "no-stop   stop.yml must fail  -              -             -           refused       -",
     ]
     written = json.loads((directory / "summary.json").read_text())
     assert written["complete"] is True

@@ -5,6 +5,7 @@
   any_errors_fatal: true
   vars:
     molecule_drill: frozen-node
+    molecule_alert: ElastickvNodeDown
     molecule_chosen: "{{ [molecule_before.leader] }}"
     molecule_fault: freeze
     molecule_fault_text: "{{ molecule_targets | join(', ') }} suspended"

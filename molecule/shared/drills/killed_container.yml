@@ -5,6 +5,7 @@
   any_errors_fatal: true
   vars:
     molecule_drill: killed-container
+    molecule_alert: ElastickvNodeRestarted
     molecule_chosen: "{{ [molecule_before.leader] }}"
     molecule_fault: kill
     molecule_fault_text: "{{ molecule_targets | join(', ') }} killed"

@@ -5,6 +5,7 @@
   any_errors_fatal: true
   vars:
     molecule_drill: lose-one
+    molecule_alert: ElastickvNodeDown
     molecule_chosen: "{{ [molecule_before.leader] }}"
   roles:
     - role: elastickv.cluster.elastickv

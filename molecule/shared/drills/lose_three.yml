@@ -5,6 +5,7 @@
   any_errors_fatal: true
   vars:
     molecule_drill: lose-three
+    molecule_alert: ElastickvNoLeader
     molecule_chosen: "{{ [molecule_before.leader] + (groups['elastickv'] | difference([molecule_before.leader]))[-2:] }}"
     molecule_beyond_quorum: true
   roles:

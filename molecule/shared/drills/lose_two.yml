@@ -5,6 +5,7 @@
   any_errors_fatal: true
   vars:
     molecule_drill: lose-two
+    molecule_alert: ElastickvQuorumAtRisk
     molecule_chosen: "{{ [molecule_before.leader, groups['elastickv'] | difference([molecule_before.leader]) | last] }}"
     # Five nodes tolerate this. Four do not, so writes must be refused.
     molecule_beyond_quorum: "{{ groups['elastickv'] | length < 5 }}"

@@ -5,6 +5,7 @@
   any_errors_fatal: true
   vars:
     molecule_drill: lost-disk-first
+    molecule_alert: ElastickvNodeNotReady
     molecule_chosen: ["{{ groups['elastickv'] | first }}"]
     molecule_fault: disk
     molecule_fault_text: "{{ molecule_targets | join(', ') }} lost its disk"

@@ -5,6 +5,7 @@
   any_errors_fatal: true
   vars:
     molecule_drill: partition
+    molecule_alert: ElastickvQuorumAtRisk
     molecule_chosen: "{{ [molecule_before.leader, groups['elastickv'] | difference([molecule_before.leader]) | first] }}"
     molecule_fault: partition
     molecule_fault_text: "{{ molecule_targets | join(', ') }} separated from the other nodes"

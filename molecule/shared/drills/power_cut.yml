@@ -5,6 +5,7 @@
   any_errors_fatal: true
   vars:
     molecule_drill: power-cut
+    molecule_alert: ElastickvNoLeader
     molecule_chosen: "{{ groups['elastickv'] }}"
     molecule_beyond_quorum: true
     molecule_fault: power

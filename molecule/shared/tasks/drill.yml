@@ -1,6 +1,7 @@
 ---
 # Runs the role elastickv_drill, as operators do, and writes a result that verify.yml checks.
 #   molecule_drill         name of the drill
+#   molecule_alert         alert that the fault raises; only tested if the inventory has a host for Prometheus
 #   molecule_chosen        hosts that the fault affects
 #   molecule_fault         selects faults/<name>_break.yml and faults/<name>_repair.yml; by default, the containers are stopped
 #   molecule_fault_text    text for the fault in the report
@@ -36,6 +37,7 @@
   vars:
     elastickv_drill_stop: "{{ molecule_targets }}"
     elastickv_drill_beyond_quorum: "{{ molecule_beyond_quorum | default(false) }}"
+    elastickv_drill_alert: "{{ molecule_alert if 'elastickv_monitoring' in groups else '' }}"
     elastickv_drill_report_path: "{{ molecule_build }}/drills/{{ molecule_drill }}"
     _elastickv_drill_fault_tasks: "{{ molecule_faults ~ molecule_fault ~ '_break.yml' if molecule_fault is defined else 'stop.yml' }}"
     _elastickv_drill_repair_tasks: "{{ molecule_faults ~ molecule_fault ~ '_repair.yml' if molecule_fault is defined else 'start.yml' }}"

@@ -40,7 +40,7 @@
       'read_gap_seconds': (molecule_figures.reads.interruptions | first).seconds,
       'writes': molecule_figures.writes.acknowledged, 'reads': molecule_figures.reads.acknowledged,
       'failed': molecule_figures.requests.failed, 'unknown': molecule_figures.requests.unknown,
-      'seconds': molecule_figures.seconds} | to_nice_json(indent=2) }}
+      'seconds': molecule_figures.seconds, 'marks': molecule_figures.marks} | to_nice_json(indent=2) }}
     dest: "{{ molecule_build }}/results/{{ molecule_drill }}.json"
     mode: "0644"
   delegate_to: localhost

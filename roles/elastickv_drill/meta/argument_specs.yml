@@ -23,6 +23,13 @@ argument_specs:
         type: int
         default: 5
         description: How long the clients run before the nodes are stopped and after the cluster is healthy again.
+      elastickv_drill_alert:
+        type: str
+        default: ""
+        description: >-
+          An alert that the drill must raise, for example C(ElastickvNodeDown). The nodes stay stopped until Prometheus on the first host of
+          the group C(elastickv_monitoring) raises it, for at most 5 minutes, and the drill ends when it has cleared. If empty, the drill
+          does not ask Prometheus.
       elastickv_drill_report_path:
         type: path
         description: Directory on the controller for the reports. The default is build/drills in the current directory.

@@ -23,6 +23,22 @@
     seconds: "{{ elastickv_drill_seconds }}"
   run_once: true
 
+- name: Wait for the alert
+  when: elastickv_drill_alert | length > 0
+  block:
+    - name: Wait until Prometheus raises the alert
+      ansible.builtin.include_tasks: alert.yml
+      vars:
+        _elastickv_drill_alert_expected: true
+
+    - name: Record that Prometheus has raised the alert
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv_proof
+        tasks_from: event
+      vars:
+        elastickv_proof_event: "{{ elastickv_drill_alert }} raised"
+        elastickv_proof_event_kind: note
+
 # The nodes may already answer before recover.yml records that they have been started.
 - name: Record that the repair begins
   ansible.builtin.include_role:

@@ -20,6 +20,20 @@
     name: elastickv.cluster.elastickv
     tasks_from: gate
 
+- name: Check that there is a Prometheus that can raise the alert
+  ansible.builtin.assert:
+    that: elastickv_drill_alert | length == 0 or _elastickv_drill_watcher | length > 0
+    quiet: true
+    fail_msg: >-
+      Nothing was stopped. elastickv_drill_alert is {{ elastickv_drill_alert }}, but the inventory has no group elastickv_monitoring
+  run_once: true
+
+- name: Check that Prometheus knows the alert and does not raise it
+  ansible.builtin.include_tasks: alert.yml
+  vars:
+    _elastickv_drill_alert_expected: false
+  when: elastickv_drill_alert | length > 0
+
 - name: Show the plan
   ansible.builtin.debug:
     msg: >-

@@ -23,3 +23,19 @@
   vars:
     elastickv_proof_event: "healthy"
     elastickv_proof_event_kind: note
+
+- name: Wait for the end of the alert
+  when: elastickv_drill_alert | length > 0
+  block:
+    - name: Wait until Prometheus no longer raises the alert
+      ansible.builtin.include_tasks: alert.yml
+      vars:
+        _elastickv_drill_alert_expected: false
+
+    - name: Record that Prometheus no longer raises the alert
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv_proof
+        tasks_from: event
+      vars:
+        elastickv_proof_event: "{{ elastickv_drill_alert }} cleared"
+        elastickv_proof_event_kind: note

@@ -12,3 +12,15 @@ _elastickv_drill_fault: "stopping {{ _elastickv_drill_targets | join(', ') }}"
 _elastickv_drill_away: "{{ _elastickv_drill_targets | join(', ') }} stopped"
 _elastickv_drill_repair_tasks: start.yml
 _elastickv_drill_repair: "{{ _elastickv_drill_targets | join(', ') }} started"
+
+# The alert that the drill must raise (elastickv_drill_alert), and the answer of Prometheus.
+_elastickv_drill_watcher: "{{ groups['elastickv_monitoring'] | default([]) | first | default('') }}"
+_elastickv_drill_prometheus: "{{ hostvars[_elastickv_drill_watcher].elastickv_monitoring_address | default('127.0.0.1:9090') }}"
+_elastickv_drill_rules: >-
+  {{ (__elastickv_drill_rules.json | default({'data': {'groups': []}})).data.groups | map(attribute='rules') | flatten
+  | selectattr('name', 'equalto', elastickv_drill_alert) }}
+_elastickv_drill_alert_known: "{{ _elastickv_drill_rules | length > 0 }}"
+_elastickv_drill_alert_fires: >-
+  {{ _elastickv_drill_rules | map(attribute='alerts') | flatten | selectattr('state', 'equalto', 'firing')
+  | selectattr('labels.cluster', 'equalto', hostvars[_elastickv_drill_watcher].elastickv_monitoring_cluster | default('elastickv'))
+  | length > 0 }}

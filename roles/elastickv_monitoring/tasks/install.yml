@@ -22,13 +22,21 @@
         --cluster.listen-address=
   notify: Restart Prometheus and Alertmanager
 
+- name: Check whether the packages are installed
+  ansible.builtin.stat:
+    path: "/usr/bin/{{ item }}"
+  loop: [prometheus, prometheus-alertmanager]
+  register: __elastickv_monitoring_installed
+
 - name: Install the packages
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: packages
   vars:
     _elastickv_packages: [prometheus, prometheus-alertmanager]
-  when: not ansible_check_mode
+  when:
+    - __elastickv_monitoring_installed.results | rejectattr('stat.exists') | length > 0
+    - not ansible_check_mode
 
 - name: Write the alerts, the targets and the secrets
   ansible.builtin.include_tasks: files.yml

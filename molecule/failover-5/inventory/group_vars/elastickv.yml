@@ -2,3 +2,7 @@
 elastickv_image: molecule-elastickv:built
 elastickv_image_source: archive
 elastickv_image_archive: "{{ query('ansible.builtin.fileglob', molecule_project ~ '/build/molecule/image/*.tar.gz') | first }}"
+
+# Prometheus raises and clears an alert in each drill.
+elastickv_metrics_address: "{{ ansible_host }}:9090"
+elastickv_metrics_token: only-for-molecule

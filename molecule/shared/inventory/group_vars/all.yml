@@ -20,3 +20,9 @@ molecule_environment:
 # Writes and checks values of every type of both APIs.
 molecule_data: ["{{ ansible_playbook_python }}", -m, tests.kit.every_type]
 molecule_faults: "{{ molecule_project }}/molecule/shared/tasks/faults/"
+
+ansible_ssh_private_key_file: "{{ molecule_keys }}/login"
+# The drills stop machines, so connections need short timeouts.
+ansible_ssh_common_args: >-
+  -o UserKnownHostsFile={{ molecule_keys }}/known_hosts -o ConnectTimeout=5 -o ServerAliveInterval=3
+  -o ServerAliveCountMax=2

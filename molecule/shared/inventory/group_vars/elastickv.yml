@@ -1,10 +1,4 @@
 ---
-ansible_ssh_private_key_file: "{{ molecule_keys }}/login"
-# The drills stop machines, so connections need short timeouts.
-ansible_ssh_common_args: >-
-  -o UserKnownHostsFile={{ molecule_keys }}/known_hosts -o ConnectTimeout=5 -o ServerAliveInterval=3
-  -o ServerAliveCountMax=2
-
 elastickv_tls_authority: "{{ molecule_build }}/authority"
 elastickv_firewall_admin_networks: ["{{ molecule_gateway }}/32"]
 elastickv_firewall_client_networks: []

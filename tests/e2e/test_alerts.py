@@ -1,0 +1,242 @@
+"""Real faults raise the alerts of monitoring/alerts.yml in a real Prometheus, and the alerts end after the repair.
+
+Minutes are shortened to seconds. This shows how long each alert takes with the real rules (an hour; the table is in
+docs/monitoring.md):
+
+    ELASTICKV_REAL_MINUTES=1 pytest -m e2e -n 8 --dist load --timeout 5000 -rP tests/e2e/test_alerts.py | grep after
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import subprocess
+import sys
+import threading
+import time
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+
+import pytest
+import redis
+
+from tests.e2e.conftest import ClusterFactory
+from tests.e2e.failover import transfer
+from tests.kit import prometheus
+from tests.kit.certificates import NODE_NAME, Authority
+from tests.kit.local_cluster import LocalCluster, Node
+from tests.kit.small_disk import SmallDisk, mounted
+
+REAL = bool(os.environ.get("ELASTICKV_REAL_MINUTES"))
+LONGEST = 4500 if REAL else 60
+RULES = Path(__file__).resolve().parents[2] / "monitoring" / "alerts.yml"
+FAULTY_MACHINE = Path(prometheus.__file__).parent / "faulty_machine"
+MAX_CLIENTS = 100
+
+
+@dataclass
+class World:
+    cluster: LocalCluster
+    prometheus: prometheus.Prometheus
+    disk: SmallDisk
+    """The disk of n3."""
+    authority: Authority
+    directory: Path
+
+
+@pytest.fixture(scope="module")
+def world(make_shared_cluster: ClusterFactory, tmp_path_factory: pytest.TempPathFactory) -> Iterator[World]:
+    directory = tmp_path_factory.mktemp("prometheus")
+    authority = Authority(directory / "authority")
+    cluster = make_shared_cluster(started=False, extra_flags=["--redisMaxClients", str(MAX_CLIENTS)])
+    for node in cluster.nodes:
+        node.own_flags = authority.flags(node.id, node.ip, "prefer")
+    rules = directory / "alerts.yml"
+    rules.write_text(RULES.read_text(encoding="utf-8"), encoding="utf-8")
+    if not REAL:
+        prometheus.shorten(rules)
+    interval = "15s" if REAL else "1s"
+    targets = {"targets": [node.metrics_address for node in cluster.nodes], "labels": {"cluster": "elastickv"}}
+    configuration = {
+        "global": {"scrape_interval": interval, "evaluation_interval": interval},
+        "rule_files": [str(rules)],
+        "scrape_configs": [{"job_name": "elastickv", "static_configs": [targets]}],
+    }
+    (directory / "prometheus.yml").write_text(json.dumps(configuration), encoding="utf-8")
+    with (
+        mounted(cluster["n3"].data_dir, 256) as disk,
+        prometheus.running(directory, f"{cluster['n1'].ip}:9099") as running,
+    ):
+        cluster.start()
+        cluster.wait_until_ready()
+        yield World(cluster, running, disk, authority, directory)
+        cluster.kill()
+
+
+@contextmanager
+def repeated(work: Callable[[], object], pause: float) -> Iterator[None]:
+    """Call a function again and again in a thread, in spite of errors."""
+    done = threading.Event()
+
+    def run() -> None:
+        while not done.wait(pause):
+            with suppress(redis.RedisError, OSError):
+                work()
+
+    thread = threading.Thread(target=run)
+    thread.start()
+    try:
+        yield
+    finally:
+        done.set()
+        thread.join()
+
+
+@contextmanager
+def requests(node: Node, *words: str, pause: float = 0.002) -> Iterator[None]:
+    """Send a command hundreds of times per second, or as often as possible without a pause."""
+    with node.redis(retry=None) as client, repeated(lambda: client.execute_command(*words), pause):
+        yield
+
+
+@contextmanager
+def two_of_three_nodes_killed(world: World) -> Iterator[None]:
+    left, *killed = world.cluster.nodes
+    for node in killed:
+        node.kill()
+    with requests(left, "GET", "key"):
+        yield
+    for node in killed:
+        node.start()
+
+
+@contextmanager
+def full_disk(world: World) -> Iterator[None]:
+    world.disk.fill(leave_bytes=4 << 20)
+    yield
+    world.disk.empty()
+
+
+@contextmanager
+def slow_disk_and_wrong_clock(world: World) -> Iterator[None]:
+    node, environment = world.cluster.followers()[0], world.cluster.environment
+    path = os.pathsep.join([str(FAULTY_MACHINE), *filter(None, [environment.get("PYTHONPATH")])])
+    world.cluster.environment = {**environment, "PYTHONPATH": path, "SLOW_SYNC": "0.4", "WRONG_CLOCK": "2"}
+    node.restart()
+    world.cluster.environment = environment
+    with requests(world.cluster.wait_for_leader(), "SET", "key", "value"):
+        yield
+    node.restart()
+
+
+@contextmanager
+def slow_follower(world: World) -> Iterator[None]:
+    """One node hardly runs: it is stopped nearly all the time."""
+    leader = world.cluster.wait_for_leader()
+    node = world.cluster.followers()[0]
+
+    def stop_and_go() -> None:
+        node.pause()
+        time.sleep(9)
+        node.resume()
+
+    with repeated(stop_and_go, pause=0.02), requests(leader, "SET", "key", "value", pause=0):
+        yield
+
+
+@contextmanager
+def leader_changes(world: World) -> Iterator[None]:
+    for _ in range(5):
+        leader = world.cluster.wait_for_leader()
+        transfer(leader)
+        world.cluster.wait_for_leader(unlike=leader)
+    yield
+
+
+@contextmanager
+def old_certificate(world: World) -> Iterator[None]:
+    node = world.cluster["n1"]
+    for days in (10, 90):
+        world.authority.issue(node.id, node.id, NODE_NAME, node.ip, expires=datetime.now(UTC) + timedelta(days=days))
+        os.kill(node.pid, signal.SIGHUP)
+        if days == 10:
+            yield
+
+
+@contextmanager
+def no_backup(world: World) -> Iterator[None]:
+    yield
+    node, file = world.cluster["n1"], str(world.directory / "backup")
+    for words in (["backup", file, "--raftDataDir", str(node.data_dir)], ["verify", file]):
+        command = [sys.executable, "-m", "elastickv", *words, "--address", node.address]
+        subprocess.run(command, check=True, capture_output=True)
+
+
+@contextmanager
+def too_little_memory(world: World) -> Iterator[None]:
+    node = world.cluster["n1"]
+    with node.redis() as client, requests(node, "SET", "key", "value"):
+        client.config_set("maxmemory", 1)
+        yield
+        client.config_set("maxmemory", 0)
+
+
+@contextmanager
+def too_many_connections(world: World) -> Iterator[None]:
+    def connect() -> redis.Redis:
+        client = world.cluster["n1"].redis(retry=None)
+        with ExitStack() as stack:
+            stack.callback(client.close)
+            client.ping()
+            stack.pop_all()
+        return client
+
+    with ExitStack() as stack:
+        with suppress(redis.RedisError):
+            while True:
+                stack.enter_context(connect())
+        with repeated(connect, pause=0.05):
+            yield
+
+
+Fault = Callable[[World], AbstractContextManager[None]]
+
+
+@pytest.mark.parametrize(
+    ("fault", "alerts"),
+    [
+        (no_backup, ["NoVerifiedBackup"]),
+        (full_disk, ["DiskFull", "DiskAlmostFull"]),
+        (old_certificate, ["CertificateExpires"]),
+        (slow_disk_and_wrong_clock, ["SlowLogSync", "ClockWrong"]),
+        (slow_follower, ["SlowNetwork", "FollowerLags"]),
+        (too_little_memory, ["MaxmemoryReached"]),
+        (too_many_connections, ["ConnectionsRefused"]),
+        (leader_changes, ["LeaderChangesOften"]),
+        (two_of_three_nodes_killed, ["NoLeader", "NodeDown", "NodeNotReady", "RequestsFail"]),
+    ],
+)
+def test_a_fault_raises_alerts_and_its_repair_ends_them(world: World, fault: Fault, alerts: list[str]) -> None:
+    def wait(fires: bool) -> dict[str, float]:
+        """Wait until all alerts fire, or none. Return how long each of them took."""
+        began, seconds = time.monotonic(), dict[str, float]()
+
+        def all_done() -> bool:
+            for alert in alerts:
+                if alert not in seconds and bool(world.prometheus.firing(f"Elastickv{alert}")) == fires:
+                    seconds[alert] = time.monotonic() - began
+            return len(seconds) == len(alerts)
+
+        world.cluster.wait_until(all_done, f"{'all' if fires else 'none'} of {', '.join(alerts)}", LONGEST)
+        return seconds
+
+    with fault(world):
+        raised = wait(True)
+    cleared = wait(False)
+    for alert in alerts:
+        times = f"raised after {raised[alert]:.0f} s, cleared after {cleared[alert]:.0f} s"
+        sys.stdout.write(f"{alert}: {fault.__name__}, {times}\n")
