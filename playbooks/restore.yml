@@ -20,3 +20,17 @@
   ansible.builtin.import_playbook: site.yml
   vars:
     _elastickv_scale: true
+
+- name: Show how to go back
+  hosts: elastickv[0]
+  gather_facts: false
+  tasks:
+    - name: Show how to go back
+      ansible.builtin.debug:
+        msg:
+          - "The former data is in aside-<time> in the data directory of each machine. To go back to it:"
+          - "1. Run stop.yml, and then cleanup.yml without elastickv_cleanup_data."
+          - "2. On each machine, replace everything else in the data directory by the content of aside-<time>, and delete
+            {{ elastickv_config_path | default('/etc/elastickv') }}/cluster.json."
+          - "3. Run site.yml."
+      when: elastickv_restore_cluster_id | default('') | length > 0

@@ -3,6 +3,7 @@
     <cluster ID>/<index>.backup      the data after the log entry `index` (`storage.backup_file`)
     <cluster ID>/<index>.entries     the log entries after the entry `index`, up to the next of these files
     <cluster ID>/status.json         up to which log entry and time everything is archived
+    lock                             locked by the process that writes these files
 
 The log entries arrive continuously, so only the last second is missing when all machines are lost at once. New backups
 are made at the same time, regularly, and when entries are missing because this program did not run for too long.
@@ -10,11 +11,12 @@ are made at the same time, regularly, and when entries are missing because this 
 
 from __future__ import annotations
 
+import fcntl
 import logging
 import os
 import threading
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from itertools import pairwise
@@ -36,6 +38,7 @@ from elastickv.storage.log_archive import decode_entries, read_entries
 _log = logging.getLogger(__name__)
 
 BACKUP, ENTRIES, STATUS = ".backup", ".entries", "status.json"
+_LOCK: Final = "lock"
 _FILE_BYTES: Final = 64 << 20
 _RETRY_SECONDS: Final = 1.0
 _CONNECTION_SECONDS: Final = 600.0
@@ -161,11 +164,27 @@ def _text(unix_ms: int) -> str:
     return datetime.fromtimestamp(unix_ms / 1000, UTC).isoformat(" ", "seconds")
 
 
-def follow(directory: Path, addresses: Sequence[str], schedule: Schedule, secret: str) -> None:
-    """Archive the cluster for ever. Errors are logged, and everything is repeated."""
+def follow(directory: Path, addresses: Sequence[str], schedule: Schedule, credentials: Callable[[], str]) -> None:
+    """Archive the cluster for ever. Errors are logged, and everything is repeated.
+
+    Several machines may do this with the same directory: one of them has the lock, and releases it when it fails.
+    `credentials` reads the certificates again and returns the secret of the cluster, which a restore changes.
+    """
+    directory.mkdir(parents=True, exist_ok=True)
+    while True:
+        with (directory / _LOCK).open("w") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            _follow_until_error(directory, addresses, schedule, credentials)
+        time.sleep(_RETRY_SECONDS)
+
+
+def _follow_until_error(
+    directory: Path, addresses: Sequence[str], schedule: Schedule, credentials: Callable[[], str]
+) -> None:
     follower: _Follower | None = None
     while True:
         try:
+            secret = credentials()
             reports = ask_members(addresses, STATUS_SECONDS)
             cluster_id = summary(reports)["cluster_id"]
             sources = candidates(reports)
@@ -176,6 +195,8 @@ def follow(directory: Path, addresses: Sequence[str], schedule: Schedule, secret
             follower.run(sources[0]["address"])
         except (AdminError, KvError, OSError) as error:
             _log.warning("the archive is not up to date: %s", error)
+            if follower is None or not follower.writes_backup:
+                return
             time.sleep(_RETRY_SECONDS)
 
 
@@ -192,6 +213,10 @@ class _Follower:
         self._file: BinaryIO | None = None
         self._backup: threading.Thread | None = None
         self._next_backup = 0.0
+
+    @property
+    def writes_backup(self) -> bool:
+        return self._backup is not None and self._backup.is_alive()
 
     def run(self, address: str) -> None:
         """Archive log entries from this node for some time, or until the connection ends. Raises AdminError."""
@@ -245,7 +270,7 @@ class _Follower:
     def _back_up_if_due(self) -> None:
         """Start a backup when the last one is too old, and when log entries after it are missing."""
         now = time.time()
-        if now < self._next_backup or (self._backup is not None and self._backup.is_alive()):
+        if now < self._next_backup or self.writes_backup:
             return
         backups = self.archive.headers()
         if backups and backups[-1][0].index >= self._status.since:

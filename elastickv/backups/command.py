@@ -124,8 +124,9 @@ class ArchiveSettings(SecretSettings):
 ARCHIVE_USAGE = """Usage: elastickv archive DIRECTORY [flags]
 
 Archives a running cluster continuously, until it is stopped: complete backups, and between them every change within a
-second. `elastickv restore DIRECTORY --until TIME` restores the data of any second. Run it on a machine that does not
-fail together with the nodes. If nodes fail, it uses others, and after a restart it goes on where it was.
+second. `elastickv restore DIRECTORY --until TIME` restores the data of any second. The directory must not fail
+together with the nodes. If nodes fail, it uses others, and after a restart it goes on where it was. If several
+machines run it with the same directory, one of them archives, and another one continues when that one fails.
 
 """
 
@@ -137,14 +138,15 @@ def archive(arguments: Sequence[str], environment: Mapping[str, str], show: Show
         show(ARCHIVE_USAGE + flag_lines(flags))
         return OK
     settings = settings_of(ArchiveSettings, line.texts, environment)
-    secret = use_credentials(settings, "raftDataDir" in line.texts)
+    use_credentials(settings, "raftDataDir" in line.texts)  # reports wrong flags at once
 
     def run() -> None:
         from elastickv.backups.archive import Schedule, follow
         from elastickv.observability.logs import Logging
 
         with Logging("auto", "info"), suppress(KeyboardInterrupt):
-            follow(Path(line.operands[0]), settings.address_texts, Schedule(settings.every, settings.keep), secret)
+            schedule = Schedule(settings.every, settings.keep)
+            follow(Path(line.operands[0]), settings.address_texts, schedule, lambda: use_credentials(settings, False))
 
     return _run(run)
 

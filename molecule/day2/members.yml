@@ -28,22 +28,25 @@
         molecule_change: n5 added
         molecule_arguments: ["{{ molecule_scale }}"]
 
-    - name: Destroy the machine of the node that has created the cluster, with its disk
-      ansible.builtin.command:
-        argv: "{{ item }}"
-      loop:
-        - [docker, rm, --force, --volumes, "{{ molecule_prefix }}-n1"]
-        - [docker, volume, rm, "{{ molecule_prefix }}-n1"]
-      changed_when: true
-      delegate_to: localhost
-      become: false
-      run_once: true
+    - name: Destroy the machine of the node that has created the cluster, while it is the leader
+      ansible.builtin.include_tasks: ../shared/tasks/change.yml
+      vars:
+        molecule_drill: leader-destroyed
+        molecule_change: machine of the leader n1 destroyed
+        # The outcome of writes that the leader had received is unknown, and clients wait for an election.
+        molecule_limits:
+          elastickv_proof_max_failed: 50
+          elastickv_proof_max_unknown: 50
+          elastickv_proof_max_write_seconds: 10
+          elastickv_proof_max_read_seconds: 10
+        molecule_arguments: [-e, "{{ molecule_limits | to_json }}", --limit, "elastickv:!n1", "{{ molecule_project }}/molecule/day2/destroy_leader.yml"]
+        molecule_absent: [n1]
 
     - name: Remove the node of the dead machine
       ansible.builtin.include_tasks: ../shared/tasks/change.yml
       vars:
         molecule_drill: dead-founder-removed
-        molecule_change: n1 destroyed and removed
+        molecule_change: dead n1 removed
         molecule_arguments: [-e, elastickv_remove=n1, "{{ molecule_scale }}"]
 
     - name: Create a new machine

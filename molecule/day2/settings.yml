@@ -1,5 +1,5 @@
 ---
-- name: Change settings and passwords
+- name: Change settings and passwords, and maintain the machines
   hosts: elastickv
   gather_facts: false
   any_errors_fatal: true
@@ -56,3 +56,19 @@
         molecule_drill: old-password-removed
         molecule_change: one of the passwords removed
         molecule_arguments: ["{{ molecule_rotate }}"]
+
+    - name: Restart Docker on one machine after the other
+      ansible.builtin.include_tasks: ../shared/tasks/change.yml
+      vars:
+        molecule_drill: maintenance
+        molecule_change: Docker restarted on each machine
+        molecule_arguments:
+          - -e
+          - "elastickv_maintain_tasks={{ molecule_project }}/molecule/day2/tasks/restart_docker.yml"
+          - "{{ molecule_project }}/playbooks/maintain.yml"
+
+    - name: Check that the tasks have run on each machine
+      ansible.builtin.stat:
+        path: /run/maintained
+      register: molecule_maintained
+      failed_when: not molecule_maintained.stat.exists

@@ -57,52 +57,7 @@
     - name: Get the ID of the new cluster
       ansible.builtin.include_tasks: ../shared/tasks/state.yml
 
-    - name: Read the secret of the cluster
-      ansible.builtin.slurp:
-        src: "{{ elastickv_data_path }}/identity.json"
-      register: molecule_identity
-      run_once: true
-
-    - name: Create the directory for the secret
-      ansible.builtin.file:
-        path: "{{ molecule_build }}/member"
-        state: directory
-        mode: "0755"
-      delegate_to: localhost
-      become: false
-      run_once: true
-
-    - name: Write the secret for the archive
-      ansible.builtin.copy:
-        content: "{{ molecule_identity.content | b64decode }}"
-        dest: "{{ molecule_build }}/member/identity.json"
-        mode: "0444"
-      delegate_to: localhost
-      become: false
-      run_once: true
-
-    - name: Copy the certificate of the authority for the archive
-      ansible.builtin.copy:
-        src: "{{ molecule_authority }}"
-        dest: "{{ molecule_build }}/member/ca.crt"
-        mode: "0444"
-      delegate_to: localhost
-      become: false
-      run_once: true
-
-    - name: Archive every change, outside of the machines
-      ansible.builtin.command:
-        argv: >-
-          {{ ['docker', 'run', '--detach', '--name', molecule_prefix ~ '-archive', '--network', 'host', '--no-healthcheck',
-          '--volume', molecule_build ~ '/shared/archive:/archive', '--volume', molecule_build ~ '/member:/member:ro',
-          elastickv_image, 'archive', '/archive', '--address', _elastickv_addresses.values() | join(','), '--raftDataDir', '/member',
-          '--tlsCaFile', '/member/ca.crt'] }}
-      changed_when: true
-      delegate_to: localhost
-      become: false
-      run_once: true
-
-    - name: Wait for the first backup in the archive
+    - name: Wait until the machines archive the new cluster
       ansible.builtin.wait_for:
         path: "{{ molecule_archive }}/status.json"
         timeout: 60
@@ -135,7 +90,7 @@
       vars:
         molecule_client: "{{ (molecule_redis_cli + ['-h', ansible_host]) | join(' ') }}"
       ansible.builtin.shell:
-        cmd: "sleep 1.1; date --utc +%FT%T; sleep 1; {{ molecule_client }} FLUSHALL; {{ molecule_client }} DBSIZE; date +%s000"
+        cmd: "sleep 1.1; date --utc '+%F %T'; sleep 1; {{ molecule_client }} FLUSHALL; {{ molecule_client }} DBSIZE; date +%s000"
       environment: "{{ molecule_environment }}"
       register: molecule_flushed
       changed_when: true
@@ -154,19 +109,10 @@
       delegate_to: localhost
       run_once: true
 
-    - name: Remove the container of the archive
-      ansible.builtin.command:
-        argv: [docker, rm, --force, "{{ molecule_prefix }}-archive"]
-      changed_when: true
-      delegate_to: localhost
-      become: false
-      run_once: true
-
     - name: Restore the moment before
       ansible.builtin.command:
         argv: >-
           {{ molecule_run + ['-e', 'elastickv_restore_cluster_id=' ~ molecule_state.cluster,
-          '-e', 'elastickv_restore_archive=/srv/shared/archive/' ~ molecule_state.cluster,
           '-e', 'elastickv_restore_to=' ~ molecule_flushed.stdout_lines[0], molecule_restore] }}
       changed_when: true
       delegate_to: localhost

@@ -22,5 +22,6 @@ scenario:
     - idempotence
     - side_effect ../shared/drills/lose_one.yml
     - side_effect ../shared/drills/lose_two.yml
+    - side_effect tls.yml
     - verify
     - destroy

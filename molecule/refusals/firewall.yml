@@ -6,7 +6,7 @@
   gather_facts: false
   any_errors_fatal: true
   vars:
-    molecule_ports: "{{ ['50051', '6379', '8000'] }}"
+    molecule_ports: "{{ ['50051', '6379', '8000', '9090'] }}"
     # Writes one line for each port: open or closed.
     molecule_connect: |
       import socket, sys
@@ -24,7 +24,7 @@
         argv: "{{ ['docker', 'exec', molecule_prefix ~ '-registry', 'python3', '-c', molecule_connect, ansible_host, '22'] + molecule_ports }}"
       register: molecule_outside_connections
       changed_when: false
-      failed_when: molecule_outside_connections.stdout_lines != ['22 open', '50051 closed', '6379 closed', '8000 closed']
+      failed_when: molecule_outside_connections.stdout_lines != ['22 open', '50051 closed', '6379 closed', '8000 closed', '9090 closed']
       delegate_to: localhost
       become: false
 
@@ -35,7 +35,7 @@
         argv: "{{ ['python3', '-c', molecule_connect, hostvars[molecule_other].ansible_host] + molecule_ports }}"
       register: molecule_member_connections
       changed_when: false
-      failed_when: molecule_member_connections.stdout_lines != ['50051 open', '6379 open', '8000 open']
+      failed_when: molecule_member_connections.stdout_lines != ['50051 open', '6379 open', '8000 open', '9090 open']
 
     - name: Remove the firewall rules
       ansible.builtin.command:
@@ -52,7 +52,7 @@
         argv: "{{ ['docker', 'exec', molecule_prefix ~ '-registry', 'python3', '-c', molecule_connect, ansible_host, '22'] + molecule_ports }}"
       register: molecule_outside_connections
       changed_when: false
-      failed_when: molecule_outside_connections.stdout_lines != ['22 open', '50051 open', '6379 open', '8000 open']
+      failed_when: molecule_outside_connections.stdout_lines != ['22 open', '50051 open', '6379 open', '8000 open', '9090 open']
       delegate_to: localhost
       become: false
 
@@ -76,7 +76,7 @@
         argv: "{{ ['docker', 'exec', molecule_prefix ~ '-registry', 'python3', '-c', molecule_connect, ansible_host] + molecule_ports }}"
       register: molecule_outside_connections
       changed_when: false
-      failed_when: molecule_outside_connections.stdout_lines != ['50051 closed', '6379 closed', '8000 closed']
+      failed_when: molecule_outside_connections.stdout_lines != ['50051 closed', '6379 closed', '8000 closed', '9090 closed']
       delegate_to: localhost
       become: false
 
@@ -112,7 +112,7 @@
         argv: "{{ ['docker', 'exec', molecule_prefix ~ '-registry', 'python3', '-c', molecule_connect, ansible_host, '22'] + molecule_ports }}"
       register: molecule_outside_connections
       changed_when: false
-      failed_when: molecule_outside_connections.stdout_lines != ['22 open', '50051 closed', '6379 closed', '8000 closed']
+      failed_when: molecule_outside_connections.stdout_lines != ['22 open', '50051 closed', '6379 closed', '8000 closed', '9090 closed']
       delegate_to: localhost
       become: false
 

@@ -38,6 +38,7 @@ def topology(hosts: Sequence[str], hostvars: Mapping[str, Any]) -> list[Node]:
                 "container": str(own.get("elastickv_container_name") or "elastickv"),
                 "data_path": str(own.get("elastickv_data_path") or "/var/lib/elastickv"),
                 "config_path": str(own.get("elastickv_config_path") or "/etc/elastickv"),
+                "tls_name": str(own.get("elastickv_extra_flags", {}).get("tlsNodeName") or "elastickv-node"),
             }
         )
     return nodes
@@ -86,11 +87,17 @@ TLS_FILES = {"cert": "/run/tls/node.crt", "key": "/run/tls/node.key", "ca": "/ru
 """Where a container has the certificate of the node, its key, and the trusted authorities."""
 
 
+def tls_environment(node: Node) -> dict[str, str]:
+    """Return the environment variables with which subcommands of elastickv use the files in /run/tls."""
+    files = {f"ELASTICKV_TLS_{name.upper()}_FILE": path for name, path in TLS_FILES.items()}
+    return {**files, "ELASTICKV_TLS_NODE_NAME": node["tls_name"]}
+
+
 def tls_client(node: Node) -> list[str]:
     """Return the options of `docker run` with which subcommands of elastickv use the certificate of this node."""
     options = ["--volume", f"{node['config_path']}/tls:/run/tls:ro"]
-    for name, path in TLS_FILES.items():
-        options += ["--env", f"ELASTICKV_TLS_{name.upper()}_FILE={path}"]
+    for name, value in tls_environment(node).items():
+        options += ["--env", f"{name}={value}"]
     return options
 
 
@@ -466,6 +473,7 @@ class FilterModule:
             "elastickv_quorum": quorum,
             "elastickv_flags": flags,
             "elastickv_tls_client": tls_client,
+            "elastickv_tls_environment": tls_environment,
             "elastickv_tls_steps": tls_steps,
             "elastickv_static_problems": static_problems,
             "elastickv_static_warnings": static_warnings,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import subprocess
 import sys
 import time
@@ -118,15 +119,16 @@ def test_one_of_three_nodes_survives(make_cluster: ClusterFactory) -> None:
 def test_a_deleted_database_is_restored_to_the_second_before(make_cluster: ClusterFactory, tmp_path: Path) -> None:
     old = make_cluster(3)
     first = old.nodes[0]
-    archiving = subprocess.Popen(
-        [
-            *(sys.executable, "-m", "elastickv", "archive", str(tmp_path / "archive")),
-            *("--address", first.address, "--raftDataDir", str(first.data_dir)),
-        ],
-        stderr=subprocess.PIPE,
-    )
+    command = [sys.executable, "-m", "elastickv", "archive", str(tmp_path / "archive")]
+    command += ["--address", first.address, "--raftDataDir", str(first.data_dir)]
+    failing = subprocess.Popen(command, stderr=subprocess.DEVNULL)
+    archiving = failing
     try:
         eventually(lambda: list(tmp_path.glob("archive/*/*.backup")))
+        archiving = subprocess.Popen(command, stderr=subprocess.PIPE)
+        waits_for_lock = re.compile(rf"-> FLOCK +ADVISORY +WRITE {archiving.pid} ")
+        eventually(lambda: waits_for_lock.search(Path("/proc/locks").read_text(encoding="utf-8")))
+        failing.kill()
         write(*clients(first.redis_address, first.dynamo_address))
         before = contents(first)
         old.wait_for_leader().restart()  # another node is archived then
@@ -143,6 +145,8 @@ def test_a_deleted_database_is_restored_to_the_second_before(make_cluster: Clust
         done = time.time() * 1000
         eventually(lambda: json.loads(next(tmp_path.glob("archive/*/status.json")).read_bytes())["unix_ms"] > done)
     finally:
+        failing.kill()
+        failing.wait()
         archiving.terminate()
         archiving.communicate()
     assert archiving.returncode == 0

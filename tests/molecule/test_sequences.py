@@ -52,7 +52,7 @@ def test_the_sequence_has_the_expected_drills(scenario: Path) -> None:
     found: list[str] = []
     for path in side_effects(scenario):
         text = path.read_text(encoding="utf-8")
-        found += re.findall(r"^ *(?:molecule_drill|molecule_case): (\S+)$", text, re.MULTILINE)
+        found += re.findall(r"^[ -]*(?:molecule_drill|molecule_case): (\S+)$", text, re.MULTILINE)
         found += re.findall(r"/results/([a-z-]+)\.json", text)
     assert found == expected(scenario)
 

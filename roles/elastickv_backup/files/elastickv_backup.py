@@ -101,6 +101,7 @@ def verify(settings: argparse.Namespace) -> str:
         ["restic", "dump", last["id"], FILE],
         ["docker", "run", "--rm", "--interactive", "--pull", "never", "--network", "host",
          "--volume", f"{settings.scratch}:/scratch", *settings.tls,
+         "--volumes-from", f"{settings.container}:ro",  # for the secret of the cluster, to record the result
          found.stdout.strip(), "verify", "-", "--scratch", "/scratch", "--address", settings.address],
     )  # fmt: skip
     restic("tag", "--quiet", "--add", VERIFIED, last["id"])

@@ -48,6 +48,16 @@ argument_specs:
         type: path
         default: /var/tmp/elastickv-verify
         description: Directory for the restored data during the verification. It needs space for all data.
+      elastickv_backup_archive_path:
+        type: str
+        default: ""
+        description: >-
+          Directory in which every change is archived, so that the data of any second can be restored. It should be on a file system that
+          all machines share and that does not fail with them, such as NFS. If empty, there is no archive.
+      elastickv_backup_archive_days:
+        type: int
+        default: 7
+        description: How many days the archive goes back.
   remove:
     short_description: Remove the timers and settings for backups
     description: The role elastickv_cleanup calls this. The repository with the backups is kept.

@@ -1,8 +1,9 @@
 ---
-- name: Remove the container
+- name: Remove the container, and with the data also the one that archives it
   community.docker.docker_container:
-    name: "{{ elastickv_container_name }}"
+    name: "{{ elastickv_container_name }}{{ item }}"
     state: absent
+  loop: "{{ ['', '-archive'] if elastickv_cleanup_data | bool else [''] }}"
   when: __elastickv_cleanup_host.docker_usable
   tags: [containers]
 

@@ -4,8 +4,8 @@ argument_specs:
     short_description: Restrict the access to a node with nftables
     description:
       - The nftables table C(inet elastickv) allows only members and the admin networks to connect to the Raft port, and
-        additionally the client networks to the Redis and DynamoDB ports. Other packets to these ports are dropped. Other
-        ports and tables are not affected.
+        additionally the client networks to the Redis and DynamoDB ports, and the monitoring networks to the port for metrics.
+        Other packets to these ports are dropped. Other ports and tables are not affected.
       - A service loads the rules after a reboot, and Docker does not start without them. The rules contain IP addresses, so
         run the playbook again after the address of a member has changed.
       - When the cluster was healthy before, but not with new rules, the previous rules are restored.
@@ -25,6 +25,13 @@ argument_specs:
         elements: str
         default: []
         description: Networks that may connect to the Redis and DynamoDB ports.
+      elastickv_firewall_monitoring_networks:
+        type: list
+        elements: str
+        default: []
+        description: >-
+          Networks that may connect to the port of C(elastickv_metrics_address), which also has the web console and the health checks, for
+          example those of Prometheus and of load balancers.
       elastickv_firewall_gate_seconds:
         type: float
         default: 20

@@ -7,7 +7,8 @@ _elastickv_proof_directory: >-
   {{ _elastickv_proof_report if _elastickv_proof_local else '/var/tmp/elastickv-proof-' ~ (_elastickv_proof_report | basename) }}
 # The clients use TLS if the nodes refuse others. While a cluster changes to TLS, they do not.
 _elastickv_proof_tls: "{{ _elastickv_tls_mode == 'require' }}"
-_elastickv_proof_authority: "{{ ['--tlsCaFile', elastickv_tls_authority ~ '/ca.crt'] if _elastickv_proof_tls else [] }}"
+_elastickv_proof_authority: >-
+  {{ ['--tlsCaFile', elastickv_tls_authority ~ '/ca.crt', '--tlsNodeName', _elastickv_node.tls_name] if _elastickv_proof_tls else [] }}
 _elastickv_proof_certificate: >-
   {{ _elastickv_nodes | selectattr('host', 'equalto', _elastickv_proof_on) | map('elastickv.cluster.elastickv_tls_client') | flatten
   if _elastickv_proof_tls else [] }}

@@ -5,7 +5,8 @@ argument_specs:
     description:
       - Stops all nodes, moves their data to C(aside-<time>) in the data directory, restores the backup on the first host and starts
         its node, which begins a new cluster. playbooks/restore.yml then adds the other nodes.
-      - Exactly one of C(elastickv_restore_file), C(elastickv_restore_snapshot) and C(elastickv_restore_archive) must be set.
+      - Exactly one of C(elastickv_restore_file), C(elastickv_restore_snapshot) and C(elastickv_restore_archive) must be set. With
+        C(elastickv_backup_archive_path) in the inventory, C(elastickv_restore_to) alone is enough.
     options:
       elastickv_restore_cluster_id:
         type: str

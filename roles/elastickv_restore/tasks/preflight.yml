@@ -22,12 +22,11 @@
 - name: Check that there is one source
   ansible.builtin.assert:
     that:
-      - "[elastickv_restore_file, elastickv_restore_snapshot, elastickv_restore_archive] | select | length == 1"
-      - elastickv_restore_to | length == 0 or elastickv_restore_archive | length > 0
-      # With -e name=value, Ansible ends a value at the first space.
-      - elastickv_restore_to | length == 0 or elastickv_restore_to is match('[0-9-]{10}[T ][0-9]{2}:[0-9]{2}')
+      - "[elastickv_restore_file, elastickv_restore_snapshot, _elastickv_restore_archive] | select | length == 1"
+      - elastickv_restore_to | length == 0 or _elastickv_restore_archive | length > 0
+      - elastickv_restore_to | length == 0 or _elastickv_restore_to is match('[0-9-]{10}[T ][0-9]{2}:[0-9]{2}')
     quiet: true
     fail_msg: >-
       Nothing was changed. Set exactly one of elastickv_restore_file, elastickv_restore_snapshot and elastickv_restore_archive;
-      elastickv_restore_to needs an archive, and has the form 2026-12-17T14:05:00
+      elastickv_restore_to needs an archive or elastickv_backup_archive_path, and has the form "2026-12-17 14:05:00"
   run_once: true

@@ -48,12 +48,12 @@
 
     - name: Restore the data
       vars:
-        __elastickv_restore_source: "{{ elastickv_restore_archive or _elastickv_restore_path ~ '/elastickv.backup' }}"
+        __elastickv_restore_source: "{{ _elastickv_restore_archive or _elastickv_restore_path ~ '/elastickv.backup' }}"
       ansible.builtin.command:
         argv: >-
           {{ _elastickv_restore_run + ['--volume', __elastickv_restore_source ~ ':/backup:ro', elastickv_image, 'restore', '/backup',
           '--raftDataDir', '/var/lib/elastickv/aside-restored', '--raftId', elastickv_id, '--address', _elastickv_node.raft]
-          + (['--until', elastickv_restore_to] if elastickv_restore_to else []) }}
+          + (['--until', _elastickv_restore_to] if elastickv_restore_to else []) }}
       changed_when: true
   always:
     - name: Remove the copy of the backup

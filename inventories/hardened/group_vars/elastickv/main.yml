@@ -13,12 +13,16 @@ elastickv_image: registry.example.com/elastickv@sha256:0000000000000000000000000
 elastickv_tls: true
 elastickv_extra_flags:
   tlsAuthClients: "yes"
+  # The name of this cluster in the certificates. Those of other clusters are refused, even if they are from the same authority.
+  tlsNodeName: production.elastickv
   # Changes of members need the secret of the cluster or the token of an administrator, even on the machines of the members.
   grpcTrustMembers: false
 
 elastickv_firewall_enabled: true
 elastickv_firewall_admin_networks: [10.0.0.0/28]
 elastickv_firewall_client_networks: [10.0.1.0/24]
+elastickv_firewall_monitoring_networks: [10.0.2.9/32]
+elastickv_metrics_address: "{{ ansible_host }}:9090"
 
 elastickv_docker_engine_options:
   live-restore: true

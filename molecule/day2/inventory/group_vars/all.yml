@@ -9,6 +9,7 @@ molecule_witness: "{{ ['n3', 'n2'] | difference(molecule_down | default([])) | f
 molecule_drills:
   - five-to-four
   - four-to-five
+  - leader-destroyed
   - dead-founder-removed
   - four-to-seven
   - seven-to-three
@@ -16,6 +17,7 @@ molecule_drills:
   - setting-while-a-node-is-dead
   - new-password
   - old-password-removed
+  - maintenance
   - upgrade-of-two-nodes
   - way-back
   - release-that-does-not-start
