@@ -270,3 +270,34 @@ def test_errors_do_not_contain_secrets(node: DynamoNode) -> None:
     with pytest.raises(ClientError) as caught:
         wrong.list_tables()
     assert "planted" not in str(caught.value.response)
+
+
+@pytest.mark.parametrize("region", ["table/shop-orders/", "table/shop-orders|"])
+def test_the_region_of_an_arn_cannot_name_the_table(node: DynamoNode, region: str) -> None:
+    backup = node.client().create_backup(TableName="prices", BackupName="backup")["BackupDetails"]["BackupArn"]
+    arn = f"arn:aws:dynamodb:{region}:123456789012:table/prices"
+    shop = set_key(node, "shop", tables=["shop-*"], permission="admin")
+    assert code(shop.delete_backup, BackupArn=arn + backup.partition("prices")[2]) == "AccessDeniedException"
+    assert code(shop.list_tags_of_resource, ResourceArn=arn) == "AccessDeniedException"
+    assert code(shop.scan, TableName=arn) == "AccessDeniedException"
+    stream = f"{arn}/stream/2026-12-24T00:00:00.000"
+    for name, request in (
+        ("DescribeStream", {"StreamArn": stream}),
+        ("GetRecords", {"ShardIterator": f"{stream}|1|A"}),
+    ):
+        operation = next(one for one in OPERATIONS.values() if one.name == name)
+        call = Call(DynamoStore().view, request, None, AccessKey("shop", "s", READ, ("shop-*",)))
+        with pytest.raises(AccessDeniedException):
+            operation.authorize(call, operation)
+
+
+def test_a_new_table_gets_the_name_in_its_arn(node: DynamoNode) -> None:
+    """This is the name for which the client has the permission."""
+    client = node.client()
+    client.create_table(TableName=ARN, BillingMode="PAY_PER_REQUEST", **SCHEMA)
+    backup = client.create_backup(TableName="prices", BackupName="backup")["BackupDetails"]["BackupArn"]
+    client.restore_table_from_backup(TargetTableName=f"{ARN}2", BackupArn=backup)
+    assert client.list_tables()["TableNames"] == ["prices", "secret", "secret2", "shop-orders"]
+    assert (
+        code(client.create_table, TableName=f"{ARN}!", BillingMode="PAY_PER_REQUEST", **SCHEMA) == "ValidationException"
+    )

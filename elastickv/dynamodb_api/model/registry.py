@@ -33,7 +33,11 @@ ACCOUNT: Final = "123456789012"
 
 def resource_of(name: str) -> str:
     """Return what an ARN has after "table/", such as "shop/index/by-date". The name of a table stays as it is."""
-    return name.partition(":table/")[2] if name.startswith("arn:") else name
+    if not name.startswith("arn:"):
+        return name
+    # Operations use the sixth field. A search for "table/" could find the name of another table in the region.
+    kind, _, resource = "".join(name.split(":", 5)[5:]).partition("/")
+    return resource if kind == "table" else ""
 
 
 class Call:

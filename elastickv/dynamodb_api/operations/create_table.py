@@ -11,7 +11,7 @@ from elastickv.dynamodb_api.model.attributes import INVALID
 from elastickv.dynamodb_api.model.errors import ResourceInUseException, ValidationException
 from elastickv.dynamodb_api.model.hash_order import in_hash_order
 from elastickv.dynamodb_api.model.registry import ADMIN, Call, operation
-from elastickv.dynamodb_api.model.shapes import NEW_TABLE_NAME, Boolean, ListOf, Shape, required
+from elastickv.dynamodb_api.model.shapes import NAME, NEW_TABLE_NAME, Boolean, ListOf, Shape, required
 from elastickv.dynamodb_api.tables import streams, table_rules, tables
 from elastickv.dynamodb_api.tables.descriptions import describe
 from elastickv.dynamodb_api.tables.throughput import check_new
@@ -49,12 +49,19 @@ _SHAPE: Final = Shape(
 def create_table(call: Call) -> dict[str, Any]:
     """Create a table. It can be used at once."""
     request = call.request
+    name = request["TableName"] = new_name(request["TableName"])
     check(request)
-    name = request["TableName"]
     if tables.find(call.view, name) is not None:
         raise ResourceInUseException(f"Table already exists: {name}")
     table = tables.save(call.view, new_record(call.view, request))
     return {"TableDescription": describe(call, table, status="CREATING")}
+
+
+def new_name(name_or_arn: str) -> str:
+    """Return the name for a new table. Shapes do not check the name in an ARN."""
+    name = tables.name_of(name_or_arn)
+    Shape(TableName=NAME).accept({"TableName": name})
+    return name
 
 
 def check(request: dict[str, Any]) -> None:

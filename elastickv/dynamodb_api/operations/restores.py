@@ -30,7 +30,7 @@ from elastickv.dynamodb_api.model.shapes import (
     required,
 )
 from elastickv.dynamodb_api.operations.backups import BACKUP_ARN, backup_of_arn, table_to_back_up
-from elastickv.dynamodb_api.operations.create_table import check, new_record
+from elastickv.dynamodb_api.operations.create_table import check, new_name, new_record
 from elastickv.dynamodb_api.tables import backups, table_rules, tables
 from elastickv.dynamodb_api.tables.backups import Backup
 from elastickv.dynamodb_api.tables.descriptions import describe
@@ -103,7 +103,7 @@ def restore_table_to_point_in_time(call: Call) -> dict[str, Any]:
 
 def _restore(call: Call, backup: Backup, source: Mapping[str, Any], moment: float) -> dict[str, Any]:
     """Create the table. `source` is the record of the old table, from which it has its settings."""
-    name = call.request["TargetTableName"]
+    name = call.request["TargetTableName"] = new_name(call.request["TargetTableName"])
     if tables.find(call.view, name) is not None:
         raise TableAlreadyExistsException(f"Table already exists: {name}")
     request = _as_create_table(call.request, source)
