@@ -651,3 +651,19 @@ def test_limits_that_depend_on_other_settings() -> None:
 def test_errors_shorten_long_values_and_escape_control_characters() -> None:
     assert len(refusal("--raftRedisMap", "x" * 5000, "--raftId=n1")) < 5500
     assert "\\n" in refusal("--raftId", "a\nb")
+
+
+@pytest.mark.parametrize(
+    "flags",
+    [
+        "--redisAddress={host}:1 --redisRequirePass=x",
+        "--metricsAddress={host}:1 --metricsToken=x",
+        "--address={host}:1 --grpcTokensFile={file}",
+    ],
+)
+@pytest.mark.parametrize(("host", "expected"), [("10.0.0.11", 1), ("127.0.0.11", 0)])
+def test_secrets_without_tls_cause_one_warning(flags: str, host: str, expected: int, tmp_path: Path) -> None:
+    file = tmp_path / "tokens"
+    file.write_text("a-token-of-a-client read\n")
+    found = settings(*flags.format(host=host, file=file).split())
+    assert sum("without encryption" in warning for warning in found.warnings) == expected

@@ -349,6 +349,8 @@ def _probable_mistakes(settings: Settings) -> Iterator[str]:
     listeners = (
         (settings.redis.address, settings.redis.require_pass),
         (settings.dynamo.address, settings.dynamo.credentials_file),
+        (settings.grpc.address, settings.grpc.tokens_file),
+        (settings.metrics.address, settings.metrics.token),
     )
-    if settings.tls.mode == "off" and any(secret and not address.loopback for address, secret in listeners):
+    if settings.tls.mode == "off" and any(secret and address and not address.loopback for address, secret in listeners):
         yield "passwords and data are sent without encryption, because --tls is not set; see docs/tls.md"
