@@ -421,7 +421,7 @@ def _show_change(
     return OK
 
 
-def use_credentials(settings: ClusterSettings, given: bool) -> str:
+def use_credentials(settings: TlsClientSettings, given: bool) -> str:
     """Let all following connections use TLS, if the settings say so. Return the cluster secret from the data directory;
     empty when there is none.
 

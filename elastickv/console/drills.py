@@ -55,7 +55,9 @@ class Drills:
 
     async def _run(self, user: str, password: str) -> None:
         try:
-            with tempfile.TemporaryDirectory(prefix="elastickv-drill-") as directory:
+            # A container can only write to its data directory. After a crash, the next start removes *.draft there.
+            data_dir = self._settings.raft.data_dir
+            with tempfile.TemporaryDirectory(prefix="drill-", suffix=".draft", dir=data_dir) as directory:
                 async with asyncio.timeout(MOST_SECONDS):
                     await self._drill(Path(directory) / "drill", user, password)
         except (KvError, OSError, TimeoutError) as error:
@@ -98,6 +100,8 @@ class Drills:
         flags = {
             "address": str(settings.grpc.address),
             "out": str(directory),
+            "raftDataDir": str(settings.raft.data_dir),
+            "pid": str(os.getpid()),
             "title": "Drill from the console",
             "duration": f"{DRILL_SECONDS}s",
             "raftRedisMap": ",".join(f"{raft}={redis}" for raft, redis in settings.raft.redis_map.items()),

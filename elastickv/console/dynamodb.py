@@ -14,6 +14,7 @@ from elastickv.dynamodb_api.http.connection import Connection
 from elastickv.dynamodb_api.http.context import Context
 from elastickv.kv.signature import sign
 
+_WRONG_KEY: Final = "The access key or its secret is wrong."
 _KEY_ERRORS: Final = frozenset(
     (
         "IncompleteSignatureException",
@@ -44,6 +45,8 @@ async def execute(context: Context, client: str, operation: str, parameters: obj
     now = datetime.fromtimestamp(context.clock.wall_ms() / 1000, UTC)
     headers = {"host": "localhost", "x-amz-target": target}
     if key is not None:
+        if not key.id.isprintable():  # after a line break in the header, any other request could follow
+            raise AccessKeyNeeded(_WRONG_KEY)
         headers |= {"x-amz-date": now.strftime("%Y%m%dT%H%M%SZ")}
         headers |= {"authorization": sign(key.id, key.secret, headers, body)}
     headers |= {"content-type": "application/x-amz-json-1.0", "content-length": str(len(body))}
@@ -55,7 +58,7 @@ async def execute(context: Context, client: str, operation: str, parameters: obj
     error: dict[str, Any] = orjson.loads(answer)
     name = error["__type"].rpartition("#")[2]
     if name in _KEY_ERRORS:
-        raise AccessKeyNeeded("The access key or its secret is wrong." if key else "An access key is needed.")
+        raise AccessKeyNeeded(_WRONG_KEY if key else "An access key is needed.")
     raise DynamoError(error.get("message") or error.get("Message") or name)
 
 

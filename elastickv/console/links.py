@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import Callable, Sequence
-from typing import Any
+from typing import Any, Final
 
 import hiredis
 
@@ -17,6 +17,12 @@ from elastickv.config import parse_address
 from elastickv.redis_api.client.connection import Connection
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.codecs.resp import encode_command
+
+MOST_REPLY_BYTES: Final = 8 << 20
+
+
+class TooLarge(Exception):
+    """The replies have more than MOST_REPLY_BYTES. The link can still be used, but is in database 0 again."""
 
 
 class LinkClosed(Exception):
@@ -78,29 +84,46 @@ class RedisLink:
 
     def __init__(self, hub: Hub, client: str) -> None:
         """`client` is the address of the browser."""
-        self._replies = hiredis.Reader(replyError=ErrorReply, protocolError=LinkClosed)
+        self._hub = hub
+        self._client = client
         self._waiting: deque[asyncio.Future[object]] = deque()
-        self._connection = Connection(hub)
+        self._reply_bytes = 0
+        """The size of the replies since the last time when no command was waiting."""
         self.find_route = hub.router.find
+        self._connect()
+
+    def _connect(self) -> None:
+        self._replies = hiredis.Reader(replyError=ErrorReply, protocolError=LinkClosed)
+        self._connection = Connection(self._hub)
         self.session = self._connection.session
-        self._transport = Transport(self._connection, client, self._received, self._lost)
+        self._transport = Transport(self._connection, self._client, self._received, self._fail)
         self.session.name = b"console"
-        self.reply_bytes = 0
-        """The size of the replies to the last commands."""
+
+    def _reconnect(self) -> None:
+        """Continue as the same user with a new connection. Only this stops the commands that were sent already."""
+        old = self.session
+        self._connection.abort()
+        self._connect()
+        self.session.user, self.session.authenticated = old.user, old.authenticated
+        self.session.sync_epoch += 1
+        self.session.update_mode()
+        self._connection.authentication_changed()
 
     @property
     def closed(self) -> bool:
         return self._transport.is_closing()
 
     async def run(self, commands: Sequence[Sequence[bytes]]) -> list[Any]:
-        """Send commands together and return their replies. Errors are among them, as ErrorReply. Raises LinkClosed."""
+        """Send commands together and return their replies. Errors are among them, as ErrorReply. Raises LinkClosed
+        and TooLarge."""
         if self.closed:
             raise LinkClosed
         loop = asyncio.get_running_loop()
         futures: list[asyncio.Future[object]] = [loop.create_future() for _ in commands]
+        if not self._waiting:
+            self._reply_bytes = 0
         # If the caller is cancelled, its replies still arrive and are dropped, so that the order remains.
         self._waiting.extend(futures)
-        self.reply_bytes = 0
         self._connection.data_received(b"".join(encode_command(list(argv)) for argv in commands))
         return await asyncio.gather(*futures)
 
@@ -108,15 +131,19 @@ class RedisLink:
         self._transport.close()
 
     def _received(self, data: bytes) -> None:
-        self.reply_bytes += len(data)
+        self._reply_bytes += len(data)
+        if self._waiting and self._reply_bytes > MOST_REPLY_BYTES:
+            self._fail(TooLarge)
+            self._reconnect()
+            return
         self._replies.feed(data)
         while self._waiting and (reply := self._replies.gets()) is not False:
             waiting = self._waiting.popleft()
             if not waiting.done():
                 waiting.set_result(reply)
 
-    def _lost(self) -> None:
+    def _fail(self, error: type[Exception] = LinkClosed) -> None:
         while self._waiting:
             waiting = self._waiting.popleft()
             if not waiting.done():
-                waiting.set_exception(LinkClosed())
+                waiting.set_exception(error())

@@ -19,7 +19,7 @@ import orjson
 from elastickv.console.cluster import Cluster
 from elastickv.console.drills import Drills
 from elastickv.console.dynamodb import AccessKey, AccessKeyNeeded, DynamoError, execute
-from elastickv.console.links import ErrorReply, LinkClosed
+from elastickv.console.links import MOST_REPLY_BYTES, ErrorReply, LinkClosed, TooLarge
 from elastickv.console.sessions import Refused, Session, Sessions, is_cross_site
 from elastickv.drill.page import page, policy
 from elastickv.dynamodb_api.http.context import Context
@@ -45,7 +45,6 @@ REDIS_COMMANDS: Final = frozenset((
 """What the page needs to show keys. None of them changes anything, and the page limits how much each returns."""
 DYNAMODB_OPERATIONS: Final = frozenset(("ListTables", "DescribeTable", "DescribeTimeToLive", "Query", "Scan"))
 MOST_COMMANDS: Final = 1000
-MOST_REPLY_BYTES: Final = 8 << 20
 TRANSFER_SECONDS: Final = 5.0
 ADMINISTRATION: Final = "failover"
 """Users who may run this Redis command may transfer the leadership and start drills."""
@@ -147,6 +146,10 @@ class Console:
             return _error(str(error), error.status, **error.details)
         except DynamoError as error:
             return _error(str(error), HTTPStatus.BAD_REQUEST, access_key=isinstance(error, AccessKeyNeeded))
+        except Refused as error:
+            return _error(str(error), HTTPStatus.FORBIDDEN)
+        except TooLarge:
+            return _error(f"the value has more than {MOST_REPLY_BYTES >> 20} MB", HTTPStatus.BAD_REQUEST)
         except LinkClosed:
             return _error("log in again", HTTPStatus.UNAUTHORIZED, login=self._sessions.needed, node=self._node_id)
         except KvError as error:
@@ -156,10 +159,7 @@ class Console:
             return _error(f"the request is invalid: {error}", HTTPStatus.BAD_REQUEST)
 
     async def _log_in(self, request: Request, parameters: Mapping[str, Any]) -> Answer:
-        try:
-            cookie = await self._sessions.log_in(request, str(parameters["user"]), str(parameters["password"]))
-        except Refused as error:
-            return _error(str(error), HTTPStatus.FORBIDDEN)
+        cookie = await self._sessions.log_in(request, str(parameters["user"]), str(parameters["password"]))
         flags = f"Path={PATH}; HttpOnly; SameSite=Strict" + ("; Secure" if request.secure else "")
         answer = _json({})
         return Answer(
@@ -211,8 +211,6 @@ class Console:
         first, *replies = await session.link.run([[b"SELECT", database], *commands])
         if isinstance(first, ErrorReply):
             raise ApiError(str(first))
-        if session.link.reply_bytes > MOST_REPLY_BYTES:
-            raise ApiError(f"the value has more than {MOST_REPLY_BYTES >> 20} MB")
         return list(map(_readable, replies))
 
     async def _access_key(self, session: Session, parameters: Mapping[str, Any], request: Request) -> object:
@@ -243,8 +241,7 @@ class Console:
 
     async def _drill(self, session: Session, parameters: Mapping[str, Any], request: Request) -> object:
         _require(session, ADMINISTRATION)
-        if not self._sessions.accepts(session, str(parameters["password"])):
-            raise ApiError("The password is wrong.", HTTPStatus.FORBIDDEN)
+        self._sessions.check_password(request, session, str(parameters["password"]))
         audit.record("drill", {}, client=request.client, user=session.user)
         self._drills.start(session.user, str(parameters["password"]))
         return {}

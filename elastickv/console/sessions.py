@@ -2,8 +2,8 @@
 
 The password of a Redis user opens a session, which has a connection to the Redis server of this node (`links`). Where
 Redis needs no password, the console needs none either, if only this machine can reach it: an address other than
-loopback always has a token (--metricsToken), and then the token is the password. So the console never shows more than
-the other ports.
+loopback always has a token (--metricsToken), and then the token is the password. It gives all permissions of every user
+without a password, also to somebody who cannot reach the Redis port.
 
 The browser has a random cookie. The session ends when it is not used for an hour, when the password is no longer valid,
 and when the node stops.
@@ -14,7 +14,8 @@ from __future__ import annotations
 import hmac
 import ipaddress
 import secrets
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from time import perf_counter_ns
 from typing import Final
@@ -36,6 +37,8 @@ MOST_SESSIONS: Final = 100
 FREE_ATTEMPTS: Final = 5
 """Wrong passwords that a client may send before it must wait: 2 s, 4 s, and so on, up to LONGEST_WAIT."""
 LONGEST_WAIT: Final = 60.0
+FAILURE_SECONDS: Final = 3600.0
+"""How long a wrong password counts. A login does not end this, because it may be that of another user."""
 MOST_NETWORKS: Final = 10_000
 
 
@@ -63,12 +66,6 @@ class Session:
         return denial(session.user, self.link.find_route(argv).command, argv) is None
 
 
-@dataclass(slots=True)
-class _Failures:
-    count: int = 0
-    retry_at: float = 0.0
-
-
 class Sessions:
     def __init__(self, hub: Hub, clock: Clock, token: Callable[[], str]) -> None:
         """`token` returns --metricsToken."""
@@ -77,8 +74,8 @@ class Sessions:
         self._token = token
         self._sessions: dict[str, Session] = {}
         """By cookie, the one that was used last at the end. The session of clients that need no cookie has none."""
-        self._failures: dict[str, _Failures] = {}
-        """Wrong passwords since the last right one, by the network of the client."""
+        self._failures: dict[str, list[float]] = {}
+        """The times of wrong passwords, by the network of the client."""
         self.cookie = f"elastickv-{hub.state.facts.id.encode().hex()}"
         """Browsers send the cookies of all ports of a machine, so the name contains the node."""
 
@@ -115,28 +112,36 @@ class Sessions:
             return False
         return session.secret == self._token().encode() if user.no_password else session.secret in user.passwords
 
-    async def log_in(self, request: Request, name: str, password: str) -> str:
-        """Open a session and return its cookie. Raises Refused."""
+    @contextmanager
+    def _attempt(self, request: Request) -> Iterator[None]:
+        """Surround the check of a password. Raises Refused when the client must wait.
+
+        The password counts as wrong until the check has succeeded, so that parallel attempts are limited, too."""
         network = _network(request.client)
         now = self._clock.monotonic()
-        failures = self._failures.pop(network, None) or _Failures()
-        if now < failures.retry_at:
-            self._failures[network] = failures
-            raise Refused(f"Too many wrong passwords. Try again in {failures.retry_at - now:.0f} s.")
-        link = RedisLink(self._hub, request.client)
-        try:
-            secret = await self._authenticate(link, name.encode() or DEFAULT, password.encode(), _is_local(request))
-        except Refused:
-            link.close()
-            failures.count += 1
-            if failures.count >= FREE_ATTEMPTS:
-                failures.retry_at = now + min(2.0 ** (failures.count - FREE_ATTEMPTS + 1), LONGEST_WAIT)
-            self._failures[network] = failures
-            if len(self._failures) > MOST_NETWORKS:
-                del self._failures[next(iter(self._failures))]
-            raise
+        failures = self._failures[network] = self._failures.pop(network, [])
+        if len(self._failures) > MOST_NETWORKS:
+            del self._failures[next(iter(self._failures))]
+        failures[:] = [at for at in failures if now - at < FAILURE_SECONDS]
+        if len(failures) >= FREE_ATTEMPTS:
+            retry_at = failures[-1] + min(2.0 ** (len(failures) - FREE_ATTEMPTS + 1), LONGEST_WAIT)
+            if now < retry_at:
+                raise Refused(f"Too many wrong passwords. Try again in {retry_at - now:.0f} s.")
+        failures.append(now)
+        yield
+        failures.remove(now)
+
+    async def log_in(self, request: Request, name: str, password: str) -> str:
+        """Open a session and return its cookie. Raises Refused."""
+        with self._attempt(request):
+            link = RedisLink(self._hub, request.client)
+            try:
+                secret = await self._authenticate(link, name.encode() or DEFAULT, password.encode(), _is_local(request))
+            except BaseException:  # also when the request is cancelled at its deadline
+                link.close()
+                raise
         cookie = secrets.token_urlsafe(32)
-        self._sessions[cookie] = Session(link, secret, now)
+        self._sessions[cookie] = Session(link, secret, self._clock.monotonic())
         if len(self._sessions) > MOST_SESSIONS:
             self._sessions.pop(next(iter(self._sessions))).link.close()
         return cookie
@@ -155,10 +160,11 @@ class Sessions:
             raise Refused("The user or the password is wrong." if wrong else str(reply))
         return secret
 
-    def accepts(self, session: Session, password: str) -> bool:
-        """Return whether this is the password of the session's user."""
-        user = session.link.session.user
-        return user.accepts_password(password.encode())
+    def check_password(self, request: Request, session: Session, password: str) -> None:
+        """Raise Refused unless this is the password of the session's user."""
+        with self._attempt(request):
+            if not session.link.session.user.accepts_password(password.encode()):
+                raise Refused("The password is wrong.")
 
     def log_out(self, session: Session) -> None:
         for name in [name for name, one in self._sessions.items() if one is session]:

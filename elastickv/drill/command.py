@@ -141,6 +141,13 @@ class RunSettings(TlsClientSettings, ReportSettings):
         "localhost:50051",
         "gRPC address of any node of the cluster; or ELASTICKV_ADDRESS",
     )
+    data_dir: Path | None = flag(
+        "raftDataDir",
+        OPTIONAL_PATH,
+        "",
+        "data directory of a member, whose cluster secret permits storing the report for the web console; or "
+        "ELASTICKV_RAFT_DATA_DIR. It is only needed if the nodes run with --grpcTrustMembers=false",
+    )
     nodes: str = flag("nodes", STRING, "", "IDs of the nodes that clients use, separated by commas; empty is all")
     redis_map: Mapping[str, str] = flag(
         "raftRedisMap", ADDRESS_MAP, "", "Redis address by Raft address, for nodes that report an unreachable one"
@@ -248,10 +255,10 @@ def _run(settings: RunSettings, options: Mapping[str, str], show: Show) -> int:
         except OSError as error:
             raise UsageError(f'cannot read "{settings.redis_pass_file}": {error.strerror}') from None
 
-    from elastickv.admin.client import use_tls
+    from elastickv.admin.command import use_credentials
     from elastickv.drill import runner
 
-    use_tls(settings)
+    secret = use_credentials(settings, "raftDataDir" in options)
 
     plan = runner.Plan(
         title=settings.title,
@@ -279,11 +286,11 @@ def _run(settings: RunSettings, options: Mapping[str, str], show: Show) -> int:
         show(f"drill: {error}")
         return 1
     code = _report(recorded, settings, show)
-    _record(recorded.run.nodes, settings.out, show)
+    _record(recorded.run.nodes, settings.out, secret, show)
     return code
 
 
-def _record(nodes: Sequence[Node], directory: Path, show: Show) -> None:
+def _record(nodes: Sequence[Node], directory: Path, secret: str, show: Show) -> None:
     """Store the report in the cluster, so that the web console shows it."""
     from elastickv.admin.client import AdminClient, AdminError
     from elastickv.pb.console_pb2 import RecordReportRequest, RecordReportResponse
@@ -292,7 +299,7 @@ def _record(nodes: Sequence[Node], directory: Path, show: Show) -> None:
     reason = ""
     for node in nodes:
         try:
-            with AdminClient(node.address, RECORD_SECONDS) as client:
+            with AdminClient(node.address, RECORD_SECONDS, secret) as client:
                 client.call(RecordReportRequest(report=report), RecordReportResponse)
             return
         except AdminError as error:

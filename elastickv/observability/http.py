@@ -159,6 +159,13 @@ def _header(request: h11.Request, name: bytes) -> bytes:
     return b", ".join(value for key, value in request.headers if key == name)
 
 
+def _headers(request: h11.Request) -> dict[str, str]:
+    values: dict[bytes, list[bytes]] = {}
+    for name, value in request.headers:
+        values.setdefault(name, []).append(value)
+    return {name.decode(): b", ".join(parts).decode("latin-1") for name, parts in values.items()}
+
+
 def _has_body(request: h11.Request) -> bool:
     return _header(request, b"content-length") not in (b"", b"0") or bool(_header(request, b"transfer-encoding"))
 
@@ -219,7 +226,7 @@ class _Connection:
                 Request(
                     request.method.decode(),
                     _path(request).decode("latin-1"),
-                    {name.decode(): _header(request, name).decode("latin-1") for name, _ in request.headers},
+                    _headers(request),
                     body,
                     str(Address(host, port)),
                     self._writer.get_extra_info("ssl_object") is not None,

@@ -123,3 +123,31 @@ async def test_invalid_requests(browser: Browser, body: bytes) -> None:
     await browser.log_in()
     answer = await browser.console(Request("POST", "/console/api/redis", browser.headers, body, browser.client, False))
     assert answer.status == 400
+
+
+async def test_the_id_of_an_access_key_cannot_contain_another_request(browser: Browser) -> None:
+    await browser.log_in()
+    body = (
+        '{"TableName": "new", "BillingMode": "PAY_PER_REQUEST", '
+        '"KeySchema": [{"AttributeName": "k", "KeyType": "HASH"}], '
+        '"AttributeDefinitions": [{"AttributeName": "k", "AttributeType": "S"}]}'
+    )
+    hostile = (
+        "x\r\ncontent-length: 2\r\n\r\n{}POST / HTTP/1.1\r\nhost: x\r\nx-amz-target: DynamoDB_20120810.CreateTable\r\n"
+        f"content-type: application/x-amz-json-1.0\r\ncontent-length: {len(body)}\r\n\r\n{body}"
+    )
+    _, answer = await browser.post("access-key", id=hostile, secret="x")
+    await browser.log_in()
+    assert await browser.post("dynamodb", operation="ListTables", request={}) == (200, {"TableNames": []})
+    assert answer == {"error": "The access key or its secret is wrong.", "access_key": True}
+
+
+async def test_commands_end_when_their_replies_are_too_large(browser: Browser) -> None:
+    await browser.administer(b"ACL", b"SETUSER", b"ann", b"on", b">pw", b"~own:*", b"+@read", b"+select")
+    await browser.administer(b"SET", b"own:1", bytes(1 << 20))
+    await browser.log_in("ann", "pw")
+    answer = await browser.post("redis", database=0, commands=[["getrange", "own:1", "0", "-1"]] * 400)
+    assert answer == (400, {"error": "the value has more than 8 MB"})
+    assert await browser.redis("strlen", "own:1") == 1 << 20, "the session continues"
+    assert (await browser.redis("strlen", "other"))["error"].startswith("NOPERM")
+    assert browser.node.server.hub.state.stats.bytes_out < 400 << 20

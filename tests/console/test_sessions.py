@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import asyncio
+
 import pytest
 
+from elastickv.console.links import RedisLink
 from elastickv.console.sessions import FREE_ATTEMPTS, IDLE_SECONDS
 from tests.console.conftest import Browser, Open
 
@@ -60,6 +63,42 @@ async def test_a_client_with_wrong_passwords_must_wait(browser: Browser) -> None
     browser.client = "127.0.0.1:4712"
     browser.node.store.clock.advance(2.1)
     await browser.log_in()
+
+
+async def test_parallel_attempts_are_counted(browser: Browser) -> None:
+    answers = await asyncio.gather(*(browser.post("login", user="", password="wrong") for _ in range(20)))
+    assert sum("is wrong" in answer["error"] for _, answer in answers) == FREE_ATTEMPTS
+
+
+async def test_only_time_forgives_wrong_passwords(browser: Browser) -> None:
+    """Otherwise, a user could log in between attempts to guess the password of another user."""
+    for _ in range(2):
+        for _ in range(FREE_ATTEMPTS):
+            await browser.log_in()
+            await browser.post("login", user="admin", password="wrong")
+        assert "Too many" in (await browser.post("login", user="admin", password="wrong"))[1]["error"]
+        browser.node.store.clock.advance(3601)
+
+
+async def test_wrong_passwords_for_a_drill_are_counted(browser: Browser) -> None:
+    await browser.log_in()
+    for _ in range(FREE_ATTEMPTS):
+        assert await browser.post("drill", password="wrong") == (403, {"error": "The password is wrong."})
+    assert "Too many" in (await browser.post("drill", password="wrong"))[1]["error"]
+
+
+async def test_a_login_that_times_out_closes_its_connection(browser: Browser, monkeypatch: pytest.MonkeyPatch) -> None:
+    links = []
+
+    async def never(link: RedisLink, commands: object) -> None:
+        links.append(link)
+        await asyncio.Event().wait()
+
+    monkeypatch.setattr(RedisLink, "run", never)
+    with pytest.raises(TimeoutError):
+        async with asyncio.timeout(0):
+            await browser.log_in()
+    assert [link.closed for link in links] == [True]
 
 
 async def test_without_a_password_the_token_is_needed(open_console: Open) -> None:

@@ -192,3 +192,11 @@ def test_a_node_that_is_not_a_member(cluster: LocalCluster, tmp_path: Path) -> N
     code, said = finish(start(cluster, tmp_path / "report", "--nodes", "n9"))
     assert code == 1
     assert "n9: not a member; members are n1, n2, n3" in said
+
+
+def test_the_report_is_stored_with_the_cluster_secret(tmp_path: Path) -> None:
+    with LocalCluster(tmp_path, nodes=1, base=f"{fresh_network()}11", extra_flags=["--grpcTrustMembers=false"]) as made:
+        data_dir = made.wait_for_leader().data_dir
+        for flags in ([], [f"--raftDataDir={data_dir}"]):
+            code, said = finish(start(made, tmp_path / f"drill{len(flags)}", "--duration=1s", *flags))
+            assert (code, "does not show this report" in said) == (0, not flags), said

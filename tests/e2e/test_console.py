@@ -5,10 +5,12 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 from playwright.sync_api import Browser, Locator, Page, expect, sync_playwright
 
+from elastickv import cli
 from tests.e2e.conftest import ClusterFactory
 from tests.kit.dynamo_node import client as dynamodb
 from tests.kit.local_cluster import LocalCluster, Node
@@ -164,6 +166,21 @@ def test_more_elements(page: Page) -> None:
     expect(value.get_by_text("element 149", exact=True)).to_be_visible()
 
 
+def test_a_value_that_is_too_large(page: Page, cluster: LocalCluster) -> None:
+    """The session continues, on the leader and on followers."""
+    with cluster.nodes[0].redis(password=PASSWORD, db=1) as client:
+        client.rpush("large", bytes(1 << 20))
+        for node in cluster.nodes:
+            api = f"http://{node.metrics_address}/console/api"
+            page.request.post(f"{api}/login", data={"user": "", "password": PASSWORD})
+            for commands, expected in (
+                ([["lrange", "large", "0", "-1"]] * 50, {"error": "the value has more than 8 MB"}),
+                ([["llen", "large"]], [1]),
+            ):
+                assert page.request.post(f"{api}/redis", data={"database": 1, "commands": commands}).json() == expected
+        client.delete("large")
+
+
 def test_the_largest_keys(page: Page) -> None:
     open_page(page, "redis/large/0")
     page.get_by_role("button", name="Find the largest keys").click()
@@ -245,3 +262,47 @@ def test_the_console_can_be_switched_off(make_cluster: ClusterFactory) -> None:
     assert node.http("/console/")[0] == 404
     assert node.http("/")[0] == 404
     assert node.http("/metrics")[0] == 200
+
+
+def test_an_access_key_for_some_tables(chromium: Browser, make_cluster: ClusterFactory, tmp_path: Path) -> None:
+    node = make_cluster(1, extra_flags=["--redisRequirePass", PASSWORD]).wait_for_leader()
+    fill(node)
+    (tmp_path / "secret").write_text(PASSWORD)
+    flags = [f"--address={node.address}", f"--raftDataDir={node.data_dir}", f"--secretFile={tmp_path / 'secret'}"]
+    for name in ("orders", "prices"):
+        assert cli.main(["access-key", "set", name, f"--tables={name}", *flags]) == 0
+    page = new_page(chromium)
+
+    def use_key(name: str) -> None:
+        page.get_by_label("Access key ID").fill(name)
+        page.get_by_label("Secret access key").fill(PASSWORD)
+        page.keyboard.press("Enter")
+
+    log_in(page, node)
+    open_page(page, "dynamodb")
+    use_key("prices")
+    page.get_by_label("Table name").fill("orders")
+    page.keyboard.press("Enter")
+    expect(page.get_by_role("alert")).to_contain_text("not authorized to perform: dynamodb:DescribeTable")
+    page.get_by_role("button", name="Change the access key").click()
+    use_key("orders")
+    expect(page.locator("tbody tr")).to_have_count(25)
+    page.close()
+
+
+def test_a_drill_on_a_hardened_node(chromium: Browser, make_cluster: ClusterFactory) -> None:
+    """The node does not trust its own machine. In a container, it can only write to its data directory."""
+    node = make_cluster(1, extra_flags=["--redisRequirePass", PASSWORD, "--grpcTrustMembers=false"]).wait_for_leader()
+    page = new_page(chromium)
+    log_in(page, node)
+    open_page(page, "reports")
+    page.get_by_role("button", name="Start a drill").click()
+    page.get_by_role("dialog").get_by_label("Your password").fill(PASSWORD)
+    page.get_by_role("button", name="Start", exact=True).click()
+    running = page.get_by_text("A drill is running.")
+    expect(running).to_be_visible()
+    assert any(node.data_dir.glob("drill-*.draft"))
+    expect(page.get_by_role("link", name="Drill from the console")).to_be_visible(timeout=250_000)
+    expect(running).to_have_count(0)
+    assert not any(node.data_dir.glob("drill-*"))
+    page.close()

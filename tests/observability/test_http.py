@@ -6,7 +6,9 @@ import asyncio
 import json
 from collections.abc import AsyncIterator, Awaitable, Callable
 from http import HTTPStatus
+from typing import Any
 
+import h11
 import pytest
 
 from elastickv.observability.health import HEALTHY, Health
@@ -222,3 +224,22 @@ async def test_the_console_gets_the_other_requests() -> None:
         assert len(seen) == 1
     finally:
         await server.close()
+
+
+async def test_headers_are_not_searched_once_for_each_header(monkeypatch: pytest.MonkeyPatch) -> None:
+    headers = type(h11.Request(method="GET", target="/", headers=[("host", "x")]).headers)
+    read, reads = headers.__getitem__, []
+
+    def counted(self: Any, index: int) -> object:
+        reads.append(index)
+        return read(self, index)
+
+    async def console(request: Request) -> Answer:
+        return Answer(HTTPStatus.OK, request.headers["a"].encode())
+
+    monkeypatch.setattr(headers, "__getitem__", counted)
+    server = MetricsServer(Metrics("n1", "a:1"), lambda: HEALTHY, lambda: HEALTHY, console=console)
+    reply = await ask(await server.start("127.0.0.1", 0), get("/console/", *["a: b"] * 500))
+    await server.close()
+    assert body_of(reply) == b", ".join([b"b"] * 500)
+    assert len(reads) < 20 * 500

@@ -10,6 +10,7 @@ const COLUMNS = 6;
 
 let tables = null, description = null;
 let items = null;           // the items of the current table or index
+let changing = null;        // while the user changes the access key: what the form shows as its error
 
 const ask = (operation, request) => call("dynamodb", {operation, request});
 
@@ -28,16 +29,29 @@ export function view(app, [name]) {
   tables ??= loader(app, allTables);
   description ??= loader(app, async (table) => (await ask("DescribeTable", {TableName: table})).Table);
   const {data, error} = tables.get();
-  if (error?.access_key) return accessKey(app, error);
-  return html`<div class="title"><h1>DynamoDB tables <span class="soft">${data ? count(data.length) : ""}</span></h1></div>
+  if (changing || error?.access_key) return accessKey(app, changing ?? error);
+  return html`<div class="title"><h1>DynamoDB tables <span class="soft">${data ? count(data.length) : ""}</span></h1>
+      <button class="plain" @click=${() => { changing = {}; app.redraw(); }}>Change the access key</button></div>
     <div class="browser ${name ? "selected" : ""}">
       <section class="keys">
-        ${error ? failure(error) : !data ? waiting : data.length ? html`<ul class="list">${data.map((table) => html`<li>
+        ${error?.message.includes("dynamodb:ListTables") ? tableName() : error ? failure(error) : !data ? waiting : data.length ? html`<ul class="list">${data.map((table) => html`<li>
           <a href="#/dynamodb/${encodeURIComponent(table)}" aria-current=${table === name ? "true" : nothing}><bdi>${table}</bdi></a></li>`)}</ul>`
           : html`<p class="soft">There are no tables.</p>`}</section>
       <section class="value">${name ? html`<a class="back" href="#/dynamodb">All tables</a>${details(app, name)}`
         : html`<p class="soft">Choose a table to see its items.</p>`}</section>
     </div>`;
+}
+
+/** As at AWS, only an access key for all tables may list them. */
+function tableName() {
+  function open(event) {
+    event.preventDefault();
+    location.hash = `#/dynamodb/${encodeURIComponent(new FormData(event.target).get("table").trim())}`;
+  }
+  return html`<p class="soft">Your access key may not list the tables. Enter the name of one that it may read.</p>
+    <form class="filters" @submit=${open}>
+      <input type="search" name="table" required aria-label="Table name" placeholder="Table name" spellcheck="false">
+      <button>Show</button></form>`;
 }
 
 function accessKey(app, error) {
@@ -46,18 +60,21 @@ function accessKey(app, error) {
     try {
       await call("access-key", Object.fromEntries(new FormData(event.target)));
       tables.forget();
+      description.forget();
+      items = changing = null;
     } catch (refused) {
       error.message = refused.message;
     }
     app.redraw();
   }
   return html`<section class="narrow"><h1>DynamoDB tables</h1>
-    <p>The DynamoDB API of this cluster needs an access key. The console keeps it until you log out.</p>
+    <p>Enter an access key for the DynamoDB API of this cluster. The console keeps it until you log out.</p>
     <form @submit=${use}>
       <label>Access key ID <input name="id" required autocomplete="off" spellcheck="false"></label>
       <label>Secret access key <input name="secret" type="password" required autocomplete="off"></label>
       <p class="error" role="alert">${error.message}</p>
-      <button class="primary">Show tables</button></form></section>`;
+      <button class="primary">Show tables</button>
+      ${changing ? html`<button type="button" @click=${() => { changing = null; app.redraw(); }}>Cancel</button>` : nothing}</form></section>`;
 }
 
 // ---- one table ------------------------------------------------------------------------------------------------------
