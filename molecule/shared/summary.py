@@ -47,7 +47,9 @@ def table(results: Sequence[Result]) -> list[str]:
     for result in results:
         gaps = [f"{result[gap]:.2f} s" if gap in result else "-" for gap in ("write_gap_seconds", "read_gap_seconds")]
         operations = str(result.get("operations", "-"))
-        rows.append((result["drill"], result["fault"], *gaps, operations, result["verdict"], alert(result.get("marks", []))))
+        rows.append(
+            (result["drill"], result["fault"], *gaps, operations, result["verdict"], alert(result.get("marks", [])))
+        )
     widths = [max(len(row[column]) for row in rows) for column in range(len(rows[0]))]
     return ["  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]
 

@@ -3,7 +3,7 @@
 Minutes are shortened to seconds. This shows how long each alert takes with the real rules (an hour; the table is in
 docs/monitoring.md):
 
-    ELASTICKV_REAL_MINUTES=1 pytest -m e2e -n 8 --dist load --timeout 5000 -rP tests/e2e/test_alerts.py | grep after
+    ELASTICKV_REAL_MINUTES=1 pytest -m e2e -n 3 --dist worksteal --timeout 5000 -rP tests/e2e/test_alerts.py | grep after
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ from contextlib import AbstractContextManager, ExitStack, contextmanager, suppre
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from typing import cast
 
 import pytest
 import redis
@@ -97,9 +98,9 @@ def repeated(work: Callable[[], object], pause: float) -> Iterator[None]:
 
 
 @contextmanager
-def requests(node: Node, *words: str, pause: float = 0.002) -> Iterator[None]:
-    """Send a command hundreds of times per second, or as often as possible without a pause."""
-    with node.redis(retry=None) as client, repeated(lambda: client.execute_command(*words), pause):
+def requests(node: Node, *words: str) -> Iterator[None]:
+    """Send a command ten times per second."""
+    with node.redis(retry=None) as client, repeated(lambda: client.execute_command(*words), pause=0.1):
         yield
 
 
@@ -122,29 +123,45 @@ def full_disk(world: World) -> Iterator[None]:
 
 
 @contextmanager
-def slow_disk_and_wrong_clock(world: World) -> Iterator[None]:
-    node, environment = world.cluster.followers()[0], world.cluster.environment
+def faulty_follower(world: World, **faults: str) -> Iterator[Node]:
+    """Run a follower with the faults of tests/kit/faulty_machine. Yields the leader."""
+    cluster = world.cluster
+    node, environment = cluster.followers()[0], cluster.environment
     path = os.pathsep.join([str(FAULTY_MACHINE), *filter(None, [environment.get("PYTHONPATH")])])
-    world.cluster.environment = {**environment, "PYTHONPATH": path, "SLOW_SYNC": "0.4", "WRONG_CLOCK": "2"}
+    cluster.environment = {**environment, "PYTHONPATH": path, **faults}
     node.restart()
-    world.cluster.environment = environment
-    with requests(world.cluster.wait_for_leader(), "SET", "key", "value"):
-        yield
-    node.restart()
+    cluster.environment = environment
+    yield cluster.wait_for_leader()
+    node.kill()
+    node.start()
 
 
 @contextmanager
-def slow_follower(world: World) -> Iterator[None]:
-    """One node hardly runs: it is stopped nearly all the time."""
-    leader = world.cluster.wait_for_leader()
+def slow_disk_and_wrong_clock(world: World) -> Iterator[None]:
+    with faulty_follower(world, SLOW_SYNC="0.4", WRONG_CLOCK="2") as leader, requests(leader, "SET", "key", "value"):
+        yield
+
+
+@contextmanager
+def hanging_disk(world: World) -> Iterator[None]:
+    with faulty_follower(world, SLOW_SYNC="0.1", HANGING_SYNC="1") as leader, leader.redis() as client:
+        # Each write is one log entry.
+        while not world.prometheus.query('ALERTS{alertname="ElastickvFollowerLags"}'):
+            for _ in range(500):
+                assert cast(int, client.incr("entries")) < 100_000
+        yield
+
+
+@contextmanager
+def stuttering_follower(world: World) -> Iterator[None]:
     node = world.cluster.followers()[0]
 
     def stop_and_go() -> None:
         node.pause()
-        time.sleep(9)
+        time.sleep(0.4)
         node.resume()
 
-    with repeated(stop_and_go, pause=0.02), requests(leader, "SET", "key", "value", pause=0):
+    with repeated(stop_and_go, pause=0.1):
         yield
 
 
@@ -213,7 +230,8 @@ Fault = Callable[[World], AbstractContextManager[None]]
         (full_disk, ["DiskFull", "DiskAlmostFull"]),
         (old_certificate, ["CertificateExpires"]),
         (slow_disk_and_wrong_clock, ["SlowLogSync", "ClockWrong"]),
-        (slow_follower, ["SlowNetwork", "FollowerLags"]),
+        (hanging_disk, ["FollowerLags"]),
+        (stuttering_follower, ["SlowNetwork"]),
         (too_little_memory, ["MaxmemoryReached"]),
         (too_many_connections, ["ConnectionsRefused"]),
         (leader_changes, ["LeaderChangesOften"]),
@@ -234,6 +252,7 @@ def test_a_fault_raises_alerts_and_its_repair_ends_them(world: World, fault: Fau
         world.cluster.wait_until(all_done, f"{'all' if fires else 'none'} of {', '.join(alerts)}", LONGEST)
         return seconds
 
+    world.cluster.wait_until_ready()
     with fault(world):
         raised = wait(True)
     cleared = wait(False)

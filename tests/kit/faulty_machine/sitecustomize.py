@@ -1,12 +1,13 @@
 """Lets a node run on a machine with a slow disk or a wrong clock, if this directory is in its PYTHONPATH.
 
 Python imports this module when it starts. SLOW_SYNC is the time that each fdatasync takes, and WRONG_CLOCK how far the
-clock is ahead, both in seconds.
+clock is ahead, both in seconds. With HANGING_SYNC, the syncs of the thread that writes the log never end.
 """
 
 from __future__ import annotations
 
 import os
+import threading
 import time
 from typing import Any
 
@@ -15,6 +16,8 @@ _sync, _now = os.fdatasync, time.time_ns
 
 def slow_sync(descriptor: Any) -> None:
     time.sleep(float(os.environ.get("SLOW_SYNC", "0")))
+    if "HANGING_SYNC" in os.environ and threading.current_thread() is not threading.main_thread():
+        threading.Event().wait()
     _sync(descriptor)
 
 
