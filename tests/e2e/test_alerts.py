@@ -3,7 +3,7 @@
 Minutes are shortened to seconds. This shows how long each alert takes with the real rules (an hour; the table is in
 docs/monitoring.md):
 
-    ELASTICKV_REAL_MINUTES=1 pytest -m e2e -n 3 --dist worksteal --timeout 5000 -rP tests/e2e/test_alerts.py | grep after
+    ELASTICKV_REAL_MINUTES=1 pytest -m e2e -n 3 --dist worksteal --timeout 5000 -rP tests/e2e/test_alerts.py
 """
 
 from __future__ import annotations

@@ -64,7 +64,7 @@
   when:
     - elastickv_firewall_client_networks | default([]) | length > 0
     - _elastickv_tls_mode == 'off'
-    - "'TLS' not in __elastickv_report_table.stdout | default('')"
+    - "'docs/tls.md' not in __elastickv_report_table.stdout | default('')"
 
 - name: Write the status to a file
   when: elastickv_report_file | length > 0
