@@ -172,9 +172,12 @@ def follow(directory: Path, addresses: Sequence[str], schedule: Schedule, creden
     """
     directory.mkdir(parents=True, exist_ok=True)
     while True:
-        with (directory / _LOCK).open("w") as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX)
-            _follow_until_error(directory, addresses, schedule, credentials)
+        try:
+            with (directory / _LOCK).open("w") as lock:
+                fcntl.flock(lock, fcntl.LOCK_EX)
+                _follow_until_error(directory, addresses, schedule, credentials)
+        except OSError as error:
+            _log.warning("the archive cannot be locked: %s", error)
         time.sleep(_RETRY_SECONDS)
 
 

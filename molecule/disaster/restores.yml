@@ -58,9 +58,13 @@
       ansible.builtin.include_tasks: ../shared/tasks/state.yml
 
     - name: Wait until the machines archive the new cluster
-      ansible.builtin.wait_for:
-        path: "{{ molecule_archive }}/status.json"
-        timeout: 60
+      ansible.builtin.find:
+        paths: "{{ molecule_archive }}"
+        patterns: "*.backup"
+      register: molecule_backups
+      until: molecule_backups.matched > 0
+      retries: 45
+      delay: 2
       delegate_to: localhost
       run_once: true
 

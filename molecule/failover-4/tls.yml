@@ -56,6 +56,7 @@
     - name: Check that the containers and the term are the same
       ansible.builtin.assert:
         that: molecule_state == molecule_before
+        fail_msg: "before: {{ molecule_before }}; now: {{ molecule_state }}"
         quiet: true
       run_once: true
 

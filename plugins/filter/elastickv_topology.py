@@ -38,7 +38,7 @@ def topology(hosts: Sequence[str], hostvars: Mapping[str, Any]) -> list[Node]:
                 "container": str(own.get("elastickv_container_name") or "elastickv"),
                 "data_path": str(own.get("elastickv_data_path") or "/var/lib/elastickv"),
                 "config_path": str(own.get("elastickv_config_path") or "/etc/elastickv"),
-                "tls_name": str(own.get("elastickv_extra_flags", {}).get("tlsNodeName") or "elastickv-node"),
+                "tls_name": str((own.get("elastickv_extra_flags") or {}).get("tlsNodeName") or "elastickv-node"),
             }
         )
     return nodes
