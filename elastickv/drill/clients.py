@@ -22,7 +22,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, TypeAlias
 
-from redis.asyncio.connection import Connection, SSLConnection
+from redis.asyncio.connection import Connection, RedisSSLContext, SSLConnection
 from redis.asyncio.retry import Retry
 from redis.backoff import NoBackoff
 from redis.exceptions import AuthenticationError, RedisError
@@ -98,6 +98,13 @@ class Shared:
     """How often which error occurred, by node and text."""
     avoided: dict[str, float] = field(default_factory=dict)
     """Until when nodes are avoided, in the time of the event loop, because they did not accept a connection."""
+    tls_context: RedisSSLContext | None = field(init=False, default=None)
+    """All connections share it. Creating one blocks the other clients, which would report this as an interruption."""
+
+    def __post_init__(self) -> None:
+        if self.tls:
+            self.tls_context = SSLConnection(**self.tls).ssl_context
+            self.tls_context.get()
 
 
 class Client:
@@ -172,8 +179,9 @@ class Client:
             retry=Retry(NoBackoff(), 0),
             protocol=2,
             decode_responses=True,
-            **self._shared.tls,
         )
+        if isinstance(connection, SSLConnection) and self._shared.tls_context:
+            connection.ssl_context = self._shared.tls_context
         try:
             async with asyncio.timeout(CONNECT_SECONDS):
                 await connection.connect()  # type: ignore[no-untyped-call]  # not annotated in redis-py
