@@ -14,11 +14,11 @@ from typing import Any
 _sync, _now = os.fdatasync, time.time_ns
 
 
-def slow_sync(descriptor: Any) -> None:
+def slow_sync(fd: Any) -> None:
     time.sleep(float(os.environ.get("SLOW_SYNC", "0")))
     if "HANGING_SYNC" in os.environ and threading.current_thread() is not threading.main_thread():
         threading.Event().wait()
-    _sync(descriptor)
+    _sync(fd)
 
 
 def wrong_clock() -> int:
