@@ -7,7 +7,6 @@ import os
 import socket
 import subprocess
 import sys
-import tarfile
 import time
 from pathlib import Path
 from typing import Any
@@ -321,8 +320,7 @@ def test_a_bundle_has_the_output_of_commands_without_secrets(tmp_path: Path) -> 
         loaded.main()
     ansible.exit_json.assert_called_once_with(changed=True, failed_commands=["missing.txt", "slow.txt", "failed.txt"])
     assert (tmp_path / "n1.tar.gz").stat().st_mode & 0o777 == 0o600
-    with tarfile.open(tmp_path / "n1.tar.gz") as archive:
-        archive.extractall(tmp_path, filter="data")
+    subprocess.run(["tar", "-xf", "n1.tar.gz"], cwd=tmp_path, check=True)
     found = {name: (tmp_path / "n1" / name).read_text() for name in commands}
     assert found["log.txt"] == "admin uses ********, ********, ********\n"
     assert "No such file" in found["missing.txt"]
