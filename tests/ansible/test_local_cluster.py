@@ -15,7 +15,6 @@ import re
 import shutil
 import subprocess
 import sys
-import tarfile
 import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -223,8 +222,7 @@ def test_a_cluster_from_nothing_to_nothing(site: Site) -> None:
     site.play("playbooks/bundle.yml", elastickv_bundle_path=str(site.root / "bundles"))
     for node in NODES:
         (archive,) = site.root.glob(f"bundles/*/{node}.tar.gz")
-        with tarfile.open(archive) as opened:
-            opened.extractall(archive.parent, filter="data")
+        subprocess.run(["tar", "-xf", archive.name], cwd=archive.parent, check=True)
         bundle = {file.name: file.read_text() for file in (archive.parent / node).iterdir()}
         assert '"message": "' in bundle["log.txt"]
         assert "--raftId" in bundle["container.json"]
