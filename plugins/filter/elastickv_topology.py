@@ -354,7 +354,7 @@ def _firewall(host: str, own: Mapping[str, Any]) -> list[str]:
     if str(own.get("elastickv_firewall_enabled", False)).lower() not in ("true", "yes", "1"):
         return []
     texts = []
-    lists = {name: own.get(f"elastickv_firewall_{name}_networks") or [] for name in ("admin", "client")}
+    lists = {name: own.get(f"elastickv_firewall_{name}_networks") or [] for name in ("admin", "client", "monitoring")}
     for name, networks in lists.items():
         for network in networks:
             try:
