@@ -86,7 +86,7 @@ lint: $(READY) ## run ruff
 .PHONY: types
 types: $(READY) ## run mypy --strict
 	@mypy
-	@MYPYPATH=images mypy images/*.py molecule/node/make.py molecule/shared/summary.py
+	@MYPYPATH=images mypy images/*.py molecule/node/make.py molecule/node/python/*.py molecule/shared/summary.py
 
 .PHONY: imports
 imports: $(READY) ## check which packages import which

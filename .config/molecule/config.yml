@@ -6,6 +6,9 @@ dependency:
   name: galaxy
   enabled: false
 ansible:
+  env:
+    # For sitecustomize.py, which makes Ansible's modules faster.
+    PYTHONPATH: ${MOLECULE_PROJECT_DIRECTORY}/molecule/node/python
   executor:
     backend: ansible-playbook
   cfg:

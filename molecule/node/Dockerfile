@@ -26,6 +26,7 @@ RUN set -eu; \
 # The scenario mounts its SSH keys at /etc/molecule.
 RUN printf '%s\n' 'HostKey /etc/molecule/host_key' 'AuthorizedKeysFile /etc/molecule/login.pub' 'StrictModes no' \
         'UseDNS no' 'MaxSessions 100' 'MaxStartups 100' > /etc/ssh/sshd_config.d/molecule.conf
+COPY sitecustomize.py /etc/python3.11/
 COPY init.sh /init.sh
 STOPSIGNAL SIGRTMIN+3
 CMD ["/bin/sh", "/init.sh"]

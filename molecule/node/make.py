@@ -40,14 +40,15 @@ LOCK = ROOT / "build" / "molecule" / "lock"
 
 def machine() -> None:
     base = build.run("docker", "image", "inspect", "--format", "{{.Id}}", build.BASE).strip()
-    files = [HERE / "Dockerfile", HERE / "init.sh"]
+    files = [HERE / "Dockerfile", HERE / "init.sh", HERE / "python" / "sitecustomize.py"]
     inputs = build.digest(base.encode(), *(file.read_bytes() for file in files))
     if build.inputs_of(MACHINE).strip() == inputs:
         build.say(f"{MACHINE} is up to date")
         return
     build.say(f"building {MACHINE} with Debian's packages")
     with tempfile.TemporaryDirectory(prefix="elastickv-machine-") as context:
-        shutil.copy2(HERE / "init.sh", context)
+        for file in files:
+            shutil.copy2(file, context)
         build.docker_build(HERE / "Dockerfile", [MACHINE], Path(context), inputs, BASE=build.BASE)
 
 

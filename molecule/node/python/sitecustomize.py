@@ -1,0 +1,36 @@
+"""Saves more than half of the processor time of Ansible's modules in the scenarios, whose machines share a few cores.
+
+Each task starts a Python that compiles the module and its libraries from a ZIP archive. This file lets Python keep the
+compiled code, and collect garbage less often. The machines and the controller of the scenarios load it.
+"""
+
+import gc
+import marshal
+import os
+import zipimport
+from contextlib import suppress
+from hashlib import sha256
+from importlib.util import MAGIC_NUMBER
+from pathlib import Path
+from types import CodeType
+
+
+def compile_once(path: str, source: bytes) -> CodeType:
+    # The directory of the archive is different for each task.
+    name = path.rpartition(".zip/")[2]
+    file = Path.home() / ".cache" / "molecule-modules" / sha256(MAGIC_NUMBER + name.encode() + source).hexdigest()
+    with suppress(OSError):
+        cached: CodeType = marshal.loads(file.read_bytes())
+        return cached
+    code = compile(source, name, "exec", dont_inherit=True)
+    with suppress(OSError):
+        file.parent.mkdir(parents=True, exist_ok=True)
+        draft = file.with_suffix(f".{os.getpid()}")
+        draft.write_bytes(marshal.dumps(code))
+        draft.rename(file)
+    return code
+
+
+gc.set_threshold(200_000)
+# This function is not public. If another version of Python does not call it, the modules are only slower.
+vars(zipimport)["_compile_source"] = compile_once
