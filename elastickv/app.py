@@ -25,7 +25,7 @@ import uvloop
 
 from elastickv import __version__, allocator
 from elastickv.clock import SystemClock
-from elastickv.config import Address, Settings, TlsSettings, UsageError
+from elastickv.config import WITHOUT_TLS, Address, Settings, TlsSettings, UsageError
 from elastickv.console.cluster import Cluster
 from elastickv.console.drills import Drills
 from elastickv.console.figures import Loads, NodeFigures, Recorder
@@ -111,7 +111,8 @@ class Node:
         self.group = Group(self.replica, self.transport)
         clock = self.replica.clock
         self.store = GroupStore(self.group)
-        self.control = GroupControl(self.group, self.request_stop, settings.warnings, self._facts)
+        self._warnings = list(settings.warnings)
+        self.control = GroupControl(self.group, self.request_stop, self._warnings, self._facts)
         self.grpc_counts = GrpcCounts()
         self._contact_limit = 3 * raft.election_timeout
         self.grpc = GrpcServer(
@@ -125,7 +126,7 @@ class Node:
             figures=self._figures,
             secret=lambda: self.data_dir.cluster_secret,
             client=self.port.client,
-            roles=self.port.roles,
+            certificate=self.port.certificate,
             tls=self.tls,
         )
         self.databases = Databases(self.replica.view, settings.redis.databases, random.Random(rng.getrandbits(64)))
@@ -170,6 +171,19 @@ class Node:
             self.metrics, self._live, self._ready, token=settings.metrics.token, tls=self.tls, console=self.console
         )
         self._background: asyncio.Task[None] | None = None
+        self._check_encryption()
+
+    def _check_encryption(self) -> None:
+        """Warn once in the log, and in the status as long as TLS is missing. Users and access keys may change."""
+        lacks_tls = self.tls is None and self.settings.lacks_tls(
+            redis_passwords=any(user.passwords for user in self.redis.state.users.all.values()),
+            access_keys=self.dynamo.context.router.verify is not None,
+        )
+        if lacks_tls and WITHOUT_TLS not in self._warnings:
+            self._warnings.append(WITHOUT_TLS)
+            _log.warning(WITHOUT_TLS)
+        elif not lacks_tls and WITHOUT_TLS in self._warnings:
+            self._warnings.remove(WITHOUT_TLS)
 
     def _on_fatal(self, reason: str) -> None:
         self.failed = reason
@@ -417,11 +431,14 @@ class Node:
             _log.warning("%s; the node runs without it, because --metricsAddress was not set", message)
 
     async def _clean_up(self) -> None:
-        """Delete expired keys, and what FLUSHDB and deleted collections left behind. Only the leader does this."""
+        """Delete expired keys, and what FLUSHDB and deleted collections left behind. Only the leader does this.
+
+        Every node also checks whether it needs TLS by now."""
         databases = self.databases
         while True:
             await asyncio.sleep(0.1)
             try:
+                self._check_encryption()
                 while self.store.serving and not self.group.executor.refusal:
                     expired = await self.redis.expire(200)
                     purged = await self.store.execute(lambda view: databases.clearing.purge(1000))

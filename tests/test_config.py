@@ -661,9 +661,17 @@ def test_errors_shorten_long_values_and_escape_control_characters() -> None:
         "--address={host}:1 --grpcTokensFile={file}",
     ],
 )
-@pytest.mark.parametrize(("host", "expected"), [("10.0.0.11", 1), ("127.0.0.11", 0)])
-def test_secrets_without_tls_cause_one_warning(flags: str, host: str, expected: int, tmp_path: Path) -> None:
+@pytest.mark.parametrize(("host", "expected"), [("10.0.0.11", True), ("127.0.0.11", False)])
+def test_secrets_need_tls(flags: str, host: str, expected: bool, tmp_path: Path) -> None:
     file = tmp_path / "tokens"
     file.write_text("a-token-of-a-client read\n")
     found = settings(*flags.format(host=host, file=file).split())
-    assert sum("without encryption" in warning for warning in found.warnings) == expected
+    assert found.lacks_tls() is expected
+
+
+def test_stored_secrets_and_remote_clients_need_tls() -> None:
+    assert not settings(*GUIDE_N1).lacks_tls()
+    assert settings(*GUIDE_N1).lacks_tls(redis_passwords=True)
+    assert settings("--dynamoAddress=10.0.0.11:8000").lacks_tls(access_keys=True)
+    assert settings(*GUIDE_N1, "--remoteClients=true").lacks_tls()
+    assert not settings().lacks_tls(redis_passwords=True, access_keys=True), "on loopback"

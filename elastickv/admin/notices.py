@@ -79,8 +79,9 @@ REMEDIES: Final = (
     (r"clock: ", "", "timedatectl set-ntp true"),
     (
         r"passwords and data are sent without encryption, ",
-        "",
-        f"{SITE} -e elastickv_tls=true",
+        "Set `elastickv_tls: true` in the inventory, and run this command. When all clients use TLS, run it again "
+        "without -e.",
+        f"{SITE} -e elastickv_tls_required=false",
     ),
 )
 """What to do about a problem or warning whose text begins like this."""

@@ -30,6 +30,7 @@ from elastickv.config.load import FLAGS, SECTIONS, load
 from elastickv.config.reference import flag_lines, help_text, markdown
 from elastickv.config.settings import (
     SINGLE_NODE_ID,
+    WITHOUT_TLS,
     DynamoSettings,
     GrpcSettings,
     LogSettings,
@@ -55,6 +56,7 @@ __all__ = [
     "SECTIONS",
     "SINGLE_NODE_ID",
     "STRING",
+    "WITHOUT_TLS",
     "Address",
     "DynamoSettings",
     "Flag",

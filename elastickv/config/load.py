@@ -346,11 +346,3 @@ def _probable_mistakes(settings: Settings) -> Iterator[str]:
             f"the other members cannot reach the Redis listener at {settings.redis.address}: while this node is the "
             "leader, their clients get errors; set --redisAddress to an address like that of --address"
         )
-    listeners = (
-        (settings.redis.address, settings.redis.require_pass),
-        (settings.dynamo.address, settings.dynamo.credentials_file),
-        (settings.grpc.address, settings.grpc.tokens_file),
-        (settings.metrics.address, settings.metrics.token),
-    )
-    if settings.tls.mode == "off" and any(secret and address and not address.loopback for address, secret in listeners):
-        yield "passwords and data are sent without encryption, because --tls is not set; see docs/tls.md"

@@ -383,6 +383,13 @@ class TlsSettings:
         "no",
         "whether clients need a certificate, as with tls-auth-clients in redis.conf. Nodes always need one",
     )
+    remote_clients: bool = flag(
+        "remoteClients",
+        BOOLEAN,
+        "false",
+        "clients connect from other machines than those of the members. The only effect is a warning while --tls is "
+        "off. The playbooks set it if there are elastickv_firewall_client_networks",
+    )
 
     @property
     def files(self) -> tuple[Path, Path, Path] | None:
@@ -442,7 +449,7 @@ class LogSettings:
         OPTIONAL_PATH,
         "",
         "file for the audit log, with one JSON object per line: who has changed members, users, settings or "
-        "credentials. By default, these lines are in the log, with the logger audit",
+        "credentials. By default, these lines are in the log, with the logger audit, regardless of --logLevel",
     )
 
 
@@ -488,6 +495,9 @@ class NodeSettings:
     )
 
 
+WITHOUT_TLS = "passwords and data are sent without encryption, because --tls is not set; see docs/tls.md"
+
+
 @dataclass(frozen=True, slots=True)
 class Settings:
     raft: RaftSettings = field(default_factory=RaftSettings)
@@ -511,6 +521,17 @@ class Settings:
     def dynamo_for_members(self) -> str:
         """The same for DynamoDB."""
         return self._for_members(self.dynamo.address, self.raft.dynamo_map)
+
+    def lacks_tls(self, *, redis_passwords: bool = False, access_keys: bool = False) -> bool:
+        """Whether the node should warn with WITHOUT_TLS. The arguments say what is stored in the cluster."""
+        listeners = (
+            (self.redis.address, self.redis.require_pass or redis_passwords),
+            (self.dynamo.address, self.dynamo.credentials_file or access_keys),
+            (self.grpc.address, self.grpc.tokens_file),
+            (self.metrics.address, self.metrics.token),
+        )
+        sends_secrets = any(secret and address and not address.loopback for address, secret in listeners)
+        return self.tls.mode == "off" and (sends_secrets or self.tls.remote_clients)
 
     def _for_members(self, listener: Address, known: Mapping[str, str]) -> str:
         own = self.grpc.address

@@ -36,6 +36,7 @@ from elastickv.config import UsageError, parse_address
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.errors import Context
 from elastickv.kv.ports import ClusterControl
+from elastickv.network.tls import Certificate
 from elastickv.observability import audit
 
 _RAFT_ADMIN: Final = (
@@ -99,15 +100,15 @@ class Access:
         control: ClusterControl,
         client: Callable[[str], str],
         *,
-        roles: Callable[[str], frozenset[str]] = lambda _: frozenset(),
+        certificate: Callable[[str], Certificate] = lambda _: Certificate(),
         trust_members: bool = True,
         direct: bool = True,
     ) -> None:
-        """`direct` is False if all clients must use the port of `--address`, because it requires TLS. `roles` returns
-        the roles in the certificate of a client, for the name that gRPC gives its connection."""
+        """`direct` is False if all clients must use the port of `--address`, because it requires TLS. `certificate`
+        returns the certificate of a client, for the name that gRPC gives its connection."""
         self.tokens: Tokens | None = None
         """The tokens of clients. With None, everybody may use RawKV."""
-        self._roles = roles
+        self._certificate = certificate
         self._secret = secret
         self._client = client
         self._control = control
@@ -155,7 +156,14 @@ class Access:
             for field in request.DESCRIPTOR.fields:
                 if field.name in details and field.GetOptions().debug_redact:
                     details[field.name] = "[REDACTED]"
-            audit.record(path.rpartition("/")[2], details, client=self._client(context.peer()))
+            role = "member"
+            if self._knows_secret(path, context):
+                role = "cluster secret"
+            elif self._has_role("admin", context):
+                role = "admin"
+            peer = context.peer()
+            names = ", ".join(self._certificate(peer).names)
+            audit.record(path.rpartition("/")[2], details, client=self._client(peer), role=role, certificate=names)
 
     def _knows_secret(self, path: str, context: Context) -> bool:
         secret = self._secret()
@@ -167,7 +175,7 @@ class Access:
     def _has_role(self, role: str, context: Context) -> bool:
         """Whether the caller has this role or one with more rights."""
         tokens = self.tokens or {}
-        known = {tokens.get(_hash(given), "") for given in _given(context)} | self._roles(context.peer())
+        known = {tokens.get(_hash(given), "") for given in _given(context)} | self._certificate(context.peer()).roles
         return not known.isdisjoint(ROLES[ROLES.index(role) :])
 
     async def _is_member(self, client: str) -> bool:

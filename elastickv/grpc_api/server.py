@@ -36,7 +36,7 @@ from elastickv.grpc_api.raw_kv import RawKv
 from elastickv.grpc_api.raw_purge import RawPurge
 from elastickv.grpc_api.reflection import V1_SERVICE, V1ALPHA_SERVICE, Reflection
 from elastickv.kv.ports import ClusterControl, Store
-from elastickv.network.tls import Tls
+from elastickv.network.tls import Certificate, Tls
 from elastickv.pb import console_pb2, distribution_pb2, dynamodb_pb2, raftadmin_pb2, rawkv_pb2
 
 log = logging.getLogger(__name__)
@@ -65,7 +65,7 @@ class GrpcServer:
         figures: Figures = no_figures,
         secret: Callable[[], bytes] = lambda: b"",
         client: Callable[[str], str] = client_of_grpc,
-        roles: Callable[[str], frozenset[str]] = lambda _: frozenset(),
+        certificate: Callable[[str], Certificate] = lambda _: Certificate(),
         tls: Tls | None = None,
     ) -> None:
         """
@@ -76,14 +76,16 @@ class GrpcServer:
         - `figures` returns what the web consoles of all members show of this node.
         - `secret` returns the cluster secret, or nothing while the node has none.
         - `client` returns the address of a client, such as 10.0.0.1:4711, for the name that gRPC gives its connection,
-          and `roles` the roles in its certificate.
+          and `certificate` its certificate.
         """
         self._settings = settings
         self._finished = finished
         limits = replace(admin_limits or AdminLimits(), request_timeout=request_timeout)
         self._futures = Futures(clock or SystemClock())
         direct = tls is None or not tls.required
-        self._access = Access(secret, control, client, roles=roles, trust_members=settings.trust_members, direct=direct)
+        self._access = Access(
+            secret, control, client, certificate=certificate, trust_members=settings.trust_members, direct=direct
+        )
         self.use_tokens(self.read_tokens())
         self._forwarder = Forwarder(
             store,

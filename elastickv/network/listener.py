@@ -20,6 +20,8 @@ SILENCE_SECONDS: Final = 10.0
 HANDSHAKE_SECONDS: Final = 10.0
 SHUTDOWN_SECONDS: Final = 1.0
 """How long a closed TLS connection waits for the client to close it, too."""
+REPORT_SECONDS: Final = 1.0
+"""The log has at most one line about refused clients in this time, so that strangers cannot flood it."""
 TLS_REQUIRED: Final = (
     b"HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nContent-Length: 23\r\nConnection: close\r\n\r\n"
     b"This port requires TLS\n"
@@ -116,7 +118,7 @@ class Listener:
             uses_tls = first == _HANDSHAKE
             if tls.required and not uses_tls:
                 connection.send(self._refusal)
-                self._report(address, "it does not use TLS")
+                self.report(address, "it does not use TLS")
                 return
             if uses_tls:
                 async with self._turn:
@@ -133,7 +135,7 @@ class Listener:
                 await self._loop.connect_accepted_socket(self._protocol, connection)
             accepted = True
         except OSError as error:
-            self._report(address, reason_of(error))
+            self.report(address, reason_of(error))
         finally:
             if not accepted:
                 connection.close()
@@ -152,10 +154,10 @@ class Listener:
         finally:
             self._loop.remove_reader(connection)
 
-    def _report(self, address: Any, reason: str) -> None:
-        """Log why a client was refused, at most once a second."""
+    def report(self, address: Any, reason: str) -> None:
+        """Log why a client was refused, at most once in REPORT_SECONDS."""
         now = self._loop.time()
-        if now - self._reported_at >= 1:
+        if now - self._reported_at >= REPORT_SECONDS:
             self._reported_at = now
             log.warning("a client was refused: %s", reason, extra={"client": str(address[0]), "port": self._port})
 

@@ -54,6 +54,16 @@ class TlsFiles:
     """The certificates of the trusted authorities. While one replaces another, the file contains both."""
 
 
+@dataclass(frozen=True, slots=True)
+class Certificate:
+    """What the certificate of a gRPC client says. It is empty if the client has none."""
+
+    names: tuple[str, ...] = ()
+    """The common name and the DNS names."""
+    roles: frozenset[str] = frozenset()
+    """Contains `admin` if one of the DNS names is admin.elastickv-node."""
+
+
 class Tls:
     def __init__(
         self,
@@ -117,12 +127,13 @@ class Tls:
     def _has_names(self, certificate: Mapping[str, Any], node_id: str) -> bool:
         return {self.node_name, node_id or self.node_name} <= _names(certificate)
 
-    def roles(self, transport: asyncio.BaseTransport) -> frozenset[str]:
-        """Return the roles of a gRPC client: `admin` if its certificate contains the name admin.elastickv-node."""
-        names = _names(transport.get_extra_info("peercert") or {})
-        return frozenset(
-            name.removesuffix(f".{self.node_name}") for name in names if name.endswith(f".{self.node_name}")
-        )
+    def certificate(self, transport: asyncio.BaseTransport) -> Certificate:
+        """Return the certificate of the other side of a connection."""
+        certificate = transport.get_extra_info("peercert") or {}
+        names, suffix = _names(certificate), f".{self.node_name}"
+        common = {value for part in certificate.get("subject", ()) for kind, value in part if kind == "commonName"}
+        roles = frozenset(name.removesuffix(suffix) for name in names if name.endswith(suffix))
+        return Certificate(tuple(sorted(common | names)), roles)
 
     def connection_options(self) -> dict[str, Any]:
         """The parameters `ssl` and `server_hostname` for connections to other nodes."""

@@ -14,12 +14,13 @@ from pathlib import Path
 from elastickv.observability.logs import JsonFormatter
 
 log = logging.getLogger("elastickv.audit")
+log.setLevel(logging.INFO)  # regardless of --logLevel
 
 
-def record(action: str, details: Mapping[str, object], *, client: str = "", user: str = "") -> None:
-    """Record a change: the address of the client, its Redis user if it has one, and what has changed."""
-    who = {name: value for name, value in (("client", client), ("user", user)) if value}
-    log.info(action, extra={**who, "details": details})
+def record(action: str, details: Mapping[str, object], **who: str) -> None:
+    """Record what has changed, and who has done it: the address of the `client`, and its Redis `user`, or its `role`
+    and `certificate` in gRPC. Empty values are left out."""
+    log.info(action, extra={**{name: value for name, value in who.items() if value}, "details": details})
 
 
 def open_file(path: Path, node: str) -> None:
@@ -27,5 +28,4 @@ def open_file(path: Path, node: str) -> None:
     handler = WatchedFileHandler(path, encoding="utf-8")
     handler.setFormatter(JsonFormatter(node))
     log.addHandler(handler)
-    log.setLevel(logging.INFO)  # regardless of --logLevel
     log.propagate = False

@@ -15,7 +15,7 @@ from typing import Final, cast
 from elastickv.config import Address
 from elastickv.network.descriptors import are_scarce
 from elastickv.network.listener import Listener
-from elastickv.network.tls import Port, Tls
+from elastickv.network.tls import Certificate, Port, Tls
 from elastickv.transport.packets import PREFACE, set_keepalive
 
 logger = logging.getLogger(__name__)
@@ -37,8 +37,8 @@ class SharedPort:
         self._listener = Listener(lambda: _NewConnection(self), tls, Port.NODES)
         self.clients: dict[int, str] = {}
         """The addresses of the connected gRPC clients. The key is the port from which this one connects to gRPC."""
-        self._roles: dict[int, frozenset[str]] = {}
-        """The roles in their certificates, with the same keys."""
+        self._certificates: dict[int, Certificate] = {}
+        """Their certificates, with the same keys."""
         self.silent: set[asyncio.Transport] = set()
         """Connections whose first bytes have not arrived yet."""
         self.closed = False
@@ -61,9 +61,9 @@ class SharedPort:
         """
         return self.clients.get(_port(grpc_peer), "")
 
-    def roles(self, grpc_peer: str) -> frozenset[str]:
-        """Return the roles in the certificate of this client."""
-        return self._roles.get(_port(grpc_peer), frozenset())
+    def certificate(self, grpc_peer: str) -> Certificate:
+        """Return the certificate of this client."""
+        return self._certificates.get(_port(grpc_peer), Certificate())
 
     def close(self) -> None:
         """Accept no new connections, and close those that have sent nothing."""
@@ -71,6 +71,14 @@ class SharedPort:
         self._listener.close()
         for transport in self.silent:
             transport.abort()
+
+    def admits_node(self, transport: asyncio.Transport) -> bool:
+        """Whether this connection may be that of a node. If not, the reason is logged."""
+        if self._tls is None or self._tls.is_node(transport):
+            return True
+        address = transport.get_extra_info("peername") or ("", 0)
+        self._listener.report(address, "its certificate does not contain --tlsNodeName")
+        return False
 
     def pass_to_grpc(self, client: asyncio.Transport, first: bytes) -> None:
         if not self._grpc_port:
@@ -104,8 +112,8 @@ class SharedPort:
         host, client_port = (client.get_extra_info("peername") or ("", 0))[:2]
         self.clients[port] = str(Address(host, client_port))
         if self._tls is not None:
-            self._roles[port] = self._tls.roles(client)
-        inside.on_lost = lambda: (self.clients.pop(port, None), self._roles.pop(port, None))
+            self._certificates[port] = self._tls.certificate(client)
+        inside.on_lost = lambda: (self.clients.pop(port, None), self._certificates.pop(port, None))
         outside.other = inside
         if client.is_closing():
             transport.close()
@@ -141,6 +149,9 @@ class _NewConnection(asyncio.Protocol):
         self._port.silent.discard(self._transport)
         if not self._received.startswith(PREFACE):
             self._port.pass_to_grpc(self._transport, self._received)
+            return
+        if not self._port.admits_node(self._transport):
+            self._transport.abort()
             return
         protocol = self._port.accept_node()
         self._transport.set_protocol(protocol)

@@ -139,9 +139,6 @@ class TcpTransport:
         try:
             if running is None:
                 return
-            if not stream.is_node():
-                logger.warning("a connection was refused: its certificate does not contain --tlsNodeName")
-                return
             async with asyncio.timeout(self.settings.connect_seconds):
                 purpose = await stream.read()
             if purpose == MESSAGES:

@@ -144,6 +144,8 @@ def flags(node: Node, settings: Mapping[str, Any]) -> list[str]:
             f"--tls={settings['tls']}",
             *(f"--tls{name.title()}File={path}" for name, path in TLS_FILES.items()),
         ]
+    elif settings.get("client_networks"):
+        command.append("--remoteClients=true")
     for name, value in sorted((settings.get("extra") or {}).items()):
         command.append(f"--{name}={str(value).lower() if isinstance(value, bool) else value}")
     if settings.get("bootstrap"):
@@ -174,6 +176,23 @@ def tls_steps(hosts: Sequence[str], hostvars: Mapping[str, Any], wanted: str) ->
         {host: TLS_MODES[last if step == last else choose(present.get(host, step), step)] for host in hosts}
         for step in steps
     ]
+
+
+def tls_refusals(steps: Sequence[Mapping[str, str]], tls: bool, required: bool) -> list[str]:
+    """Refuse `tls_steps` that would disconnect clients. The flags are elastickv_tls and elastickv_tls_required."""
+    if tls and required and len(steps) > 1:
+        return [
+            "clients that do not use TLS yet would be refused. Add -e elastickv_tls_required=false to this command. "
+            "When all clients use TLS, run it again without this option"
+        ]
+    # There are three steps from require to off, and two from prefer. With two, `required` shows whether the operator
+    # follows docs/tls.md, or has only forgotten elastickv_tls.
+    if not tls and len(steps) > (1 if required else 2):
+        return [
+            "the nodes use TLS, but elastickv_tls is false, so clients that use TLS would lose their connections. Set "
+            "elastickv_tls: true in the inventory. To turn TLS off, follow the steps in docs/tls.md"
+        ]
+    return []
 
 
 # ---- problems -------------------------------------------------------------------------------------------------------
@@ -474,6 +493,7 @@ class FilterModule:
             "elastickv_flags": flags,
             "elastickv_tls_client": tls_client,
             "elastickv_tls_environment": tls_environment,
+            "elastickv_tls_refusals": tls_refusals,
             "elastickv_tls_steps": tls_steps,
             "elastickv_static_problems": static_problems,
             "elastickv_static_warnings": static_warnings,

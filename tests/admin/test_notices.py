@@ -10,6 +10,7 @@ import pytest
 
 from elastickv.admin.cluster import problems
 from elastickv.admin.notices import PROBLEM, WARNING, notice, notices
+from elastickv.config import WITHOUT_TLS
 from tests.admin.test_cluster import report, silent, three
 
 NOW = 1_800_000_000.0
@@ -73,3 +74,10 @@ def test_each_documented_problem_has_a_remedy() -> None:
             continue  # that text says what to do, and the right command depends on the cause
         found = notice(WARNING, text) if text.startswith("clock: ") else notice(PROBLEM, f"n2 reports: {text} ")
         assert found.remedy or found.command, text
+
+
+def test_nodes_without_tls_cause_one_warning_with_the_first_step_to_tls() -> None:
+    reports = three(**{name: report(name, warnings=[WITHOUT_TLS]) for name in ("n2", "n3")})
+    (found,) = notices(reports, [], NOW)
+    assert "`elastickv_tls: true` in the inventory" in found.remedy
+    assert found.command.endswith("site.yml -e elastickv_tls_required=false")

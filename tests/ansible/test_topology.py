@@ -305,6 +305,37 @@ def test_a_running_cluster_changes_to_tls_in_steps(present: str, wanted: str, st
     ]
 
 
+@pytest.mark.parametrize(
+    ("present", "tls", "required", "refusal"),
+    [
+        ("off", False, True, ""),
+        ("off", True, True, "Add -e elastickv_tls_required=false"),
+        ("off", True, False, ""),
+        ("prefer", True, True, ""),
+        ("require", False, True, "Set elastickv_tls: true"),
+        ("require", False, False, "Set elastickv_tls: true"),
+        ("prefer", False, True, "Set elastickv_tls: true"),
+        # The way back in docs/tls.md.
+        ("require", True, False, ""),
+        ("prefer", False, False, ""),
+    ],
+)
+def test_a_change_of_tls_must_not_disconnect_clients(present: str, tls: bool, required: bool, refusal: str) -> None:
+    hostvars = {"n1": {"__elastickv_container": {"container": {"Args": [f"--tls={present}"]}}}}
+    steps = topology.tls_steps(["n1"], hostvars, "off" if not tls else "require" if required else "prefer")
+    assert [refusal in text for text in topology.tls_refusals(steps, tls, required)] == ([True] if refusal else [])
+
+
+@pytest.mark.parametrize(
+    ("networks", "tls", "told"),
+    [(["10.0.1.0/24"], "off", True), (["10.0.1.0/24"], "prefer", False), ([], "off", False)],
+)
+def test_nodes_without_tls_are_told_about_client_networks(networks: list[str], tls: str, told: bool) -> None:
+    (node,) = topology.topology(["n1"], inventory(1))
+    command = topology.flags(node, {"data_dir": "/d", "tls": tls, "client_networks": networks})
+    assert ("--remoteClients=true" in command) is told
+
+
 def test_the_program_of_another_image_uses_the_certificate_of_the_node() -> None:
     container = {"Image": "sha256:old", "Args": ["--tls=require"], "State": {"Running": True}}
     hostvars = {"n1": {"_elastickv_image_id": "sha256:new", "__elastickv_own": {"container": container}}}

@@ -19,11 +19,15 @@ from pathlib import Path
 import pytest
 import redis
 
+from elastickv.admin.client import AdminClient
+from elastickv.config import WITHOUT_TLS
+from elastickv.pb import raftadmin_pb2 as pb
 from elastickv.transport.packets import PREFACE
 from tests.e2e.conftest import ClusterFactory
 from tests.kit.certificates import Authority
 from tests.kit.dynamo_node import client
 from tests.kit.local_cluster import LocalCluster, Node
+from tests.kit.ports import free_port
 from tests.kit.tools import program
 
 PASSWORD = "secret"
@@ -185,8 +189,9 @@ def test_every_port_refuses_invalid_certificates(make_cluster: ClusterFactory, t
         "unable to get local issuer certificate": other.node("n2", node.ip),
         "certificate has expired": authority.issue("expired", "app", expires=yesterday),
     }
+    neighbour = authority.node("n2", node.ip, node_name="node.other-cluster")
     for port in astuple(cluster.ports):
-        assert connect(port, authority.issue("app", "app"))
+        assert connect(port, neighbour), "every certificate of the authority is that of a client"
         for reason, files in refused.items():
 
             def is_refused(port: int = port, reason: str = reason, files: tuple[Path, Path] | None = files) -> bool:
@@ -194,9 +199,28 @@ def test_every_port_refuses_invalid_certificates(make_cluster: ClusterFactory, t
                 return any(reason in line and f'"port": {port}' in line for line in node.log_text().splitlines())
 
             cluster.wait_until(is_refused, f"a line about port {port}: {reason}")
-    neighbour = authority.node("n2", node.ip, node_name="node.other-cluster")
     assert not connect(cluster.ports.grpc, neighbour, first=PREFACE)
-    assert "a connection was refused: its certificate does not contain --tlsNodeName" in node.log_text()
+
+
+def test_a_stored_password_without_tls_causes_one_warning(make_cluster: ClusterFactory) -> None:
+    cluster = make_cluster(1, started=False)
+    (node,) = cluster.nodes
+    port = free_port()
+    node.own_flags = [f"--redisAddress=0.0.0.0:{port}"]
+    node.start()
+    cluster.wait_until(lambda: "node started" in node.log_text(), "the node has started")
+    with AdminClient(node.address, 10) as admin, redis.Redis("127.0.0.1", port) as connection:
+
+        def warnings() -> str:
+            return admin.call(pb.StatsRequest(), pb.StatsResponse).stats["warnings"]
+
+        assert warnings() == ""
+        connection.execute_command("ACL", "SETUSER", "shop", "on", f">{PASSWORD}")
+        cluster.wait_until(lambda: warnings() == WITHOUT_TLS, "the status has the warning")
+        connection.acl_deluser("shop")
+        cluster.wait_until(lambda: warnings() == "", "the warning is gone")
+    node.stop()
+    assert node.log_text().count(WITHOUT_TLS) == 1
 
 
 def test_drills_and_migrations_with_client_certificates(make_cluster: ClusterFactory, tmp_path: Path) -> None:

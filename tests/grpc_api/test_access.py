@@ -17,6 +17,7 @@ from elastickv.config import UsageError
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.access import PROTECTED, Access, client_of_grpc, is_own, read_tokens
 from elastickv.kv.ports import Leader
+from elastickv.network.tls import Certificate
 from elastickv.pb import raftadmin_pb2 as pb
 from tests.kit.fake_store import FakeControl, FakeStore
 from tests.kit.grpc_node import Node, grpc_node
@@ -197,13 +198,34 @@ async def test_clients_have_the_role_of_their_token_or_certificate(
 ) -> None:
     file = tmp_path / "tokens"
     file.write_text("for-reading read\n# comment\nfor-writing write\nfor-administration admin\n")
-    where: Any = {"secret": SECRET.encode, "client": lambda _: "192.0.2.7:4711", "roles": lambda _: frozenset(roles)}
-    async with grpc_node(tokens_file=file, **where) as node:
+    where: Any = {"secret": SECRET.encode, "client": lambda _: "192.0.2.7:4711"}
+    async with grpc_node(tokens_file=file, certificate=lambda _: Certificate(roles=frozenset(roles)), **where) as node:
         refused = grpc.StatusCode.PERMISSION_DENIED
         paths = ("RawKV/RawGet", "RawKV/RawPut", "RaftAdmin/Snapshot")
         found = [path.partition("/")[2] for path in paths if await code_of(node, path, token) is not refused]
         assert found == allowed.split()
         assert await code_of(node, "RaftAdmin/Leader", token) is grpc.StatusCode.OK
+
+
+@pytest.mark.parametrize(
+    ("token", "certificate", "who"),
+    [
+        ("", Certificate(), ("member", None)),
+        (SECRET, Certificate(), ("cluster secret", None)),
+        ("for-administration", Certificate(), ("admin", None)),
+        ("", Certificate(("admin.shop", "alice"), frozenset({"admin"})), ("admin", "admin.shop, alice")),
+    ],
+)
+async def test_the_audit_log_shows_who_has_called(
+    tmp_path: Path, caplog: pytest.LogCaptureFixture, token: str, certificate: Certificate, who: tuple[str, str | None]
+) -> None:
+    file = tmp_path / "tokens"
+    file.write_text("for-administration admin\n")
+    async with grpc_node(tokens_file=file, secret=SECRET.encode, certificate=lambda _: certificate) as node:
+        assert await code_of(node, "RaftAdmin/Snapshot", token) is grpc.StatusCode.OK
+    (line,) = [vars(one) for one in caplog.records if one.name == "elastickv.audit"]
+    assert (line["role"], line.get("certificate")) == who
+    assert not token or token not in str(line)
 
 
 @pytest.mark.parametrize("line", ["hidden", "hidden owner", "hidden read write"])

@@ -12,7 +12,9 @@ import pytest
 
 from elastickv.network import listener
 from elastickv.network.listener import Listener
-from elastickv.network.tls import Port, Tls, TlsError, TlsFiles, options_for_nodes
+from elastickv.network.tls import Certificate, Port, Tls, TlsError, TlsFiles, options_for_nodes
+from elastickv.transport.packets import PREFACE
+from elastickv.transport.shared_port import SharedPort
 from tests.kit.certificates import NODE_NAME, Authority
 from tests.kit.eventually import eventually
 
@@ -114,6 +116,33 @@ async def test_nodes_recognise_each_other(optional: tuple[Tls, int], authority: 
         assert await ask(port, **options) == b"hello\n"
         side = Echo.connections[-1]
         assert (tls.is_node(side), tls.is_node(side, "n2")) == (is_node, is_second)
+
+
+async def test_the_certificate_of_a_client_has_names_and_roles(optional: tuple[Tls, int], authority: Authority) -> None:
+    tls, port = optional
+    app = ssl.create_default_context(cafile=authority.certificate)
+    app.load_cert_chain(*authority.issue("app", "shop", f"read.{NODE_NAME}", "admin.other-cluster"))
+    await ask(port, ssl=app)
+    names = ("admin.other-cluster", f"read.{NODE_NAME}", "shop")
+    assert tls.certificate(Echo.connections[-1]) == Certificate(names, frozenset({"read"}))
+
+
+async def test_a_node_of_another_cluster_cannot_flood_the_log(
+    authority: Authority, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(listener, "REPORT_SECONDS", 3600.0)
+    shared = SharedPort(Echo, node(authority))
+    port = await shared.start("127.0.0.1", 0)
+    neighbour = ssl.create_default_context(cafile=authority.certificate)
+    neighbour.load_cert_chain(*authority.node("n2", "127.0.0.1", node_name="other-cluster"))
+    for _ in range(3):
+        reader, writer = await asyncio.open_connection("127.0.0.1", port, ssl=neighbour)
+        writer.write(PREFACE + b"hello")
+        with suppress(OSError):
+            assert await reader.read(1) == b""
+        writer.close()
+    shared.close()
+    assert caplog.text.count("a client was refused: its certificate does not contain --tlsNodeName") == 1
 
 
 async def test_invalid_certificates_are_refused(

@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 
+from elastickv.observability import audit
 from elastickv.observability.logs import JsonFormatter, Logging, TextFormatter, ThreadedHandler
 
 
@@ -130,3 +131,10 @@ def test_a_closed_stream() -> None:
     stream.close()
     handler.handle(record())
     handler.close()
+
+
+def test_audit_lines_do_not_depend_on_the_level() -> None:
+    stream = io.StringIO()
+    with Logging("json", "error", stream=stream):
+        audit.record("ACL DELUSER", {"name": "shop"}, user="default")
+    assert json.loads(stream.getvalue())["message"] == "ACL DELUSER"

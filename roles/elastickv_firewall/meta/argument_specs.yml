@@ -24,7 +24,9 @@ argument_specs:
         type: list
         elements: str
         default: []
-        description: Networks that may connect to the Redis and DynamoDB ports.
+        description: >-
+          Networks that may connect to the Redis and DynamoDB ports. Without TLS, the nodes then show a warning. For this,
+          they are restarted one after the other when the first network is added or the last one is removed.
       elastickv_firewall_monitoring_networks:
         type: list
         elements: str

@@ -19,6 +19,7 @@ _elastickv_node_settings:
   tokens_file: "{{ '/run/secrets/grpc-tokens' if elastickv_grpc_tokens else '' }}"
   token_file: "{{ '/run/secrets/metrics-token' if elastickv_metrics_token else '' }}"
   tls: "{{ _elastickv_node_tls }}"
+  client_networks: "{{ elastickv_firewall_client_networks | default([]) }}"
   extra: "{{ elastickv_extra_flags | combine({'drainTime': elastickv_drain_seconds ~ 's'} if elastickv_drain_seconds | int else {}) }}"
 _elastickv_node_secrets_volume: "{{ _elastickv_node_secrets }}:/run/secrets:ro"
 _elastickv_node_volumes: >-

@@ -29,8 +29,7 @@
     __elastickv_preflight_tls: "{{ groups['elastickv'] | elastickv.cluster.elastickv_tls_steps(hostvars, _elastickv_tls_mode) }}"
     __elastickv_preflight_all: >-
       {{ _elastickv_decision.refusals
-      + (['clients that do not use TLS yet would be refused. Add -e elastickv_tls_required=false to this command. When all clients use TLS, '
-      ~ 'run it again without this option'] if _elastickv_tls_mode == 'require' and __elastickv_preflight_tls | length > 1 else [])
+      + (__elastickv_preflight_tls | elastickv.cluster.elastickv_tls_refusals(elastickv_tls | bool, elastickv_tls_required | bool))
       + (ansible_play_hosts_all | map('extract', hostvars, '_elastickv_preflight_found') | flatten) }}
   ansible.builtin.assert:
     that: __elastickv_preflight_all | length == 0

@@ -54,18 +54,6 @@
       | elastickv.cluster.elastickv_status_lines(__elastickv_report_containers, __elastickv_report_disks) }}
   run_once: true
 
-# The nodes do not know the networks of the firewall. With a password, they give this warning themselves.
-- name: Warn about clients that connect without TLS
-  ansible.builtin.debug:
-    msg: >-
-      Clients connect from {{ elastickv_firewall_client_networks | join(', ') }} without TLS, so everybody on the way can read their
-      data: set elastickv_tls (docs/tls.md)
-  run_once: true
-  when:
-    - elastickv_firewall_client_networks | default([]) | length > 0
-    - _elastickv_tls_mode == 'off'
-    - "'docs/tls.md' not in __elastickv_report_table.stdout | default('')"
-
 - name: Write the status to a file
   when: elastickv_report_file | length > 0
   block:

@@ -13,7 +13,8 @@ elastickv_image: registry.example.com/elastickv@sha256:0000000000000000000000000
 elastickv_tls: true
 elastickv_extra_flags:
   tlsAuthClients: "yes"
-  # The name of this cluster in the certificates. Those of other clusters are refused, even if they are from the same authority.
+  # The name of this cluster in the certificates. Another cluster with the same authority cannot connect as a node and has no
+  # role, but its certificates are accepted as those of clients. To refuse them, give each cluster its own authority, as by default.
   tlsNodeName: production.elastickv
   # Changes of members need the secret of the cluster or the token of an administrator, even on the machines of the members.
   grpcTrustMembers: false
