@@ -1,8 +1,15 @@
 ---
 # Lets every machine of the cluster make and verify backups with restic. docs/backups.md describes the settings.
+- name: Start the proof
+  ansible.builtin.import_playbook: proof_start.yml
+  vars: {elastickv_proof_title: Setup of backups}
+
 - name: Set up backups
   hosts: elastickv
   gather_facts: false
   any_errors_fatal: true
   roles:
     - role: elastickv.cluster.elastickv_backup
+
+- name: Finish the proof
+  ansible.builtin.import_playbook: proof_finish.yml

@@ -1,5 +1,9 @@
 ---
 # Lets Prometheus monitor the cluster and raise alerts. docs/monitoring.md describes the settings.
+- name: Start the proof
+  ansible.builtin.import_playbook: proof_start.yml
+  vars: {elastickv_proof_title: Setup of monitoring}
+
 - name: Check the inventory
   hosts: elastickv
   gather_facts: false
@@ -19,3 +23,6 @@
   gather_facts: false
   roles:
     - role: elastickv.cluster.elastickv_monitoring
+
+- name: Finish the proof
+  ansible.builtin.import_playbook: proof_finish.yml

@@ -33,4 +33,6 @@
           - "2. On each machine, replace everything else in the data directory by the content of aside-<time>, and delete
             {{ elastickv_config_path | default('/etc/elastickv') }}/cluster.json."
           - "3. Run site.yml."
-      when: elastickv_restore_cluster_id | default('') | length > 0
+      when:
+        - elastickv_restore_cluster_id | default('') | length > 0
+        - not ansible_check_mode

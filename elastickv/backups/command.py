@@ -219,7 +219,9 @@ def restore(arguments: Sequence[str], environment: Mapping[str, str], show: Show
             )
         assert reader.end is not None
         facts = {**asdict(made), **asdict(reader.end)}
+        at = datetime.fromtimestamp(reader.header.unix_ms / 1000, UTC).isoformat(timespec="seconds")
         text = (
+            f"the backup of cluster {reader.header.cluster_id} was made at {at}\n"
             f"{settings.data_dir} has the data after log entry {made.last_index}; node {made.node_id} begins cluster "
             f"{made.cluster_id}"
         )

@@ -50,12 +50,31 @@
           - "{{ {'elastickv_redis_password': 'new-one', 'elastickv_redis_previous_passwords': [elastickv_redis_password]} | to_json }}"
           - "{{ molecule_rotate }}"
 
-    - name: Remove a password
+    - name: Let the inventory and the clients use only the new password
+      ansible.builtin.copy:
+        content: ""
+        dest: "{{ molecule_build }}/password-changed"
+        mode: "0644"
+      delegate_to: localhost
+      become: false
+      run_once: true
+
+    - name: Remove the old password
       ansible.builtin.include_tasks: ../shared/tasks/change.yml
       vars:
         molecule_drill: old-password-removed
-        molecule_change: one of the passwords removed
+        molecule_change: old password removed
         molecule_arguments: ["{{ molecule_rotate }}"]
+
+    - name: Check that every node refuses the old password
+      ansible.builtin.command:
+        argv: "{{ molecule_redis_cli + ['-h', hostvars[inventory_hostname].ansible_host, 'PING'] }}"
+      environment: {REDISCLI_AUTH: only-for-molecule}
+      register: molecule_old_password
+      changed_when: false
+      failed_when: "'WRONGPASS' not in molecule_old_password.stdout ~ molecule_old_password.stderr"
+      delegate_to: localhost
+      become: false
 
     - name: Restart Docker on one machine after the other
       ansible.builtin.include_tasks: ../shared/tasks/change.yml

@@ -53,37 +53,80 @@ def valid_credentials(keys: Sequence[str], has_password: bool, previous: int, ex
     return lines
 
 
-def survivors(hosts: Sequence[str], hostvars: Mapping[str, Any], register: str) -> dict[str, Any]:
-    """Compare what `elastickv inspect --json` has returned on the hosts, and choose the node with the newest data.
+def has_quorum(status: Mapping[str, Any]) -> bool:
+    """Report whether there is a leader, or a majority that can elect one. `status` is the result of `elastickv_info`.
 
+    A node that was started on an empty disk answers, too, but it knows no members and cannot vote.
+    """
+    able = [
+        node for node in status["nodes"]
+        if node["reachable"] and node["members"] and not node["problem"].startswith(("amnesiac", "lost_log"))
+    ]  # fmt: skip
+    return bool(status["leader"]) or len(able) >= status["quorum"] > 0
+
+
+def survivors(hosts: Sequence[str], hostvars: Mapping[str, Any], inspected: str, checked: str) -> dict[str, Any]:
+    """Choose the node with the newest data, or say in `refusal` why the cluster must not be recovered.
+
+    `inspected` and `checked` are the variables with the results of `elastickv inspect --json` and of `elastickv_host`.
     As in an election, the highest term of the last log entry decides, and then its index.
     """
-    results = {host: hostvars[host].get(register, {}) for host in hosts}
-    found = {host: json.loads(result["stdout"]) for host, result in results.items() if result.get("rc") == 0}
-    usable = {host: data for host, data in found.items() if data["cluster_id"] and not data["lost"]}
-    best = max(usable, key=lambda host: (usable[host]["last_term"], usable[host]["last_index"]), default="")
-    table = []
+    usable, texts, unknown = {}, {}, []
+    clusters: dict[str, list[str]] = {}
     for host in hosts:
-        if host in found:
-            data = found[host]
-            lost = f", but a part is lost: {data['lost']}" if data["lost"] else ""
-            text = f"up to log entry {data['last_index']} of term {data['last_term']}{lost}"
+        result = hostvars[host][inspected]
+        if result.get("rc") != 0:
+            error = result.get("stderr") or result.get("msg", "")
+            damaged = result.get("rc") == 1 and "damaged" in error
+            if hostvars[host][checked]["data"]["state"] == "member" and not damaged:
+                unknown.append(host)
+            texts[host] = f"{'the data cannot be inspected' if host in unknown else 'no usable data'}: {error}"
+            continue
+        data = json.loads(result["stdout"])
+        # A node that was started on an empty disk may have received the ID of the cluster, but nothing else.
+        if not data["cluster_id"] or not data["last_index"]:
+            texts[host] = "no usable data: the log is empty"
+            continue
+        clusters.setdefault(data["cluster_id"], []).append(host)
+        texts[host] = f"cluster {data['cluster_id']} up to log entry {data['last_index']} of term {data['last_term']}"
+        if data["lost"]:
+            texts[host] += f", but a part is lost: {data['lost']}"
         else:
-            text = f"no data: {results[host].get('stderr') or results[host].get('msg', '')}"
-        table.append(f"{host}: {text}{' (the newest data)' if host == best else ''}")
-    chosen = usable.get(best, {"cluster_id": "", "last_index": 0, "members": []})
+            usable[host] = data
+    best = max(usable, key=lambda host: (usable[host]["last_term"], usable[host]["last_index"]), default="")
+    refusal = ""
+    if unknown:
+        refusal = (
+            f"The data on {', '.join(unknown)} cannot be inspected, and it may be the newest. Correct the error above, "
+            "for example by loading the image there, and run the same command again. To give this data up, exclude "
+            f"these hosts with --limit, too: 'elastickv:!{':!'.join(unknown)}'"
+        )
+    elif len(clusters) > 1:
+        where = "; ".join(f"{cluster} on {', '.join(names)}" for cluster, names in clusters.items())
+        refusal = (
+            f"The hosts have data of more than one cluster: {where}. Exclude the hosts of the clusters that you do not "
+            "want to continue with --limit, and run the command again"
+        )
+    elif not best:
+        refusal = "No host has usable data; restore a backup with playbooks/restore.yml"
+    elif len(usable) > len(usable[best]["members"]) // 2 > 0:
+        refusal = "A majority of the nodes has its data, so nothing is lost: start them with playbooks/start.yml"
+    if refusal:
+        best = ""
+    chosen = usable.get(best, {"cluster_id": "", "last_index": 0})
     return {
         "host": best,
         "cluster_id": chosen["cluster_id"],
         "last_index": chosen["last_index"],
-        "majority": len(usable) > len(chosen["members"]) // 2 > 0,
-        "table": table,
+        "refusal": refusal,
+        "table": [f"{host}: {text}{' (the newest data)' if host == best else ''}" for host, text in texts.items()],
     }
 
 
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {
+            "elastickv_has_quorum": has_quorum,
             "elastickv_status_lines": status_lines,
             "elastickv_survivors": survivors,
             "elastickv_valid_credentials": valid_credentials,

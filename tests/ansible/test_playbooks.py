@@ -304,3 +304,44 @@ def test_verification_does_not_show_the_password(tmp_path: Path) -> None:
         code, output = run(tmp_path, inventory, "playbooks/verify.yml", "-e", f"@{extra}")
         assert code != 0
         assert "AUTH failed" in output
+
+
+def test_recovery_refuses_check_mode(tmp_path: Path) -> None:
+    code, output = run(tmp_path, hosts(tmp_path), "playbooks/recover.yml", "--check")
+    assert code != 0
+    assert "Omit --check" in output
+
+
+RESTORE = """
+- hosts: elastickv
+  gather_facts: false
+  roles: [elastickv.cluster.elastickv_restore]
+"""
+
+
+def test_a_restore_refuses_to_leave_excluded_nodes_running(tmp_path: Path) -> None:
+    playbook = tmp_path / "restore.yml"
+    playbook.write_text(RESTORE)
+    asked = json.dumps({"_elastickv_asked": {"host": "n1", "program": [sys.executable, "-m", "elastickv"]}})
+    arguments = [str(playbook), "--check", "--limit", "n1", "-e", asked, "-e", "elastickv_restore_file=backup"]
+    with LocalCluster(tmp_path, base="127.0.88.1", nodes=3) as cluster:
+        cluster.wait_until_ready()
+        code, output = run(tmp_path, hosts(tmp_path), *arguments)
+        assert code != 0
+        assert "these excluded nodes still answer: n2, n3" in output
+        cluster["n2"].kill()
+        cluster["n3"].kill()
+        code, output = run(tmp_path, hosts(tmp_path), *arguments)
+        assert code == 0, output
+
+
+@pytest.mark.skipif(os.geteuid() != 0 or not Path("/usr/bin/restic").exists(), reason="needs root and restic")
+def test_a_restore_does_not_change_the_repository_of_the_timers(tmp_path: Path) -> None:
+    playbook = tmp_path / "restore.yml"
+    playbook.write_text(RESTORE)
+    source = "elastickv_restore_snapshot=latest elastickv_backup_repository=/nowhere elastickv_backup_password=other"
+    code, output = run(tmp_path, hosts(tmp_path, 1), str(playbook), "-e", source, "-v")
+    assert code != 0
+    assert "--property=EnvironmentFile=/run/elastickv-restore.env" in output
+    assert not (tmp_path / "config" / "n1" / "backup.env").exists()
+    assert not Path("/run/elastickv-restore.env").exists()

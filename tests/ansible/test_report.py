@@ -5,42 +5,90 @@ from __future__ import annotations
 import json
 from typing import Any
 
+import pytest
+
 from tests.ansible.plugins import filters
 
-survivors = filters("elastickv_report").survivors
+report = filters("elastickv_report")
 
 
-def host(term: int, index: int, lost: str = "") -> dict[str, Any]:
-    data = {"cluster_id": "c", "last_term": term, "last_index": index, "lost": lost, "members": ["n1"] * 7}
-    return {"inspected": {"rc": 0, "stdout": json.dumps(data)}}
+def host(term: int, index: int, lost: str = "", cluster: str = "c") -> dict[str, Any]:
+    data = {"cluster_id": cluster, "last_term": term, "last_index": index, "lost": lost, "members": ["n1"] * 7}
+    return {"inspected": {"rc": 0, "stdout": json.dumps(data)}, "checked": {"data": {"state": "member"}}}
+
+
+def failed(code: int, error: str, state: str = "member") -> dict[str, Any]:
+    return {"inspected": {"rc": code, "stdout": "", "stderr": error}, "checked": {"data": {"state": state}}}
+
+
+def survivors(*hosts: dict[str, Any]) -> Any:
+    named = {f"n{number}": each for number, each in enumerate(hosts, 1)}
+    return report.survivors(list(named), named, "inspected", "checked")
 
 
 def test_the_newest_term_decides_before_the_index() -> None:
-    hosts = {
-        "n1": host(3, 900),
-        "n2": host(4, 100),
-        "n3": host(4, 120),
-        "n4": host(5, 999, lost="the log is missing"),
-        "n5": {
-            "inspected": {"rc": 1, "stdout": "", "stderr": "/var/lib/elastickv is not the data directory of a node"}
-        },
-    }
-    found = survivors(list(hosts), hosts, "inspected")
-    assert (found["host"], found["cluster_id"], found["last_index"], found["majority"]) == ("n3", "c", 120, False)
+    found = survivors(
+        host(3, 900),
+        host(4, 100),
+        host(4, 120),
+        host(5, 999, lost="the log is missing"),
+        failed(1, "/var/lib/elastickv is not the data directory of a node", "empty"),
+        failed(1, "log entry 7 is damaged"),
+    )
+    assert (found["host"], found["cluster_id"], found["last_index"], found["refusal"]) == ("n3", "c", 120, "")
     assert found["table"] == [
-        "n1: up to log entry 900 of term 3",
-        "n2: up to log entry 100 of term 4",
-        "n3: up to log entry 120 of term 4 (the newest data)",
-        "n4: up to log entry 999 of term 5, but a part is lost: the log is missing",
-        "n5: no data: /var/lib/elastickv is not the data directory of a node",
+        "n1: cluster c up to log entry 900 of term 3",
+        "n2: cluster c up to log entry 100 of term 4",
+        "n3: cluster c up to log entry 120 of term 4 (the newest data)",
+        "n4: cluster c up to log entry 999 of term 5, but a part is lost: the log is missing",
+        "n5: no usable data: /var/lib/elastickv is not the data directory of a node",
+        "n6: no usable data: log entry 7 is damaged",
     ]
 
 
+@pytest.mark.parametrize(("code", "error"), [(125, "No such image"), (1, "is in use by another process"), (137, "")])
+def test_data_that_cannot_be_inspected_may_be_the_newest(code: int, error: str) -> None:
+    found = survivors(host(1, 1), failed(code, error))
+    assert found["host"] == ""
+    assert "The data on n2 cannot be inspected" in found["refusal"]
+    assert "elastickv:!n2" in found["refusal"]
+
+
+def test_the_logs_of_different_clusters_are_not_compared() -> None:
+    found = survivors(host(1, 1), host(9, 9, cluster="d"))
+    assert found["host"] == ""
+    assert "more than one cluster: c on n1; d on n2" in found["refusal"]
+
+
 def test_a_majority_needs_no_recovery() -> None:
-    hosts = {name: host(1, 1) for name in ("n1", "n2", "n3", "n4")}
-    assert survivors(list(hosts), hosts, "inspected")["majority"]
+    assert "A majority of the nodes has its data" in survivors(*[host(1, 1)] * 4)["refusal"]
+
+
+def test_nodes_with_empty_disks_are_not_a_majority() -> None:
+    found = survivors(*[host(0, 0)] * 4, host(1, 1))
+    assert (found["host"], found["refusal"]) == ("n5", "")
 
 
 def test_nobody_has_survived() -> None:
-    found = survivors(["n1"], {"n1": {}}, "inspected")
+    found = survivors(failed(125, "No such image", "absent"), host(0, 0))
     assert (found["host"], found["cluster_id"]) == ("", "")
+    assert "No host has usable data" in found["refusal"]
+
+
+@pytest.mark.parametrize(
+    ("second", "expected"),
+    [
+        ({}, True),
+        ({"problem": "disk full"}, True),
+        ({"reachable": False}, False),
+        ({"members": []}, False),
+        ({"problem": "amnesiac: the log is missing"}, False),
+    ],
+)
+def test_only_nodes_with_their_data_count_for_the_quorum(second: dict[str, Any], expected: bool) -> None:
+    node = {"reachable": True, "members": ["n1", "n2", "n3"], "problem": ""}
+    assert report.has_quorum({"leader": "", "quorum": 2, "nodes": [node, node | second]}) is expected
+
+
+def test_a_stopped_cluster_has_no_quorum() -> None:
+    assert not report.has_quorum({"leader": "", "quorum": 0, "nodes": []})

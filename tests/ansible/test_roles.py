@@ -105,3 +105,23 @@ def test_the_controller_does_not_connect_to_nodes(file: Path) -> None:
         local = {"ansible.builtin.copy", "ansible.builtin.file"}
         if "localhost" in host or "127.0.0.1" in host or task.get("connection") == "local" or "local_action" in task:
             assert local & set(task), f"{task.get('name')}: delegate it to _elastickv_asked.host (roles/elastickv)"
+
+
+def test_a_later_backup_does_not_replace_the_one_of_the_same_day() -> None:
+    defaults = role_docs.load(PROJECT / "roles" / "elastickv_backup" / "defaults" / "main.yml")
+    assert "--keep-within=2d" in defaults["elastickv_backup_keep"]
+
+
+def test_all_containers_use_the_log_driver_of_the_inventory() -> None:
+    drivers = {found for file in YAML for found in re.findall(r" log_driver: (.*)", file.read_text(encoding="utf-8"))}
+    assert drivers == {'"{{ elastickv_node_log_driver }}"'}
+
+
+def test_every_playbook_that_changes_something_can_be_proved() -> None:
+    """A playbook may also get the proof from another one that it imports."""
+    without = {
+        file.stem
+        for file in (PROJECT / "playbooks").glob("*.yml")
+        if not re.search(r"import_playbook: (proof_start|site|scale)\.yml", file.read_text(encoding="utf-8"))
+    }
+    assert without == {"bundle", "drill", "proof_finish", "proof_start", "status", "verify"}

@@ -29,3 +29,5 @@ elastickv_replace: []
 elastickv_remove: []
 elastickv_rejoin_host: ""
 elastickv_proof: false
+elastickv_node_log_driver: local
+elastickv_node_log_options: {max-size: 10m, max-file: "5"}

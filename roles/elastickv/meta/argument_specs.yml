@@ -99,6 +99,14 @@ argument_specs:
         type: int
         default: 10001
         description: ID of the user and the group that run the process in the container and own the data.
+      elastickv_node_log_driver:
+        type: str
+        default: local
+        description: Docker's log driver for the containers of the node and the archive, for example V(journald) or V(json-file) for log shippers.
+      elastickv_node_log_options:
+        type: dict
+        default: {max-size: 10m, max-file: "5"}
+        description: Options of the log driver. The default keeps five files of 10 MB; V(journald) needs V({}).
       elastickv_gate_seconds:
         type: int
         default: 90

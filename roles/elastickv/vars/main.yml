@@ -32,6 +32,8 @@ _elastickv_on_machine: >-
   {{ _elastickv_nodes | selectattr('machine', 'equalto', elastickv_machine) | map(attribute='host')
   | select('in', ansible_play_hosts_all) | list }}
 _elastickv_keeps_machine: "{{ inventory_hostname == (_elastickv_on_machine | first) }}"
+# A restore sets _elastickv_restic_settings to a temporary file.
+_elastickv_restic_file: "{{ _elastickv_restic_settings | default(elastickv_config_path ~ '/backup.env') }}"
 # Runs restic with the settings that the role elastickv_backup has written. So no password is on a command line.
 _elastickv_restic:
   - systemd-run
@@ -39,5 +41,5 @@ _elastickv_restic:
   - --wait
   - --pipe
   - --collect
-  - "--property=EnvironmentFile={{ elastickv_config_path }}/backup.env"
+  - "--property=EnvironmentFile={{ _elastickv_restic_file }}"
   - /usr/bin/restic

@@ -42,8 +42,10 @@ argument_specs:
       elastickv_backup_keep:
         type: list
         elements: str
-        default: [--keep-daily=7, --keep-weekly=5, --keep-monthly=12]
-        description: Options of C(restic forget), which say how many backups are kept.
+        default: [--keep-within=2d, --keep-daily=7, --keep-weekly=5, --keep-monthly=12]
+        description: >-
+          Options of C(restic forget), which say how many backups are kept. Without C(--keep-within), a backup that is made after a mistake
+          replaces the good one of the same day.
       elastickv_backup_scratch_path:
         type: path
         default: /var/tmp/elastickv-verify

@@ -92,7 +92,8 @@
     read_only: true
     security_opts: [no-new-privileges]
     healthcheck: {test: [NONE]}
-    log_driver: local
+    log_driver: "{{ elastickv_node_log_driver }}"
+    log_options: "{{ elastickv_node_log_options }}"
     volumes: >-
       {{ [elastickv_backup_archive_path ~ ':/archive', elastickv_data_path ~ ':/var/lib/elastickv:ro']
       + ([_elastickv_tls_path ~ ':/run/tls:ro'] if __elastickv_backup_tls else []) }}

@@ -26,7 +26,7 @@
 - name: Write the settings of restic
   ansible.builtin.template:
     src: backup.env.j2
-    dest: "{{ elastickv_config_path }}/backup.env"
+    dest: "{{ _elastickv_restic_file }}"
     owner: root
     group: root
     mode: "0600"

@@ -11,14 +11,6 @@ argument_specs:
         type: dict
         default: {}
         description: Environment variables of the container.
-      elastickv_node_log_driver:
-        type: str
-        default: local
-        description: Docker's log driver for the container, for example V(journald) or V(json-file) for log shippers.
-      elastickv_node_log_options:
-        type: dict
-        default: {max-size: 10m, max-file: "5"}
-        description: Options of the log driver. The default keeps five files of 10 MB; V(journald) needs V({}).
       elastickv_node_nofile:
         type: int
         default: 0

@@ -8,7 +8,7 @@
 
 - name: Show what would change
   ansible.builtin.debug:
-    msg: "{{ _elastickv_restore_host }} would restore the backup and begin a new cluster"
+    msg: "{{ _elastickv_restore_host }} would restore the backup and begin a new cluster; check mode does not read the backup"
   changed_when: true
   run_once: true
   when: ansible_check_mode

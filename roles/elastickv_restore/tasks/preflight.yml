@@ -1,4 +1,22 @@
 ---
+- name: Get the status of the nodes that --limit excludes
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv
+    tasks_from: status
+  when: _elastickv_excluded | length > 0
+
+- name: Check that no excluded node answers
+  vars:
+    __elastickv_restore_running: "{{ _elastickv_excluded | select('in', _elastickv_status.answering) | list }}"
+  ansible.builtin.assert:
+    that: __elastickv_restore_running | length == 0
+    quiet: true
+    fail_msg: >-
+      No data was changed, because these excluded nodes still answer: {{ __elastickv_restore_running | join(', ') }}. They could continue the old
+      cluster beside the new one. Omit --limit, or first stop the whole cluster with playbooks/stop.yml
+  run_once: true
+  when: _elastickv_excluded | length > 0
+
 - name: Check the host
   elastickv.cluster.elastickv_host:
     id: "{{ elastickv_id }}"

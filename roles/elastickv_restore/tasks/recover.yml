@@ -1,4 +1,13 @@
 ---
+- name: Check that this is not check mode
+  ansible.builtin.assert:
+    that: not ansible_check_mode
+    quiet: true
+    fail_msg: >-
+      Nothing was changed. Check mode cannot inspect the data, because the nodes must stop for this. Omit --check: without
+      elastickv_restore_cluster_id, the playbook changes no data and only shows what each host has
+  run_once: true
+
 - name: Check whether the host can be reached
   ansible.builtin.ping:
   register: __elastickv_restore_ping
@@ -25,10 +34,10 @@
 
 - name: Check that the cluster has lost its quorum
   ansible.builtin.assert:
-    that: _elastickv_status.leader | length == 0 and (_elastickv_status.answering | length < _elastickv_status.quorum or _elastickv_status.quorum == 0)
+    that: not _elastickv_status | elastickv.cluster.elastickv_has_quorum
     quiet: true
     fail_msg: >-
-      Nothing was changed, because a majority of the nodes answers: {{ _elastickv_status.message }}. To replace a dead machine, run
+      Nothing was changed, because a majority of the nodes answers and has its data: {{ _elastickv_status.message }}. To replace a dead machine, run
       playbooks/scale.yml -e elastickv_replace=...
   run_once: true
 
@@ -50,7 +59,6 @@
   register: __elastickv_restore_inspected
   changed_when: false
   failed_when: false
-  check_mode: false
 
 - name: Check the data directory
   elastickv.cluster.elastickv_host:
@@ -62,7 +70,7 @@
 - name: Compare the nodes
   ansible.builtin.set_fact:
     _elastickv_restore_survivors: >-
-      {{ ansible_play_hosts | elastickv.cluster.elastickv_survivors(hostvars, '__elastickv_restore_inspected') }}
+      {{ ansible_play_hosts | elastickv.cluster.elastickv_survivors(hostvars, '__elastickv_restore_inspected', '__elastickv_restore_state') }}
   run_once: true
 
 - name: Show what the nodes have
@@ -77,17 +85,13 @@
     comparisons: {"*": ignore}
   when:
     - __elastickv_restore_container.exists
-    - _elastickv_restore_survivors.majority or elastickv_restore_cluster_id != _elastickv_restore_survivors.cluster_id
+    - _elastickv_restore_survivors.refusal | length > 0 or elastickv_restore_cluster_id != _elastickv_restore_survivors.cluster_id
 
-- name: Check that the cluster cannot continue by itself
+- name: Check that the newest data is known, and that the cluster cannot continue by itself
   ansible.builtin.assert:
-    that:
-      - _elastickv_restore_survivors.host | length > 0
-      - not _elastickv_restore_survivors.majority
+    that: _elastickv_restore_survivors.refusal | length == 0
     quiet: true
-    fail_msg: >-
-      No data was changed. {{ 'A majority of the nodes has its data, so nothing is lost: start them with playbooks/start.yml'
-      if _elastickv_restore_survivors.host else 'No host has usable data; restore a backup with playbooks/restore.yml' }}
+    fail_msg: "No data was changed. {{ _elastickv_restore_survivors.refusal }}"
   run_once: true
 
 - name: Check that the cluster is recovered on purpose

@@ -8,19 +8,22 @@
     mode: "0700"
   loop: ["{{ elastickv_data_path }}", "{{ _elastickv_restore_path }}"]
 
-- name: Install restic
-  ansible.builtin.include_role:
-    name: elastickv.cluster.elastickv_backup
-    tasks_from: restic
-  when: elastickv_restore_snapshot | length > 0
-
 - name: Remove what an interrupted run has restored
   ansible.builtin.file:
     path: "{{ elastickv_data_path }}/aside-restored"
     state: absent
 
 - name: Restore the backup
+  vars:
+    # The repository may be that of another cluster, so the timers of this one must keep their own settings.
+    _elastickv_restic_settings: /run/elastickv-restore.env
   block:
+    - name: Install restic
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv_backup
+        tasks_from: restic
+      when: elastickv_restore_snapshot | length > 0
+
     - name: Copy the backup to the host
       ansible.builtin.copy:
         src: "{{ elastickv_restore_file }}"
@@ -54,9 +57,15 @@
           {{ _elastickv_restore_run + ['--volume', __elastickv_restore_source ~ ':/backup:ro', elastickv_image, 'restore', '/backup',
           '--raftDataDir', '/var/lib/elastickv/aside-restored', '--raftId', elastickv_id, '--address', _elastickv_node.raft]
           + (['--until', _elastickv_restore_to] if elastickv_restore_to else []) }}
+      register: __elastickv_restore_restored
       changed_when: true
+
+    - name: Show which backup was restored
+      ansible.builtin.debug:
+        msg: "{{ __elastickv_restore_restored.stdout_lines }}"
   always:
-    - name: Remove the copy of the backup
+    - name: Remove the copy of the backup, and the settings of restic
       ansible.builtin.file:
-        path: "{{ _elastickv_restore_path }}"
+        path: "{{ item }}"
         state: absent
+      loop: ["{{ _elastickv_restore_path }}", "{{ _elastickv_restic_settings }}"]
