@@ -90,8 +90,11 @@ def use_tls(settings: TlsClientSettings) -> None:
 class AdminClient:
     """A connection to one node, for use in a `with` statement. All methods raise AdminError."""
 
-    def __init__(self, address: str, timeout: float, secret: str = "") -> None:
-        """Each call may take `timeout` seconds. On a machine without a member, changes need the cluster secret."""
+    def __init__(self, address: str, timeout: float, secret: str = "", keepalive: float = 10.0) -> None:
+        """Each call may take `timeout` seconds. On a machine without a member, changes need the cluster secret.
+
+        Calls end when the node has been silent for twice `keepalive` seconds, for example after a power failure.
+        """
         self._timeout = timeout
         self._secret = secret.encode()
         options: tuple[tuple[str, int | str], ...] = (
@@ -100,8 +103,10 @@ class AdminClient:
             ("grpc.min_reconnect_backoff_ms", int(timeout * 1000)),  # how long an attempt to connect may take
             ("grpc.max_reconnect_backoff_ms", 1000),
             ("grpc.max_receive_message_length", -1),  # log entries can be large
-            ("grpc.keepalive_time_ms", 10_000),  # so that a stream ends when the other machine has lost its power
-            ("grpc.keepalive_timeout_ms", 10_000),
+            ("grpc.keepalive_time_ms", int(keepalive * 1000)),
+            ("grpc.keepalive_timeout_ms", int(keepalive * 1000)),
+            ("grpc.http2.ping_timeout_ms", int(keepalive * 1000)),  # otherwise, gRPC waits a minute for the answer
+            ("grpc.http2.max_pings_without_data", 0),  # the client of a stream sends no data
         )
         if _tls.tls_ca_file is None:
             self._channel = grpc.insecure_channel(address, options)

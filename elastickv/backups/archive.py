@@ -29,10 +29,13 @@ from elastickv.admin.client import AdminClient, AdminError
 from elastickv.admin.cluster import ask_members, summary
 from elastickv.backups.client import STATUS_SECONDS, candidates, receive, writing
 from elastickv.errors import KvError
+from elastickv.kv.effects import decode
+from elastickv.kv.hybrid_clock import earliest
 from elastickv.pb import raftadmin_pb2 as pb
-from elastickv.raft.types import Entry
+from elastickv.raft.types import Entry, EntryKind
 from elastickv.storage.backup_file import BackupReader, Header
 from elastickv.storage.codec import Corruption
+from elastickv.storage.durable import rename, write_file
 from elastickv.storage.log_archive import decode_entries, read_entries
 
 _log = logging.getLogger(__name__)
@@ -43,6 +46,9 @@ _FILE_BYTES: Final = 64 << 20
 _RETRY_SECONDS: Final = 1.0
 _CONNECTION_SECONDS: Final = 600.0
 """After this time another node may be a better source."""
+_KEEPALIVE_SECONDS: Final = 1.5
+"""A dead node is noticed after twice this time. With `_RETRY_SECONDS` and `STATUS_SECONDS`, the archive continues from
+another node after 7 seconds. The goal is to lose less than 10 seconds of writes."""
 _BACKUP_SECONDS: Final = 6 * 3600.0
 _RETRY_BACKUP_SECONDS: Final = 60.0
 
@@ -88,9 +94,7 @@ class Archive:
         return found
 
     def note(self, status: Status) -> None:
-        draft = self.directory / f"{STATUS}.draft"
-        draft.write_bytes(orjson.dumps(status))
-        draft.replace(self.directory / STATUS)
+        write_file(self.directory / STATUS, orjson.dumps(status))
 
     def status(self) -> Status:
         try:
@@ -107,6 +111,16 @@ class Archive:
         for record in read_entries(path):
             last = record.previous_index + len(record.entries)
         return last
+
+    def newest_timestamp(self) -> int:
+        """Return a hybrid timestamp that is at least as new as those in all files."""
+        newest = max((earliest(header.unix_ms + 1) for header, _ in self.headers()), default=0)
+        for _, path in reversed(self.files(ENTRIES)):
+            entries = [entry for record in read_entries(path) for entry in record.entries]
+            for entry in reversed(entries):
+                if entry.kind is EntryKind.NORMAL and entry.data:
+                    return max(newest, decode(entry.data).timestamp)
+        return newest
 
     def entries_after(self, index: int) -> Iterator[Sequence[Entry]]:
         """Yield the archived entries after this index, some at a time. Raises Corruption when one is missing."""
@@ -225,7 +239,7 @@ class _Follower:
         """Archive log entries from this node for some time, or until the connection ends. Raises AdminError."""
         end = time.monotonic() + _CONNECTION_SECONDS
         try:
-            with AdminClient(address, 2 * _CONNECTION_SECONDS, self._secret) as client:
+            with AdminClient(address, 2 * _CONNECTION_SECONDS, self._secret, _KEEPALIVE_SECONDS) as client:
                 for part in client.stream(pb.EntriesRequest(after=self._status.index), pb.EntriesResponse):
                     if part.data:
                         self._write(part.data)
@@ -289,7 +303,7 @@ class _Follower:
         try:
             with writing(draft) as target:
                 node, reader = receive(self._addresses, target, timeout=_BACKUP_SECONDS, secret=self._secret)
-            draft.replace(self.archive.path(reader.header.index, BACKUP))
+            rename(draft, self.archive.path(reader.header.index, BACKUP))
             self.archive.prune(time.time(), self._schedule.keep)
             _log.info("backup from %s at index %d", node, reader.header.index)
         except (AdminError, KvError, OSError) as error:

@@ -208,7 +208,7 @@ def restore(arguments: Sequence[str], environment: Mapping[str, str], show: Show
     def run() -> None:
         from elastickv.backups import directories
 
-        with _source(file, settings.until) as (reader, later, until_ms):
+        with _source(file, settings.until) as (reader, later, until_ms, newest_timestamp):
             made = directories.restore(
                 reader,
                 settings.data_dir,
@@ -216,6 +216,7 @@ def restore(arguments: Sequence[str], environment: Mapping[str, str], show: Show
                 str(settings.address),
                 later=later,
                 until_ms=until_ms,
+                newest_timestamp=newest_timestamp,
             )
         assert reader.end is not None
         facts = {**asdict(made), **asdict(reader.end)}
@@ -231,8 +232,9 @@ def restore(arguments: Sequence[str], environment: Mapping[str, str], show: Show
 
 
 @contextmanager
-def _source(file: str, until: datetime | None) -> Iterator[tuple[BackupReader, Iterable[Sequence[Entry]], int]]:
-    """Open a backup or an archive. Return also the log entries after the backup, and the time in milliseconds."""
+def _source(file: str, until: datetime | None) -> Iterator[tuple[BackupReader, Iterable[Sequence[Entry]], int, int]]:
+    """Open a backup or an archive. Return also the log entries after the backup, the time in milliseconds, and the
+    newest timestamp of what comes after that time."""
     from elastickv.backups.archive import find
     from elastickv.storage.backup_file import BackupReader
 
@@ -244,7 +246,8 @@ def _source(file: str, until: datetime | None) -> Iterator[tuple[BackupReader, I
         raise UsageError(f"--until needs a directory that `elastickv archive` has written, and {file} is not one")
     with sys.stdin.buffer if file == "-" else path.open("rb") as source:
         reader = BackupReader(source, "the backup" if file == "-" else str(path))
-        yield reader, archive.entries_after(reader.header.index) if archive else (), until_ms
+        later = archive.entries_after(reader.header.index) if archive else ()
+        yield reader, later, until_ms, archive.newest_timestamp() if archive and until_ms else 0
 
 
 # ---- verify ---------------------------------------------------------------------------------------------------------
@@ -289,7 +292,7 @@ def verify(arguments: Sequence[str], environment: Mapping[str, str], show: Show)
 
         with (
             tempfile.TemporaryDirectory(prefix="elastickv-verify-", dir=settings.scratch) as scratch,
-            _source(line.operands[0], None) as (reader, later, _),
+            _source(line.operands[0], None) as (reader, later, _, _),
         ):
             found = verify(reader, Path(scratch), later)
             if "address" in line.texts:

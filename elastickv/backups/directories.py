@@ -3,7 +3,8 @@
 Both begin a new cluster with one voter and a new cluster ID. So members of the old cluster that return are refused and
 cannot mix their data with the new one. The other nodes join with empty data directories, like those of any new member.
 
-The log continues with the next index, and the clock with a later timestamp than any in the data.
+The log continues with the next index, and the clock with a later timestamp than any in the data or in the rest
+of the archive. Timestamps of writes that are lost are unknown, so only correct clocks prevent that they are repeated.
 """
 
 from __future__ import annotations
@@ -19,8 +20,9 @@ import orjson
 
 from elastickv.kv.effects import decode
 from elastickv.kv.hybrid_clock import milliseconds
+from elastickv.kv.keyspace import read_u64, u64
 from elastickv.kv.layers import Layer, Puts
-from elastickv.kv.state_machine import merge_entries
+from elastickv.kv.state_machine import TIMESTAMP_KEY, merge_entries
 from elastickv.raft.confchange import changed, from_conf_state, to_conf_state
 from elastickv.raft.types import ConfChange, ConfState, Entry, EntryKind, HardState, Member, SnapshotMeta
 from elastickv.storage.backup_file import BackupReader
@@ -68,11 +70,13 @@ def restore(
     *,
     later: Iterable[Sequence[Entry]] = (),
     until_ms: int = 0,
+    newest_timestamp: int = 0,
 ) -> Contents:
     """Create a data directory for the first node of a new cluster.
 
-    It contains the backup and the changes of the `later` log entries, up to this time. Raises DataDirectoryError when
-    `path` contains data, Corruption, and KvError(DISK_FULL). Then `path` has no data.
+    It contains the backup and the changes of the `later` log entries, up to this time. The clock continues after
+    `newest_timestamp`, which the old cluster may have issued later. Raises DataDirectoryError when `path` contains
+    data, Corruption, and KvError(DISK_FULL). Then `path` has no data.
     """
     _require_empty(path)
     draft = path / _DRAFT
@@ -86,6 +90,9 @@ def restore(
                 mark = Applied(header.index, header.term, ConfState(format_version=header.format_version))
                 for entries in _collected(_before(until_ms, later)):
                     mark = _apply(engine, mark, entries)
+                engine.refresh()
+                if newest_timestamp > read_u64(engine.get(TIMESTAMP_KEY) or u64(0)):
+                    engine.write(WriteBatch(mark, {TIMESTAMP_KEY: u64(newest_timestamp)}))
                 _begin_cluster(directory, engine, mark, address)
         # Without the identity, a node refuses the directory. So it comes last.
         for child in sorted(draft.iterdir(), key=lambda child: child.name == _IDENTITY):

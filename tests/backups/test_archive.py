@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import os
+import signal
 from collections.abc import Iterator, Sequence
-from contextlib import nullcontext
+from contextlib import closing, nullcontext
 from pathlib import Path
 from typing import Any
 
@@ -12,10 +14,18 @@ import xxhash
 
 from elastickv.backups import archive as archive_module
 from elastickv.backups.archive import BACKUP, ENTRIES, Archive, Schedule, Status, _Follower, find
+from elastickv.backups.command import restore
+from elastickv.kv.effects import encode
+from elastickv.kv.hybrid_clock import earliest
+from elastickv.kv.keyspace import u64
+from elastickv.kv.layers import Layer
+from elastickv.kv.state_machine import TIMESTAMP_KEY
 from elastickv.pb import raftadmin_pb2 as pb
 from elastickv.raft.types import Entry
 from elastickv.storage.backup_file import End, Header, encode_end, encode_header
 from elastickv.storage.codec import Corruption
+from elastickv.storage.data_dir import DataDirectory
+from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.log_archive import encode_entries
 
 DAY_MS = 86_400_000
@@ -71,6 +81,30 @@ def test_missing_entries_are_noticed(archive: Archive) -> None:
     archive.note(Status(since=5, index=9, unix_ms=1000))
     with pytest.raises(Corruption, match="lacks the log entries 9 to 9"):
         list(archive.entries_after(5))
+
+
+def test_the_status_is_on_disk_before_it_gets_its_name(archive: Archive, monkeypatch: pytest.MonkeyPatch) -> None:
+    seen: list[int] = []
+    monkeypatch.setattr(os, "fsync", lambda _: seen.append(archive.status().index))
+    archive.note(Status(index=1))
+    assert seen == [0, 1], "the file is synced before the rename, and the directory after it"
+
+
+def test_timestamps_of_undone_changes_are_not_repeated(
+    archive: Archive, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(signal, "signal", lambda *_: None)
+    add_backup(archive, 10, 1)
+    undone = earliest(3 * DAY_MS) + 7
+    archive.path(10, ENTRIES).write_bytes(encode_entries(10, 1, [Entry(1, 11, encode(Layer(), undone))]))
+    archive.path(11, ENTRIES).write_bytes(encode_entries(11, 1, [Entry(2, 12, b"")]))  # the no-op of a new leader
+    archive.note(Status(index=12, unix_ms=3 * DAY_MS))
+    node = ["--raftId", "n1", "--address", "127.0.0.1:1", "--raftDataDir", str(tmp_path / "n1")]
+    assert restore([str(archive.directory), "--until", "1970-01-03 00:00:00", *node], {}, print) == 0
+    with closing(DataDirectory.open(tmp_path / "n1", "n1")) as made, closing(LmdbEngine(made.state_dir)) as engine:
+        assert (engine.applied().index, engine.get(TIMESTAMP_KEY)) == (10, u64(undone))
+    add_backup(archive, 20, 4)  # after a gap
+    assert archive.newest_timestamp() > earliest(4 * DAY_MS)
 
 
 def test_old_files_are_deleted_when_nothing_needs_them(archive: Archive) -> None:

@@ -7,7 +7,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
@@ -28,6 +28,7 @@ from elastickv.config import (
     read_command_line,
     settings_of,
 )
+from elastickv.redis_api.migration.expiry import resume_expiry
 from elastickv.redis_api.migration.rdb_file import RdbReader, RdbWriter
 from elastickv.redis_api.migration.replication import Replication, ReplicationError
 from elastickv.redis_api.migration.transfer import Forwarding, TransferError, export, write_keys
@@ -36,6 +37,10 @@ Show = Callable[[str], object]
 
 OK, FAILED = 0, 1
 _SECONDS_BETWEEN_REPORTS: Final = 5.0
+_NOT_EXPIRING: Final = (
+    "elastickv: the copied keys do not expire yet; repeat the import with --replace, or keep them as they are with "
+    "`elastickv import --finish`\n"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,6 +63,9 @@ class ImportSettings(ClientSettings):
     """Flags of `elastickv import`"""
 
     replace: bool = flag("replace", BOOLEAN, "false", "replace keys and functions that exist in the cluster")
+    finish: bool = flag(
+        "finish", BOOLEAN, "false", "copy nothing, and give the keys of an interrupted import their real expiry times"
+    )
     source_password_file: Path | None = flag(
         "sourcePassFile",
         OPTIONAL_PATH,
@@ -68,13 +76,15 @@ class ImportSettings(ClientSettings):
 
 IMPORT_USAGE = """\
 Usage: elastickv import SOURCE [flags]
+       elastickv import --finish [flags]
 
 Copies all keys and functions of Redis or Valkey into a cluster. SOURCE is an RDB file, or the URL of a running server,
 such as redis://user:password@old.example.com:6379.
 
 From a running server, the command first copies all data, and then every change, until you stop it. To move an
 application, wait until the command says that it is up to date, and stop the application. When it says so again, stop
-the command, and start the application with the address of the cluster.
+the command, and start the application with the address of the cluster. Until you stop the command, keys expire only
+when the server deletes them. Then it gives them their real expiry times, so wait for it to end.
 
 """
 
@@ -90,16 +100,19 @@ started with a restored backup (elastickv restore).
 
 def import_(arguments: Sequence[str], environment: Mapping[str, str], show: Show) -> int:
     flags = flags_of(ImportSettings)
-    line = read_command_line(arguments, flags, ("SOURCE",))
+    line = read_command_line(arguments, flags, () if "--finish" in arguments else ("SOURCE",))
     if line.wanted:
         show(IMPORT_USAGE + flag_lines(flags))
         return OK
     settings = settings_of(ImportSettings, line.texts, environment)
-    source = line.operands[0]
 
     def run() -> None:
         report = _Report(show)
         with closing(_client(settings)) as client:
+            if settings.finish:
+                _finish(client, show)
+                return
+            source = line.operands[0]
             if "://" not in source:
                 with open(source, "rb") as file:
                     for done in write_keys(client, RdbReader(file), replace=settings.replace):
@@ -107,14 +120,28 @@ def import_(arguments: Sequence[str], environment: Mapping[str, str], show: Show
                 show(f"{done} keys copied")
                 return
             host, port, user, password = _server(source, settings.source_password_file)
-            with closing(Replication(host, port, user, password)) as replication:
-                for done in write_keys(client, replication.rdb, replace=settings.replace):
-                    report(f"{done} keys copied")
-                show(f"{done} keys copied; now following the changes")
-                primary = redis.Redis(host, port, username=user or None, password=password or None, socket_timeout=60)
-                _follow(client, replication, primary, show)
+            primary = redis.Redis(host, port, username=user or None, password=password or None, socket_timeout=60)
+            replication = Replication(host, port, user, password)
+            try:
+                with closing(replication):
+                    for done in write_keys(client, replication.rdb, replace=settings.replace, postpone_expiry=True):
+                        report(f"{done} keys copied")
+                    with suppress(KeyboardInterrupt):  # this is how the operator ends the following
+                        show(f"{done} keys copied; now following the changes")
+                        _follow(client, replication, primary, show)
+                _finish(client, show)
+            except BaseException:
+                sys.stderr.write(_NOT_EXPIRING)
+                raise
 
     return _run(run)
+
+
+def _finish(client: redis.Redis, show: Show) -> None:
+    report = _Report(show)
+    for done in resume_expiry(client):
+        report(f"setting the real expiry times: {done} keys examined")
+    show("all keys have their real expiry times")
 
 
 def _server(url: str, password_file: Path | None) -> tuple[str, int, str, str]:
@@ -213,7 +240,8 @@ def _run(command: Callable[[], None]) -> int:
     try:
         command()
     except KeyboardInterrupt:
-        return OK
+        sys.stderr.write("elastickv: the command was interrupted before it was complete\n")
+        return FAILED
     except (redis.RedisError, ReplicationError, TransferError, OSError, ValueError) as error:
         sys.stderr.write(f"elastickv: {error}\n")
         return FAILED

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import socket
 import threading
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import Final
 
@@ -15,6 +15,10 @@ _ACK_SECONDS: Final = 1.0
 
 class ReplicationError(Exception):
     """The message says what the source has refused."""
+
+
+def encode_command(words: Sequence[bytes]) -> bytes:
+    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%b\r\n" % (len(word), word) for word in words)
 
 
 class Replication:
@@ -49,8 +53,7 @@ class Replication:
         return answer[1:].decode()
 
     def _send(self, *words: str) -> None:
-        encoded = [word.encode() for word in words]
-        self._socket.sendall(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%b\r\n" % (len(it), it) for it in encoded))
+        self._socket.sendall(encode_command([word.encode() for word in words]))
 
     def _line(self) -> bytes:
         """Read a line. Empty lines tell that the source is still working."""
@@ -70,8 +73,8 @@ class Replication:
             raise ReplicationError(f"the source sends no data: {begin.decode(errors='replace')}")
         self.rdb = RdbReader(self._file)
 
-    def commands(self) -> Iterator[tuple[bytes, bytes]]:
-        """Yield the name and the encoded form of each command, for ever. Raises ReplicationError and OSError."""
+    def commands(self) -> Iterator[tuple[list[bytes], int]]:
+        """Yield the words and the encoded size of each command, for ever. Raises ReplicationError and OSError."""
         if self._end_mark and self._file.read(len(self._end_mark)) != self._end_mark:
             raise ReplicationError("the data of the source does not end as expected")
         threading.Thread(target=self._acknowledge, name="acknowledge", daemon=True).start()
@@ -82,16 +85,16 @@ class Replication:
                     self.offset += len(line)
                     continue
                 raise ReplicationError("the source has closed the connection")
-            parts, name = [line], b""
-            for number in range(int(line[1:])):
+            words, size = [], len(line)
+            for _ in range(int(line[1:])):
                 head = self._file.readline()
                 word = self._file.read(int(head[1:]) + 2)
-                parts += head, word
-                if number == 0:
-                    name = word[:-2].upper()
-            raw = b"".join(parts)
-            yield name, raw
-            self.offset += len(raw)
+                if len(word) < int(head[1:]) + 2:
+                    raise ReplicationError("the source has closed the connection")
+                words.append(word[:-2])
+                size += len(head) + len(word)
+            yield words, size
+            self.offset += size
 
     def _acknowledge(self) -> None:
         """Tell the source what was received. Otherwise it would close the connection after a minute."""

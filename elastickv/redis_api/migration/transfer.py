@@ -10,7 +10,9 @@ from typing import Any, Final
 import redis
 from redis.connection import Connection
 
+from elastickv.redis_api.migration.expiry import postponed, with_postponed_expiry
 from elastickv.redis_api.migration.rdb_file import Function, Key, RdbWriter
+from elastickv.redis_api.migration.replication import encode_command
 
 _KEYS_PER_BATCH: Final = 500
 _BYTES_PER_BATCH: Final = 4 << 20
@@ -31,7 +33,9 @@ class TransferError(Exception):
 # -- into the cluster -------------------------------------------------------------------------------------------------
 
 
-def write_keys(client: redis.Redis, found: Iterable[Key | Function], *, replace: bool) -> Iterator[int]:
+def write_keys(
+    client: redis.Redis, found: Iterable[Key | Function], *, replace: bool, postpone_expiry: bool = False
+) -> Iterator[int]:
     """Write keys and functions to the cluster. Yield how many keys were written, after each batch.
 
     Existing keys are only replaced if `replace` is set. Raises TransferError and redis.RedisError.
@@ -42,7 +46,7 @@ def write_keys(client: redis.Redis, found: Iterable[Key | Function], *, replace:
         if isinstance(each, Function):
             _execute(client, [("FUNCTION LOAD", "FUNCTION", "LOAD", *(["REPLACE"] if replace else []), each.code)])
             continue
-        batch.append(each)
+        batch.append(each._replace(expires_ms=postponed(each.expires_ms)) if postpone_expiry else each)
         size += len(each.payload)
         if len(batch) >= _KEYS_PER_BATCH or size >= _BYTES_PER_BATCH:
             _write(client, batch, replace)
@@ -78,7 +82,7 @@ def _execute(client: redis.Redis, commands: Iterable[tuple[Any, ...]]) -> None:
 
 
 class Forwarding:
-    """Sends the commands of another server to the cluster."""
+    """Sends the commands of another server to the cluster, with postponed expiry times."""
 
     def __init__(self, connection: Connection, offset: int) -> None:
         self._connection = connection
@@ -87,15 +91,16 @@ class Forwarding:
         self.offset = offset
         """The position in the replication stream up to which the cluster has executed all commands."""
 
-    def run(self, commands: Iterable[tuple[bytes, bytes]]) -> None:
+    def run(self, commands: Iterable[tuple[list[bytes], int]]) -> None:
         """Send all commands, and wait for their replies. Raises TransferError when one fails, because the data would
         differ from then on."""
         reader = threading.Thread(target=self._read_replies, name="replies", daemon=True)
         reader.start()
         try:
-            for name, raw in commands:
-                self._sent.put((name, len(raw)))
-                sent = _PING if name in _NOT_FORWARDED else raw
+            for words, size in commands:
+                name = words[0].upper()
+                sent = _PING if name in _NOT_FORWARDED else encode_command(with_postponed_expiry(words))
+                self._sent.put((name, size))
                 self._connection.send_packed_command([sent])  # type: ignore[no-untyped-call]
                 if self._failure:
                     break
@@ -137,10 +142,11 @@ def export(client: redis.Redis, writer: RdbWriter) -> Iterator[int]:
         while cursor:
             cursor, names = client.scan(max(cursor, 0), count=_KEYS_PER_BATCH)
             pipeline: Any = client.pipeline(transaction=False)
+            pipeline.select(database)  # a pipeline has a connection of its own
             for name in names:
                 pipeline.dump(name)
                 pipeline.pexpiretime(name)
-            answers = pipeline.execute()
+            answers = pipeline.execute()[1:]
             for name, payload, expires_ms in zip(names, answers[::2], answers[1::2], strict=True):
                 if payload is not None and expires_ms != _GONE:  # otherwise deleted or expired meanwhile
                     writer.key(Key(database, bytes(name), payload, max(expires_ms, 0)))  # type: ignore[arg-type]

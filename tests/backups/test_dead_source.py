@@ -1,0 +1,43 @@
+"""The archive gives up a node whose machine has died, although nothing closes the connection."""
+
+from __future__ import annotations
+
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from elastickv.admin.client import AdminError
+from elastickv.backups import archive
+from elastickv.backups.archive import Archive, Schedule, _Follower
+
+NODE = """
+import grpc, threading
+from concurrent.futures import ThreadPoolExecutor
+
+def entries(request, context):
+    yield b""
+    threading.Event().wait()
+
+methods = {"Entries": grpc.unary_stream_rpc_method_handler(entries)}
+server = grpc.server(ThreadPoolExecutor(1), [grpc.method_handlers_generic_handler("RaftAdmin", methods)])
+port = server.add_insecure_port("127.0.0.1:0")
+server.start()
+print(port, flush=True)
+server.wait_for_termination()
+"""
+
+
+def test_the_stream_ends_when_the_node_is_silent(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(archive, "_KEEPALIVE_SECONDS", 0.2)
+    monkeypatch.setattr(archive, "_CONNECTION_SECONDS", 8.0)  # without keepalive, the error is "no answer in time"
+    with subprocess.Popen([sys.executable, "-c", NODE], stdout=subprocess.PIPE) as node:
+        try:
+            assert node.stdout is not None
+            monkeypatch.setattr(_Follower, "_back_up_if_due", lambda _: node.send_signal(signal.SIGSTOP))
+            with pytest.raises(AdminError, match="not reachable"):
+                _Follower(Archive(tmp_path), [], Schedule(1, 1), "").run(f"127.0.0.1:{int(node.stdout.readline())}")
+        finally:
+            node.kill()
