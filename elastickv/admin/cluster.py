@@ -87,7 +87,9 @@ def summary(reports: Sequence[Report]) -> dict[str, Any]:
     source = leader or max((r for r in answers if r["members"]), key=lambda r: r["configuration_index"], default=None)
     members = source["members"] if source else []
     cluster_ids = sorted({report["cluster_id"] for report in answers} - {""})
-    working = [member for member in members if member["suffrage"] == "voter" and member["id"] in answering]
+    # A node that was started on an empty disk answers, too, but it cannot vote.
+    intact = [r["id"] for r in answers if r["members"] and not r["problem"].startswith(("amnesiac", "lost_log"))]
+    working = [member for member in members if member["suffrage"] == "voter" and member["id"] in intact]
     can_lose = max(len(working) - quorum_of(members), 0)
     term = max((report["term"] for report in answers), default=0)
     message = f"{len(answers)} of {len(reports)} nodes answer"
@@ -109,6 +111,7 @@ def summary(reports: Sequence[Report]) -> dict[str, Any]:
         "quorum": quorum_of(members) if members else 0,
         "can_lose": can_lose,
         "answering": answering,
+        "intact": intact,
         "silent": [report["id"] for report in reports if not report["reachable"]],
         "nodes": reports,
     }

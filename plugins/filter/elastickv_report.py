@@ -53,18 +53,6 @@ def valid_credentials(keys: Sequence[str], has_password: bool, previous: int, ex
     return lines
 
 
-def has_quorum(status: Mapping[str, Any]) -> bool:
-    """Report whether there is a leader, or a majority that can elect one. `status` is the result of `elastickv_info`.
-
-    A node that was started on an empty disk answers, too, but it knows no members and cannot vote.
-    """
-    able = [
-        node for node in status["nodes"]
-        if node["reachable"] and node["members"] and not node["problem"].startswith(("amnesiac", "lost_log"))
-    ]  # fmt: skip
-    return bool(status["leader"]) or len(able) >= status["quorum"] > 0
-
-
 def survivors(hosts: Sequence[str], hostvars: Mapping[str, Any], inspected: str, checked: str) -> dict[str, Any]:
     """Choose the node with the newest data, or say in `refusal` why the cluster must not be recovered.
 
@@ -126,7 +114,6 @@ def survivors(hosts: Sequence[str], hostvars: Mapping[str, Any], inspected: str,
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {
-            "elastickv_has_quorum": has_quorum,
             "elastickv_status_lines": status_lines,
             "elastickv_survivors": survivors,
             "elastickv_valid_credentials": valid_credentials,

@@ -73,6 +73,7 @@ members: {description: The members (id, address, suffrage)., type: list, element
 quorum: {description: The number of voters in a majority., type: int, returned: always}
 can_lose: {description: How many more voters may fail., type: int, returned: always}
 answering: {description: IDs of the nodes that answered., type: list, elements: str, returned: always}
+intact: {description: IDs of the nodes that answered and have their data., type: list, elements: str, returned: always}
 silent: {description: IDs of the nodes that did not answer., type: list, elements: str, returned: always}
 problems: {description: Why the cluster is not healthy., type: list, elements: str, returned: always}
 nodes:
@@ -120,6 +121,7 @@ def main() -> None:
         result = ask_older_version(module, p["nodes"])
     if not result:
         module.fail_json(msg=error, rc=code)
+    result.setdefault("intact", result["answering"])  # older versions do not report it
     if result["problems"] and p["wait"] > 0:
         text = f"The cluster is not healthy after {p['wait']:g} s: {'; '.join(result['problems'])}"
         module.fail_json(msg=text, **result)

@@ -95,6 +95,15 @@ def test_how_many_more_nodes_may_fail(answering: int, can_lose: int) -> None:
     assert summary(reports)["can_lose"] == can_lose
 
 
+@pytest.mark.parametrize(
+    ("changes", "counts"),
+    [({"problem": "disk full"}, True), ({"members": []}, False), ({"problem": "amnesiac: the log is missing"}, False)],
+)
+def test_only_nodes_with_their_data_count_for_the_quorum(changes: dict[str, Any], counts: bool) -> None:
+    facts = summary(three(n2=report("n2", **changes)))
+    assert (facts["intact"], facts["can_lose"]) == ((["n1", "n2", "n3"], 1) if counts else (["n1", "n3"], 0))
+
+
 @pytest.mark.parametrize(("voters", "quorum"), [(3, 2), (4, 3), (5, 3)])
 def test_learners_do_not_count_for_the_quorum(voters: int, quorum: int) -> None:
     members: list[Member] = [{"id": str(i), "address": "", "suffrage": "voter"} for i in range(voters)]

@@ -73,22 +73,3 @@ def test_nobody_has_survived() -> None:
     found = survivors(failed(125, "No such image", "absent"), host(0, 0))
     assert (found["host"], found["cluster_id"]) == ("", "")
     assert "No host has usable data" in found["refusal"]
-
-
-@pytest.mark.parametrize(
-    ("second", "expected"),
-    [
-        ({}, True),
-        ({"problem": "disk full"}, True),
-        ({"reachable": False}, False),
-        ({"members": []}, False),
-        ({"problem": "amnesiac: the log is missing"}, False),
-    ],
-)
-def test_only_nodes_with_their_data_count_for_the_quorum(second: dict[str, Any], expected: bool) -> None:
-    node = {"reachable": True, "members": ["n1", "n2", "n3"], "problem": ""}
-    assert report.has_quorum({"leader": "", "quorum": 2, "nodes": [node, node | second]}) is expected
-
-
-def test_a_stopped_cluster_has_no_quorum() -> None:
-    assert not report.has_quorum({"leader": "", "quorum": 0, "nodes": []})

@@ -6,11 +6,11 @@
   vars:
     __elastickv_chosen: "{{ _elastickv_nodes | selectattr('host', 'in', ansible_play_hosts_all) | map(attribute='id') }}"
     __elastickv_voters: "{{ _elastickv_status.members | selectattr('suffrage', 'equalto', 'voter') | map(attribute='id') }}"
-    __elastickv_left: "{{ __elastickv_voters | intersect(_elastickv_status.answering) | difference(__elastickv_chosen) }}"
+    __elastickv_left: "{{ __elastickv_voters | intersect(_elastickv_status.intact) | difference(__elastickv_chosen) }}"
   ansible.builtin.assert:
     that: >-
       __elastickv_chosen | length == groups['elastickv'] | length
-      or _elastickv_status.answering | intersect(__elastickv_chosen) | length == 0
+      or _elastickv_status.intact | intersect(__elastickv_chosen) | length == 0
       or __elastickv_left | length >= _elastickv_status.quorum
     quiet: true
     fail_msg: >-

@@ -20,6 +20,7 @@ _elastickv_stopped:
   quorum: 0
   can_lose: 0
   answering: []
+  intact: []
   silent: "{{ _elastickv_addresses.keys() | list }}"
   nodes: []
   problems: [no node runs]

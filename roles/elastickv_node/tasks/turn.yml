@@ -11,7 +11,7 @@
 - name: Check that the other nodes have a quorum
   vars:
     __elastickv_node_voters: "{{ __elastickv_gate.members | selectattr('suffrage', 'equalto', 'voter') | map(attribute='id') }}"
-    __elastickv_node_others: "{{ __elastickv_node_voters | intersect(__elastickv_gate.answering) | difference([_elastickv_node_turn_id]) }}"
+    __elastickv_node_others: "{{ __elastickv_node_voters | intersect(__elastickv_gate.intact) | difference([_elastickv_node_turn_id]) }}"
   ansible.builtin.assert:
     # One or two voters never tolerate the loss of a node.
     that: __elastickv_node_others | length >= __elastickv_gate.quorum or __elastickv_node_voters | length < 3

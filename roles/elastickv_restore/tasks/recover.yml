@@ -34,7 +34,7 @@
 
 - name: Check that the cluster has lost its quorum
   ansible.builtin.assert:
-    that: not _elastickv_status | elastickv.cluster.elastickv_has_quorum
+    that: _elastickv_status.leader | length == 0 and (_elastickv_status.intact | length < _elastickv_status.quorum or _elastickv_status.quorum == 0)
     quiet: true
     fail_msg: >-
       Nothing was changed, because a majority of the nodes answers and has its data: {{ _elastickv_status.message }}. To replace a dead machine, run
