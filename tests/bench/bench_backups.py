@@ -2,7 +2,8 @@
 
     python -m tests.bench.bench_backups [--keys 5000000] [--value-bytes 1000]
 
-At the end all nodes die, and the newest state in the archive is restored, to see how many seconds of writes are lost.
+At the end all nodes and the archiving program die, and the newest state in the archive is restored, to see how many
+seconds of writes are lost.
 """
 
 from __future__ import annotations
@@ -79,10 +80,17 @@ def run(keys: int, value_bytes: int) -> None:
         }
         elastickv = shlex.join(program)
         member = f"--address {','.join(node.address for node in old.nodes)} --raftDataDir {first.data_dir}"
-        back_up = f"{elastickv} backup - {member} | restic backup --quiet --stdin --stdin-filename elastickv.backup"
 
         def shell(command: str) -> None:
             subprocess.run(["bash", "-euo", "pipefail", "-c", command], env=settings, check=True)
+
+        def back_up(what: str) -> None:
+            with clients(old.nodes, what):
+                shell(
+                    f"{elastickv} backup - {member} | restic backup --quiet --stdin --stdin-filename elastickv.backup"
+                )
+            stored = sum(file.stat().st_size for file in (root / "repository").rglob("*"))
+            show("the size of the repository", f"{stored / 1e9:.2f} GB")
 
         def restore(command: str, node: Node) -> None:
             node.data_dir.mkdir(parents=True)
@@ -102,11 +110,9 @@ def run(keys: int, value_bytes: int) -> None:
         shell("restic init --quiet")
         with clients(old.nodes, "nothing else, for comparison"):
             time.sleep(20)
-        with clients(old.nodes, "the first backup with restic"):
-            shell(back_up)
+        back_up("the first backup with restic")
         change("of these keys, changed", range(0, keys, CHANGED))
-        with clients(old.nodes, "the second backup with restic"):
-            shell(back_up)
+        back_up("the second backup with restic")
         (restored,) = cluster("restored", 1, "127.0.89.21").nodes
         with clients(old.nodes, "a restore beside the running cluster"):
             restore(f"restic dump latest elastickv.backup | {elastickv} restore -", restored)
@@ -123,9 +129,8 @@ def run(keys: int, value_bytes: int) -> None:
             for _ in range(10_000):
                 written = time.time()
                 client.set("written", written)
+        archiving.kill()
         old.kill()
-        time.sleep(5)
-        archiving.terminate()
         archiving.wait()
         (survivor,) = cluster("archived", 1, "127.0.89.22").nodes
         restore(f"{elastickv} restore {root / 'archive'}", survivor)
