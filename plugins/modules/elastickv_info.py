@@ -93,6 +93,7 @@ def ask_older_version(module: AnsibleModule, nodes: dict[str, str]) -> dict[str,
         code, result, _ = run(module, ["status", "--address", address])
         if result:
             result["problems"] = ["the cluster is not healthy"] if code else []
+            result["intact"] = result["answering"]
             return dict(result)
     return {}
 
@@ -121,7 +122,6 @@ def main() -> None:
         result = ask_older_version(module, p["nodes"])
     if not result:
         module.fail_json(msg=error, rc=code)
-    result.setdefault("intact", result["answering"])  # older versions do not report it
     if result["problems"] and p["wait"] > 0:
         text = f"The cluster is not healthy after {p['wait']:g} s: {'; '.join(result['problems'])}"
         module.fail_json(msg=text, **result)

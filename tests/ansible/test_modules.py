@@ -54,9 +54,9 @@ def test_the_status_of_a_cluster_before_an_upgrade() -> None:
     """Its program does not know the flag --nodes."""
     ansible = Mock()
     ansible.params = {"program": ["old"]}
-    ansible.run_command.side_effect = [(1, "", "not reachable"), (0, '{"leader": "n2"}', "")]
+    ansible.run_command.side_effect = [(1, "", "not reachable"), (0, '{"leader": "n2", "answering": ["n2"]}', "")]
     result = module("elastickv_info").ask_older_version(ansible, NODES)
-    assert result == {"leader": "n2", "problems": []}
+    assert result == {"leader": "n2", "answering": ["n2"], "intact": ["n2"], "problems": []}
     assert ansible.run_command.call_args.args[0] == ["old", "status", "--address", "b:1", "--json"]
 
 
