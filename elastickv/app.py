@@ -545,8 +545,6 @@ def run(settings: Settings, load: Callable[[], Settings]) -> int:
     # The event loop resolves host names on these threads. With the default of 4, some names that get no answer would
     # block the connections to all other members.
     os.environ.setdefault("UV_THREADPOOL_SIZE", "16")
-    # The node has many long-lived objects and little cyclic garbage, so the collector runs less often than by default.
-    gc.set_threshold(50_000, 20, 50)
     try:
         return uvloop.run(_serve(settings, load))
     except (StartError, DataDirectoryError, CredentialsError, TlsError) as error:

@@ -6,6 +6,7 @@ needs them, so that `--help` and errors about flags appear immediately.
 
 from __future__ import annotations
 
+import gc
 import logging
 import os
 import signal
@@ -28,6 +29,8 @@ OK, FAILED, USAGE_ERROR = 0, 1, 2
 
 
 def main(argv: Sequence[str] | None = None) -> int:
+    # Imports and nodes create many long-lived objects and little cyclic garbage, so the collector can run less often.
+    gc.set_threshold(50_000, 20, 50)
     arguments = list(sys.argv[1:] if argv is None else argv)
     command = arguments.pop(0) if arguments and not arguments[0].startswith("-") else "serve"
     try:

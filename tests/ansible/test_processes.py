@@ -41,10 +41,11 @@ class Checkout:
         (local / "hosts.yml").write_text(hosts.replace("127.0.0.", NETWORK))
 
     def make(self, *arguments: str) -> str:
+        modules = os.pathsep.join([str(PROJECT), os.environ["PYTHONPATH"]])
         done = subprocess.run(
             ["make", *arguments],
             cwd=self.root,
-            env={**os.environ, "DOCKER_HOST": "unix:///nowhere", "PYTHONPATH": str(PROJECT), "NO_COLOR": "1"},
+            env={**os.environ, "DOCKER_HOST": "unix:///nowhere", "PYTHONPATH": modules, "NO_COLOR": "1"},
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,

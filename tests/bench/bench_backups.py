@@ -11,6 +11,7 @@ from __future__ import annotations
 import argparse
 import os
 import shlex
+import shutil
 import subprocess
 import tempfile
 import threading
@@ -19,7 +20,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from tests.bench.bench_large_data import first_answer, load, show
+from tests.bench.bench_large_data import first_answer, join, load, show
 from tests.bench.comparison import BUILD, compile_nodes
 from tests.kit.local_cluster import LocalCluster, Node
 
@@ -69,9 +70,10 @@ def run(keys: int, value_bytes: int) -> None:
             return made
 
         old = cluster("old", 3, "127.0.89.11")
-        old.start()
+        first, *others = old.nodes
+        old.members = f"{first.id}={first.address}"  # one node loads the data faster, so the others join later
+        first.start()
         old.wait_until_ready()
-        first = old.nodes[0]
         settings = {
             **old.environment,
             "RESTIC_REPOSITORY": str(root / "repository"),
@@ -107,6 +109,8 @@ def run(keys: int, value_bytes: int) -> None:
             )
 
         change(f"keys of {value_bytes} bytes", range(keys))
+        for node in others:
+            join(old, first, node)
         shell("restic init --quiet")
         with clients(old.nodes, "nothing else, for comparison"):
             time.sleep(20)
@@ -121,6 +125,7 @@ def run(keys: int, value_bytes: int) -> None:
         with restored.redis() as client:
             assert client.dbsize() == keys + 1
         restored.kill()
+        shutil.rmtree(restored.data_dir)
 
         archiving = subprocess.Popen([*program, "archive", str(root / "archive"), *member.split()], env=settings)
         stack.callback(archiving.kill)

@@ -36,6 +36,7 @@ class Machine:
         docker.write_text(DOCKER.format(python=sys.executable, scratch=root / "scratch"))
         docker.chmod(0o755)
         self.address = cluster.nodes[0].address
+        self.wait_until = cluster.wait_until
         self.environment = {
             **os.environ,
             "PATH": f"{root / 'bin'}:{os.environ['PATH']}",
@@ -83,10 +84,17 @@ def test_a_failed_backup_is_not_in_the_repository(machine: Machine) -> None:
     assert machine.snapshots() == []
 
 
-def test_only_one_machine_makes_a_backup(machine: Machine) -> None:
-    command = [sys.executable, str(PROGRAM), "create", "--delay", "8"]
-    with subprocess.Popen(command, env=machine.environment, stdout=subprocess.PIPE, text=True) as second:
-        assert "made the backup " in machine.task("create")
+def test_only_one_machine_makes_a_backup(machine: Machine, tmp_path: Path) -> None:
+    """The second machine gets the password of the repository only when the first one has finished."""
+    command = [sys.executable, str(PROGRAM), "create", "--delay", "1"]
+    password = "sh -c 'touch waiting; until [ -e finished ]; do sleep 0.1; done; echo secret'"
+    environment = machine.environment | {"RESTIC_PASSWORD_COMMAND": password}
+    with subprocess.Popen(command, cwd=tmp_path, env=environment, stdout=subprocess.PIPE, text=True) as second:
+        try:
+            machine.wait_until((tmp_path / "waiting").exists, "the second machine has begun")
+            assert "made the backup " in machine.task("create")
+        finally:
+            (tmp_path / "finished").touch()
         assert "another machine has made the backup " in second.communicate(timeout=60)[0]
     assert len(machine.snapshots()) == 1
 

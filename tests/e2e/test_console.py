@@ -303,6 +303,7 @@ def test_a_drill_on_a_hardened_node(chromium: Browser, make_cluster: ClusterFact
     expect(running).to_be_visible()
     assert any(node.data_dir.glob("drill-*.draft"))
     expect(page.get_by_role("link", name="Drill from the console")).to_be_visible(timeout=250_000)
+    expect(page.get_by_role("button", name="Start a drill")).to_be_enabled()
     expect(running).to_have_count(0)
     assert not any(node.data_dir.glob("drill-*"))
     page.close()

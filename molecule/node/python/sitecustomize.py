@@ -1,7 +1,8 @@
 """Saves more than half of the processor time of Ansible's modules in the scenarios, whose machines share a few cores.
 
 Each task starts a Python that compiles the module and its libraries from a ZIP archive. This file lets Python keep the
-compiled code, and collect garbage less often. The machines and the controller of the scenarios load it.
+compiled code, and collect garbage less often. The machines and the controller of the scenarios load it, and so
+do the playbooks of tests/ansible.
 """
 
 import gc
