@@ -5,6 +5,7 @@ elastickv_proof_max_write_seconds: 3
 elastickv_proof_max_read_seconds: 3
 elastickv_proof_title: Change of the cluster
 elastickv_proof_seconds: 3
+elastickv_proof_pause_ms: 50
 elastickv_proof_report_path: "{{ lookup('ansible.builtin.env', 'PWD') }}/build/proofs"
 elastickv_proof_program: "{{ ansible_playbook_python | dirname }}/elastickv"
 elastickv_proof_host: ""

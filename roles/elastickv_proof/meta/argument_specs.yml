@@ -32,6 +32,10 @@ argument_specs:
         type: int
         default: 3
         description: How long the clients run before the first and after the last change.
+      elastickv_proof_pause_ms:
+        type: int
+        default: 50
+        description: Mean pause of a client between two requests, in milliseconds. With a longer pause, the load is lower, and interruptions appear longer.
       elastickv_proof_report_path:
         type: path
         description: Directory on the controller for the reports. The default is build/proofs in the current directory.

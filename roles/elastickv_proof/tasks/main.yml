@@ -40,7 +40,7 @@
           '--redisPassFile', _elastickv_proof_out ~ '/password' if elastickv_redis_password else '',
           '--maxFailed', elastickv_proof_max_failed, '--maxUnknown', elastickv_proof_max_unknown,
           '--maxWriteGap', elastickv_proof_max_write_seconds ~ 's', '--maxReadGap', elastickv_proof_max_read_seconds ~ 's',
-          '--duration', elastickv_proof_most_seconds ~ 's', '--pause', '50ms']
+          '--duration', elastickv_proof_most_seconds ~ 's', '--pause', elastickv_proof_pause_ms ~ 'ms']
           + (['--pid', lookup('ansible.builtin.pipe', 'ps -o ppid= -p $PPID') | trim] + _elastickv_proof_authority
           if _elastickv_proof_local else []) }}
       # The clients end together with ansible-playbook, because they know its process ID.

@@ -5,3 +5,6 @@ elastickv_image_archive: "{{ query('ansible.builtin.fileglob', molecule_project 
 
 # settings.yml creates this file where an operator would edit the inventory.
 vault_elastickv_redis_password: "{{ 'new-one' if (molecule_build ~ '/password-changed') is exists else 'only-for-molecule' }}"
+
+# Up to seven machines share the processor with the clients.
+elastickv_proof_pause_ms: 120
