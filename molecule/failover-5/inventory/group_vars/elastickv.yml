@@ -6,3 +6,4 @@ elastickv_image_archive: "{{ query('ansible.builtin.fileglob', molecule_project 
 # Prometheus raises and clears an alert in each drill.
 elastickv_metrics_address: "{{ ansible_host }}:9090"
 elastickv_metrics_token: only-for-molecule
+elastickv_firewall_monitoring_networks: ["{{ hostvars['watcher'].ansible_host }}/32"]
