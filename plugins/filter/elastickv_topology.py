@@ -370,12 +370,9 @@ def _maps(host: str, own: Mapping[str, Any], nodes: Sequence[Node]) -> list[str]
 
 
 def _firewall(host: str, own: Mapping[str, Any]) -> list[str]:
-    if str(own.get("elastickv_firewall_enabled", False)).lower() not in ("true", "yes", "1"):
-        return []
     texts = []
-    lists = {name: own.get(f"elastickv_firewall_{name}_networks") or [] for name in ("admin", "client", "monitoring")}
-    for name, networks in lists.items():
-        for network in networks:
+    for name, networks in own.get("_elastickv_preflight_networks", {}).items():
+        for network in networks or []:
             try:
                 ipaddress.ip_network(str(network), strict=False)
             except ValueError:

@@ -86,6 +86,11 @@ BAD: dict[str, tuple[dict[str, Any], list[str]]] = {
         {"n2": {"elastickv_redis_prt": 7000}},
         ["n2: unknown variable elastickv_redis_prt", "did you mean elastickv_redis_port?"],
     ),
+    "a wrong network that is computed from hostvars": (
+        {"n2": {"elastickv_firewall_enabled": True,
+                "elastickv_firewall_client_networks": ["{{ hostvars['n1'].ansible_host }}/33"]}},
+        ['n2: elastickv_firewall_client_networks has "127.0.88.1/33"'],
+    ),
     "not the host's address": ({"n2": {"ansible_host": "192.0.2.7", "elastickv_machine": "other"},
                                 "n1": {"ansible_host": "192.0.2.8", "elastickv_machine": "another"},
                                 "n3": {"ansible_host": "192.0.2.9"}},

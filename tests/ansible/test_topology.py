@@ -138,7 +138,7 @@ BAD = {
         {"n3": {"elastickv_raft_redis_map": ",".join(f"10.0.0.{i}:50051=10.0.0.{i}:6379" for i in range(11, 17))}},
         "n3", "10.0.0.16:50051", "remove it"),
     "firewall with a network that is none": (
-        {"n3": {"elastickv_firewall_enabled": True, "elastickv_firewall_admin_networks": ["10.0.0.300/24"]}},
+        {"n3": {"_elastickv_preflight_networks": {"admin": ["10.0.0.300/24"]}}},
         "n3", "10.0.0.300/24", "such as"),
     "a flag that the inventory decides": (
         {"n3": {"elastickv_extra_flags": {"raftBootstrap": True}}}, "n3", "raftBootstrap", "remove it"),

@@ -1,4 +1,13 @@
 ---
+# Operators often compute these networks from hostvars, and Ansible cannot read such variables through hostvars.
+- name: Evaluate the networks that the firewall admits
+  ansible.builtin.set_fact:
+    _elastickv_preflight_networks:
+      admin: "{{ elastickv_firewall_admin_networks | default([]) }}"
+      client: "{{ elastickv_firewall_client_networks | default([]) }}"
+      monitoring: "{{ elastickv_firewall_monitoring_networks | default([]) }}"
+  when: elastickv_firewall_enabled | default(false) | bool
+
 - name: Find mistakes in the inventory
   ansible.builtin.set_fact:
     _elastickv_preflight_static: >-
