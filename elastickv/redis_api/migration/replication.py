@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import socket
 import threading
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import suppress
 from typing import Final
 
+from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.redis_api.migration.rdb_file import RdbReader
 
 _ACK_SECONDS: Final = 1.0
@@ -15,10 +16,6 @@ _ACK_SECONDS: Final = 1.0
 
 class ReplicationError(Exception):
     """The message says what the source has refused."""
-
-
-def encode_command(words: Sequence[bytes]) -> bytes:
-    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%b\r\n" % (len(word), word) for word in words)
 
 
 class Replication:

@@ -10,9 +10,9 @@ from typing import Any, Final
 import redis
 from redis.connection import Connection
 
+from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.redis_api.migration.expiry import postponed, with_postponed_expiry
 from elastickv.redis_api.migration.rdb_file import Function, Key, RdbWriter
-from elastickv.redis_api.migration.replication import encode_command
 
 _KEYS_PER_BATCH: Final = 500
 _BYTES_PER_BATCH: Final = 4 << 20
