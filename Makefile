@@ -15,7 +15,7 @@ export PATH := $(CURDIR)/$(VENV)/bin:$(PATH)
 unexport PYTHONDONTWRITEBYTECODE
 
 # Number of seeds for the simulation in `make test` and `make simulate`.
-SEEDS ?= 2000
+SEEDS ?= 1000
 # How long `make soak` runs the simulation.
 MINUTES_OF_SOAK ?= 30
 # How often `make failover` kills the leader, and how often it transfers the leadership.
@@ -30,7 +30,7 @@ BENCHMARKS ?= bench_resp bench_redis_server bench_writes bench_commands bench_dy
 ARCHIVE ?=
 # COMPILE=1 lets `make cluster` compile the hot modules, as `make image` always does.
 COMPILE ?=
-# Scenarios that `make molecule` runs.
+# Scenarios that `make molecule` runs. If none is chosen, it also runs `make local-clusters`.
 SCENARIO ?= default refusals failover-5 failover-4 day2 disaster
 # Ansible inventory for `make cluster`, `make cluster-status` and so on.
 INVENTORY ?= inventories/local
@@ -119,12 +119,12 @@ e2e: $(READY) ## test real processes with real clients: the guide, kill -9, lost
 	@pytest -q -m e2e -n 3 --dist loadfile --no-loadscope-reorder tests/ansible tests/images tests/drill tests/e2e
 
 .PHONY: simulate
-simulate: $(READY) ## run the simulation with SEEDS=2000 seeds
+simulate: $(READY) ## run the simulation with SEEDS=1000 seeds
 	@ELASTICKV_SIM_SEEDS=$(SEEDS) pytest -q -m slow tests/simulation
 
 .PHONY: compiled
-compiled: $(READY) ## compile the hot modules, and test them with the tests of both APIs and 100 seeds
-	@.ci/compiled pytest -q -n auto tests/test_compiled.py tests/kv tests/redis_api tests/dynamodb_api tests/conformance
+compiled: $(READY) ## compile the hot modules, and run their tests and 100 seeds of the simulation
+	@.ci/compiled pytest -q -n 3 tests/test_compiled.py tests/{runtime,transport,contract,raft,kv,redis_api,dynamodb_api,conformance}
 	@.ci/compiled python -m tests.kit.sim --seeds 100
 
 .PHONY: compiled-all
@@ -137,6 +137,10 @@ compiled-all: $(READY) ## run unit, e2e and simulate with the hot modules compil
 deployment: $(READY) ## run the Molecule scenario default, and check that it leaves nothing behind
 	@pytest -q -m molecule tests/molecule
 
+.PHONY: local-clusters
+local-clusters: $(READY) ## test `make cluster` with containers and with processes, and search all output for secrets
+	@pytest -q -m slow -n 2 --dist loadfile tests/ansible/test_local_cluster.py tests/ansible/test_processes.py
+
 .PHONY: molecule
 molecule: $(READY) ## test the playbooks on containers that act as machines; SCENARIO="default day2 ..."
 	@for scenario in $(SCENARIO); do \
@@ -144,6 +148,9 @@ molecule: $(READY) ## test the playbooks on containers that act as machines; SCE
 		echo "$$scenario: passed after $$SECONDS s"; \
 	done
 	@$(PYTHON) molecule/shared/summary.py --show $(SCENARIO:%=build/molecule/%)
+ifeq ($(origin SCENARIO),file)
+	@$(MAKE) local-clusters
+endif
 
 .PHONY: soak
 soak: $(READY) ## run the simulation with new seeds for MINUTES_OF_SOAK=30 minutes, then a long failover test

@@ -34,6 +34,10 @@ def extensions() -> list[Extension]:
     # A warning means that the compiled code does something else than Python.
     if "warning:" in messages.getvalue():
         sys.exit("mypyc gave warnings")
+    for extension in found:
+        # Otherwise each call between two compiled functions would go through a table, so that others could replace it.
+        extension.extra_compile_args = [*extension.extra_compile_args, "-fno-semantic-interposition", "-fno-plt"]
+        extension.extra_link_args = ["-Wl,-Bsymbolic"]
     return found
 
 

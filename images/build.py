@@ -258,7 +258,7 @@ def compile_modules(source: Path) -> None:
         with tempfile.TemporaryDirectory(prefix="elastickv-compiler-") as tools:
             pip("install", "--quiet", "--no-deps", "--target", tools, *debian_python(), "--requirement", str(lock))
             docker_build(dockerfile, [COMPILER], Path(tools), compiler, BASE=BASE)
-    say("compiling the hot modules (one to two minutes)")
+    say("compiling the hot modules (two to three minutes)")
     shutil.rmtree(COMPILED, ignore_errors=True)
     container = run("docker", "create", "--network", "none", COMPILER).strip().splitlines()[-1]
     try:

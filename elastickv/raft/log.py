@@ -13,11 +13,14 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from mypy_extensions import mypyc_attr
+
 from elastickv.raft.storage import Compacted, LogStorage, StorageError, Unavailable
 from elastickv.raft.types import Entry, EntryKind, SnapshotMeta
 from elastickv.raft.unstable import Unstable
 
 
+@mypyc_attr(native_class=False)
 class InvariantViolated(RuntimeError):
     """Something happened that Raft excludes, because of lost data or a bug. The node must stop to avoid losing more."""
 

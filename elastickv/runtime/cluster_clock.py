@@ -175,11 +175,12 @@ class ClusterClock:
         ahead = 0.0 if agreed is None else agreed - self._offset(now)
         if abs(ahead) > self._tolerance and len(voters) == 1:
             ahead = 0.0
+        since = self._ahead_since
         if ahead <= self._tolerance:
             self._ahead_since = None
-        elif self._ahead_since is None:
+        elif since is None:
             self._ahead_since = now
-        elif now - self._ahead_since >= _STEADY_SECONDS:
+        elif now - since >= _STEADY_SECONDS:
             _log.warning("the cluster time jumps %.3f s ahead, to the clocks of a majority of the members", ahead)
             self._jump(ahead)
             ahead = 0.0

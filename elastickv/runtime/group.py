@@ -18,6 +18,8 @@ from collections import deque
 from dataclasses import replace
 from pathlib import Path
 
+from mypy_extensions import mypyc_attr
+
 from elastickv.errors import Fault, KvError
 from elastickv.kv.executor import Executor, Lease, ReadRound
 from elastickv.kv.hybrid_clock import milliseconds
@@ -57,6 +59,7 @@ _YIELD_SECONDS = 30.0
 """A leader with a full disk transfers its leadership at most this often."""
 
 
+@mypyc_attr(allow_interpreted_subclasses=True)
 class Group:
     """Owns all objects of a group. Implements `executor.Replicator` and `transport.Inbox`."""
 

@@ -11,6 +11,8 @@ import socket
 from collections.abc import Callable
 from typing import Any, Final, cast
 
+from mypy_extensions import mypyc_attr
+
 from elastickv.config import parse_address
 from elastickv.network.tls import options_for_nodes
 from elastickv.transport.settings import TransportSettings
@@ -27,6 +29,7 @@ MAX_PACKET_BYTES: Final = (1 << 32) - 1
 _lookups: dict[str, asyncio.Task[Any]] = {}
 
 
+@mypyc_attr(allow_interpreted_subclasses=True)
 class PacketStream(asyncio.Protocol):
     def __init__(self, settings: TransportSettings) -> None:
         self._settings = settings

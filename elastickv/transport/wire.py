@@ -20,6 +20,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from google.protobuf.message import DecodeError
+from mypy_extensions import mypyc_attr
 
 from elastickv.formats import FormatRange
 from elastickv.pb import peer_pb2
@@ -44,6 +45,7 @@ _KINDS: Final[dict[int, Kind]] = {kind.value: kind for kind in Kind}
 _ENTRY_KINDS: Final[dict[int, EntryKind]] = {kind.value: kind for kind in EntryKind}
 
 
+@mypyc_attr(native_class=False)
 class WireError(ValueError):
     """A packet is invalid."""
 
@@ -413,7 +415,7 @@ class SnapshotChunk:
     offset: int
     checksum: int
     """The 64-bit xxh3 hash of the data."""
-    data: memoryview
+    data: bytes | memoryview  # mypyc does not accept `memoryview` alone
 
 
 @dataclass(frozen=True, slots=True)
@@ -431,7 +433,7 @@ def write_snapshot_begin(message: Message, files: Sequence[FileInfo]) -> bytes:
     packet = peer_pb2.SnapshotPacket()
     _message_to_pb(message, packet.begin.message, [])
     packet.begin.files.extend(
-        peer_pb2.SnapshotFile(name=file.name, size=file.size, digest=file.digest) for file in files
+        [peer_pb2.SnapshotFile(name=file.name, size=file.size, digest=file.digest) for file in files]
     )
     return packet.SerializeToString()
 

@@ -36,7 +36,7 @@ from tests.ansible.leaks import ProcessLists, leaks
 from tests.ansible.plugins import PROJECT
 from tests.kit.tools import redis_cli
 
-pytestmark = [pytest.mark.e2e, pytest.mark.slow, pytest.mark.timeout(1200)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(1200)]
 
 NETWORK = f"127.{200 + os.getpid() % 50}.10."
 NAME = f"elastickv-playbook-{os.getpid()}"

@@ -14,7 +14,7 @@ import pytest
 from tests.ansible.plugins import PROJECT
 from tests.kit.tools import redis_cli
 
-pytestmark = [pytest.mark.e2e, pytest.mark.slow, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
 NETWORK = f"127.{200 + os.getpid() % 50}.11."
 

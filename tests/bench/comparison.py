@@ -200,7 +200,7 @@ def compile_nodes() -> tuple[list[str], dict[str, str]]:
     shutil.copytree(REPOSITORY / "elastickv", BUILD / "elastickv", ignore=shutil.ignore_patterns("__pycache__"))
     for name in ("setup.py", "pyproject.toml", "README.md", "LICENSE"):
         shutil.copy2(REPOSITORY / name, BUILD / name)
-    print("Compiling the hot modules, which takes one to two minutes if they have changed.", flush=True)
+    print("Compiling the hot modules, which takes two to three minutes if they have changed.", flush=True)
     command = [python, "setup.py", "--quiet", "build_ext", "--inplace"]
     done = subprocess.run(
         command, cwd=BUILD, env={**os.environ, **environment, "USE_MYPYC": "1"}, capture_output=True, text=True

@@ -484,6 +484,7 @@ def first_failure(seeds: Iterable[int], changes: dict[str, Any]) -> int | None:
 
 
 @pytest.mark.timeout(1800)
+@pytest.mark.skipif(os.environ.get("USE_MYPYC") == "1", reason="compiled code does not call replaced functions")
 @pytest.mark.parametrize("name", BUGS)
 def test_the_simulation_finds_the_bug(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     function, seed, changes = BUGS[name]

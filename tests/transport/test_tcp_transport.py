@@ -86,15 +86,16 @@ async def test_a_refused_caller_cannot_fill_the_memory(world: TcpWorld) -> None:
 
 async def test_all_addresses_of_a_host_name_are_tried(world: TcpWorld, monkeypatch: pytest.MonkeyPatch) -> None:
     node = await world.add("n1")
+    ip, _, port = node.member.address.partition(":")
+    names = {"second-works": ["127.0.0.250", ip], "none-works": ["127.0.0.250", "127.0.0.251"]}
 
-    async def resolve(host: str) -> list[str]:
-        return ["127.0.0.250", host]
+    async def getaddrinfo(host: str, service: None, **_: object) -> list[tuple[object, ...]]:
+        return [(socket.AF_INET, socket.SOCK_STREAM, 0, "", (one, 0)) for one in names[host]]
 
-    monkeypatch.setattr("elastickv.transport.packets._resolve", resolve)
-    (await connect_to(node.member.address, SETTINGS)).close()
-    monkeypatch.setattr("elastickv.transport.packets._resolve", lambda _: resolve("127.0.0.251"))
+    monkeypatch.setattr(asyncio.get_running_loop(), "getaddrinfo", getaddrinfo)
+    (await connect_to(f"second-works:{port}", SETTINGS)).close()
     with pytest.raises(ConnectionRefusedError):
-        await connect_to(node.member.address, SETTINGS)
+        await connect_to(f"none-works:{port}", SETTINGS)
 
 
 async def test_the_kernel_ends_connections_with_machines_that_do_not_answer(world: TcpWorld) -> None:

@@ -99,7 +99,6 @@ class Database:
         "_asked_for",
         "_found_at",
         "_get",
-        "_put",
         "databases",
         "expiring",
         "generation",
@@ -115,7 +114,6 @@ class Database:
         self.number = number
         self.view = databases.view
         self._get: Get = databases.view.get
-        self._put = databases.view.put
         self.size = 0
         """Number of keys (DBSIZE), including expired keys that have not been removed yet."""
         self.expiring = 0
@@ -308,7 +306,7 @@ class Database:
             databases.dirty.add(self)
             if databases.listener is not None:
                 self.notify(events.NEW, b"new", key)
-        self._put(physical, raw)
+        self.view.put(physical, raw)
         if databases.watched:
             self.touched(physical)
 
@@ -326,7 +324,7 @@ class Database:
         else:
             self._release(old, raw)
             self._drop_deadline(physical, old, deadline)
-        self._put(physical, raw)
+        self.view.put(physical, raw)
         if deadline:
             self._index(expiry_key(deadline, physical))
         self.touched(physical)
@@ -359,7 +357,7 @@ class Database:
         target = elements(copy)
         skip = len(source)
         for physical, value in self.view.scan(source, prefix_end(source)):
-            self._put(target + physical[skip:], value)
+            self.view.put(target + physical[skip:], value)
         payload = record.payload
         self.store(key, record.type, payload[:1] + copy + payload[1 + len(copy) :], record.deadline)
 
@@ -377,7 +375,7 @@ class Database:
             and new[start : start + 9] != raw[start : start + 9]
         ):
             self._release(raw, new)
-        self._put(record.physical, new)
+        self.view.put(record.physical, new)
         if self.databases.watched:
             self.touched(record.physical)
         return new
@@ -418,7 +416,7 @@ class Database:
     def replace(self, record: Record, payload: bytes) -> bytes:
         """`rewrite` for an inline collection that stays inline. This is the hot path of HSET and SADD."""
         raw = record.raw[: record.start] + payload
-        self._put(record.physical, raw)
+        self.view.put(record.physical, raw)
         if self.databases.watched:
             self.touched(record.physical)
         return raw
@@ -430,10 +428,10 @@ class Database:
         self._drop_deadline(physical, raw, deadline)
         rest = memoryview(raw)[9 if record.deadline else 1 :]
         if deadline:
-            self._put(physical, b"".join((bytes((raw[0] | HAS_DEADLINE,)), u64(deadline), rest)))
+            self.view.put(physical, b"".join((bytes((raw[0] | HAS_DEADLINE,)), u64(deadline), rest)))
             self._index(expiry_key(deadline, physical))
         else:
-            self._put(physical, b"".join((bytes((raw[0] & ~HAS_DEADLINE,)), rest)))
+            self.view.put(physical, b"".join((bytes((raw[0] & ~HAS_DEADLINE,)), rest)))
         self.touched(physical)
 
     def delete(self, key: bytes) -> bool:
@@ -484,7 +482,7 @@ class Database:
             self.databases.drop(incarnation)
 
     def _index(self, index_key: bytes) -> None:
-        self._put(index_key, b"")
+        self.view.put(index_key, b"")
         if index_key < self.databases.clearing.due_from:
             self.databases.clearing.due_from = index_key
 
