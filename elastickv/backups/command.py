@@ -59,7 +59,7 @@ Usage: elastickv backup FILE [flags]
 
 Writes all data of a running cluster to a file, or to standard output if FILE is "-". The backup contains every write
 that was acknowledged before the command. It comes from a follower if possible, and clients can go on reading and
-writing. The same data results in the same bytes, so that restic stores only what has changed:
+writing. A program such as restic can encrypt the backup and store it elsewhere:
 
   elastickv backup - | restic backup --stdin --stdin-filename elastickv.backup
 

@@ -9,7 +9,7 @@ The end contains a digest of the header, and one of all keys and values, which i
 `elastickv status --digest`. So a backup can be compared with a node, and a damaged or incomplete one is detected.
 
 The file is not compressed, and the same data results in the same bytes. So programs that find known parts of a file,
-such as restic, store only what has changed since the backup before.
+such as restic, store the parts in which no key has changed only once.
 """
 
 from __future__ import annotations

@@ -9,6 +9,7 @@ seconds of writes are lost.
 from __future__ import annotations
 
 import argparse
+import json
 import os
 import shlex
 import shutil
@@ -26,7 +27,7 @@ from tests.kit.local_cluster import LocalCluster, Node
 
 CLIENTS = 4
 CHANGED = 100
-"""One of so many keys changes before the incremental backup."""
+"""One of so many keys changes after the first backup."""
 
 
 @contextmanager
@@ -57,6 +58,17 @@ def clients(nodes: list[Node], what: str) -> Iterator[None]:
     times.sort()
     median, worst = (times[int(len(times) * part)] * 1000 for part in (0.5, 0.99))
     show(what, f"{seconds:.1f} s; SET and GET together: median {median:.1f} ms, p99 {worst:.1f} ms")
+
+
+def show_size(directory: Path) -> None:
+    stored = sum(file.stat().st_size for file in directory.rglob("*"))
+    show(f"the size of the {directory.name}", f"{stored / 1e9:.2f} GB")
+
+
+def archived_until(directory: Path) -> float:
+    """Return the Unix time until which all changes are in the archive."""
+    (status,) = directory.glob("*/status.json")
+    return float(json.loads(status.read_text())["unix_ms"]) / 1000
 
 
 def run(keys: int, value_bytes: int) -> None:
@@ -91,8 +103,7 @@ def run(keys: int, value_bytes: int) -> None:
                 shell(
                     f"{elastickv} backup - {member} | restic backup --quiet --stdin --stdin-filename elastickv.backup"
                 )
-            stored = sum(file.stat().st_size for file in (root / "repository").rglob("*"))
-            show("the size of the repository", f"{stored / 1e9:.2f} GB")
+            show_size(root / "repository")
 
         def restore(command: str, node: Node) -> None:
             node.data_dir.mkdir(parents=True)
@@ -129,7 +140,16 @@ def run(keys: int, value_bytes: int) -> None:
 
         archiving = subprocess.Popen([*program, "archive", str(root / "archive"), *member.split()], env=settings)
         stack.callback(archiving.kill)
-        old.wait_until(lambda: list(root.glob("archive/*/status.json")), "a backup in the archive", 1800)
+        with clients(old.nodes, "the first backup in the archive"):
+            old.wait_until(lambda: list(root.glob("archive/*/*.backup")), "a backup in the archive", 1800)
+        show_size(root / "archive")
+        change("of these keys, changed", range(1, keys, CHANGED))
+        changed_at = time.time()
+        old.wait_until(lambda: archived_until(root / "archive") >= changed_at, "the changes in the archive", 600)
+        show("the archive has these changes", f"{time.time() - changed_at:.1f} s after the last one")
+        show_size(root / "archive")
+        with clients(old.nodes, "archiving only"):
+            time.sleep(20)
         with first.redis() as client:
             for _ in range(10_000):
                 written = time.time()

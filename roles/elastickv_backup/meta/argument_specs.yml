@@ -6,8 +6,7 @@ argument_specs:
       - Every machine has two systemd timers. The first machine whose node works makes the backup, and the others notice this. In
         the same way, the newest backup is restored beside a running node and verified. The metric
         C(elastickv_backup_verified_timestamp_seconds) of all nodes shows its time.
-      - restic encrypts the backups, stores only what has changed, and removes old ones. The repository is created if it does not
-        exist.
+      - restic encrypts and compresses the backups, and removes old ones. The repository is created if it does not exist.
     options:
       elastickv_backup_repository:
         type: str
