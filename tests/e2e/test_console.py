@@ -136,7 +136,8 @@ def test_members_and_load(page: Page, cluster: LocalCluster) -> None:
 def test_a_key_of_each_type(page: Page, key: str, shown: str) -> None:
     open_page(page, "redis")
     page.locator(".list bdi").filter(has_text=re.compile(f"^{re.escape(key)}$")).click()
-    expect(page.locator("section.value").get_by_text(shown, exact=True)).to_be_visible()
+    not_the_name = page.locator(":not(h2 *)")  # one key has the same text as its value
+    expect(page.locator("section.value").get_by_text(shown, exact=True).and_(not_the_name)).to_be_visible()
 
 
 def test_keys_with_the_keyboard(page: Page) -> None:
