@@ -6,7 +6,6 @@ some keys on disk are newer than its index, but this is harmless: the following 
 `flushing`). Only an index before the newest change on disk is not possible. The caller then tries a newer index.
 
 The work is done on a thread, in steps of less than a millisecond with pauses between them, so clients hardly notice it.
-A pause is as long as the CPU time of the step before it; waiting for the disk does not delay clients.
 """
 
 from __future__ import annotations
@@ -64,12 +63,12 @@ class PastState:
         """
         newer = _changes(self._log, self._first, self.index, self.stop)
         pairs = merged([newer], self._flushed.scan(b"", b""), b"", b"", lambda _: None, reverse=False)
-        began = time.thread_time()
+        began = time.perf_counter()
         while step := self._next(pairs):
             yield step
-            if self.stop.wait(time.thread_time() - began):
+            if self.stop.wait(time.perf_counter() - began):
                 raise KvError(Fault.SHUTTING_DOWN)
-            began = time.thread_time()
+            began = time.perf_counter()
 
     def _next(self, pairs: Iterator[Pair]) -> list[Pair]:
         step: list[Pair] = []
@@ -91,7 +90,7 @@ def _changes(log: DiskLog, first: int, last: int, stop: threading.Event) -> Laye
     """Return the changes of the log entries from `first` to `last`."""
     changes = Layer()
     while first <= last:
-        began = time.thread_time()
+        began = time.perf_counter()
         try:
             entries = log.entries(first, last + 1, _BYTES_PER_STEP)
         except StorageError as error:
@@ -99,6 +98,6 @@ def _changes(log: DiskLog, first: int, last: int, stop: threading.Event) -> Laye
         merge_entries(changes, entries)
         first += len(entries)
         changes.keys()  # sorts the new keys; sorting all of them at the end would block the event loop
-        if stop.wait(time.thread_time() - began):
+        if stop.wait(time.perf_counter() - began):
             raise KvError(Fault.SHUTTING_DOWN)
     return changes
