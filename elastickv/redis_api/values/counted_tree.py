@@ -9,10 +9,9 @@ The format is designed for small log entries: see docs/decisions/0032-sorted-set
 
 from __future__ import annotations
 
-from bisect import bisect_left
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Final
+from typing import Final, cast
 
 from elastickv.redis_api.values.tree_nodes import (
     ID_BYTES,
@@ -83,30 +82,35 @@ class CountedTree(TreeReading):
 
         This is the hot path of ZADD. It only finds the leaves: they are changed when something reads or writes them.
         """
+        self._change(removed, -1)
+        self._change(added, 1)
+
+    def _change(self, entries: list[bytes], growth: int) -> None:
+        """Add sorted entries if `growth` is 1, or remove them if it is -1."""
         least, most = self._shape.leaf_entries // 4, self._shape.leaf_entries
-        short = not added or max(map(len, added)) <= _SHORT
-        at = other = 0
-        while at < len(added) or other < len(removed):
-            adds = other == len(removed) or (at < len(added) and added[at] < removed[other])
-            entry = added[at] if adds else removed[other]
-            nodes, indexes, leaf = self._descend(entry)
-            size = nodes[-1].counts[indexes[-1]] if nodes else len(self._entries(leaf))
-            end = _end(nodes, indexes)
-            stop, other_stop = len(added), len(removed)
-            if end is not None:
-                stop, other_stop = bisect_left(added, end, at), bisect_left(removed, end, other)
-            stop = min(stop, at + most - size) if short else at
-            other_stop = min(other_stop, other + max(size - least, 0))
-            if stop > at or other_stop > other:
-                changed = removed[other:other_stop] + added[at:stop]
-                self._store.toggle(nodes, indexes, leaf, changed, stop - at - (other_stop - other))
-                at, other = stop, other_stop
-            elif adds:
-                self._add(nodes, indexes, leaf, entry)
-                at += 1
+        # The path to the leaf of the previous entry. Entries before `end` are below the same inner nodes.
+        nodes: list[Inner] = []
+        indexes: list[int] = []
+        end: bytes | None = None
+        for entry in entries:
+            if nodes and (end is None or entry < end):
+                parent, at = nodes[-1], indexes[-1]
+                while at < len(parent.separators) and entry >= parent.separators[at]:
+                    at += 1
+                indexes[-1] = at
+                leaf = cast(Leaf, parent.children[at])
             else:
+                nodes, indexes, leaf = self._descend(entry)
+                end = _end(nodes, indexes)
+            size = nodes[-1].counts[indexes[-1]] if nodes else len(self._entries(leaf))
+            if growth > 0 and (size >= most or len(entry) > _SHORT):
+                self._add(nodes, indexes, leaf, entry)
+                nodes = []
+            elif growth < 0 and size <= least:
                 self._remove(nodes, indexes, leaf, entry)
-                other += 1
+                nodes = []
+            else:
+                self._store.toggle(nodes, indexes, leaf, entry, growth)
 
     def _add(self, nodes: list[Inner], indexes: list[int], leaf: Leaf, entry: bytes) -> None:
         """Add an entry that is long, or whose leaf is full."""
@@ -117,7 +121,7 @@ class CountedTree(TreeReading):
         ):
             self._split_leaf(nodes, indexes, leaf, entry)
             nodes, indexes, leaf = self._descend(entry)
-        self._store.toggle(nodes, indexes, leaf, [entry], 1)
+        self._store.toggle(nodes, indexes, leaf, entry, 1)
 
     def fill(self, entries: Sequence[bytes]) -> None:
         """Build a new tree from sorted entries."""
@@ -249,7 +253,7 @@ class CountedTree(TreeReading):
 
     def _remove(self, nodes: list[Inner], indexes: list[int], leaf: Leaf, entry: bytes) -> None:
         """Remove an entry from a leaf that may become too small."""
-        self._store.toggle(nodes, indexes, leaf, [entry], -1)
+        self._store.toggle(nodes, indexes, leaf, entry, -1)
         if nodes and nodes[-1].counts[indexes[-1]] < self._shape.leaf_entries // 4:
             if self._entries(leaf):
                 self._merge_leaf(nodes, indexes)
@@ -392,8 +396,8 @@ class CountedTree(TreeReading):
 
 
 def _end(nodes: list[Inner], indexes: list[int]) -> bytes | None:
-    """The separator after the leaf at the end of this path; None for the last leaf."""
-    for level in range(len(nodes) - 1, -1, -1):
+    """The separator after the last inner node of this path; None if no node follows it."""
+    for level in range(len(nodes) - 2, -1, -1):
         separators = nodes[level].separators
         if indexes[level] < len(separators):
             return separators[indexes[level]]

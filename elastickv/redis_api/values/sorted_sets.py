@@ -14,10 +14,11 @@ every change writes the complete inline record.
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from bisect import bisect_left, insort
 from collections.abc import Iterable, Sequence
 from struct import Struct
-from typing import Final, Protocol
+from typing import Final
 
 from elastickv.kv.keyspace import ELEMENT, LONG_KEY, prefix_end, u64
 from elastickv.redis_api.values.collections import (
@@ -52,50 +53,53 @@ _HEADER: Final = Struct(">B8sQBQ")
 """Layout, incarnation and count, as in all split collections; then encoding and stamp."""
 
 
-class SortedSet(Protocol):
+class SortedSet(ABC):
     """The methods of both layouts. Ranks begin with 0, the lowest entry."""
+
+    __slots__ = ("encoding",)
 
     encoding: int
 
+    @abstractmethod
     def __len__(self) -> int: ...
 
+    @abstractmethod
     def key_of(self, member: bytes) -> bytes | None:
         """The score key of a member; None when it does not exist."""
-        ...
 
+    @abstractmethod
     def set(self, member: bytes, old: bytes | None, new: bytes) -> None:
         """Set the score key of a member to `new`. `old` is the result of `key_of` and must be different."""
-        ...
 
+    @abstractmethod
     def drop(self, member: bytes, old: bytes) -> None:
         """Remove a member. `old` is the result of `key_of`."""
-        ...
 
+    @abstractmethod
     def below(self, bound: bytes) -> int:
         """The number of entries that are less than `bound`."""
-        ...
 
+    @abstractmethod
     def slice(self, start: int, stop: int) -> list[bytes]:
         """The entries from rank `start` to `stop`, which is excluded. Both must be within the set."""
-        ...
 
+    @abstractmethod
     def cut(self, start: int, stop: int) -> list[bytes]:
         """Remove the entries of `slice` and return them."""
-        ...
 
+    @abstractmethod
     def scan_step(self, cursor: int, count: int) -> tuple[int, list[bytes]]:
         """One step of ZSCAN. Returns the next cursor and the entries."""
-        ...
 
+    @abstractmethod
     def save(self) -> None:
         """Store the changes; delete the key when no members are left."""
-        ...
 
 
-class InlineSet:
+class InlineSet(SortedSet):
     """A sorted set whose record contains all members, and every new sorted set."""
 
-    __slots__ = ("_db", "_entries", "_key", "_keys", "_owned", "_record", "encoding")
+    __slots__ = ("_db", "_entries", "_key", "_keys", "_owned", "_record")
 
     def __init__(self, db: Database, key: bytes, record: Record | None) -> None:
         self._db = db
@@ -173,7 +177,7 @@ class InlineSet:
             db.databases.decoded.put(physical, raw, (entries, self._keys))
 
 
-class SplitSet:
+class SplitSet(SortedSet):
     """A sorted set with one record for each member, and a tree for the order.
 
     It stays decoded while the commands of a batch change it (`Database.keep_open`).
@@ -191,7 +195,6 @@ class SplitSet:
         "_tree",
         "_view",
         "deadline",
-        "encoding",
     )
 
     def __init__(self, db: Database, record: Record) -> None:
@@ -204,7 +207,6 @@ class SplitSet:
         payload = record.raw[record.start :]
         self._incarnation: bytes
         self._count: int
-        self.encoding: int
         _, self._incarnation, self._count, self.encoding, _ = _HEADER.unpack_from(payload)
         self._members = ELEMENT + self._incarnation + _MEMBERS
         cache = db.databases.trees

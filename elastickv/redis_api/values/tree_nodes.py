@@ -7,7 +7,7 @@ There are four kinds of records under the prefix of the tree:
     c <id:5>           the number of entries in each child of an inner node: <generation:4> <spent:1>, then one to four
                        bytes for each child, little-endian
     s <id:5> <slot:1>  later changes to a leaf: <generation:4> <changes>
-    s <id:5> <slot:1>  entries that were added to leaves below a node or removed from them, in the order of the leaves:
+    s <id:5> <slot:1>  entries that were added to leaves below a node or removed from them:
                        <generation:4> <number of parts:4>, for each part <index of the leaf:1> <its new number of
                        entries:1> <number of entries in this part:1>, and the packed entries
 
@@ -104,8 +104,8 @@ class Inner:
     """The record with the counts, if it is known."""
     toggled: list[bytes] = field(default_factory=list)
     """Entries for the next slot."""
-    places: list[tuple[int, int]] = field(default_factory=list)
-    """To which leaves they belong: (index of the leaf, number of entries)."""
+    places: list[int] = field(default_factory=list)
+    """For each of them, the index of its leaf."""
 
 
 Node = Leaf | Inner
@@ -205,11 +205,15 @@ def read_changes(entries: list[bytes], slot: bytes) -> None:
 
 
 def slot_record(node: Inner) -> bytes:
-    parts = [u32(node.generation), u32(len(node.places))]
-    for index, number in node.places:
-        parts.append(bytes((index, node.counts[index], number)))
-    parts.append(pack_texts(node.toggled))
-    return b"".join(parts)
+    parts: list[int] = []
+    previous = -1
+    for index in node.places:
+        if index == previous and parts[-1] < 255:
+            parts[-1] += 1
+        else:
+            parts += [index, node.counts[index], 1]
+            previous = index
+    return b"".join((u32(node.generation), u32(len(parts) // 3), bytes(parts), pack_texts(node.toggled)))
 
 
 def read_slot(node: Inner, slot: bytes) -> None:

@@ -152,11 +152,11 @@ class NodeStore:
         """The children of a node have changed. `write` must be called before the records are read again."""
         self._reshaped[node] = None
 
-    def toggle(self, nodes: list[Inner], indexes: list[int], leaf: Leaf, entries: list[bytes], growth: int) -> None:
-        """Remove or add entries of the leaf at the end of this path. Call `write` before the records are read again.
+    def toggle(self, nodes: list[Inner], indexes: list[int], leaf: Leaf, entry: bytes, growth: int) -> None:
+        """Remove or add an entry of the leaf at the end of this path. `growth` is 1 if it is added, else -1.
 
-        `growth` is the number of added entries minus the number of removed ones."""
-        leaf.toggled.extend(entries)
+        Call `write` before the records are read again."""
+        leaf.toggled.append(entry)
         if not nodes:
             return
         stale = self._stale
@@ -165,8 +165,8 @@ class NodeStore:
             node.counts[indexes[level]] += growth
             stale[node] = None
         parent = nodes[-1]
-        parent.toggled.extend(entries)
-        parent.places.append((indexes[-1], len(entries)))
+        parent.toggled.append(entry)
+        parent.places.append(indexes[-1])
 
     def write(self, root: Node) -> None:
         """Write all changes."""

@@ -249,6 +249,16 @@ def test_many_entries_change_at_once(shape: Shape, seed: int) -> None:
         tried.check()
 
 
+def test_a_leaf_changes_more_than_255_times_before_it_is_written() -> None:
+    """One byte counts the successive changes of a leaf in a slot."""
+    tried = TreeAndList(Shape(), [_entry(number, b"m") for number in range(300)])
+    tried.reopen()
+    for number in range(150):
+        tried.move(tried.plain[0], _entry(0, b"%d" % number))
+    tried.reopen()
+    tried.check()
+
+
 def test_separators_are_short() -> None:
     assert separator(b"abc", b"abd") == b"abd"
     assert separator(b"a", b"ab") == b"ab"
