@@ -124,7 +124,8 @@ simulate: $(READY) ## run the simulation with SEEDS=1000 seeds
 
 .PHONY: compiled
 compiled: $(READY) ## compile the hot modules, and run their tests and 100 seeds of the simulation
-	@.ci/compiled pytest -q -n 3 tests/test_compiled.py tests/{runtime,transport,contract,raft,kv,redis_api,dynamodb_api,conformance}
+	@.ci/compiled pytest -q -n 3 tests/test_compiled.py tests/{runtime,transport,contract,raft,kv,redis_api,dynamodb_api,conformance} \
+		tests/storage/*engine*.py
 	@.ci/compiled python -m tests.kit.sim --seeds 100
 
 .PHONY: compiled-all

@@ -245,7 +245,7 @@ def put_sorted(transaction: WriteTransaction, database: lmdb._Database, puts: di
             keys.sort()
             values = list(map(puts.__getitem__, keys))
             if None in values:
-                for key in (key for key, value in zip(keys, values, strict=True) if value is None):
+                for key in [key for key, value in zip(keys, values, strict=True) if value is None]:
                     transaction.delete(key, db=database)
                 cursor.putmulti([(key, value) for key, value in zip(keys, values, strict=True) if value is not None])
             else:
