@@ -22,6 +22,7 @@ from elastickv.runtime.store import GroupStore
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.lmdb_env import LmdbEnvironment
 from elastickv.storage.snapshot_file import SnapshotStore
 from elastickv.transport.base import LOST_LOG, Refusal
 from tests.kit.eventually import eventually
@@ -170,15 +171,17 @@ async def test_the_engine_is_not_used_while_a_snapshot_replaces_it(tmp_path: Pat
         assert await store.execute(get(b"k")) == b"v"
 
 
-async def test_a_node_that_cannot_write_its_state_stops_even_while_a_snapshot_waits(tmp_path: Path) -> None:
+async def test_a_node_that_cannot_write_its_state_stops_even_while_a_snapshot_waits(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     async with asyncio.timeout(60), node(tmp_path) as (group, store):
         broken = asyncio.Event()
         group.replica.on_fatal = lambda reason: broken.set()
 
-        def fail(batch: WriteBatch) -> None:
+        def fail(*_: object) -> None:
             raise OSError("input/output error")
 
-        group.replica.engine.write = fail  # type: ignore[method-assign]
+        monkeypatch.setattr(LmdbEnvironment, "transact", fail)
         await store.execute(put(b"k", b"v"))
         snapshot = asyncio.create_task(group.snapshots.make())
         await broken.wait()

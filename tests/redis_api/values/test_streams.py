@@ -6,7 +6,6 @@ from random import Random
 
 import pytest
 
-from elastickv.redis_api.commands import streams as commands
 from tests.kit.redis_calls import RedisCalls
 
 LONG_RECORD = 1 + 17 + 104
@@ -45,20 +44,19 @@ def plan(rng: Random) -> list[list[bytes]]:
 
 
 @pytest.mark.parametrize("seed", range(6))
-def test_both_ways_to_add_leave_the_same_records(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_both_ways_to_add_leave_the_same_records(seed: int) -> None:
     commands_run = plan(Random(seed))
     stored = []
     replies = []
-    for quick in (True, False):
-        if not quick:
-            monkeypatch.setattr(commands, "add_next", lambda *_: None)
+    # With an option, XADD does not use the fast path. This limit is never reached.
+    for options in ([], [b"MAXLEN", b"1000"]):
         calls = RedisCalls(seed=1)
         calls.databases.limits.stream_node_entries = 7
         calls.databases.limits.stream_node_bytes = 600
         found = []
         for number, argv in enumerate(commands_run):
             calls.sleep(number % 3 - 1)
-            found.append(calls.wire(argv, 2))
+            found.append(calls.wire(argv[:2] + options + argv[2:] if argv[0] == b"XADD" else argv, 2))
         replies.append(found)
         stored.append(list(calls.store.view.scan(b"", b"")))
     assert replies[0] == replies[1]
