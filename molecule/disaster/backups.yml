@@ -96,6 +96,24 @@
       become: false
       run_once: true
 
+    # If it died while it removes old backups, its lock would stop all backups for half an hour.
+    - name: Let the first machine begin no further backup
+      ansible.builtin.systemd_service:
+        name: elastickv-backup-create.timer
+        state: stopped
+      delegate_to: n1
+      run_once: true
+
+    - name: Wait until it has finished the present one
+      ansible.builtin.systemd_service:
+        name: elastickv-backup-create.service
+      register: molecule_service
+      until: molecule_service.status.ActiveState != 'activating'
+      retries: 60
+      delay: 2
+      delegate_to: n1
+      run_once: true
+
     - name: Cut the power of the first machine, which makes the backups
       ansible.builtin.command:
         argv: [docker, kill, "{{ molecule_prefix }}-n1"]

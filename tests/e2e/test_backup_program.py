@@ -6,7 +6,6 @@ import json
 import os
 import subprocess
 import sys
-import time
 from pathlib import Path
 
 import pytest
@@ -56,6 +55,10 @@ class Machine:
         words = (name, "--address", self.address, "--keep=--keep-last=2")
         return self.run(sys.executable, str(PROGRAM), *words, code=code)
 
+    def wait_for_lock(self) -> None:
+        locks = Path(self.environment["RESTIC_REPOSITORY"]) / "locks"
+        self.wait_until(lambda: any(locks.iterdir()), "the repository is locked", 60)
+
     def snapshots(self) -> list[list[str]]:
         """Return the tags of the backups in the repository."""
         return [snapshot["tags"] for snapshot in json.loads(self.run("restic", "snapshots", "--json"))]
@@ -74,7 +77,10 @@ def test_backups_are_made_and_verified_once(machine: Machine) -> None:
         assert "made the backup " in machine.task("create")
     assert machine.snapshots() == [["elastickv"]] * 2
     assert "verified the backup " in machine.task("verify")
-    assert "is verified already" in machine.task("verify")
+    # This command locks the repository exclusively, as `restic forget` does, and waits for input.
+    with subprocess.Popen(["restic", "key", "passwd"], stdin=subprocess.PIPE, env=machine.environment):
+        machine.wait_for_lock()
+        assert "is verified already" in machine.task("verify")
     assert machine.snapshots() == [["elastickv"], ["elastickv", "verified"]]
 
 
@@ -103,9 +109,6 @@ def test_another_machine_uses_the_repository(machine: Machine) -> None:
     """restic removes old backups only if no other machine uses the repository."""
     command = ["restic", "backup", "--quiet", "--stdin", "--host", "other"]
     with subprocess.Popen(command, stdin=subprocess.PIPE, env=machine.environment):
-        deadline = time.monotonic() + 60
-        while not list((Path(machine.environment["RESTIC_REPOSITORY"]) / "locks").iterdir()):
-            assert time.monotonic() < deadline
-            time.sleep(0.05)
+        machine.wait_for_lock()
         assert "old backups were not removed: restic forget failed" in machine.task("create")
     assert "not removed" not in machine.task("create")

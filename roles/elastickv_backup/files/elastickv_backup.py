@@ -33,7 +33,8 @@ def restic(*words: str) -> str:
 
 def newest() -> dict[str, Any]:
     """Return the newest backup in the repository; empty when there is none."""
-    found = json.loads(restic("snapshots", "--host", HOST, "--tag", TAG, "--json") or "[]") or []
+    # This must also work while another machine has locked the repository to remove old backups, or has died then.
+    found = json.loads(restic("snapshots", "--no-lock", "--host", HOST, "--tag", TAG, "--json") or "[]") or []
     return max(found, key=made_at, default={})
 
 
