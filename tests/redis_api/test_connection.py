@@ -129,9 +129,8 @@ async def test_long_pipelines_of_several_clients_take_turns(
     assert first == b"+PONG\r\n" * count
 
 
-async def test_input_of_a_client_that_does_not_read_is_not_read(client: DirectClient) -> None:
+async def test_commands_of_a_client_that_does_not_read_wait(client: DirectClient) -> None:
     client.connection.pause_writing()
-    assert not client.wire.reading
     assert client.send("PING") == b""
     client.connection.resume_writing()
     await turns()

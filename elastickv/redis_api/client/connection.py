@@ -13,6 +13,9 @@ A command is executed in one of three places:
 Commands that cannot be executed yet wait in `backlog`: the client has used up its turn, an earlier command takes time,
 or there is no leader. Commands are forwarded only when `outbox` is empty, and executed here only when the leader has
 answered everything. So replies stay in order without sequence numbers.
+
+While too many commands wait for this node, the socket is not read, which slows the client down. But if they wait for
+something that the client may do only after it has written everything, its further input is read and held unparsed.
 """
 
 from __future__ import annotations
@@ -28,6 +31,7 @@ from typing import Any, Final, cast
 from elastickv.closing import IDLE_SECONDS, end_output, has_unread_input, hold_back_output
 from elastickv.kv.ports import Ticket
 from elastickv.network.descriptors import are_scarce
+from elastickv.network.held_input import HeldInput
 from elastickv.redis_api.client.commits import Commits
 from elastickv.redis_api.client.forwarding import UNBLOCK, Forwarder
 from elastickv.redis_api.client.general_loop import GeneralLoop
@@ -53,7 +57,9 @@ SINGLE_COMMAND_BYTES: Final = 512
 LARGE_READ: Final = 64 << 10
 """After this many bytes of an incomplete command, other clients get a turn."""
 MAX_BACKLOG: Final = 1024
-"""With more commands than this in the backlog, the socket is not read."""
+"""With more commands than this in the backlog, no more input is parsed."""
+CLOSE_CHECK_SECONDS: Final = 0.1
+"""How often a connection that is being closed checks whether its last replies have been sent."""
 SOCKET_BUFFER_HIGH: Final = 256 * 1024
 IDLE_NS = int(IDLE_SECONDS * 1e9)
 PIPELINE_GAP_NS: Final = 10_000_000
@@ -74,8 +80,10 @@ class Connection(asyncio.Protocol):
         "_ended",
         "_fast_path",
         "_general_loop",
+        "_held",
         "_hot_loop",
         "_parser",
+        "_parsing_held",
         "_reading",
         "_state",
         "_stats",
@@ -101,6 +109,9 @@ class Connection(asyncio.Protocol):
         self._store = hub.state.store
         self._transport: asyncio.Transport | None = None
         self._parser = Parser(hub.state.max_bulk_bytes)
+        self._held = HeldInput()
+        self._parsing_held = False
+        """`_parse_held` will be called in the next turn."""
         self.backlog: deque[Words] = deque()
         """Commands that were not executed yet."""
         self.output = output = Output(hub, session, self)
@@ -175,6 +186,7 @@ class Connection(asyncio.Protocol):
         self.forwarder.close()
         # This object and its session refer to each other, so the garbage collector frees the rest much later.
         self._parser.clear()
+        self._held.clear()
         session.last_command = []
         self._general_loop.close()
 
@@ -186,7 +198,7 @@ class Connection(asyncio.Protocol):
         if type(self.session.blocked) is Blocked or self.forwarder.waits_for_keys:
             self.abort()
             return False
-        waits = bool(self.backlog or self.output.outbox or self.session.blocked or self.forwarder.unanswered)
+        waits = self._owes_replies()
         return waits and self._transport is not None and self._transport.can_write_eof()  # TLS always closes both sides
 
     def data_received(self, data: bytes) -> None:
@@ -201,6 +213,12 @@ class Connection(asyncio.Protocol):
                     self.backlog.append(argv)
                     self._fast_path = False
                     self.advance()
+                return
+        if not fast:
+            if self._closing or self.session.closing:
+                return
+            if self._held.size or ((self.backlog or self._parser.waiting) and self._waits_for_client()):
+                self._hold(data)
                 return
         commands = self._parser.feed(data)
         if fast and commands:
@@ -227,6 +245,22 @@ class Connection(asyncio.Protocol):
                 self._receive(data, [])
         else:
             self._receive(data, commands)
+
+    def _hold(self, data: bytes) -> None:
+        """Keep input for later, and close the connection when it exceeds the limit."""
+        self._fast_path = False
+        self.session.last_active_at = perf_counter_ns()
+        self._held.add(data)
+        if self._within_input_limit():
+            self.adjust_reading()
+
+    def _parse_held(self) -> None:
+        """Continue with one piece of the held input, as if it had been read now."""
+        self._parsing_held = False
+        if self._held.size and not self._closing and self._takes_commands():
+            data = self._held.take()
+            self._receive(data, self._parser.feed(data))
+            self.advance()
 
     def _receive(self, data: bytes, commands: list[Words]) -> None:
         """Put commands into the backlog, and handle incomplete and malformed input."""
@@ -277,15 +311,20 @@ class Connection(asyncio.Protocol):
     def _count_unfinished(self, received: int) -> None:
         """Count the bytes of an incomplete command, and close the connection when they exceed the limit."""
         self._unfinished += received
-        if self._unfinished > self._state.query_buffer_limit:
-            log.warning("client %d closed: it exceeded the limit of its input buffer", self.session.id)
-            self._stats.input_limit_disconnections += 1
-            self.abort()
-        elif received >= LARGE_READ and self._reading and self._transport is not None:
+        if self._within_input_limit() and received >= LARGE_READ and self._reading and self._transport is not None:
             # libuv reads up to 32 times before other clients get a turn, and many small arguments take long to parse.
             self._reading = False
             self._transport.pause_reading()
             self.hub.loop.call_soon(self.adjust_reading)
+
+    def _within_input_limit(self) -> bool:
+        """Return False, and close the connection, if too much input has not become commands yet."""
+        if self._unfinished + self._held.size <= self._state.query_buffer_limit:
+            return True
+        log.warning("client %d closed: it exceeded the limit of its input buffer", self.session.id)
+        self._stats.input_limit_disconnections += 1
+        self.abort()
+        return False
 
     # the backlog
 
@@ -318,14 +357,14 @@ class Connection(asyncio.Protocol):
         if not backlog:
             if not self.forwarder.unanswered:
                 self.hub.forget(self)
-            if self._ended and not output.outbox and not self.session.blocked and not self.forwarder.unanswered:
+            if self._ended and not self._owes_replies():
                 self.close_after_replies()
         session = self.session
         self._fast_path = (
             session.plain
             and session.blocked is None
             and self.forwarder.upstream is None
-            and not (backlog or output.paused or self._closing or session.closing)
+            and not (backlog or self._held.size or output.paused or self._closing or session.closing)
         )
         self.adjust_reading()
 
@@ -342,9 +381,9 @@ class Connection(asyncio.Protocol):
     def outbox_changed(self) -> None:
         if self.backlog:
             self.advance()
-        elif self._ended and not self.output.outbox:
+        elif self._ended and not self._owes_replies():
             self.close_after_replies()
-        elif not self._reading:
+        elif self._held.size or not self._reading:
             self.adjust_reading()
 
     # waiting for keys
@@ -428,21 +467,45 @@ class Connection(asyncio.Protocol):
     def adjust_reading(self) -> None:
         """Stop reading from the socket while too many commands or replies are waiting, and resume afterwards."""
         transport = self._transport
-        if transport is None or self._closing or self._ended:
+        if transport is None or self._closing:
             return
-        wanted = not (
-            self.output.paused
-            or self._parser.waiting
-            or len(self.backlog) > MAX_BACKLOG
-            or len(self.output.outbox) > MAX_OUTBOX
-            or (self.backlog and self._state.view.overloaded and not self.session.blocked)
-        )
-        if wanted != self._reading:
+        wanted = self._takes_commands()
+        if self._held.size:
+            if wanted and not self._parsing_held:
+                self._parsing_held = True
+                self.hub.loop.call_soon(self._parse_held)
+            wanted = False
+        wanted = wanted or self._waits_for_client()
+        if wanted != self._reading and not self._ended:
             self._reading = wanted
             if wanted:
                 transport.resume_reading()
             else:
                 transport.pause_reading()
+
+    def _takes_commands(self) -> bool:
+        """Return whether so little waits that more input may be parsed."""
+        session = self.session
+        if session.forwarded_from and type(session.blocked) is Blocked:
+            return True  # ELASTICKV.UNBLOCK or the end may follow, and the other node limits what comes before
+        return not (
+            self.output.paused
+            or self._parser.waiting
+            or len(self.backlog) > MAX_BACKLOG
+            or len(self.output.outbox) > MAX_OUTBOX
+            or (self.backlog and ((self._state.view.overloaded and not session.blocked) or self._waits_for_client()))
+        )
+
+    def _waits_for_client(self) -> bool:
+        """Return whether the next command waits for something that the client may do only after it has written
+        everything: read its replies, add the element that it waits for, or end CLIENT PAUSE.
+
+        A node that forwards commands holds the input of its client itself. Clients that have not authenticated get no
+        memory for this."""
+        session = self.session
+        if session.forwarded_from or not session.authenticated:
+            return False
+        return self.output.paused or type(session.blocked) is Blocked or self.is_paused or self.forwarder.waits_for_keys
 
     def pause_writing(self) -> None:
         self.output.paused = True
@@ -509,14 +572,16 @@ class Connection(asyncio.Protocol):
             self._reading = True
             transport.resume_reading()
 
+    def _owes_replies(self) -> bool:
+        return bool(
+            self.backlog or self._held.size or self.output.outbox or self.session.blocked or self.forwarder.unanswered
+        )
+
     def _is_in_command(self) -> bool:
         """Return whether the client waits for a reply, has sent a part of a command, or is in a transaction."""
         session = self.session
         return bool(
-            self.backlog
-            or self.output.outbox
-            or session.blocked
-            or self.forwarder.unanswered
+            self._owes_replies()
             or not self._parser.idle
             or session.queue is not None
             or session.watched
@@ -530,6 +595,7 @@ class Connection(asyncio.Protocol):
         self.session.closing = True
         self._fast_path = False
         self.backlog.clear()
+        self._held.clear()
         if not self.output.outbox:
             self.close()
 
@@ -538,13 +604,19 @@ class Connection(asyncio.Protocol):
         self._fast_path = False
         self.stop_waiting()
         self.output.close()
-        if self._transport is None:
+        transport = self._transport
+        if transport is None or transport.is_closing():
             return
         if not self._closed_by_peer:
-            self._transport.close()
-        elif not self._reading:
+            if self._ended or self.session.forwarded_from or not transport.get_write_buffer_size():
+                transport.close()
+                return
+            self.hub.loop.call_later(CLOSE_CHECK_SECONDS, self.close)
+        if not self._reading:
+            # To notice when the other node closes the connection, or because the client may read its last replies only
+            # after it has written everything.
             self._reading = True
-            self._transport.resume_reading()  # to notice when the other node closes the connection
+            transport.resume_reading()
 
     def abort(self) -> None:
         self._closing = True
@@ -559,7 +631,7 @@ class Connection(asyncio.Protocol):
         transport = self._transport
         raw_socket: Any = transport.get_extra_info("socket") if transport is not None else None
         return ConnectionStats(
-            input_bytes=self._unfinished,
+            input_bytes=self._unfinished + self._held.size,
             output_bytes=self.output.output_bytes(),
             output_parts=len(self.output.outbox),
             age_seconds=(now - self.created_at) // 1_000_000_000,

@@ -370,6 +370,7 @@ class Forwarder:
             or free <= 0
             or self._held_command is not None
             or (upstream.unanswered and self.output.has_pushes)  # pushes can only be sent between replies
+            or self.waits_for_keys  # later commands wait here, where the client's limits apply to them
         ):
             self.hub.wait(self.owner)
             return False
@@ -575,13 +576,15 @@ class Forwarder:
 
     def check(self, now: float) -> None:
         """Fail commands that have waited too long."""
+        if self.output.paused:
+            return  # they wait for the client, not for the leader
         timeout = self.hub.state.facts.request_timeout
         upstream = self.upstream
         if upstream is not None and upstream.unanswered:
             self._check_unanswered(upstream, now, timeout)
         elif upstream is not None and upstream.syncing >= 0 and now - upstream.waiting_since > timeout:
             self._drop_upstream()
-        if self._waiting_since and now - self._waiting_since > timeout:
+        if self._waiting_since and now - self._waiting_since > timeout and not self.unanswered:
             self._waiting_since = self._refused_since = 0.0
             self._fail_backlog()
 
@@ -649,5 +652,8 @@ class Forwarder:
             self.upstream.transport.pause_reading()
 
     def resume(self) -> None:
+        """Read replies again. The time for which the client did not read does not count against the leader."""
+        self._waiting_since = self._refused_since = 0.0
         if self.upstream is not None:
+            self.upstream.waiting_since = self.now()
             self.upstream.transport.resume_reading()
