@@ -10,6 +10,7 @@ import pytest
 from elastickv.redis_api.scripting import slices
 from tests.kit.raw_redis import request
 from tests.kit.redis_clients import OK, QUEUED, DirectClient
+from tests.kit.redis_cluster import RedisCluster
 from tests.kit.redis_node import RedisNode
 
 pytestmark = pytest.mark.usefixtures("endless_turns")
@@ -120,3 +121,62 @@ def test_values_that_would_be_too_large_are_not_created(client: DirectClient, co
     finally:
         tracemalloc.stop()
     assert peak < 10_000_000
+
+
+@pytest.mark.parametrize("name", ["n1", "n2"], ids=["leader", "follower"])
+@pytest.mark.parametrize("start", [b"SET k", b"HSET k f", b"RESTORE k 0", b"SCRIPT LOAD"])
+async def test_a_value_is_refused_at_its_length_and_not_kept(cluster: RedisCluster, name: str, start: bytes) -> None:
+    client = DirectClient(cluster.nodes[name])
+    piece = bytes(1_000_000)
+    tracemalloc.start()
+    try:
+        assert refused(client.receive(request([*start.split(), b""]).replace(b"$0\r\n\r\n", b"$300000000\r\n")))
+        for _ in range(300):
+            assert client.receive(piece[1:] + b"x") == b""
+        _, peak = tracemalloc.get_traced_memory()
+    finally:
+        tracemalloc.stop()
+    assert peak < 10_000_000
+    assert client.receive(b"\r\n") == b""
+    assert client.connection.stats().input_bytes == 0
+    assert (client.ask("INCR", "n") or await client.later()) == b":1\r\n"
+
+
+def test_values_that_are_too_large_together_are_refused_before_the_last_one(client: DirectClient) -> None:
+    push = request([b"RPUSH", b"k", *[b"x" * 60_000] * 4])
+    assert refused(client.receive(push[:70_000]))
+    assert client.receive(push[70_000:] + request([b"DBSIZE"])) == b":0\r\n"
+
+
+def test_the_rest_of_a_refused_command_may_be_divided_anywhere(client: DirectClient) -> None:
+    """The value looks like commands, and none of them may be executed."""
+    data = request([b"SET", b"k", b"*1\r\n$4\r\nPING\r\n" * 8000, b"EX", b"10"]) + request([b"ECHO", b"after"])
+    for cut in (*range(1, 60), *range(len(data) - 70, len(data))):
+        error, _, rest = (client.receive(data[:cut]) + client.receive(data[cut:])).partition(b"\n")
+        assert (refused(error + b"\n"), rest) == (True, b"$5\r\nafter\r\n"), cut
+
+
+@pytest.mark.parametrize("name", ["n1", "n2"], ids=["leader", "follower"])
+async def test_commands_around_a_refused_one(cluster: RedisCluster, name: str) -> None:
+    cluster.store(name).view.most_bytes = MOST
+    large = "SET k " + "x" * 300_000
+    error = b"-ERR the request writes 300000 bytes, and 100000 " + REFUSED
+    async with cluster.client(name) as client:
+        client.send("INCR n", large, "INCR n", "CLIENT REPLY SKIP", large, "MULTI", "INCR n", large, "EXEC", "GET n")
+        aborted = b"-EXECABORT Transaction discarded because of previous errors.\r\n"
+        await client.expect_only(b":1\r\n" + error + b":2\r\n" + OK + QUEUED + error + aborted + b"$1\r\n2\r\n")
+
+
+@pytest.mark.parametrize(
+    ("start", "reply"),
+    [
+        (("EVAL", "return #ARGV[1]", "0"), b":200000\r\n"),
+        (("PFADD", "k"), b":1\r\n"),
+        (("PUBLISH", "channel"), b":0\r\n"),
+        (("SISMEMBER", "k"), b":0\r\n"),
+    ],
+)
+def test_arguments_that_are_not_stored_may_be_larger(
+    client: DirectClient, start: tuple[str, ...], reply: bytes
+) -> None:
+    assert client.ask(*start, b"x" * 200_000) == reply

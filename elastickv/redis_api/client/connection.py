@@ -108,7 +108,7 @@ class Connection(asyncio.Protocol):
         self._stats = hub.state.stats
         self._store = hub.state.store
         self._transport: asyncio.Transport | None = None
-        self._parser = Parser(hub.state.max_bulk_bytes)
+        self._parser = Parser(hub.state.max_bulk_bytes, hub.state.view.most_bytes, hub.refuse_large)
         self._held = HeldInput()
         self._parsing_held = False
         """`_parse_held` will be called in the next turn."""
@@ -286,6 +286,8 @@ class Connection(asyncio.Protocol):
             self.advance()
         elif not parser.idle:
             self._count_unfinished(len(data))
+        else:
+            self._unfinished = 0  # the rest of a refused command may have ended
 
     def _parse_rest(self) -> bool:
         """Parse the input after a command that may have authenticated the client; return whether there are commands."""

@@ -9,9 +9,11 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable
+from functools import partial
 from typing import TYPE_CHECKING, Final, Protocol
 
 from elastickv.errors import KvError
+from elastickv.redis_api.client.large_values import refusal
 from elastickv.redis_api.client.local_reads import RedisReads
 from elastickv.redis_api.execution.blocking import Blocking
 from elastickv.redis_api.execution.dispatch import Router
@@ -43,6 +45,7 @@ class Hub:
         self.state = state
         self.router = router
         self.clients = Clients()
+        self.refuse_large = partial(refusal, router, state.view)
         self.loop = asyncio.get_running_loop()
         self.blocking = Blocking(state, router, self.loop)
         self.peers = Peers(state)

@@ -19,6 +19,7 @@ announced lengths: `*1000000` costs nothing before the words arrive.
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from typing import Final
 
 from elastickv.redis_api.codecs.arguments import string_to_integer
@@ -38,6 +39,9 @@ _FAST_ATTEMPTS: Final = 2
 
 Words = list[bytes]
 
+REFUSED: Final = b"(refused)"
+"""`[REFUSED, error]` takes the place of a command that is too large. This very object is meant, not equal bytes."""
+
 
 class Parser:
     """Converts chunks of input to commands. After `error` is set, all input is ignored."""
@@ -47,7 +51,11 @@ class Parser:
         "_at",
         "_bulk",
         "_chunks",
+        "_discarding",
         "_have",
+        "_refusal",
+        "_size",
+        "_usual_bytes",
         "error",
         "limited",
         "max_bulk_bytes",
@@ -56,8 +64,21 @@ class Parser:
         "waiting",
     )
 
-    def __init__(self, max_bulk_bytes: int = 512 << 20) -> None:
+    def __init__(
+        self,
+        max_bulk_bytes: int = 512 << 20,
+        usual_bytes: int = INT_MAX,
+        refusal: Callable[[Words, int, int], bytes] | None = None,
+    ) -> None:
+        """When a word makes a command larger than `usual_bytes`, or is larger itself, `refusal` gets the words before
+        it, its length and the size of them all. If it returns an error, the rest of the command is discarded."""
         self.max_bulk_bytes = max_bulk_bytes
+        self._usual_bytes = usual_bytes
+        self._refusal = refusal
+        self._size = 0
+        """The announced bytes of the current command."""
+        self._discarding = False
+        """The current command was refused."""
         self.limited = False
         """The client has not authenticated yet, so its commands must be small."""
         self.waiting = False
@@ -75,7 +96,7 @@ class Parser:
         """The length of the word that is being read; -1 between words."""
         self._chunks: list[bytes] = []
         self._have = 0
-        """The number of bytes in `_chunks`."""
+        """How many bytes of this word have arrived. They are in `_chunks`, unless they are discarded."""
 
     @property
     def idle(self) -> bool:
@@ -128,11 +149,16 @@ class Parser:
             self._at = 0
             return commands
         if self._bulk >= 0:
-            if data:
+            if data and not self._discarding:
                 self._chunks.append(data)
-                self._have += len(data)
+            self._have += len(data)
             beyond = self._have - self._bulk - 2
             if beyond < 0:
+                return commands
+            if self._discarding:
+                self.missing -= 1
+                self._bulk = -1
+                self._read(data, len(data) - beyond, commands)
                 return commands
             data = self._finish_word(beyond)
             if not self.missing:
@@ -212,6 +238,8 @@ class Parser:
             if count <= 0:
                 return position
             self.missing = count
+            self._size = 0
+            self._discarding = False
         argv = self._argv
         while self.missing:
             if position >= end:
@@ -226,20 +254,36 @@ class Parser:
                 return self._fail(b"invalid bulk length", end)
             if length > UNAUTHENTICATED_BULK and self.limited:
                 return self._fail(b"unauthenticated bulk length", end)
+            self._size += length
+            if self._size > self._usual_bytes:
+                self._check_size(length, commands)
             position = line_end + 2
             after = position + length
             if after + 2 > end:
                 self._bulk = length
-                if position < end:
+                self._have = end - position
+                if position < end and not self._discarding:
                     self._chunks.append(data[position:])
-                    self._have = end - position
                 return end
-            argv.append(data[position:after])
+            if not self._discarding:
+                argv.append(data[position:after])
             position = after + 2
             self.missing -= 1
-        commands.append(argv)
-        self._argv = []
+        if not self._discarding:
+            commands.append(argv)
+            self._argv = []
         return position
+
+    def _check_size(self, length: int, commands: list[Words]) -> None:
+        """The current command is unusually large with its next word. Replace it with an error if it is too large."""
+        if self._discarding or self.limited or self._refusal is None:
+            return
+        if length > self._usual_bytes or self._size - length <= self._usual_bytes:
+            error = self._refusal(self._argv, length, self._size)
+            if error:
+                commands.append([REFUSED, error])
+                self._argv.clear()
+                self._discarding = True
 
     def _line_end(self, data: bytes, position: int, too_big: bytes) -> int:
         """Find the CR of a header line. -1 when the line is incomplete, or too long, which sets `error`."""

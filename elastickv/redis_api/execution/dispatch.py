@@ -26,6 +26,7 @@ from elastickv.redis_api.codecs.errors import (
     wrong_arity,
 )
 from elastickv.redis_api.codecs.replies import QUEUED
+from elastickv.redis_api.codecs.resp import REFUSED
 from elastickv.redis_api.execution.login import log_denial
 from elastickv.redis_api.execution.long_reads import LongReads, in_slices, interruptible
 from elastickv.redis_api.execution.monitor import show
@@ -209,7 +210,7 @@ class Router:
         if route is None:
             route = self._known.get(name.lower())
             if route is None:
-                raise unknown_command(argv)
+                raise RedisError(argv[1]) if name is REFUSED else unknown_command(argv)
             self._remember(name, route)
         subroutes = route.subroutes
         if not subroutes or len(argv) < 2:

@@ -1,0 +1,31 @@
+"""Refuses values that are too large for a log entry when their length arrives, so that they never take memory."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from elastickv.errors import KvError
+from elastickv.kv.view import View
+from elastickv.redis_api.codecs.errors import RedisError, from_fault
+from elastickv.redis_api.codecs.resp import Words
+from elastickv.redis_api.execution.dispatch import Router
+from elastickv.redis_api.table.registry import Flag
+
+_STORES_ARGUMENTS: Final = {"pfadd": False, "script|load": True}
+"""The exceptions from the rule that the commands with Flag.DENYOOM store their arguments."""
+
+
+def refusal(router: Router, view: View, argv: Words, length: int, total: int) -> bytes:
+    """Return the error for a command that begins with `argv` and a word of this `length`, which have `total` bytes
+    together; b"" if it may succeed. Arguments that are not stored may be larger, such as those of EVAL and PUBLISH."""
+    if not argv:
+        return b""
+    try:
+        route = router.find(argv)
+        if _STORES_ARGUMENTS.get(route.name, route.deny_oom):
+            view.check_size(total if Flag.MANY_VALUES in route.command.flags else length)
+    except RedisError:
+        pass  # the command is unknown, and the usual error says so
+    except KvError as error:
+        return from_fault(error).text
+    return b""
