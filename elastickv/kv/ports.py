@@ -142,6 +142,9 @@ class MemberStatus:
     """Where other members reach its Redis server; empty when they cannot."""
     dynamo_address: str = ""
     """The same for its DynamoDB server."""
+    connected: bool = True
+    """False if this node is the leader, and has no connection to the member or has had no message from it for an
+    election timeout."""
 
 
 @dataclass(frozen=True, slots=True)

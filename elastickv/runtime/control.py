@@ -66,6 +66,7 @@ class GroupControl:
             progress = status.progress.get(member.id)
             own = member.id == replica.settings.node_id
             refusal = replica.peers.refused.get(member.id)
+            answers = member.id in heard and now - heard[member.id] <= replica.settings.election_timeout
             members.append(
                 MemberStatus(
                     id=member.id,
@@ -78,6 +79,7 @@ class GroupControl:
                     match_index=progress.match if is_leader and progress is not None else None,
                     last_contact_seconds=0.0 if own else now - heard[member.id] if member.id in heard else None,
                     refused=refusal.code if refusal is not None else "",
+                    connected=own or not is_leader or (answers and group.transport.connected(member.id)),
                 )
             )
         if is_leader:

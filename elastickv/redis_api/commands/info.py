@@ -282,9 +282,8 @@ def _replication(call: Call) -> Lines:
             host, port = redis_address(state, member)
             contact = member.last_contact_seconds
             lag = -1 if contact is None else int(contact)
-            online = "online" if contact is not None and not member.refused else "wait_bgsave"
             offset = member.match_index or 0
-            yield f"slave{number}", f"ip={host},port={port},state={online},offset={offset},lag={lag}"
+            yield f"slave{number}", f"ip={host},port={port},state=online,offset={offset},lag={lag}"
     else:
         leader = state.leader()
         known = leader is not None and leader.id != state.facts.id

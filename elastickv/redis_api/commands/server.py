@@ -100,8 +100,9 @@ def redis_address(state: ServerState, member: Leader | MemberStatus) -> tuple[st
 
 
 def replicas(state: ServerState) -> list[MemberStatus]:
-    """All members except the leader, with their state as the leader knows it."""
-    return [member for member in state.control.status().members if member.id != state.facts.id]
+    """The members that are connected to the leader. Clients wait with WAIT for as many as INFO shows."""
+    members = state.control.status().members
+    return [member for member in members if member.id != state.facts.id and member.connected and not member.refused]
 
 
 @command(

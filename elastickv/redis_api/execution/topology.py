@@ -44,7 +44,7 @@ class Instance:
     offset: int
     """The index of its last log entry, as far as this node knows; otherwise 0."""
     up: bool
-    """Whether this node can reach it."""
+    """Whether this node can reach it and, if this node is the leader, replicates to it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,6 +69,10 @@ def topology(state: ServerState) -> Topology:
     status = state.control.status()
     leader = state.leader()
     unreachable = state.pubsub.nodes.unreachable if state.pubsub.nodes is not None else frozenset()
+    lost = {member.id for member in status.members if member.refused or not member.connected}
+
+    def is_up(member: Leader | MemberStatus) -> bool:
+        return member.id == state.facts.id or not (member.id in lost or state.redis_address(member) in unreachable)
 
     def instance(member: Leader | MemberStatus, offset: int) -> Instance | None:
         own = member.id == state.facts.id
@@ -86,7 +90,7 @@ def topology(state: ServerState) -> Topology:
             port=port,
             raft_port=parse_address(member.address).port,
             offset=status.last_log_index if own else offset,
-            up=own or text not in unreachable,
+            up=is_up(member),
         )
 
     others = [member for member in status.members if leader is None or member.id != leader.id]
@@ -97,9 +101,7 @@ def topology(state: ServerState) -> Topology:
         replicas=tuple(filter(None, (instance(member, member.match_index or 0) for member in others))),
         term=status.term,
         quorum=len(voters) // 2 + 1,
-        voters_up=sum(
-            member.id == state.facts.id or state.redis_address(member) not in unreachable for member in voters
-        ),
+        voters_up=sum(map(is_up, voters)),
     )
 
 

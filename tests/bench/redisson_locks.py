@@ -1,0 +1,59 @@
+"""Lock cycles per second of Redisson in Sentinel mode, with 16 threads, while a follower is healthy, hangs or is dead.
+
+After each lock, Redisson waits for as many replicas as INFO shows. This needs `java` and `mvn`.
+
+    python -m tests.bench.redisson_locks
+"""
+
+from __future__ import annotations
+
+import argparse
+import subprocess
+import tempfile
+from pathlib import Path
+
+from tests.kit.local_cluster import REPOSITORY, LocalCluster
+
+PROGRAM = Path(__file__).parent / "redisson"
+COPY = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies"
+
+
+def measure(cluster: LocalCluster, libraries: Path, seconds: float) -> None:
+    addresses = [node.redis_address for node in cluster.nodes]
+    command = ["java", "-cp", f"{libraries}/*", str(PROGRAM / "Locks.java"), str(seconds), *addresses]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as java:
+
+        def cycles() -> float:
+            assert java.stdin is not None
+            assert java.stdout is not None
+            print(file=java.stdin, flush=True)
+            return float(java.stdout.readline())
+
+        follower = cluster.followers()[0]
+        cycles()  # the JVM compiles the code meanwhile
+        healthy = cycles()
+        print(f"healthy: {healthy:.0f} per second")
+        for name, step in (("hangs", follower.pause), ("is back", follower.resume), ("is dead", follower.kill)):
+            step()
+            found = cycles()
+            print(f"a follower {name}: {found:.0f} per second, {found / healthy:.2f} of the healthy cluster")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seconds", type=float, default=10.0, help="how long each state is measured")
+    parser.add_argument("--release", type=Path, default=REPOSITORY, help="the directory with the package `elastickv`")
+    options = parser.parse_args()
+    with tempfile.TemporaryDirectory() as scratch:
+        libraries = Path(scratch) / "lib"
+        subprocess.run(["mvn", "-B", "-q", COPY, f"-DoutputDirectory={libraries}"], cwd=PROGRAM, check=True)
+        cluster = LocalCluster(Path(scratch), nodes=3, base="127.41.0.11")
+        for node in cluster.nodes:
+            node.release = options.release
+        with cluster:
+            cluster.wait_until_ready()
+            measure(cluster, libraries, options.seconds)
+
+
+if __name__ == "__main__":
+    main()
