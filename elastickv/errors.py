@@ -60,3 +60,10 @@ class KvError(Exception):
     @property
     def message(self) -> str:
         return str(self.args[0])
+
+
+class NotServing(KvError):
+    """Only a serving leader can execute this request. A follower that has tried it forwards it."""
+
+    def __init__(self, reason: str) -> None:
+        super().__init__(Fault.NOT_LEADER, reason)

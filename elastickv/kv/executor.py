@@ -137,7 +137,7 @@ class Executor:
         max_unflushed_bytes: int = 256 << 20,
     ) -> None:
         self.view = view
-        self.serving = False
+        self.serving = view.writable = False
         self.lease_reads = 0
         self.confirmed_reads = 0
         self.batches = 0
@@ -436,7 +436,7 @@ class Executor:
         that was committed before."""
         self._term = term
         self._lease = self._replicator.lease
-        self.serving = True
+        self.serving = self.view.writable = True
         self._fresh_batch()
         for hook in self.on_serving:
             hook()
@@ -446,7 +446,7 @@ class Executor:
         """Stop serving: this node is not the leader any more. The view loses the writes that are not committed."""
         if not self.serving:
             return
-        self.serving = False
+        self.serving = self.view.writable = False
         for logged in self._logged:
             self._orphans[logged.batch.index] = logged
         self._logged.clear()

@@ -14,6 +14,8 @@ keeps the newest such batch in `dependency`.
 A record that many requests of a batch change, such as that of a hot collection, can remain an object (`Unwritten`). It
 is encoded when its bytes are needed: by a read of its key, by a scan, or when the batch is proposed.
 
+Only a serving leader proposes its forming batch, so all other nodes refuse writes (`View.writable`).
+
 `begin`, `keep` and `undo` add a temporary layer, so that a request that fails does not leave some of its writes.
 """
 
@@ -26,7 +28,7 @@ from typing import Protocol, TypeVar
 
 from mypy_extensions import mypyc_attr
 
-from elastickv.errors import Fault, KvError
+from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Layer
 from elastickv.kv.merging import merged
@@ -150,9 +152,13 @@ class View:
         "now_ms",
         "overloaded",
         "pinned",
+        "writable",
     )
 
     def __init__(self, flushed: Flushed, hybrid_clock: HybridClock) -> None:
+        self.writable = True
+        """False while this node does not serve as the leader; the executor sets it. Writes then raise NotServing: they
+        would never be committed or dropped, and would hide the replicated values."""
         self.most_bytes = MOST_BYTES
         """How many bytes one request may write, because all its writes are in one log entry."""
         self.full = ""
@@ -251,6 +257,23 @@ class View:
         if dependency is None or dependency.sequence < batch.sequence:
             self.dependency = batch
 
+    def depend_on_all(self) -> None:
+        """Let the replies of the present commands wait until all writes so far are committed."""
+        for batch in (self.forming, *reversed(self.inflight)):
+            if batch:
+                self.depend(batch)
+                return
+
+    def confirm_expiry(self) -> None:
+        """Call this before a record counts as absent because its deadline has passed.
+
+        A request that was executed before the deadline may have renewed the record, or relied on it, and may not be
+        committed yet. So the reply waits for all such requests. Only the leader knows them; others raise NotServing.
+        """
+        if not self.writable:
+            raise NotServing("only the leader knows whether the key has expired")
+        self.depend_on_all()
+
     def scan(self, start: bytes, end: bytes, *, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]:
         """Yield the pairs with start <= key < end (end b"": no upper bound), in descending order if `reverse`.
 
@@ -343,9 +366,14 @@ class View:
 
     # writing
 
+    def _check_writable(self) -> None:
+        if not self.writable:
+            raise NotServing("only the leader can change data")
+
     def put(self, key: bytes, value: bytes) -> None:
         """Raises ValueError when the key is empty, because the engine cannot store it."""
-        if not key:
+        if not key or not self.writable:
+            self._check_writable()
             raise ValueError("an empty key")
         forming = self.forming
         forming.puts[key] = value
@@ -380,7 +408,8 @@ class View:
 
     def put_unwritten(self, key: bytes, value: Unwritten) -> None:
         """Like `put`, but the record is encoded as late as possible. Until then it is in `forming.unwritten`."""
-        if not key:
+        if not key or not self.writable:
+            self._check_writable()
             raise ValueError("an empty key")
         forming = self.forming
         forming.unwritten[key] = value
@@ -401,7 +430,8 @@ class View:
     def delete(self, key: bytes) -> None:
         """Delete a key. If it does not exist, this still adds a deletion to the log entry, so check first if that is
         likely. Raises ValueError when the key is empty."""
-        if not key:
+        if not key or not self.writable:
+            self._check_writable()
             raise ValueError("an empty key")
         forming = self.forming
         forming.puts[key] = None
@@ -411,12 +441,14 @@ class View:
 
     def delete_range(self, start: bytes, end: bytes) -> None:
         """Delete all keys with start <= key < end (end b"": no upper bound). The log entry only has the bounds."""
+        self._check_writable()
         self.write_out()
         self.forming.delete_range(start, end)
         self.dependency = self.forming
 
     def timestamp(self) -> int:
         """Return a new hybrid logical timestamp. It is greater than all earlier ones of the cluster."""
+        self._check_writable()
         stamp = self.hybrid_clock.next()
         self.forming.timestamp = stamp
         self.dependency = self.forming
@@ -433,6 +465,7 @@ class View:
         Writes that change where other keys are stored (FLUSHDB, SWAPDB) call this, because all later commands depend on
         them.
         """
+        self._check_writable()
         self.pinned = self.dependency = self.forming
 
     # atomic requests

@@ -57,10 +57,7 @@ class GroupStore:
 
     def snapshot(self, look: Callable[[], None]) -> SnapshotView:
         view = self._view
-        if view.forming:
-            view.dependency = view.forming
-        elif view.inflight:
-            view.depend(view.inflight[-1])
+        view.depend_on_all()
         return SnapshotView(view, self._replica.engine.snapshot(), look)
 
     def observe(self, key: bytes, observer: Callable[[bytes | None], None]) -> None:

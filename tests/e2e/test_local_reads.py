@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import pytest
@@ -11,7 +12,7 @@ import redis
 
 from tests.e2e.conftest import ClusterFactory
 from tests.kit import dynamo_node
-from tests.kit.local_cluster import LocalCluster, Node
+from tests.kit.local_cluster import FAULTY_MACHINE, LocalCluster, Node
 
 WRITES: tuple[tuple[Any, ...], ...] = (
     ("SET", "s", "value"),
@@ -114,6 +115,45 @@ def test_a_key_that_has_expired_at_the_leader_has_expired_at_a_follower(nodes: t
         while leader.get("k") is not None:
             time.sleep(0.001)
         assert follower.get("k") is None
+
+
+def test_a_follower_does_not_miss_a_key_whose_renewal_is_not_committed_yet(make_cluster: ClusterFactory) -> None:
+    """The disks are so slow that the deadline passes between the execution of the renewal and its commit."""
+    cluster = make_cluster(3, environment={"PYTHONPATH": str(FAULTY_MACHINE), "SLOW_SYNC": "0.2"})
+    leader = cluster.wait_for_leader()
+    with connect(leader) as owner, connect(cluster.followers()[0]) as watcher, ThreadPoolExecutor(1) as pool:
+        renewals = 0
+        for _ in range(20):
+            owner.set("lock", "mine", px=1000)
+            time.sleep(max(0, owner.pttl("lock") - 100) / 1000)
+            renewed = pool.submit(owner.pexpire, "lock", 60_000)
+            seen = set()
+            while not renewed.done():
+                seen |= {watcher.get("lock"), *watcher.mget("lock", "lock")}
+            if renewed.result():  # otherwise this machine was too slow
+                assert seen == {b"mine"}
+                renewals += 1
+            if renewals == 2:
+                break
+        assert renewals == 2
+
+
+def test_commands_for_a_node_that_has_not_joined_yet_do_not_change_its_later_replies(
+    make_cluster: ClusterFactory,
+) -> None:
+    cluster = make_cluster(3, started=False)
+    first, second, late = cluster.nodes
+    late.start()
+    cluster.wait_until(lambda: late.http("/livez")[0] == 200, "the node runs")
+    with connect(late) as client:
+        client.info()
+        client.memory_stats()
+        first.start()
+        second.start()
+        cluster.wait_until_ready()
+        with connect(first) as writer:
+            writer.mset({f"k{number}": number for number in range(50)})
+        assert [client.get(f"k{number}") for number in range(50)] == [b"%d" % number for number in range(50)]
 
 
 def test_pipelines_with_writes_and_reads_keep_their_order(nodes: tuple[redis.Redis, redis.Redis]) -> None:

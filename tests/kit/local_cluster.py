@@ -32,6 +32,7 @@ from elastickv.admin.client import AdminClient, AdminError, Report
 from elastickv.admin.cluster import ask, leader_of
 
 REPOSITORY = Path(__file__).resolve().parent.parent.parent
+FAULTY_MACHINE = REPOSITORY / "tests/kit/faulty_machine"
 
 
 class ClusterError(AssertionError):

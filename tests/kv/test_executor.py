@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from elastickv.errors import Fault, KvError
+from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.effects import decode
 from elastickv.kv.executor import GATHER_ROUNDS, GATHER_WRITES, Executor, ReadRound
 from elastickv.kv.hybrid_clock import HybridClock
@@ -533,3 +533,37 @@ def test_clients_do_not_wait_for_an_entry_that_is_never_committed(leader: Leader
         leader.wait(10)
         assert client.results == ["OUTCOME_UNKNOWN"]
     assert leader.overloads[1:] == [False]
+
+
+@pytest.mark.parametrize(
+    "write",
+    [
+        lambda view: view.put(b"k", b"v"),
+        lambda view: view.put_unwritten(b"k", object()),
+        lambda view: view.delete(b"k"),
+        lambda view: view.delete_range(b"a", b"z"),
+        View.timestamp,
+        View.pin,
+    ],
+)
+def test_a_node_that_does_not_serve_refuses_writes(write: Callable[[View], object]) -> None:
+    leader = Leader()
+    write(leader.view)
+    leader.executor.end()
+    with pytest.raises(NotServing):
+        write(leader.view)
+    assert not leader.view.forming
+    assert leader.view.dependency is leader.view.pinned is None
+
+
+def test_an_expiry_is_shown_only_after_the_writes_from_before_the_deadline() -> None:
+    leader = Leader()
+    leader.view.confirm_expiry()
+    assert leader.settle().results == ["at once"]
+    leader.write(b"another key")
+    leader.end_turn()
+    leader.view.confirm_expiry()
+    assert leader.view.dependency is leader.view.inflight[0]
+    leader.executor.end()
+    with pytest.raises(NotServing):
+        leader.view.confirm_expiry()

@@ -12,6 +12,7 @@ from collections.abc import Callable
 from time import perf_counter_ns
 from typing import Final
 
+from elastickv.errors import NotServing
 from elastickv.redis_api.client.commits import Commits
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
@@ -168,8 +169,8 @@ class HotLoop:
                     parts.append(b"$%d\r\n%b\r\n" % (len(reply), reply))
                 else:
                     parts.append(encoder_of[type(reply)](reply))
-            except TooMany:
-                break  # `GeneralLoop` starts it again as a long read
+            except (TooMany, NotServing):
+                break  # `GeneralLoop` starts it again as a long read, or a follower forwards it
             except Exception as error:
                 parts.append(encode(failure(state, self._session, route, argv, error)))
             after = clock()

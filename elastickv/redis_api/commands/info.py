@@ -367,7 +367,7 @@ def counted(call: Call) -> list[Database]:
     if not call.state.store.serving:
         # A follower keeps no counts in memory: read the replicated ones.
         databases = Databases(call.view, len(databases.numbered), random.Random(0))
-        databases.load()
+        databases.follow()
     return databases.numbered
 
 

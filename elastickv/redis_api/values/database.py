@@ -1,8 +1,8 @@
 """One of Redis' numbered databases: finds, stores, expires and iterates over the records (`records`) of its keys.
 
 A deadline is an absolute time in Unix milliseconds. A record whose deadline has passed is treated as absent at once and
-removed later in the background (`clearing`). Each record with a deadline has exactly one entry in the expiry index
-(`keyspace.expiry_key`); every method here maintains it.
+removed later in the background (`clearing`); only the leader decides this (`View.confirm_expiry`). Each record with a
+deadline has exactly one entry in the expiry index (`keyspace.expiry_key`); every method here maintains it.
 
 The elements of a split collection (`collections`) are stored apart from its record. When such a record is deleted,
 overwritten, expired or purged, one marker record is written, and the elements are removed in the background. RENAME,
@@ -192,6 +192,7 @@ class Database:
             return None
         record = parse(physical, raw)
         if record.deadline and record.deadline <= self.view.now_ms:
+            self.view.confirm_expiry()
             return None
         return record
 
@@ -236,6 +237,7 @@ class Database:
             return raw[1:]
         record = parse(b"", raw)
         if record.deadline and record.deadline <= self.view.now_ms:
+            self.view.confirm_expiry()
             self._missed(key)
             return None
         self.databases.hits += 1
@@ -547,6 +549,7 @@ class Database:
         for physical, raw in self.view.scan(self.prefix + start_hash, prefix_end(self.prefix)):
             record = parse(physical, raw)
             if record.deadline and record.deadline <= now:
+                self.view.depend_on_all()  # not `confirm_expiry`: followers take samples for INFO
                 continue
             yield key_of(physical, raw), record
 
@@ -568,6 +571,8 @@ class Database:
             record = parse(physical, raw)
             if not record.deadline or record.deadline > now:
                 found.append((key_of(physical, raw), record))
+            else:
+                self.view.confirm_expiry()
         return 0, found
 
     def average_ttl(self) -> int:
