@@ -91,6 +91,7 @@ class Node:
             heartbeat_interval=raft.heartbeat_interval,
             election_timeout=raft.election_timeout,
             request_timeout=settings.node.request_timeout,
+            lease_reads=raft.lease_reads,
             max_clock_offset=raft.max_clock_offset,
             max_append_bytes=raft.max_append_bytes,
             max_entry_bytes=raft.max_entry_bytes,

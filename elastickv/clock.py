@@ -1,9 +1,9 @@
 """Time as an argument: everything that needs a clock is handed one.
 
 Two times exist. `monotonic()` measures durations and leases; it counts suspended time too (CLOCK_BOOTTIME), because a
-leader whose virtual machine was paused must not believe that its lease still runs. `wall_ms()` is Unix time for
-deadlines that users see. A machine's may jump: what the front ends are handed is the cluster's
-(`runtime.cluster_clock`).
+leader that was suspended must not believe that its lease still runs. No clock counts a pause that the hypervisor hides
+from the guest; that needs --raftLeaseReads=false. `wall_ms()` is Unix time for deadlines that users see. A machine's
+may jump: what the front ends are handed is the cluster's (`runtime.cluster_clock`).
 """
 
 from __future__ import annotations

@@ -90,6 +90,14 @@ class RaftSettings:
         "a follower starts an election when it has received nothing from a leader for one to two times this duration; "
         "at least 3 times --heartbeatInterval. If the process of the leader has ended, it starts one after 0.3 s",
     )
+    lease_reads: bool = flag(
+        "raftLeaseReads",
+        BOOLEAN,
+        "true",
+        "as the leader, answer reads without asking the other nodes while it has a lease. Set it to false on virtual "
+        "machines that can be paused, saved or migrated: their clocks may stop, so a former leader could answer with "
+        "old values. Then a majority confirms every read (ReadIndex)",
+    )
     max_clock_offset: float = flag(
         "maxClockOffset",
         duration(least=0.01, most=60),

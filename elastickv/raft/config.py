@@ -19,7 +19,7 @@ class RaftConfig:
     was closed since. All members must wait for the same time."""
     lease_seconds: float = 0.27
     """How long the leader may answer reads alone after it sent a message that a quorum has acknowledged. This must be
-    shorter than lease_ticks, because the clocks of the nodes run at different speeds."""
+    shorter than lease_ticks, because the clocks of the nodes run at different speeds. -inf is never."""
     max_append_bytes: int = 1 << 20
     """Limit for the entries in one APPEND, which contains at least one entry."""
     max_inflight_appends: int = 64

@@ -232,6 +232,12 @@ class RawNode:
         core.read_states.clear()
         return ready
 
+    def take_messages(self) -> tuple[Message, ...]:
+        """Return only `Ready.messages`, for a caller that cannot do the other work at the moment."""
+        messages = tuple(self._core.messages)
+        self._core.messages.clear()
+        return messages
+
     def persisted(self, number: int) -> None:
         """Note that everything up to Ready `number` is on disk."""
         if number > self._number:

@@ -138,7 +138,7 @@ class GroupControl:
         group, replica = self._group, self._replica
         if replica.stopping:
             return "shutting down"
-        return replica.peers.problem or group.bootstrap.problem or replica.failure or group.flushing.disk_full
+        return replica.peers.problem or group.bootstrap.problem or replica.failure or group.disk_faults.problem
 
     def watch(self, callback: Callable[[], None]) -> Callable[[], None]:
         replica = self._replica

@@ -96,6 +96,8 @@ class Flushing:
         self.on_full: list[Callable[[], None]] = []
         """Called after `View.full` has changed."""
         self.busy = False
+        self.writing_since: float | None = None
+        """When (monotonic) the commit began that is in progress."""
         self._began_at = 0.0
         self._unflushed_since: float | None = None
         self._space_checked_at = 0.0
@@ -188,7 +190,7 @@ class Flushing:
         chunks = await run(lambda: list(chunks_of(frozen.puts, size))) or [{}]
         last = len(chunks) - 1
         for number, chunk in enumerate(chunks):
-            began = replica.clock.monotonic()
+            began = self.writing_since = replica.clock.monotonic()
             batch = WriteBatch(mark if number == last else before, chunk, frozen.ranges if number == 0 else [])
             await run(lambda batch=batch: engine.write(batch))  # type: ignore[misc]  # bound at once
             # Readers switch to the new commit, so that the next chunk can reuse the old pages.
@@ -207,6 +209,7 @@ class Flushing:
 
     def _done(self, mark: Applied, error: Exception | None) -> None:
         self.busy = False
+        self.writing_since = None
         try:
             self._handle_result(mark, error)
             self._executor.check_load()

@@ -37,6 +37,7 @@ from elastickv.raft.types import (
 )
 from elastickv.runtime.acknowledged import Acknowledged
 from elastickv.runtime.bootstrap import Bootstrap
+from elastickv.runtime.disk_faults import DiskFaults
 from elastickv.runtime.flushing import Flushing
 from elastickv.runtime.membership import Membership
 from elastickv.runtime.read_rounds import ReadRounds
@@ -55,8 +56,6 @@ _WITH_OWN_CLOCK = frozenset((Kind.VOTE_REPLY, Kind.PRE_VOTE_REPLY, Kind.HEARTBEA
 _MEMTABLES = 8
 """When changes of this many times `memtable_bytes` wait for the disk, further writes must wait, too."""
 _CHECK_SECONDS = 0.5
-_YIELD_SECONDS = 30.0
-"""A leader with a full disk transfers its leadership at most this often."""
 
 
 @mypyc_attr(allow_interpreted_subclasses=True)
@@ -93,6 +92,7 @@ class Group:
         )
         self.flushing = Flushing(replica, self.executor, self.writer, threads)
         self.snapshots = Snapshots(replica, self.flushing, transport, self.process_ready, self._snapshot_installed)
+        self.disk_faults = DiskFaults(replica, self.writer, self.flushing, self.schedule_processing)
         self._acknowledged = Acknowledged(replica, self.executor)
         self.round_trips = RoundTrips()
         self.stopped = False
@@ -107,7 +107,6 @@ class Group:
         self._tick_handle: asyncio.TimerHandle | None = None
         self._ticked_at = 0.0
         self._checked_at = 0.0
-        self._may_yield_at = 0.0
 
     # start and stop
 
@@ -197,34 +196,9 @@ class Group:
             if self.executor.serving:
                 replica.clock.follow_majority(replica.peers.voters)
             replica.clock.check()
-        if self.executor.serving:
-            if replica.view.forming:
-                self.executor.seal()
-            if self.flushing.disk_full:
-                self._yield_leadership()
-
-    def _yield_leadership(self) -> None:
-        """Transfer the leadership to the most up-to-date voter, because the disk of this leader is full.
-
-        This node does not know how much space the other one has. If that disk is full, too, the new leader transfers
-        the leadership again. So each node waits for a while before it does this once more.
-        """
-        replica = self.replica
-        now = replica.clock.monotonic()
-        if now < self._may_yield_at:
-            return
-        status = replica.node.status()
-        candidates = {
-            one: progress.match
-            for one, progress in status.progress.items()
-            if one in replica.peers.voters and one != status.id and replica.answers(one)
-        }
-        if candidates:
-            self._may_yield_at = now + _YIELD_SECONDS
-            target = max(candidates, key=lambda one: (candidates[one], one))
-            _log.warning("the disk is full: transferring the leadership", extra={"member": target})
-            replica.node.transfer_leadership(target)
-            self.schedule_processing()
+        if replica.view.forming:
+            self.executor.seal()
+        self.disk_faults.tick(now, serving=self.executor.serving)
 
     # identity (transport.Inbox)
 
@@ -311,7 +285,12 @@ class Group:
     def process_ready(self) -> None:
         """Do all work that the core has ready."""
         replica = self.replica
-        if self._processing or replica.paused or self.stopped:
+        if self._processing or self.stopped:
+            return
+        if replica.paused:
+            # The leader must hear from this node, however long the disk needs to install the snapshot.
+            for message in replica.node.take_messages():
+                self._post(message)
             return
         self._processing = True
         try:
@@ -350,23 +329,20 @@ class Group:
 
     def handle_rest(self, ready: Ready) -> None:
         """Process a Ready after its messages were sent and its snapshot was installed."""
-        # A follower can only answer after it has written the log, so it writes immediately if that is probably fast.
-        now = (
-            ready.must_sync
-            and not self._pending
-            and ready.snapshot is None
-            and self.replica.node.role is not Role.LEADER
-            and self.writer.append_now(ready.hard_state, ready.entries)
-        )
-        if ready.must_sync and not now:
-            self._pending.append((ready.number, ready.messages_after_append, True))
+        if not ready.must_sync:
+            durable = not self._pending
+        elif self._pending or ready.snapshot is not None or self.replica.node.role is Role.LEADER:
             self.writer.append(ready.number, ready.hard_state, ready.entries, snapshot=ready.snapshot)
-        elif self._pending:
-            self._pending.append((ready.number, ready.messages_after_append, False))
+            durable = False
         else:
+            # A follower can only answer after it has written the log, so it waits a moment for that.
+            durable = self.writer.append_and_wait(ready.number, ready.hard_state, ready.entries)
+        if durable:
             self.replica.node.persisted(ready.number)
             for message in ready.messages_after_append:
                 self._post(message)
+        else:
+            self._pending.append((ready.number, ready.messages_after_append, ready.must_sync))
         if ready.role_changed:
             self._role_changed()
         if ready.committed:

@@ -63,7 +63,7 @@ class Replica:
         self.node = self._new_node()
         self.stopping = False
         self.paused = False
-        """Whether a snapshot is being installed. Then the core still receives messages, but its work is not done."""
+        """Whether a snapshot is being installed. Then the core only answers heartbeats; its other work waits."""
         self.failure = ""
         """Why this node must stop; empty while it can run."""
         self.on_fatal: Callable[[str], None] = lambda reason: None

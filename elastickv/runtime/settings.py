@@ -53,6 +53,8 @@ class GroupSettings:
     ticks_per_heartbeat: int = 5
     max_clock_offset: float = 0.5
     """How much wall clocks may differ (`cluster_clock`)."""
+    lease_reads: bool = True
+    """Without them, this node never has a lease. It still respects the leases of other nodes."""
     lease_window: float = 0.3
     """For how long after a message from a leader a voter refuses to vote for others in any case. The leader's lease
     depends on the other members' value, so this is the same for all members and not a flag."""
@@ -72,7 +74,7 @@ class GroupSettings:
             heartbeat_ticks=self.ticks_per_heartbeat,
             election_ticks=max(election_ticks, lease_ticks, self.ticks_per_heartbeat + 1),
             lease_ticks=lease_ticks,
-            lease_seconds=self.lease_window * (1 - self.clock_drift),
+            lease_seconds=self.lease_window * (1 - self.clock_drift) if self.lease_reads else -math.inf,
             max_append_bytes=self.max_append_bytes,
             max_inflight_bytes=self.max_inflight_bytes,
         )

@@ -28,10 +28,10 @@ BATCH_BYTES = 16 << 20
 """Size limit for a batch, because its first entry waits until all of it is written."""
 FIRST_PAUSE_SECONDS = 0.05
 LONGEST_PAUSE_SECONDS = 2.0
-NOW_BYTES = 256 << 10
-SLOW_SECONDS = 0.005
+WAIT_BYTES = 256 << 10
+WAIT_SECONDS = 0.005
 SLOW_PAUSE_SECONDS = 1.0
-"""For `append_now`."""
+"""For `append_and_wait`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -120,12 +120,17 @@ class LogWriter:
         self._unfinished = 0
         """Items that the thread has not completed yet. Only used on the event loop's thread."""
         self._slow_until = 0.0
-        """Until then (monotonic) `append_now` writes nothing, because the disk was slow."""
+        """Until then (monotonic) `append_and_wait` does not wait, because the disk was slow."""
+        self._done: Queue[tuple[int, int]] = threads.queue()
+        """What the thread has completed: the number of items, and that of the last append or 0 after a compaction."""
+        self._awaited = False
+        """The event loop's thread waits for `_done`, so it need not be woken."""
+        self.writing_since: float | None = None
+        """When (monotonic) the thread began the write that is in progress."""
         self._stopping = threads.event()
         self._failed: Exception | None = None
         self.durations = Durations()
-        """How long it took to write records to the log and to sync them. `append_now` updates it only while the thread
-        has nothing to do."""
+        """How long it took to write records to the log and to sync them."""
         self._thread = threads.start(name, self._run)
 
     # -- on the event loop's thread -----------------------------------------------------------------------------------
@@ -143,31 +148,33 @@ class LogWriter:
         """
         self._put(_Append(number, hard_state, entries, snapshot))
 
-    def append_now(self, hard_state: HardState | None, entries: Sequence[Entry]) -> bool:
-        """Write a Ready on the calling thread, if that is probably fast. If not, return False, and call `append`.
+    def append_and_wait(self, number: int, hard_state: HardState | None, entries: Sequence[Entry]) -> bool:
+        """Like `append`, but block the event loop for a moment if the write is probably fast. Return True when it is on
+        disk; then `on_persisted` is not called for it.
 
-        It is fast when the thread is idle, the entries are small, and the last writes were fast. This saves a follower
-        two switches between threads, which can take longer than the write. After a slow write, which blocks the event
-        loop, this method writes nothing for a while.
+        It is fast when the thread is idle, the entries are small, and the last writes were fast. Waiting is cheaper
+        than waking the event loop, which would also compete with the thread for the interpreter lock. The caller never
+        writes itself, because any sync may take seconds.
         """
-        if self._unfinished or self._failed is not None or self._stopping.is_set():
+        item = _Append(number, hard_state, entries, None)
+        if (
+            self._unfinished
+            or sum([len(entry.data) for entry in entries]) > WAIT_BYTES
+            or self._monotonic() < self._slow_until
+        ):
+            self._put(item)
             return False
-        if sum([len(entry.data) for entry in entries]) > NOW_BYTES:
-            return False
-        began = self._monotonic()
-        if began < self._slow_until:
-            return False
+        self._awaited = True
         try:
-            self._log.persist(hard_state, entries)
-        except KvError as error:
-            if error.fault is Fault.DISK_FULL:
-                return False
-            raise
+            self._put(item)
+            self._done.get(timeout=WAIT_SECONDS)
+        except Empty:
+            self._slow_until = self._monotonic() + SLOW_PAUSE_SECONDS
+            self._loop.call_soon(self._collect)  # the thread may finish before `_awaited` is reset
+            return False
         finally:
-            ended = self._monotonic()
-            if ended - began > SLOW_SECONDS:
-                self._slow_until = ended + SLOW_PAUSE_SECONDS
-        self.durations.observe(int((ended - began) * 1e9))
+            self._awaited = False
+        self._unfinished -= 1
         return True
 
     def compact(self, to_index: int) -> None:
@@ -196,11 +203,13 @@ class LogWriter:
         self._unfinished += 1
         self._queue.put(item)
 
-    def _finished(self, items: int, persisted: int) -> None:
-        """Handle completed items. `persisted` is the number of the last append, or 0 after a compaction."""
-        self._unfinished -= items
-        if persisted:
-            self._on_persisted(persisted)
+    def _collect(self) -> None:
+        """Handle the items that the thread has completed."""
+        while not self._done.empty():
+            items, persisted = self._done.get_nowait()
+            self._unfinished -= items
+            if persisted:
+                self._on_persisted(persisted)
 
     # -- on the writer's thread ---------------------------------------------------------------------------------------
 
@@ -226,13 +235,18 @@ class LogWriter:
             case _Append():
                 batch = self._gather(item)
                 self._persist(batch)
-                post(self._loop, self._finished, batch.items, batch.number)
+                self._report(batch.items, batch.number)
             case _Compact(to_index):
                 self._log.compact(to_index)
-                post(self._loop, self._finished, 1, 0)
+                self._report(1, 0)
             case _Stop():
                 return False
         return True
+
+    def _report(self, items: int, persisted: int) -> None:
+        self._done.put((items, persisted))
+        if not self._awaited:
+            post(self._loop, self._collect)
 
     def _gather(self, first: _Append) -> _Batch:
         batch = _Batch()
@@ -260,7 +274,7 @@ class LogWriter:
         pause = FIRST_PAUSE_SECONDS
         while True:
             last_chance = self._stopping.is_set()
-            began = self._monotonic()
+            began = self.writing_since = self._monotonic()
             try:
                 self._log.persist(batch.hard_state, batch.entries, snapshot=batch.snapshot)
             except KvError as error:
@@ -281,5 +295,7 @@ class LogWriter:
                     logger.warning("there is free disk space for the log again")
                     post(self._loop, self._on_recovered)
                 return
+            finally:
+                self.writing_since = None
             self._stopping.wait(pause)
             pause = min(pause * 2, LONGEST_PAUSE_SECONDS)

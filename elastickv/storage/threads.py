@@ -32,6 +32,8 @@ class Queue(Protocol[T]):
 
     def get_nowait(self) -> T: ...
 
+    def empty(self) -> bool: ...
+
 
 class Event(Protocol):
     """The part of `threading.Event` that is used here."""

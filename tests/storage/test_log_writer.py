@@ -214,50 +214,35 @@ async def test_stopping_writes_what_is_queued(bench: Bench) -> None:
     await bench.until(lambda: bench.persisted[-1:] == [51])
 
 
-async def test_append_now_writes_when_the_thread_is_idle(bench: Bench) -> None:
-    assert bench.writer.append_now(HardState(1, "", 0), [Entry(1, 1, b"a")])
+@pytest.fixture
+def patient(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(log_writer, "WAIT_SECONDS", 60.0)
+
+
+async def test_the_caller_waits_for_a_small_write_of_an_idle_thread(bench: Bench, patient: None) -> None:
+    assert bench.writer.append_and_wait(1, HardState(1, "", 0), [entry(1)])
     assert bench.log.last_index() == 1
-    assert bench.persisted == [], "the caller knows already"
+    assert not bench.writer.append_and_wait(2, None, [Entry(1, 2, bytes(log_writer.WAIT_BYTES + 1))])
+    await bench.until(lambda: bench.persisted)
+    assert bench.persisted == [2], "the caller knows of the first one"
 
 
-async def test_append_now_does_not_overtake_queued_appends(bench: Bench) -> None:
+async def test_the_caller_does_not_wait_behind_other_writes(bench: Bench, patient: None) -> None:
     gate = bench.hold()
-    bench.writer.append(1, HardState(1, "", 0), [Entry(1, 1, b"a")])
-    assert not bench.writer.append_now(None, [Entry(1, 2, b"b")])
+    bench.writer.append(1, HardState(1, "", 0), [entry(1)])
+    assert not bench.writer.append_and_wait(2, None, [entry(2)])
+    gate.set()
+    await bench.until(lambda: bench.persisted[-1:] == [2])
+    assert bench.writer.append_and_wait(3, None, [entry(3)])
+    assert read(bench.log) == [entry(1), entry(2), entry(3)]
+
+
+async def test_a_sync_that_hangs_does_not_block_the_caller(bench: Bench) -> None:
+    gate = bench.hold()
+    assert not bench.writer.append_and_wait(1, HardState(1, "", 0), [entry(1)])
+    assert bench.log.last_index() == 0
     gate.set()
     await bench.until(lambda: bench.persisted == [1])
-    assert bench.writer.append_now(None, [Entry(1, 2, b"b")])
-    assert [entry.data for entry in bench.log.entries(1, 3, 100)] == [b"a", b"b"]
-
-
-async def test_append_now_waits_for_a_compaction(bench: Bench) -> None:
-    bench.writer.append(1, HardState(1, "", 5), [Entry(1, index, b"a") for index in range(1, 6)])
-    await bench.until(lambda: bench.persisted == [1])
-    bench.writer.compact(3)
-    assert not bench.writer.append_now(None, [Entry(1, 6, b"b")])
-    async with asyncio.timeout(10):
-        while not bench.writer.append_now(None, [Entry(1, 6, b"b")]):  # noqa: ASYNC110  # there is no event for this
-            await asyncio.sleep(0.01)
-    assert bench.log.first_index() == 4
-
-
-async def test_append_now_leaves_large_entries_to_the_thread(bench: Bench) -> None:
-    assert not bench.writer.append_now(None, [Entry(1, 1, bytes(log_writer.NOW_BYTES + 1))])
-
-
-async def test_append_now_leaves_a_slow_disk_to_the_thread(bench: Bench, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(log_writer, "SLOW_SECONDS", 0.0)
-    assert bench.writer.append_now(None, [Entry(1, 1, b"a")])
-    assert not bench.writer.append_now(None, [Entry(1, 2, b"b")])
-
-
-async def test_append_now_leaves_a_full_disk_to_the_thread(bench: Bench, monkeypatch: pytest.MonkeyPatch) -> None:
-    def refuse(*arguments: object, **more: object) -> None:
-        raise KvError(Fault.DISK_FULL)
-
-    monkeypatch.setattr(bench.log, "persist", refuse)
-    assert not bench.writer.append_now(None, [Entry(1, 1, b"a")])
-    assert bench.errors == []
 
 
 async def test_on_a_full_disk_compaction_does_not_wait_for_failed_appends(

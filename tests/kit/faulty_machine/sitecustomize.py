@@ -2,6 +2,9 @@
 
 Python imports this module when it starts. SLOW_SYNC is the time that each fdatasync takes, and WRONG_CLOCK how far the
 clock is ahead, both in seconds. With HANGING_SYNC, the syncs of the thread that writes the log never end.
+
+FAULTS names a directory in which a test changes the faults of a running process: its syncs hang while the file
+`<pid>.hang` exists, and its clocks have stood still for the seconds in `<pid>.paused`.
 """
 
 from __future__ import annotations
@@ -9,15 +12,18 @@ from __future__ import annotations
 import os
 import threading
 import time
-from typing import Any
+from pathlib import Path
 
-_sync, _now = os.fdatasync, time.time_ns
+_sync, _now, _clock = os.fdatasync, time.time_ns, time.clock_gettime
+_FAULTS = os.environ.get("FAULTS")
 
 
-def slow_sync(fd: Any) -> None:
+def slow_sync(fd) -> None:
     time.sleep(float(os.environ.get("SLOW_SYNC", "0")))
     if "HANGING_SYNC" in os.environ and threading.current_thread() is not threading.main_thread():
         threading.Event().wait()
+    while _FAULTS and Path(_FAULTS, f"{os.getpid()}.hang").exists():
+        time.sleep(0.05)
     _sync(fd)
 
 
@@ -25,5 +31,12 @@ def wrong_clock() -> int:
     return _now() + int(os.environ.get("WRONG_CLOCK", "0")) * 10**9
 
 
+def paused_clock(source) -> float:
+    now, paused = _clock(source), Path(_FAULTS, f"{os.getpid()}.paused")
+    return now - float(paused.read_text()) if paused.exists() else now
+
+
 os.fdatasync = slow_sync
 time.time_ns = wrong_clock
+if _FAULTS:
+    time.clock_gettime = paused_clock

@@ -56,6 +56,11 @@ class SimThreads:
         self._disk_seconds = disk_seconds
         self.slow_until = 0.0
         """Until this time, each disk operation takes up to a second."""
+        self.hung = False
+        """Whether disk operations do not end."""
+        self.woken: SimThread | None = None
+        """The thread that has waited for the item which was put last."""
+        self._hurried = False
         self.unsynced: tuple[int, int, bytes] | None = None
         """The last write that is not synced: its file descriptor, its offset and what was there before."""
         self._threads: list[SimThread] = []
@@ -132,10 +137,25 @@ class SimThreads:
 
     def disk(self) -> None:
         """Let the current thread wait for the disk."""
+        if self._hurried:
+            return
         delay = self._rng.expovariate(1.0) * self._disk_seconds
         if self._world.now < self.slow_until:
             delay += self._rng.random()
         self.sleep(delay)
+        while self.hung:
+            self.sleep(0.25)
+
+    def run_at_once(self, seconds: float) -> None:
+        """Let the loop wait for the thread that it has just woken, if the disk is fast enough. This takes no time."""
+        thread = self.woken
+        if thread is None or self.hung or self._world.now < self.slow_until:
+            return
+        if self._rng.expovariate(1.0) * self._disk_seconds < seconds:
+            self._hurried = True
+            thread.waits += 1
+            thread.switch()
+            self._hurried = False
 
 
 class SimQueue:
@@ -147,10 +167,15 @@ class SimQueue:
     def put(self, item: Any) -> None:
         self._items.append(item)
         waiting, self._waiting = self._waiting, None
+        self._threads.woken = waiting
         if waiting is not None:
             self._threads.wake(waiting, 0.0)
 
     def get(self, *, timeout: float | None = None) -> Any:
+        if getcurrent() is self._threads.hub:
+            assert timeout is not None, "the loop must not wait for long"
+            self._threads.run_at_once(timeout)
+            return self.get_nowait()
         if not self._items:
             self._waiting = current()
             if timeout is not None:
@@ -166,6 +191,9 @@ class SimQueue:
         if not self._items:
             raise Empty
         return self._items.popleft()
+
+    def empty(self) -> bool:
+        return not self._items
 
 
 class SimEvent:

@@ -1,0 +1,92 @@
+"""Notices a disk that completes no writes, and transfers the leadership away from a disk that is full or has stalled.
+
+A leader whose syncs hang still sends heartbeats, so nobody replaces it. The followers commit without it for a while,
+but it cannot flush its state, and all writes stop when its memory is full.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable
+from typing import Final
+
+from elastickv.runtime.flushing import Flushing
+from elastickv.runtime.replica import Replica
+from elastickv.storage.log_writer import LogWriter
+
+_log = logging.getLogger(__name__)
+
+_FULL_SECONDS: Final = 30.0
+"""A leader with a full disk transfers its leadership at most this often."""
+
+
+class DiskFaults:
+    def __init__(
+        self, replica: Replica, writer: LogWriter, flushing: Flushing, process_soon: Callable[[], None]
+    ) -> None:
+        self._replica = replica
+        self._writer = writer
+        self._flushing = flushing
+        self._process_soon = process_soon
+        self._limit = max(replica.settings.request_timeout, replica.settings.election_timeout)
+        """A write that takes longer than this has stalled."""
+        self.stalled = ""
+        """Which write has stalled; empty when none has."""
+        self._log_stalled = False
+        self._ticked_at = 0.0
+        self._running_since = 0.0
+        """The time in which the whole process was paused does not count as that of a write."""
+        self._may_yield_at = 0.0
+
+    @property
+    def problem(self) -> str:
+        return self.stalled or self._flushing.disk_full
+
+    def tick(self, now: float, *, serving: bool) -> None:
+        if now - self._ticked_at > self._replica.settings.election_timeout:
+            self._running_since = now
+        self._ticked_at = now
+        self._check_writes(now)
+        if serving and self.problem and now >= self._may_yield_at:
+            self._yield_leadership(now)
+
+    def _check_writes(self, now: float) -> None:
+        self._log_stalled = self._is_overdue(self._writer.writing_since, now)
+        stalled = ""
+        if self._log_stalled or self._is_overdue(self._flushing.writing_since, now):
+            directory = self._replica.data_dir.log_dir if self._log_stalled else self._replica.data_dir.state_dir
+            stalled = f"disk stalled: a write to {directory} has not ended within {self._limit:g} s"
+        if stalled and not self.stalled:
+            _log.error("%s", stalled)
+        elif self.stalled and not stalled:
+            _log.warning("the disk completes writes again")
+        if stalled != self.stalled:
+            self.stalled = stalled
+            self._replica.notify()
+
+    def _is_overdue(self, since: float | None, now: float) -> bool:
+        return since is not None and now - max(since, self._running_since) > self._limit
+
+    def _yield_leadership(self, now: float) -> None:
+        """Transfer the leadership to the most up-to-date voter.
+
+        This node does not know the state of the other disk. If that has the same fault, the new leader transfers the
+        leadership again. So each node waits for a while before it does this once more.
+        """
+        replica = self._replica
+        status = replica.node.status()
+        candidates = {
+            one: progress.match
+            for one, progress in status.progress.items()
+            if one in replica.peers.voters and one != status.id and replica.answers(one)
+        }
+        # Without its log this node cannot vote. If the others commit nothing without it, they cannot elect a leader
+        # either, and the transfer would only end the reads.
+        if not candidates or (self._log_stalled and status.commit <= replica.node.durable_index):
+            return
+        self._may_yield_at = now + (self._limit if self.stalled else _FULL_SECONDS)
+        target = max(candidates, key=lambda one: (candidates[one], one))
+        fault = "has stalled" if self.stalled else "is full"
+        _log.warning("the disk %s: transferring the leadership", fault, extra={"member": target})
+        replica.node.transfer_leadership(target)
+        self._process_soon()
