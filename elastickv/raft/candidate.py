@@ -19,8 +19,9 @@ def tick(core: Core) -> None:
     """Advance the timers of a follower or candidate by one tick."""
     core.ticks_since_leader += 1
     core.election_elapsed += 1
-    if core.election_elapsed >= core.election_timeout and core.promotable:
-        core.election_elapsed = 0
+    if core.election_elapsed >= core.election_timeout and core.tracker.is_voter(core.id):
+        if core.promotable:
+            core.election_elapsed = 0
         hup(core)
     if core.leader and core.ticks_since_leader >= 2 * core.config.election_ticks:
         # Learners do not start elections, but they should not forward requests to a leader that is gone, either.
@@ -56,13 +57,15 @@ def campaign(core: Core) -> None:
 
 
 def hup(core: Core, *, transfer: bool = False) -> None:
-    if core.role is Role.LEADER or not core.promotable:
+    if core.role is Role.LEADER or not core.tracker.is_voter(core.id):
         return
-    if core.log.has_unapplied_config():
+    if core.handicap:
+        core.declined[core.id] = core.handicap
+    elif core.log.has_unapplied_config():
         # A majority may already use the new configuration. etcd has the same rule, because there, too, a change takes
         # effect when it is applied.
-        return
-    if transfer:
+        core.declined[core.id] = "it has not applied a committed change of the members yet"
+    elif transfer:
         _ask_for_votes(core, TRANSFER)
     else:
         _ask_for_pre_votes(core)

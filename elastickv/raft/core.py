@@ -81,6 +81,10 @@ class Core:
         self.acknowledged: Mapping[NodeId, int] = {}
         """The index up to which each node has acknowledged committed entries, as far as the caller knows. A voter with
         a shorter log has lost entries (see `Tracker.record_vote`)."""
+        self.expected_entry = (0, 0)
+        """Index and term (or 0) of an entry that this node has acknowledged, according to a leader that misses it."""
+        self.declined: dict[NodeId, str] = {}
+        """Why this node has not voted for a candidate, or under its own ID has not become one. Only for the log."""
         self.election_elapsed = 0
         """Ticks since the election timer was reset, or on the leader since the last check-quorum."""
         self.heartbeat_elapsed = 0
@@ -179,12 +183,16 @@ class Core:
     @property
     def promotable(self) -> bool:
         """Whether this node may start an election."""
-        return (
-            self.tracker.is_voter(self.id)
-            and self.log.unstable.snapshot is None
-            and not self.dismissed
-            and not self.abstaining
-        )
+        return self.tracker.is_voter(self.id) and not self.handicap
+
+    @property
+    def handicap(self) -> str:
+        """Why this node may not start an election even if it is a voter; empty when it may."""
+        if self.abstaining:
+            return "it has lost data and has not been replaced"
+        if self.dismissed:
+            return "it is excluded from its cluster"
+        return "" if self.log.unstable.snapshot is None else "it is installing a snapshot"
 
     @property
     def leader_ready(self) -> bool:

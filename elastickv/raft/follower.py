@@ -47,6 +47,8 @@ def on_heartbeat(core: Core, message: Message) -> None:
     known = message.commit <= last
     if known:
         core.log.commit_to(message.commit)
+    if message.index or not known:
+        core.expected_entry = (message.index or message.commit, message.log_term)
     reply = Message(
         Kind.HEARTBEAT_REPLY,
         message.sender,

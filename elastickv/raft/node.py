@@ -85,6 +85,19 @@ class RawNode:
         """On the leader, the members that have lost entries which they had acknowledged in this term."""
         return [node for node, progress in self._core.tracker.peers if progress.lost]
 
+    @property
+    def lacks_acknowledged_entry(self) -> bool:
+        """Whether the log lacks an entry that this node has acknowledged, according to the heartbeats of a leader."""
+        log = self._core.log
+        index, term = self._core.expected_entry
+        return index > log.committed and not (log.has(index, term) if term else index <= log.last_index)
+
+    def take_declined(self) -> dict[NodeId, str]:
+        """Return why this node has not voted for candidates since the last call. The reason under its own ID is why it
+        has not started an election."""
+        declined, self._core.declined = self._core.declined, {}
+        return declined
+
     # -- requests -------------------------------------------------------------------------------------------------
 
     def propose(self, data: bytes) -> int:

@@ -34,6 +34,7 @@ class Progress:
         "inflights",
         "learner",
         "lost",
+        "lost_match",
         "match",
         "match_round",
         "next",
@@ -58,6 +59,8 @@ class Progress:
         self.lost = False
         """The follower has lost entries that it had acknowledged in this term, so it does not count towards a majority
         until it has been replaced."""
+        self.lost_match = 0
+        """If so, the last entry that it had acknowledged."""
         self.next = next_index
         """The next entry to send; match < next."""
         self.state = ProgressState.PROBE
@@ -122,8 +125,9 @@ class Progress:
 
     def mark_lost(self) -> None:
         """Ignore the follower from now on, because it has lost acknowledged entries."""
+        match = self.match
         self.reset(self.next)
-        self.lost = True
+        self.lost, self.lost_match = True, match
 
     def maybe_update(self, index: int, round: int = 0) -> bool:
         """Handle an acknowledgement up to `index` in this lease round. Return False when it contains nothing new."""

@@ -109,6 +109,8 @@ def broadcast_heartbeat(core: Core, context: bytes) -> None:
                 to,
                 core.id,
                 core.term,
+                index=progress.lost_match,
+                log_term=core.log.term_or_zero(progress.lost_match) if progress.lost else 0,
                 # At most the last entry that the follower has acknowledged, because later ones may differ.
                 commit=min(progress.match, commit),
                 context=context,

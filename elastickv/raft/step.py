@@ -49,7 +49,9 @@ def _on_old_term(core: Core, message: Message) -> None:
     if message.kind in _FROM_LEADER:
         core.send_after_append(Message(Kind.APPEND_REPLY, message.sender, core.id, core.term))
     elif message.kind is Kind.PRE_VOTE:
-        voter.refuse(core, message)
+        voter.refuse(core, message, f"this node is in term {core.term} already")
+    elif message.kind is Kind.VOTE:
+        voter.note_declined(core, message, "ignored", f"this node is in term {core.term} already")
 
 
 def _on_elected_other(handler: Handler) -> Handler:

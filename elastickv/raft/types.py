@@ -162,10 +162,11 @@ class Message:
     log_term: int = 0
     """APPEND: term of the entry before `entries`. VOTE, PRE_VOTE: term of the candidate's last entry.
     A rejecting APPEND_REPLY: the follower's term at `reject_hint`.
-    A rejecting VOTE_REPLY or PRE_VOTE_REPLY: the voter's term at `commit`."""
+    A rejecting VOTE_REPLY or PRE_VOTE_REPLY: the voter's term at `commit`. HEARTBEAT: the term at `index`, or 0."""
     index: int = 0
     """APPEND: index of the entry before `entries`. APPEND_REPLY: last matching index, or the rejected one.
     A rejecting HEARTBEAT_REPLY: the last index of a follower that does not have the entries up to `commit`.
+    HEARTBEAT to a follower that has lost entries: the last one that it had acknowledged.
     VOTE, PRE_VOTE: the candidate's last index. READ_INDEX_REPLY: the read index."""
     entries: tuple[Entry, ...] = ()
     commit: int = 0

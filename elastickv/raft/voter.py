@@ -24,12 +24,22 @@ def must_ignore(core: Core, message: Message) -> bool:
 
     A node that has lost its log ignores all requests, because it may already have voted in this term.
     """
-    if core.abstaining:
-        return True
-    if message.context == TRANSFER or not core.bound_to_leader:
-        return False
     granted_before = message.kind is Kind.VOTE and message.term == core.term and message.sender == core.vote
-    return not granted_before
+    if core.abstaining:
+        reason = "this node has lost data and has not been replaced"
+    elif message.context == TRANSFER or not core.bound_to_leader or granted_before:
+        return False
+    elif core.leader:
+        reason = f"{core.leader} is the leader"
+    else:
+        reason = "the previous leader may still have a lease"
+    note_declined(core, message, "ignored", reason)
+    return True
+
+
+def note_declined(core: Core, request: Message, how: str, reason: str) -> None:
+    kind = "pre-vote" if request.kind is Kind.PRE_VOTE else "vote"
+    core.declined[request.sender] = f"{how} the {kind} request of {request.sender} for term {request.term}: {reason}"
 
 
 def on_vote(core: Core, message: Message) -> None:
@@ -51,8 +61,11 @@ def on_vote(core: Core, message: Message) -> None:
         # A granted pre-vote has the requested term. The index shows the candidate whether this node has lost entries.
         reply = Message(_reply_kind(message), message.sender, core.id, message.term, index=core.log.last_index)
         core.send_after_append(reply)
+    elif free:
+        theirs = f"its log ends at index {message.index} of term {message.log_term}"
+        refuse(core, message, f"{theirs}, but that of this node at {core.log.last_index} of term {core.log.last_term}")
     else:
-        refuse(core, message)
+        refuse(core, message, f"this node has voted for {core.vote}" if core.vote else f"{core.leader} is the leader")
 
 
 def _give_way(core: Core, candidate: NodeId) -> None:
@@ -69,8 +82,9 @@ def _give_way(core: Core, candidate: NodeId) -> None:
         core.campaign_after(max(ticks, core.election_timeout - core.election_elapsed))
 
 
-def refuse(core: Core, message: Message) -> None:
+def refuse(core: Core, message: Message, reason: str) -> None:
     """Refuse the vote. The reply contains the term and the commit index of this node (see `candidate.learn_commit`)."""
+    note_declined(core, message, "refused", reason)
     core.send_after_append(
         Message(
             _reply_kind(message),

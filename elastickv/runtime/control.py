@@ -125,7 +125,9 @@ class GroupControl:
                 "log_entries_proposed": str(group.executor.batches),
                 "snapshots_sent": str(group.snapshots.sent),
                 "snapshots_installed": str(group.snapshots.installed),
-                "warnings": "\n".join(filter(None, (*self._warnings, replica.clock.problem))),
+                "warnings": "\n".join(
+                    filter(None, (*self._warnings, replica.clock.problem, *replica.peers.addresses.warnings(now)))
+                ),
                 "transferring_to": status.transferring,
                 "disk_free_bytes": str(free),
                 "disk_bytes": str(total),

@@ -38,6 +38,7 @@ from elastickv.raft.types import (
 from elastickv.runtime.acknowledged import Acknowledged
 from elastickv.runtime.bootstrap import Bootstrap
 from elastickv.runtime.disk_faults import DiskFaults
+from elastickv.runtime.elections import ElectionLog
 from elastickv.runtime.flushing import Flushing
 from elastickv.runtime.membership import Membership
 from elastickv.runtime.read_rounds import ReadRounds
@@ -94,6 +95,7 @@ class Group:
         self.snapshots = Snapshots(replica, self.flushing, transport, self.process_ready, self._snapshot_installed)
         self.disk_faults = DiskFaults(replica, self.writer, self.flushing, self.schedule_processing)
         self._acknowledged = Acknowledged(replica, self.executor)
+        self._elections = ElectionLog(replica)
         self.round_trips = RoundTrips()
         self.stopped = False
         self.leader_changes = 0
@@ -118,6 +120,7 @@ class Group:
         replica = self.replica
         if replica.node.last_index and not replica.data_dir.cluster_id:
             self.bootstrap.name_cluster()  # a crash interrupted the creation of the cluster between its two steps
+        self.process_ready()  # a copy of a member must know the configuration before it connects to anything
         await self.transport.start(self)
         self.membership.set_peers()
         self._ticked_at = replica.clock.monotonic()
@@ -189,6 +192,7 @@ class Group:
         self.flushing.tick(now)
         self.snapshots.tick(now)
         self._acknowledged.tick(now)
+        self._elections.tick()
         if now - self._checked_at >= _CHECK_SECONDS:
             self._checked_at = now
             self.executor.check_deadlines()
@@ -213,12 +217,15 @@ class Group:
         _log.info("joined cluster", extra={"cluster": cluster_id})
         self.bootstrap.report("")
 
-    def check_peer(self, peer: Hello) -> Refusal | None:
+    def peer_answered(self, peer: Hello) -> None:
+        self.replica.peers.addresses.answered(peer)
+
+    def check_peer(self, peer: Hello, *, calling: bool) -> Refusal | None:
         own = self.replica.data_dir.cluster_id
         if own and peer.cluster_id not in ("", own) and self.transport.connected(peer.node_id):
             # The member with this ID is connected, so this is another node that cannot prove its ID. Do not record it.
             return Refusal(WRONG_CLUSTER, f"{peer.node_id} is already connected as a member of cluster {own}")
-        return self.replica.peers.check(peer)
+        return self.replica.peers.check(peer, calling=calling)
 
     def peer_refused_us(self, node_id: NodeId, refusal: Refusal) -> None:
         self.membership.refused_us(node_id, refusal)

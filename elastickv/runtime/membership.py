@@ -18,7 +18,7 @@ from elastickv.raft.node import ProposalDropped
 from elastickv.raft.types import ConfChange, NodeId, Role
 from elastickv.runtime.replica import Replica
 from elastickv.storage.codec import encode_conf_change
-from elastickv.transport.base import LOST_LOG, PeerTransport, Refusal
+from elastickv.transport.base import LOST_LOG, Hello, PeerTransport, Refusal
 
 _log = logging.getLogger(__name__)
 
@@ -34,10 +34,15 @@ class Membership:
         self._transport = transport
         self._process_soon = process_soon
         self._record_at = 0.0
+        self._refusing: set[NodeId] = set()
+        """Members for which `_refuse` is scheduled."""
+        self._wrongly_blamed = ""
+        """The last peer that has claimed that this intact node has lost log entries."""
         self._excluded = (False, False)
         """What `_follow_exclusion` has handled: whether the peers's `exclusion` and `refused_by_peers` were set."""
         self._set_abstaining()
         self._adopt_configuration()
+        replica.node.dismissed = replica.peers.exclusion is not None
 
     def tick(self, now: float) -> None:
         replica = self._replica
@@ -45,8 +50,12 @@ class Membership:
         if self._excluded != (peers.exclusion is not None, peers.refused_by_peers):
             self._follow_exclusion()
         for node_id in replica.node.lost_peers if replica.node.role is Role.LEADER else ():
-            if peers.set_lost_log(node_id):
-                self._disconnect(node_id)
+            if node_id not in self._refusing and node_id in peers.identities and self._transport.connected(node_id):
+                self._refusing.add(node_id)
+                # First it needs a heartbeat that shows it what it has lost.
+                replica.loop.call_later(
+                    2 * replica.settings.heartbeat_interval, self._refuse, peers.identities[node_id]
+                )
         if self._executor.serving and now >= self._record_at:
             self.record(now)
 
@@ -64,11 +73,24 @@ class Membership:
         replica = self._replica
         replica.peers.refused_us(node_id, refusal)
         if refusal.code == LOST_LOG and not replica.data_dir.lost:
+            self._check_loss(node_id, refusal)
+        replica.notify()
+
+    def _check_loss(self, node_id: NodeId, refusal: Refusal) -> None:
+        """Record a loss only if this node's own log shows it. The peer may have mistaken another machine for it."""
+        replica = self._replica
+        if replica.node.lacks_acknowledged_entry:
             replica.node.abstaining = True  # set first, because a full disk may prevent recording the loss
             replica.data_dir.set_lost(refusal.reason)
             self._set_abstaining()
             self.set_peers()
-        replica.notify()
+        elif node_id != self._wrongly_blamed:
+            self._wrongly_blamed = node_id
+            _log.error(
+                "%s claims that this node has lost log entries, but its log does not show that; "
+                "is a copy of this node running?",
+                node_id,
+            )
 
     def record(self, now: float) -> None:
         """On the leader, record new instance IDs and addresses of members in the configuration."""
@@ -81,6 +103,10 @@ class Membership:
             except ProposalDropped:
                 return
             self._process_soon()
+            for step in updates:
+                if step.address:
+                    former = replica.peers.members[step.node].address
+                    _log.warning("the only member has moved from %s to %s, which is recorded", former, step.address)
 
     def _adopt_configuration(self) -> None:
         """Use the format version of the configuration and its members, and check whether this node has been replaced
@@ -102,9 +128,13 @@ class Membership:
         replica.node.abstaining = bool(lost)
         replica.peers.set_lost(lost)
 
-    def _disconnect(self, node_id: NodeId) -> None:
-        """Close the streams with a member, so that its identity is checked again when it reconnects."""
-        members = self._replica.peers.members
+    def _refuse(self, peer: Hello) -> None:
+        """Close the streams with a member that has lost log entries, so that it is refused when it reconnects."""
+        node_id, members = peer.node_id, self._replica.peers.members
+        self._refusing.discard(node_id)
+        if node_id not in members or self._replica.stopping:
+            return
+        self._replica.peers.set_lost_log(peer)
         self._transport.set_peers({**members, node_id: replace(members[node_id], instance="not this one")})
         self.set_peers()
 

@@ -4,7 +4,7 @@ Every connection is checked in both directions: the cluster ID, the node ID and 
 data directory. A voter with another instance ID has lost its disk, and with it its votes and acknowledgements. If it
 voted again, it could help to elect a leader without committed entries. So it is refused and reported until an operator
 replaces it (remove it, add it as a learner, promote it). A learner has never voted, so its new instance ID is simply
-recorded.
+recorded. `addresses` refuses copies of members, which have the same instance ID.
 
 A node that was removed is refused, too. This is how it learns of its removal, because the members send it nothing after
 the removal is committed. Peers that accept this node count it as a member, peers that refuse it do not. The peer with
@@ -15,14 +15,17 @@ is a member as soon as the cluster contacts it.
 from __future__ import annotations
 
 import logging
+import time
 from collections.abc import Callable
 from dataclasses import replace
 
 from elastickv.raft.types import ConfChangeKind, ConfChangeStep, ConfState, Member, NodeId
+from elastickv.runtime.addresses import Addresses, same_address
 from elastickv.runtime.upgrades import conflict
 from elastickv.transport.base import (
     AMNESIAC,
     LOST_LOG,
+    MOVED,
     NEW_DISK,
     REMOVED,
     UNPROVEN,
@@ -39,12 +42,18 @@ ACCEPT = (
     "no other member has the data, so restore the data directory from a backup, or accept the loss: "
     'stop the node, set "lost" in identity.json to "" and start it'
 )
+LOST_LOG_SECONDS = 10.0
+"""How long a member is refused for lost log entries. By then it has chosen a new instance ID, if it has lost them."""
 
 
 class Peers:
     """Checks peers, and remembers their instance IDs, the refusals and the times of their last messages."""
 
-    def __init__(self, node_id: NodeId, hello: Callable[[], Hello]) -> None:
+    def __init__(
+        self, node_id: NodeId, hello: Callable[[], Hello], monotonic: Callable[[], float] = time.monotonic
+    ) -> None:
+        self._monotonic = monotonic
+        self.addresses = Addresses()
         self._node_id = node_id
         self._hello = hello
         self.members: dict[NodeId, Member] = {}
@@ -55,9 +64,7 @@ class Peers:
         """Peers that this node refuses, or that refuse it, and why."""
         self.last_message_at: dict[NodeId, float] = {}
         """Monotonic time of the last message from each peer."""
-        self.exclusion: Refusal | None = None
-        """Why this node is excluded from its cluster, even if it is a member in its own configuration. None when it is
-        not excluded, as far as it knows."""
+        self._exclusion: Refusal | None = None
         self.refused_by_peers = False
         """Peers have refused this node, so it does not connect to them. They connect to it when it is a member again.
         A leader that has applied its own removal still connects, because the others may not know of the commit yet."""
@@ -65,10 +72,17 @@ class Peers:
         """Index of the newest configuration from which a node decided whether this node is a member."""
         self._new_disks: dict[NodeId, Hello] = {}
         """The identities of learners whose instance ID differs from the one in the configuration."""
-        self._lost_log: dict[NodeId, str] = {}
-        """Instance IDs of members that have lost log entries which they had acknowledged to this node."""
+        self._lost_log: dict[NodeId, tuple[str, float]] = {}
+        """Members that have lost log entries which they had acknowledged to this node: the instance ID, and until when
+        it is refused."""
         self.lost = ""
         """Which part of its data this node has lost; empty when none. Changed by `set_lost`."""
+
+    @property
+    def exclusion(self) -> Refusal | None:
+        """Why this node is excluded from its cluster, even if it is a member in its own configuration. None when it is
+        not excluded, as far as it knows."""
+        return self._exclusion or self.addresses.displaced
 
     def configure(self, conf_state: ConfState) -> None:
         """Adopt a new configuration."""
@@ -89,6 +103,7 @@ class Peers:
             known = self.identities.get(node_id)
             if member is None or not member.instance or (known is not None and member.instance == known.instance):
                 del self.refused[node_id]
+        self.addresses.configure(self.members, self._hello())
         own, hello = self.members.get(self._node_id), self._hello()
         if own is None and self._node_id in former:
             reason = f"node {self._node_id} was removed from the cluster"
@@ -104,16 +119,16 @@ class Peers:
         self.refused_by_peers = by_peer and exclusion is not None
         if self.lost:
             return
-        if exclusion is not None and (self.exclusion is None or self.exclusion.code != exclusion.code):
+        if exclusion is not None and (self._exclusion is None or self._exclusion.code != exclusion.code):
             _log.error("this node is excluded from its cluster: %s", exclusion.reason, extra={"code": exclusion.code})
-        elif exclusion is None and self.exclusion is not None:
+        elif exclusion is None and self._exclusion is not None:
             _log.info("this node is a member of its cluster again")
-        self.exclusion = exclusion
+        self._exclusion = exclusion
 
     def set_lost(self, lost: str) -> None:
         """Note which part of its data this node has lost; empty after it was replaced. Peers cannot override this."""
         self.lost = lost
-        self.exclusion = Refusal(AMNESIAC, f"{lost}; {REPLACE}") if lost else None
+        self._exclusion = Refusal(AMNESIAC, f"{lost}; {REPLACE}") if lost else None
         self.refused_by_peers = False
 
     @property
@@ -132,14 +147,21 @@ class Peers:
         # majority of the other voters, this node does.
         return foreign[0] if foreign and len(foreign) > (len(self.voters) - 1) // 2 else ""
 
-    def check(self, peer: Hello) -> Refusal | None:
-        """Decide whether to accept a connection with this peer. Return None, or the reason to refuse it."""
+    def check(self, peer: Hello, *, calling: bool = False) -> Refusal | None:
+        """Decide whether to accept a connection with this peer, which this node has opened if it is `calling`. Return
+        None, or the reason to refuse it."""
         refusal = self._reason_to_refuse(peer)
         if refusal is None:
+            if not calling:
+                self.addresses.called()
+            elif self.addresses.displaced is not None:
+                return self.addresses.displaced  # the peer does not know the members yet, or checks no addresses
             self.identities[peer.node_id] = peer
             self.refused.pop(peer.node_id, None)
             self._new_disks.pop(peer.node_id, None)
             self._set_exclusion(peer.configuration_index, None)
+        elif refusal.code == MOVED:
+            self.addresses.refused(peer.node_id, refusal, self._monotonic())
         elif peer.node_id in self.members and refusal.code != NEW_DISK:
             known = self.refused.get(peer.node_id)
             self.refused[peer.node_id] = refusal
@@ -155,12 +177,6 @@ class Peers:
                 f"node {peer.node_id} at {peer.address} belongs to cluster {peer.cluster_id}, "
                 f"node {own.node_id} to cluster {own.cluster_id}",
             )
-        if self._lost_log.get(peer.node_id) == peer.instance:
-            return Refusal(
-                LOST_LOG,
-                f"node {peer.node_id} no longer has log entries that it had acknowledged: "
-                "its log was corrupted, truncated or lost",
-            )
         # A peer with a newer configuration may have been added or replaced by a change that this node has not received
         # yet. The peer may even be the leader that will send it, so it is accepted. A node that lost its disk has no
         # configuration, and a node that was removed or replaced has an older one.
@@ -168,6 +184,13 @@ class Peers:
             refusal = self._reason_in_configuration(peer)
             if refusal is not None:
                 return replace(refusal, configuration_index=own.configuration_index)
+        instance, until = self._lost_log.get(peer.node_id, ("", 0.0))
+        if instance == peer.instance and self._monotonic() < until:
+            return Refusal(
+                LOST_LOG,
+                f"node {peer.node_id} no longer has log entries that it had acknowledged: "
+                "its log was corrupted, truncated or lost",
+            )
         reason = conflict(own, peer)
         return Refusal(WRONG_VERSION, reason) if reason else None
 
@@ -179,12 +202,14 @@ class Peers:
                 REMOVED,
                 f"node {peer.node_id} at {peer.address} is not a member of the cluster: it was removed, or never added",
             )
+        moved = self.addresses.check(member, peer)
+        if moved is not None:
+            return moved
         known = self.identities.get(peer.node_id)
         instance = member.instance or (known.instance if known is not None else "")
         if instance in ("", peer.instance):
             return None
-        if member.id not in self.voters and member.instance and member.address == peer.address:
-            # The address is the learner's, so this is not a second process that uses its ID by mistake.
+        if member.id not in self.voters and member.instance:
             self._new_disks[peer.node_id] = peer
             return Refusal(NEW_DISK, f"the new disk of learner {peer.node_id} is not recorded yet")
         return Refusal(
@@ -193,13 +218,9 @@ class Peers:
             f"directory, or a part of it, was lost or replaced; {REPLACE}",
         )
 
-    def set_lost_log(self, node_id: NodeId) -> bool:
-        """Refuse a member from now on because it has lost log entries. Return False when it is already refused."""
-        known = self.identities.get(node_id)
-        if known is None or self._lost_log.get(node_id) == known.instance:
-            return False
-        self._lost_log[node_id] = known.instance
-        return True
+    def set_lost_log(self, peer: Hello) -> None:
+        """Refuse the next connections of a member that has lost log entries."""
+        self._lost_log[peer.node_id] = peer.instance, self._monotonic() + LOST_LOG_SECONDS
 
     def refused_us(self, node_id: NodeId, refusal: Refusal) -> None:
         """Note that a peer refused this node."""
@@ -208,6 +229,10 @@ class Peers:
             # the member that accepts it later.
             index = refusal.configuration_index if self._hello().cluster_id else 0
             self._set_exclusion(index, refusal, by_peer=True)
+        elif refusal.code == MOVED:
+            # With the same configuration, this node knows it itself. Or the peer has not reached it at its address yet.
+            if refusal.configuration_index > self._hello().configuration_index > 0:
+                self._set_exclusion(refusal.configuration_index, refusal)
         elif refusal.code in (WRONG_CLUSTER, WRONG_VERSION, UNPROVEN) and node_id not in self.refused:
             self.refused[node_id] = refusal
             _log.error("refused by a peer: %s", refusal.reason, extra={"peer": node_id, "code": refusal.code})
@@ -223,7 +248,7 @@ class Peers:
 
         These are the instance IDs of new members and of learners with a new disk, and the Redis and DynamoDB addresses.
         The leader records them. Its own instance ID can also differ: when the only voter has lost data and its operator
-        has accepted the loss (`ACCEPT`).
+        has accepted the loss (`ACCEPT`). And the only member of a cluster records its own new address.
         """
         steps = []
         renewed = {**self._new_disks, self._node_id: self._hello()}
@@ -237,11 +262,13 @@ class Peers:
                 redis_address=hello.redis_address,
                 dynamo_address=hello.dynamo_address,
             )
-            if updated != member:
+            moved = len(self.members) == 1 and not same_address(member.address, hello.address)
+            if updated != member or moved:
                 steps.append(
                     ConfChangeStep(
                         ConfChangeKind.UPDATE,
                         member.id,
+                        address=hello.address if moved else "",
                         instance=updated.instance,
                         redis_address=updated.redis_address,
                         dynamo_address=updated.dynamo_address,

@@ -46,7 +46,7 @@ class Replica:
         self.clock = ClusterClock(clock, tolerance=settings.max_clock_offset)
         self.loop = loop
         self.rng = rng
-        self.peers = Peers(settings.node_id, self.hello)
+        self.peers = Peers(settings.node_id, self.hello, self.clock.monotonic)
         self.engine = self.open_engine()
         self.log = GroupLog(
             data_dir.log_dir, cache_bytes=settings.log_cache_bytes, segment_bytes=settings.log_segment_bytes
@@ -144,8 +144,8 @@ class Replica:
             address=self.settings.address,
             version=self.settings.version,
             fresh=self.fresh,
-            # After a loss of data, the configuration of this node does not count.
-            configuration_index=0 if self.data_dir.lost else self.conf_index,
+            # After a loss of data, the configuration of this node does not count. Nor does that of a copy.
+            configuration_index=0 if self.data_dir.lost or self.peers.addresses.displaced else self.conf_index,
             redis_address=self.settings.redis_address,
             dynamo_address=self.settings.dynamo_address,
             formats=self.settings.formats,

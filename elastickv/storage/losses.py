@@ -12,8 +12,9 @@ elect a leader without committed entries. A loss shows in one of these ways:
   they are applied again.
 
 An old copy of the whole data directory looks consistent. The leader notices that such a node has lost entries that it
-had acknowledged (`raft.leader`), refuses its connections and reports the reason to it (`transport.base.LOST_LOG`). When
-the leader is down, the record in `runtime.acknowledged` prevents that the node helps to elect a wrong leader.
+had acknowledged (`raft.leader`), refuses its connections and reports the reason to it (`transport.base.LOST_LOG`). The
+node believes this only if its log lacks the entry that the leader's heartbeats name.
+When the leader is down, the record in `runtime.acknowledged` prevents that the node helps to elect a wrong leader.
 """
 
 from __future__ import annotations

@@ -56,9 +56,11 @@ WRONG_CLUSTER = "wrong_cluster"
 WRONG_NODE = "wrong_node"
 """Another node than the expected one answered at this address."""
 AMNESIAC = "amnesiac"
-"""The node is a voter, but its instance ID is another one: its disk was lost, or copied to another machine."""
+"""The node is a voter, but its instance ID is another one: its disk was lost or replaced."""
 LOST_LOG = "lost_log"
 """The leader has noticed that the member has lost log entries which it had acknowledged."""
+MOVED = "moved"
+"""The node is not at the address of the member with its ID: it is a copy of the member, or has moved."""
 REMOVED = "removed"
 """The node is not a member of the cluster. It was removed, or never added."""
 NEW_DISK = "new_disk"
@@ -76,8 +78,13 @@ class Inbox(Protocol):
         """Return the current identity of this node."""
         ...
 
-    def check_peer(self, peer: Hello) -> Refusal | None:
-        """Decide whether to accept a connection with this peer. Return None, or the reason to refuse it."""
+    def peer_answered(self, peer: Hello) -> None:
+        """Note who has answered at the address of a member. Nothing is proven yet, and it may refuse this node."""
+        ...
+
+    def check_peer(self, peer: Hello, *, calling: bool) -> Refusal | None:
+        """Decide whether to accept a connection with this peer, which this node has opened if it is `calling`. Return
+        None, or the reason to refuse it."""
         ...
 
     def cluster_secret(self) -> bytes:

@@ -83,9 +83,11 @@ def call(inbox: Inbox, callee: NodeId, is_node: IsNode = lambda _: True) -> Step
         refusal = Refusal(WRONG_NODE, f"expected {callee}, but {peer.node_id} answered")
     elif not is_node(callee):
         refusal = _foreign_certificate(peer)
+    else:
+        inbox.peer_answered(peer)
     can_prove = peer.cluster_id == own.cluster_id
     if refusal is None and not can_prove:
-        refusal = inbox.check_peer(peer)
+        refusal = inbox.check_peer(peer, calling=True)
     if refusal is not None:
         return Outcome(wire.write_refusal(refusal), None)
     if secret and peer.fresh and not peer.cluster_id:
@@ -99,7 +101,7 @@ def call(inbox: Inbox, callee: NodeId, is_node: IsNode = lambda _: True) -> Step
     if not hmac.compare_digest(credentials.proof, _proof(secret, b"callee", opening, answer)):
         refusal = _unproven(peer, own)
     elif can_prove:
-        refusal = inbox.check_peer(peer)
+        refusal = inbox.check_peer(peer, calling=True)
     return Outcome(b"", peer) if refusal is None else Outcome(wire.write_refusal(refusal), None)
 
 
@@ -118,7 +120,7 @@ def answer(inbox: Inbox, own_id: NodeId, is_node: IsNode = lambda _: True) -> St
     elif not is_node(peer.node_id):
         refusal = _foreign_certificate(peer)
     elif own.cluster_id and peer.cluster_id and own.cluster_id != peer.cluster_id:
-        refusal = inbox.check_peer(peer)
+        refusal = inbox.check_peer(peer, calling=False)
     if refusal is not None:
         return Outcome(wire.write_refusal(refusal), None)
     introduction = wire.write_hello(own, nonce=secrets.token_bytes(32))
@@ -135,7 +137,7 @@ def answer(inbox: Inbox, own_id: NodeId, is_node: IsNode = lambda _: True) -> St
         known = hmac.compare_digest(credentials.secret, secret)
     else:
         known = hmac.compare_digest(credentials.proof, _proof(secret, b"caller", opening, introduction))
-    refusal = inbox.check_peer(peer) if secret and known else _unproven(peer, own)
+    refusal = inbox.check_peer(peer, calling=False) if secret and known else _unproven(peer, own)
     if refusal is not None:
         return Outcome(wire.write_refusal(refusal), None)
     if joins:

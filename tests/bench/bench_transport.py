@@ -36,7 +36,10 @@ class Inbox:
     def hello(self) -> Hello:
         return self._hello
 
-    def check_peer(self, peer: Hello) -> Refusal | None:
+    def peer_answered(self, peer: Hello) -> None:
+        pass
+
+    def check_peer(self, peer: Hello, *, calling: bool) -> Refusal | None:
         return None
 
     def cluster_secret(self) -> bytes:

@@ -46,7 +46,10 @@ class RecordingInbox:
     def hello(self) -> Hello:
         return self.own
 
-    def check_peer(self, peer: Hello) -> Refusal | None:
+    def peer_answered(self, peer: Hello) -> None:
+        pass
+
+    def check_peer(self, peer: Hello, *, calling: bool) -> Refusal | None:
         self.met.append(peer)
         return self.refuse(peer)
 

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from elastickv.errors import Fault, KvError
-from elastickv.runtime import group as group_module
+from elastickv.runtime import disk_faults
 from elastickv.storage.codec import decode_conf_change
 from elastickv.transport import handshake
 from elastickv.transport.base import Hello
@@ -303,6 +303,7 @@ async def test_nodes_of_two_clusters_refuse_each_other(tmp_path: Path) -> None:
         await other.stop("n3")
         other.members["n3"] = one.members["n3"]
         await other.start("n3")
+        await (await other.leader()).control.add_voter("n3", other.members["n3"].address, 0)
         stranger = other.running["n3"]
         first = await one.leader()
         await eventually(lambda: "n3" in first.group.replica.peers.refused)
@@ -343,7 +344,7 @@ async def test_leadership_can_be_transferred_between_two_heartbeats(tmp_path: Pa
 async def test_a_leader_with_a_full_disk_transfers_its_leadership(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(group_module, "_YIELD_SECONDS", 0.5)
+    monkeypatch.setattr(disk_faults, "_FULL_SECONDS", 0.5)
     async with cluster(tmp_path) as nodes:
         await nodes.start()
         await nodes.put(b"k", b"v")

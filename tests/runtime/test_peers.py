@@ -8,7 +8,7 @@ import pytest
 
 from elastickv.raft.types import ConfChangeKind, ConfChangeStep, ConfState, Member
 from elastickv.runtime.peers import Peers
-from elastickv.transport.base import AMNESIAC, NEW_DISK, REMOVED, WRONG_CLUSTER, Hello, Refusal
+from elastickv.transport.base import AMNESIAC, MOVED, NEW_DISK, REMOVED, WRONG_CLUSTER, Hello, Refusal
 
 OWN = Hello("c", "n1", "i1", "a1", "1", fresh=False, configuration_index=10)
 PEER = Hello("c", "n2", "i2", "a2", "1", fresh=False, configuration_index=10)
@@ -166,7 +166,7 @@ def test_a_learner_may_have_a_new_disk(node: Node) -> None:
     new = replace(PEER, instance="new", configuration_index=0, fresh=True)
     elsewhere = node.peers.check(replace(new, address="a9"))
     assert elsewhere is not None
-    assert elsewhere.code == AMNESIAC, "two processes with one ID must not take turns"
+    assert elsewhere.code == MOVED, "two processes with one ID must not take turns"
     refusal = node.peers.check(new)
     assert refusal is not None
     assert refusal.code == NEW_DISK, "first the configuration has to know it"

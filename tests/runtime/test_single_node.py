@@ -13,7 +13,7 @@ import pytest
 from elastickv.clock import SystemClock
 from elastickv.errors import Fault, KvError
 from elastickv.kv.view import View
-from elastickv.raft.types import Kind, Message, SnapshotMeta
+from elastickv.raft.types import Entry, Kind, Message, SnapshotMeta
 from elastickv.runtime.control import GroupControl
 from elastickv.runtime.group import Group
 from elastickv.runtime.replica import Replica
@@ -206,6 +206,22 @@ async def test_a_snapshot_that_cannot_be_installed_stops_the_node(tmp_path: Path
             await broken.wait()
 
 
+@pytest.mark.parametrize(("beyond", "other_term", "lost"), [(0, 0, False), (1, 0, True), (0, 1, True)])
+async def test_a_node_believes_that_it_has_lost_entries_only_if_its_log_shows_it(
+    tmp_path: Path, beyond: int, other_term: int, lost: bool
+) -> None:
+    async with node(tmp_path) as (group, _):
+        replica, refusal = group.replica, Refusal(LOST_LOG, "entries are gone")
+        group.peer_refused_us("n2", refusal)
+        assert not replica.data_dir.lost
+        term, last = replica.node.term + 2, replica.node.last_index
+        uncommitted = (Entry(term - 1, last + 1),)
+        group.deliver(Message(Kind.APPEND, "n1", "n2", term, replica.node.term, last, uncommitted))
+        group.deliver(Message(Kind.HEARTBEAT, "n1", "n2", term, term - 1 + other_term, last + 1 + beyond))
+        group.peer_refused_us("n2", refusal)
+        assert (replica.data_dir.lost, replica.node.abstaining) == ("entries are gone" * lost, lost)
+
+
 async def test_a_node_that_cannot_record_its_loss_of_data_does_not_vote(tmp_path: Path) -> None:
     async with node(tmp_path) as (group, _):
 
@@ -213,6 +229,7 @@ async def test_a_node_that_cannot_record_its_loss_of_data_does_not_vote(tmp_path
             raise KvError(Fault.DISK_FULL)
 
         group.replica.data_dir.set_lost = refuse  # type: ignore[method-assign]
+        group.deliver(Message(Kind.HEARTBEAT, "n1", "n2", group.replica.node.term + 1, index=1000))
         with pytest.raises(KvError):
             group.peer_refused_us("n2", Refusal(LOST_LOG, "entries are gone"))
         assert group.replica.node.abstaining

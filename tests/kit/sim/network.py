@@ -82,9 +82,12 @@ class _Mailbox:
     def hello(self) -> Hello:
         return self._inbox.hello()
 
-    def check_peer(self, peer: Hello) -> Refusal | None:
+    def peer_answered(self, peer: Hello) -> None:
+        self._inbox.peer_answered(peer)
+
+    def check_peer(self, peer: Hello, *, calling: bool) -> Refusal | None:
         with self._loop.inside():
-            return self._inbox.check_peer(peer)
+            return self._inbox.check_peer(peer, calling=calling)
 
     def cluster_secret(self) -> bytes:
         return self._inbox.cluster_secret()
