@@ -458,3 +458,26 @@ def test_requests_wait_while_the_client_does_not_read_responses(node: DynamoNode
         assert route.outcomes["ok"] < count / 2
         connection.shutdown(socket.SHUT_WR)
         assert read_all(connection).count(b"HTTP/1.1 200") == count
+
+
+PADDED = post(b'{"x":"%b"}' % (b"x" * 10_000), target="DynamoDB_20120810.ListTables")
+SCAN = post(b'{"TableName":"table"}', target="DynamoDB_20120810.Scan")
+
+
+def add_large_item(dynamodb: Any) -> None:
+    make_table(dynamodb)
+    dynamodb.put_item(TableName="table", Item={"id": {"S": "a"}, "text": {"S": "x" * 390_000}})
+
+
+def test_a_client_may_write_all_requests_before_it_reads(node: DynamoNode, dynamodb: Any) -> None:
+    add_large_item(dynamodb)
+    assert exchange(node, SCAN * 50 + PADDED * 4000).count(b"HTTP/1.1 200") == 4050
+    wait_until(node, lambda: node.server.context.budget.used == 0)
+
+
+def test_a_client_that_writes_too_much_before_it_reads_is_disconnected(node: DynamoNode, dynamodb: Any) -> None:
+    add_large_item(dynamodb)
+    node.server.context.budget.limit = 1 << 20
+    with pytest.raises(ConnectionError):
+        exchange(node, SCAN * 50 + PADDED * 4000)
+    wait_until(node, lambda: node.server.context.budget.used == 0)

@@ -20,6 +20,7 @@ from elastickv.dynamodb_api.http.http1 import CONTINUE, MAX_BODY_BYTES, RequestR
 from elastickv.dynamodb_api.model.request import Request
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Ticket
+from elastickv.network.held_input import HeldInput
 
 MAX_PIPELINED: Final = 64
 """When this many requests wait for their responses, the server stops reading from the connection."""
@@ -48,6 +49,14 @@ class Connection(asyncio.Protocol):
         self._reading = True
         self._congested = False
         """The client does not read its responses fast enough."""
+        self.held = HeldInput()
+        """What the client has sent while it did not read. It may read only after it has written everything."""
+        self._holding = False
+        """New input goes to `held`."""
+        self._parsing_held = False
+        """`_parse_held` will be called in the next turn."""
+        self._ended = False
+        """The client has closed its side after the held input."""
         self._closing = False
         """No more requests are accepted. The connection is closed when all responses are sent."""
         self._close_at_once = False
@@ -79,11 +88,15 @@ class Connection(asyncio.Protocol):
         self._context.budget.update(self, 0)
         self._buffered_bytes = 0
         self._reader.close()
+        self.held.clear()
         self._transport = None
         self._outbox.clear()
 
     def eof_received(self) -> bool:
-        self.finish()
+        if self.held.size:
+            self._ended = True
+        else:
+            self.finish()
         # Keep the connection open for outstanding responses. TLS always closes both sides.
         return self._transport is not None and self._transport.can_write_eof()
 
@@ -106,19 +119,42 @@ class Connection(asyncio.Protocol):
         transport = self._transport
         if transport is None or transport.is_closing():
             return
-        outbox = self._outbox
-        wanted = not (
-            self._has_postponed
-            or self._congested
-            or len(outbox) >= MAX_PIPELINED
-            or (outbox and self._buffered_bytes > MAX_BODY_BYTES)
-        )
+        if self._closing:
+            self.held.clear()
+        wanted = self._takes_requests()
+        if self.held.size:
+            if wanted and not self._parsing_held:
+                self._parsing_held = True
+                self._context.loop.call_soon(self._parse_held)
+            wanted = False
+        self._holding = self._congested or self.held.size > 0
+        wanted = (wanted or self._congested) and not self._ended
         if wanted != self._reading:
             self._reading = wanted
             if wanted:
                 transport.resume_reading()
             else:
                 transport.pause_reading()
+
+    def _takes_requests(self) -> bool:
+        outbox = self._outbox
+        return not (
+            self._has_postponed
+            or self._congested
+            or len(outbox) >= MAX_PIPELINED
+            or (outbox and self._buffered_bytes > MAX_BODY_BYTES)
+        )
+
+    def _parse_held(self) -> None:
+        """Continue with one piece of the held input, as if it had been read now."""
+        self._parsing_held = False
+        if self.held.size and self._takes_requests():
+            self._holding = False
+            self.data_received(self.held.take())
+            self._update_budget()
+            if self._ended and not self.held.size:
+                self.finish()
+            self._adjust_reading()
 
     @property
     def busy(self) -> bool:
@@ -136,7 +172,7 @@ class Connection(asyncio.Protocol):
         transport = self._transport
         if transport is None or transport.is_closing():
             return True
-        is_busy = bool(self._outbox or self._has_postponed or self._reader.buffered_bytes)
+        is_busy = bool(self._outbox or self._has_postponed or self._reader.buffered_bytes or self.held.size)
         if is_busy:
             self.last_active = self._context.loop.time()
         if self._closing:
@@ -172,6 +208,11 @@ class Connection(asyncio.Protocol):
             return
         context = self._context
         self.last_active = context.loop.time()
+        if self._holding:
+            self.receiving_since = 0.0
+            self.held.add(data)
+            self._update_budget()
+            return
         reader = self._reader
         requests = reader.feed(data)
         if reader.wants_continue:
@@ -228,10 +269,17 @@ class Connection(asyncio.Protocol):
         elif new_request or not self.receiving_since:
             self.receiving_since = self.last_active
         self._buffered_bytes = self._buffered_bytes + received if self._outbox else incomplete
-        self._context.budget.update(self, self._buffered_bytes)
+        self._update_budget()
+
+    def _update_budget(self) -> None:
+        self._context.budget.update(self, self._buffered_bytes + self.held.size)
 
     def refuse_incomplete(self) -> None:
         """Refuse the incomplete request, because the memory budget is exhausted."""
+        if self.held.size:  # the client would not read the response
+            self.held.clear()
+            self.abort()
+            return
         exchange = Exchange(self._reader.refuse_incomplete())
         set_error(exchange, KvError(Fault.OVERLOAD))
         self._outbox.append(exchange)

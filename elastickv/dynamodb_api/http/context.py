@@ -29,7 +29,7 @@ class Figures:
 
 
 class Budget:
-    """Limits the memory of incomplete requests, over all connections.
+    """Limits the memory of incomplete requests, and of held ones (`Connection.held`), over all connections.
 
     When the limit is exceeded, the largest incomplete request is refused. So clients that send large requests, or
     requests that never end, cannot prevent small requests.
@@ -46,7 +46,7 @@ class Budget:
         if size:
             self._sizes[connection] = size
         while self.used > self.limit:
-            incomplete = [one for one in self._sizes if one.receiving_since]
+            incomplete = [one for one in self._sizes if one.receiving_since or one.held.size]
             if not incomplete:
                 break  # the other requests are being executed and will free their memory
             largest = max(incomplete, key=self._sizes.__getitem__)
