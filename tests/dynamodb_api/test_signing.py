@@ -15,10 +15,13 @@ from botocore.exceptions import ClientError
 
 from elastickv.clock import SystemClock
 from elastickv.config import Address, DynamoSettings
+from elastickv.dynamodb_api.http.dispatch import Exchange, Router
 from elastickv.dynamodb_api.http.signing import Credentials as Known
 from elastickv.dynamodb_api.http.signing import CredentialsError, Verifier, read_credentials
 from elastickv.dynamodb_api.model.errors import ApiError
 from elastickv.dynamodb_api.model.request import Request
+from elastickv.dynamodb_api.operations import OPERATIONS
+from tests.dynamodb_api.test_malformed_requests import damaged_texts
 from tests.kit.dynamo_node import DynamoNode, post, read_all, running_node
 from tests.kit.fake_redis_store import FakeStore
 
@@ -61,6 +64,24 @@ def refused_with(request: Request) -> tuple[str, str]:
     with pytest.raises(ApiError) as caught:
         Verifier(KNOWN, SystemClock()).verify(request)
     return caught.value.code, caught.value.message
+
+
+def test_damaged_signatures_are_errors_of_the_client() -> None:
+    def requests() -> Iterator[Request]:
+        for name in ("Authorization", "X-Amz-Date"):
+            request = signed()
+            for value in damaged_texts(request.headers[name.lower().encode()].decode()):
+                set_header(request, name, value)
+                yield request
+        request = signed(query=True, body=b"")
+        for url in damaged_texts(request.url.decode()):
+            request.url = url.encode()
+            yield request
+
+    router = Router(OPERATIONS, Verifier(KNOWN, SystemClock()).verify)
+    for request in requests():
+        exchange = Exchange(request)
+        assert router.find(exchange) is not None or exchange.response.startswith(b"HTTP/1.1 400 ")
 
 
 @pytest.mark.parametrize("region", ["us-east-1", "eu-central-1", "mars-north-7"])

@@ -38,9 +38,9 @@ def sequence_number(stamp: int) -> str:
 
 
 def parse_sequence_number(text: str) -> int:
-    if not text.isdigit():
+    if not (text.isascii() and text.isdigit()):
         raise ValidationException(f"Invalid SequenceNumber: {text}")
-    return min(int(text), (1 << 64) - 1)
+    return min(int(text), (1 << 64) - 2)  # the number after it must fit into an iterator, too
 
 
 def parse_stream_arn(arn: str) -> tuple[str, str, str]:

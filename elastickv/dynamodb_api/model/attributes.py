@@ -120,6 +120,8 @@ def check(value: Value, depth: int = 0) -> int:
 
 
 def _check_set(kind: str, value: Value) -> int:
+    if None in value[kind]:
+        raise ValidationException(f"{INVALID}A set may not contain null")
     members: list[str] = value[kind]
     if kind == "SS":
         if not members:

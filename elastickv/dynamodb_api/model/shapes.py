@@ -17,12 +17,17 @@ from base64 import b64decode, b64encode
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
+from elastickv.dynamodb_api.model.attributes import TOO_DEEP
 from elastickv.dynamodb_api.model.errors import SerializationException, ValidationException
 
 MAX_ERRORS: Final = 10
 MAX_QUOTED: Final = 1 << 16
 """The largest number of characters that a message quotes from a value."""
 MAX_ARN: Final = 1024
+MAX_LONG: Final = (1 << 63) - 1
+MAX_LEVELS: Final = 100
+"""Values with more levels are refused before all other checks, because they are too deep for recursive functions. The
+limit for items is lower, and is checked in the same order as by AWS."""
 NAME_PATTERN: Final = "[a-zA-Z0-9_.-]+"
 _MODEL: Final = "com.amazonaws.dynamodb.v20120810."
 _PARAMETERIZED: Final = (
@@ -212,7 +217,7 @@ class Boolean(Kind):
 
 
 class Integer(Kind):
-    """An integer of any size. Fractions are rounded down."""
+    """An integer. Fractions are rounded down, and numbers beyond 64 bits become the nearest Long, as in Java."""
 
     def __init__(self, *, min: int | None = None, max: int | None = None, name: str = "Integer") -> None:
         self.min = min
@@ -224,7 +229,7 @@ class Integer(Kind):
         if value.__class__ is int:
             return value
         if value.__class__ is float:
-            return int(value // 1)
+            return max(-MAX_LONG - 1, min(int(value // 1), MAX_LONG))
         if value is True or value is False:
             word = "TRUE_VALUE" if value else "FALSE_VALUE"
             raise SerializationException(f"{word} cannot be converted to {self._name}")
@@ -458,17 +463,41 @@ class AttributeValueKind(Kind):
     name = _MODEL + "AttributeValue"
     plain = True
 
+    def __init__(self, levels: int = MAX_LEVELS) -> None:
+        """Each level has a kind of its own, so that counting them costs a request nothing."""
+        inner = AttributeValueKind(levels - 1) if levels > 1 else _TooDeep()
+        self._struct = _AttributeValue(
+            "AttributeValue",
+            S=String(),
+            N=String(),
+            B=Blob(),
+            SS=ListOf(String()),
+            NS=ListOf(String()),
+            BS=ListOf(Blob()),
+            M=MapOf(inner),
+            L=ListOf(inner),
+            NULL=Boolean(),
+            BOOL=Boolean(),
+        )
+
     def convert(self, value: Any, *, element: bool = False) -> Any:
-        return _ATTRIBUTE_VALUE.convert(value, element=element)
+        return self._struct.convert(value, element=element)
 
     def from_null(self) -> Any:
         return {}  # a value without a type, which the operation refuses
 
     def show(self, value: Any) -> str:
-        return _ATTRIBUTE_VALUE.show(value)
+        return self._struct.show(value)
 
     def describe(self) -> str:
         return "AttributeValue"
+
+
+class _TooDeep(Kind):
+    name = AttributeValueKind.name
+
+    def convert(self, value: Any, *, element: bool = False) -> Any:
+        raise ValidationException(TOO_DEEP)
 
 
 class _AttributeValue(Struct):
@@ -487,19 +516,6 @@ class _AttributeValue(Struct):
 
 
 ATTRIBUTE_VALUE: Final = AttributeValueKind()
-_ATTRIBUTE_VALUE: Final = _AttributeValue(
-    "AttributeValue",
-    S=String(),
-    N=String(),
-    B=Blob(),
-    SS=ListOf(String()),
-    NS=ListOf(String()),
-    BS=ListOf(Blob()),
-    M=MapOf(ATTRIBUTE_VALUE),
-    L=ListOf(ATTRIBUTE_VALUE),
-    NULL=Boolean(),
-    BOOL=Boolean(),
-)
 
 
 class _Required(Kind):

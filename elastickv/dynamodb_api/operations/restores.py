@@ -91,7 +91,7 @@ def restore_table_to_point_in_time(call: Call) -> dict[str, Any]:
     timestamp, moment_ms = 0, call.now_ms
     if "RestoreDateTime" in request:
         first_ms = backups.first_restorable_ms(source, call.now_ms)
-        moment_ms = round(request["RestoreDateTime"] * 1000)
+        moment_ms = round(max(0, min(request["RestoreDateTime"] * 1000, call.now_ms + 1000)))  # it may be infinite
         if first_ms // 1000 == moment_ms // 1000:  # some SDKs only send whole seconds
             moment_ms = max(first_ms, moment_ms)
         if not first_ms <= moment_ms <= call.now_ms:

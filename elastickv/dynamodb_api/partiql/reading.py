@@ -198,7 +198,9 @@ class Reading:
             # The client may have changed the token, so it must be validated.
             ITEM.convert(last)
             check_item(last)
-            if digest != self._digest() or not 0 <= number < ranges or set(last) != set(self.source.start_names):
+            if digest != self._digest() or type(number) is not int or not 0 <= number < ranges:
+                raise ValidationException(BAD_TOKEN)
+            if set(last) != set(self.source.start_names):
                 raise ValidationException(BAD_TOKEN)
             check_start_table_key(self.source, last)
             for position, attribute in enumerate(self.source.keys):

@@ -1,0 +1,261 @@
+"""No malformed request gets status 500, which SDKs would repeat.
+
+Each part of a valid request of every operation is damaged in turn. If the result is accepted, the tables must still be
+readable afterwards.
+"""
+
+from __future__ import annotations
+
+import re
+from base64 import urlsafe_b64decode, urlsafe_b64encode
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import Any
+
+import orjson
+import pytest
+
+from elastickv.dynamodb_api.http.dispatch import Exchange, Router
+from elastickv.dynamodb_api.model.request import Request
+from elastickv.dynamodb_api.model.shapes import Kind, ListOf, MapOf, Struct
+from elastickv.dynamodb_api.operations import OPERATIONS
+from elastickv.kv.access_keys import AccessKey, Permission
+from elastickv.kv.view import View
+from tests.kit.dynamo_store import DynamoStore, N, S
+
+Json = dict[str, Any]
+
+TARGETS = {one.name: one for one in OPERATIONS.values()}
+
+
+def nested(opening: str, depth: int, closing: str) -> str:
+    return opening * depth + '{"S":"x"}' + closing * depth
+
+
+ANY = [
+    orjson.Fragment(text)
+    for text in (
+        *("null", "true", "0", "-1", "0.5", "1e308", "-1e308", "18446744073709551615", "9" * 30, '""', '"x"', "[]"),
+        *("{}", "[null]", "[[]]", "[{}]", '{"a":null}', '{"S":null}', '{"SS":[null]}', '{"NS":["1",null]}'),
+        *('{"BS":[null]}', '{"L":[null]}', '{"M":{"a":null}}', '{"N":"1e999999999999999999999"}', '{"B":""}'),
+        *('{"N":"1"}', '{"S":"x","N":null}', '{"S":"x","N":"1"}', '{"L":[]}', r'"\ud800"', r'"\u0000é😀"'),
+        *(nested('{"L":[', 99, "]}"), nested('{"M":{"a":', 99, "}}"), nested('{"L":[', 130, "]}")),
+        *(nested('{"L":[', 500, "]}"), nested('{"M":{"a":', 500, "}}")),
+        nested("[", 1000, "]"),
+    )
+]
+"""What replaces any value."""
+WORDS = ("", "9" * 25, "9" * 5000, "-1", "²", "é", "\0", "(" * 1500, "[" * 1500, "NOT " * 900)
+"""What replaces any word or sign in a text."""
+
+
+def damaged_texts(text: str) -> Iterator[str]:
+    for word in re.finditer(r"\d+|[a-zA-Z_]+|\S", text):
+        yield text[: word.start()]
+        yield text[: word.end()] + "²" + text[word.end() :]
+        for other in WORDS:
+            yield text[: word.start()] + other + text[word.end() :]
+    with suppress(ValueError):  # unless it is a NextToken
+        for token in damaged(orjson.loads(urlsafe_b64decode(text)), None):
+            yield urlsafe_b64encode(orjson.dumps(token)).decode()
+    if "|" in text:  # a shard iterator
+        yield text.rpartition("|")[0] + "|" + urlsafe_b64encode(b"\xff" * 16).decode()
+
+
+def damaged(value: Any, kind: Kind | None) -> Iterator[Any]:
+    """Yield copies of the value, each with one part that is replaced, added, repeated or missing."""
+    kind = getattr(kind, "kind", kind)
+    yield from ANY
+    if isinstance(value, str):
+        yield from damaged_texts(value)
+        yield from getattr(kind, "enum", ())
+    elif isinstance(value, list):
+        yield value * 2
+        for at, one in enumerate(value):
+            for other in damaged(one, kind.member if isinstance(kind, ListOf) else None):
+                yield [*value[:at], other, *value[at + 1 :]]
+    elif isinstance(value, dict):
+        members = kind.members if isinstance(kind, Struct) else {}
+        for name, one in value.items():
+            others = {key: value[key] for key in value if key != name}
+            yield others
+            yield from (others | {key: one} for key in ("", "é\0", "x" * 70_000))
+            for other in damaged(one, kind.value if isinstance(kind, MapOf) else members.get(name)):
+                yield value | {name: other}
+        for name, member in members.items():
+            if name not in value:
+                yield from (value | {name: other} for other in damaged(None, member))
+                yield from (value | {name: other} for other in getattr(member, "enum", ()))
+
+
+def key_schema(*names: str) -> list[Json]:
+    return [{"AttributeName": name, "KeyType": kind} for name, kind in zip(names, ("HASH", "RANGE"), strict=False)]
+
+
+TABLE = {"TableName": "abc"}
+ARN = "arn:aws:dynamodb:us-east-1:123456789012:table/abc"
+KEY = {"a": S("x"), "b": N(1)}
+ITEM = KEY | {"g": {"B": "AA=="}, "n": N(2), "l": {"L": [{"M": {"t": {"BOOL": True}}}]}, "s": {"SS": ["x", "y"]}}
+ONE = TABLE | {"Key": KEY}
+NEW = TABLE | {"Item": KEY | {"b": N(9)}}
+UNITS = {"ReadCapacityUnits": 1, "WriteCapacityUnits": 1}
+INDEX = {"IndexName": "one", "KeySchema": key_schema("g"), "Projection": {"ProjectionType": "ALL"}}
+LOCAL = {
+    "IndexName": "two",
+    "KeySchema": key_schema("a", "n"),
+    "Projection": {"ProjectionType": "INCLUDE", "NonKeyAttributes": ["s"]},
+}
+TYPES = [{"AttributeName": name, "AttributeType": kind} for name, kind in zip("abgn", "SNBN", strict=True)]
+TAGS = [{"Key": "k", "Value": "v"}]
+CREATE = {
+    "KeySchema": key_schema("a", "b"),
+    "AttributeDefinitions": TYPES,
+    "ProvisionedThroughput": UNITS,
+    "GlobalSecondaryIndexes": [INDEX | {"ProvisionedThroughput": UNITS}],
+    "LocalSecondaryIndexes": [LOCAL],
+    "StreamSpecification": {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"},
+    "Tags": TAGS,
+}
+RECOVERY = TABLE | {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}}
+VALUE = {"ExpressionAttributeValues": {":v": N(2)}}
+CONDITION = VALUE | {"ConditionExpression": "n = :v OR size(l[0]) IN (:v)"}
+UPDATE = VALUE | {"UpdateExpression": "SET n = if_not_exists(n, :v) + :v, l[0].u = :v REMOVE l[1] ADD m :v"}
+COMPARISON = {"ComparisonOperator": "EQ", "AttributeValueList": [N(2)]}
+SELECT = {"Statement": "SELECT n, l[0].t FROM \"abc\" WHERE a = 'x' AND b BETWEEN 1 AND ?", "Parameters": [N(5)]}
+INSERT = {"Statement": "INSERT INTO abc VALUE {'a': 'y', 'b': 1.5e3, 'l': [<<1>>], 'n': ?}", "Parameters": [N(2)]}
+CHANGE = {"Statement": "UPDATE abc SET l[1] = ? REMOVE s WHERE a = 'x' AND b = 1", "Parameters": [N(2)]}
+
+
+def valid_requests(store: DynamoStore) -> dict[str, list[Json]]:
+    """Create a table with items, a stream and a backup, and return requests for each operation."""
+    table = store.call("CreateTable", **TABLE, **CREATE)["TableDescription"]
+    store.call("UpdateContinuousBackups", **RECOVERY)
+    for number in (1, 2, 3):
+        store.call("PutItem", **TABLE, Item=ITEM | {"b": N(number)})
+    backup = {"BackupArn": store.call("CreateBackup", **TABLE, BackupName="one")["BackupDetails"]["BackupArn"]}
+    stream = {"StreamArn": table["LatestStreamArn"]}
+    [shard] = send(store.view, "DescribeStream", stream)[1]["StreamDescription"]["Shards"]
+    in_shard = stream | {"ShardId": shard["ShardId"]}
+    first = shard["SequenceNumberRange"]["StartingSequenceNumber"]
+    token = store.call("ExecuteStatement", **SELECT, Limit=1)["NextToken"]
+    resource = {"ResourceArn": ARN}
+    target = {"TargetTableName": "new"}
+    now = store.clock.wall_ms() / 1000
+    return {
+        "BatchExecuteStatement": [{"Statements": [INSERT, CHANGE]}],
+        "BatchGetItem": [{"RequestItems": {"abc": {"Keys": [KEY], "AttributesToGet": ["n"]}}}],
+        "BatchWriteItem": [
+            {"RequestItems": {"abc": [{"PutRequest": {"Item": NEW["Item"]}}, {"DeleteRequest": {"Key": KEY}}]}}
+        ],
+        "CreateBackup": [TABLE | {"BackupName": "two"}],
+        "CreateTable": [
+            CREATE | {"TableName": "new", "WarmThroughput": {}, "SSESpecification": {"Enabled": True}},
+            {
+                "TableName": "new",
+                "KeySchema": key_schema("a"),
+                "AttributeDefinitions": TYPES[:1],
+                "BillingMode": "PAY_PER_REQUEST",
+                "OnDemandThroughput": {"MaxReadRequestUnits": 1},
+            },
+        ],
+        "DeleteBackup": [backup],
+        "DeleteItem": [ONE | CONDITION, ONE | {"Expected": {"n": {"Value": N(2)}, "z": {"Exists": False}}}],
+        "DeleteTable": [{"TableName": ARN}],
+        "DescribeBackup": [backup],
+        "DescribeContinuousBackups": [TABLE],
+        "DescribeEndpoints": [{}],
+        "DescribeKinesisStreamingDestination": [TABLE],
+        "DescribeLimits": [{}],
+        "DescribeStream": [stream | {"ExclusiveStartShardId": shard["ShardId"], "ShardFilter": {}}],
+        "DescribeTable": [TABLE],
+        "DescribeTimeToLive": [TABLE],
+        "ExecuteStatement": [SELECT | {"NextToken": token}, INSERT, CHANGE],
+        "ExecuteTransaction": [{"TransactStatements": [INSERT, CHANGE], "ClientRequestToken": "t"}],
+        "GetItem": [ONE, ONE | {"ProjectionExpression": "#n, l[0].t", "ExpressionAttributeNames": {"#n": "n"}}],
+        "GetRecords": [send(store.view, "GetShardIterator", in_shard | {"ShardIteratorType": "TRIM_HORIZON"})[1]],
+        "GetResourcePolicy": [resource],
+        "GetShardIterator": [
+            in_shard | {"ShardIteratorType": "AFTER_SEQUENCE_NUMBER", "SequenceNumber": first},
+            in_shard | {"ShardIteratorType": "AT_TIMESTAMP", "Timestamp": now},
+        ],
+        "ListBackups": [TABLE | {"ExclusiveStartBackupArn": backup["BackupArn"]}, {}],
+        "ListStreams": [{"ExclusiveStartStreamArn": stream["StreamArn"]}],
+        "ListTables": [{"ExclusiveStartTableName": "aaa"}],
+        "ListTagsOfResource": [resource],
+        "PutItem": [TABLE | {"Item": ITEM}, TABLE | {"Item": KEY, "Expected": {"n": COMPARISON}}],
+        "Query": [
+            TABLE | {"KeyConditionExpression": "a = :a AND b > :v", "ExclusiveStartKey": KEY | {"b": N(3)}}
+            | {"ExpressionAttributeValues": {":a": S("x"), ":v": N(2)}},
+            TABLE | {"IndexName": "two", "QueryFilter": {"z": COMPARISON}}
+            | {"KeyConditions": {"a": COMPARISON | {"AttributeValueList": [S("x")]}, "n": COMPARISON}},
+        ],
+        "RestoreTableFromBackup": [backup | target | {"LocalSecondaryIndexOverride": [LOCAL]}],
+        "RestoreTableToPointInTime": [target | {"SourceTableArn": ARN, "RestoreDateTime": now}],
+        "Scan": [
+            TABLE | VALUE | {"FilterExpression": "contains(s, :v)", "Segment": 0, "TotalSegments": 2},
+            TABLE | {"IndexName": "one", "ExclusiveStartKey": KEY | {"g": ITEM["g"]}, "ScanFilter": {"n": COMPARISON}},
+        ],
+        "TagResource": [resource | {"Tags": TAGS}],
+        "TransactGetItems": [{"TransactItems": [{"Get": ONE}]}],
+        "TransactWriteItems": [
+            {"TransactItems": [{"Update": ONE | UPDATE}, {"Put": NEW}], "ClientRequestToken": "t"},
+            {"TransactItems": [{"ConditionCheck": ONE | CONDITION}, {"Delete": TABLE | {"Key": NEW["Item"]}}]},
+        ],
+        "UntagResource": [resource | {"TagKeys": ["k"]}],
+        "UpdateContinuousBackups": [RECOVERY],
+        "UpdateItem": [ONE | UPDATE, ONE | {"AttributeUpdates": {"s": {"Action": "ADD", "Value": {"SS": ["z"]}}}}],
+        "UpdateTable": [
+            TABLE | {"ProvisionedThroughput": UNITS | {"ReadCapacityUnits": 2}},
+            TABLE | {"StreamSpecification": {"StreamEnabled": False}},
+            TABLE | {"GlobalSecondaryIndexUpdates": [{"Delete": {"IndexName": "one"}}]},
+            TABLE | {"GlobalSecondaryIndexUpdates": [
+                {"Update": {"IndexName": "one", "ProvisionedThroughput": UNITS | {"ReadCapacityUnits": 2}}}
+            ]},
+            TABLE | {"AttributeDefinitions": TYPES, "GlobalSecondaryIndexUpdates": [
+                {"Create": INDEX | {"IndexName": "new", "ProvisionedThroughput": UNITS}}
+            ]},
+        ],
+        "UpdateTimeToLive": [TABLE | {"TimeToLiveSpecification": {"Enabled": True, "AttributeName": "n"}}],
+    }  # fmt: skip
+
+
+ROUTER = Router(OPERATIONS, lambda _: AccessKey("id", "secret", Permission.ADMIN))
+"""With an access key, so that the check of the permissions sees the requests, too."""
+
+
+def send(view: View, operation: str, body: object) -> tuple[int, Any]:
+    """Execute a request, without committing its writes. Return the status and the response."""
+    request = Request()
+    request.method = b"POST"
+    request.target = TARGETS[operation].target.encode()
+    request.content_type = b"application/json"
+    request.encoded_body = orjson.dumps(body)
+    exchange = Exchange(request)
+    parsed = ROUTER.find(exchange)
+    if parsed is not None:
+        ROUTER.run(exchange, parsed, view)
+    head, _, answer = exchange.response.partition(b"\r\n\r\n")
+    return int(head.split()[1]), orjson.loads(answer or b"{}")
+
+
+def statuses(view: View, operation: str, body: object) -> list[int]:
+    """Return the status of a request, and of reads of what it has written. Nothing is kept."""
+    view.begin()
+    found = [send(view, operation, body)[0]]
+    if view.forming:
+        for read in ("DescribeTable", "DescribeContinuousBackups", "Scan"):
+            found += [send(view, read, {"TableName": name})[0] for name in ("abc", "new")]
+    view.undo()
+    return found
+
+
+@pytest.mark.parametrize("operation", sorted(TARGETS))
+def test_damaged_requests(operation: str) -> None:
+    store = DynamoStore()
+    failed = []
+    for valid in valid_requests(store)[operation]:
+        assert statuses(store.view, operation, valid)[0] == (400 if operation == "GetResourcePolicy" else 200), valid
+        for body in damaged(valid, TARGETS[operation].shape):
+            if not set(statuses(store.view, operation, body)) <= {200, 400}:
+                failed.append(re.sub(rb"(.{1,12}?)\1{9,}", rb"\1...", orjson.dumps(body)))
+    assert not failed
