@@ -27,9 +27,9 @@ from elastickv.raft.confchange import changed, from_conf_state, to_conf_state
 from elastickv.raft.types import ConfChange, ConfState, Entry, EntryKind, HardState, Member, SnapshotMeta
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.codec import decode_conf_change
-from elastickv.storage.data_dir import DataDirectory, DataDirectoryError
+from elastickv.storage.data_dir import DataDirectory, DataDirectoryError, has_data
 from elastickv.storage.disk_log import DiskLog
-from elastickv.storage.durable import remove_tree, rename
+from elastickv.storage.durable import make_directory, remove_tree, rename
 from elastickv.storage.engine import Applied, Engine, WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.losses import lost_part
@@ -37,6 +37,7 @@ from elastickv.storage.losses import lost_part
 _BYTES_PER_COMMIT: Final = 16 << 20
 _PAIR_OVERHEAD_BYTES: Final = 100
 _DRAFT: Final = "restored.draft"
+_PLACES: Final = ("log", "state")
 _IDENTITY: Final = "identity.json"
 _INTERRUPTED: Final = "`elastickv recover` was interrupted: run it again"
 
@@ -80,8 +81,16 @@ def restore(
     """
     _require_empty(path)
     draft = path / _DRAFT
-    remove_tree(draft)
+    # A log/ or state/ that exists may be on another file system. So it stays, and has a draft of its own.
+    places = [path / name for name in _PLACES if (path / name).is_dir()]
+    drafts = [draft, *(place / _DRAFT for place in places)]
+    for one in drafts:
+        remove_tree(one)
     try:
+        make_directory(draft)
+        for place in places:
+            make_directory(place / _DRAFT)
+            (draft / place.name).symlink_to((place / _DRAFT).absolute())
         with closing(DataDirectory.open(draft, node_id)) as directory:
             header = reader.header
             with closing(LmdbEngine(directory.state_dir)) as engine:
@@ -96,10 +105,14 @@ def restore(
                 _begin_cluster(directory, engine, mark, address)
         # Without the identity, a node refuses the directory. So it comes last.
         for child in sorted(draft.iterdir(), key=lambda child: child.name == _IDENTITY):
-            if child.name != "LOCK":
+            if child.is_symlink():
+                for file in filter(Path.is_file, sorted(child.iterdir())):
+                    rename(file, path / child.name / file.name)
+            elif child.name != "LOCK":
                 rename(child, path / child.name)
     finally:
-        remove_tree(draft)
+        for one in drafts:
+            remove_tree(one)
     return inspect(path)
 
 
@@ -118,6 +131,7 @@ def _batches(pairs: Iterable[tuple[bytes, bytes]]) -> Iterator[Puts]:
 
 def _require_empty(path: Path) -> None:
     names = {child.name for child in path.iterdir()} if path.exists() else set()
+    names -= {name for name in _PLACES if (path / name).is_dir() and not has_data(path / name)}
     present = sorted(name for name in names - {"lost+found", "LOCK", _DRAFT} if not name.startswith("aside-"))
     if present:
         raise DataDirectoryError(

@@ -10,10 +10,10 @@ commit over random keys would copy every page of the tree.
 A change is written to the state only after the local log has it on disk, and the log is truncated only up to the
 applied index of the state. So after a crash at any time, the node applies the rest of the log again.
 
-The free space is that of the file system plus the free pages in the files of LMDB, which never shrink. When it falls
-below the reserve, the node reports a problem. A leader then refuses requests that add data, and transfers its
-leadership (`Group`). Reads, requests that remove data and flushes continue. A follower continues to write its log. Only
-when no space at all is left, the log writer waits (`log_disk_full`), and the node acknowledges no further entries.
+When the free space (`disk_space`) falls below the reserve, the node reports a problem. A leader then refuses requests
+that add data, and transfers its leadership (`Group`). Reads, requests that remove data and flushes continue. A follower
+continues to write its log. Only when no space at all is left, the log writer waits (`log_disk_full`), and the node
+acknowledges no further entries.
 """
 
 from __future__ import annotations
@@ -30,6 +30,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.executor import Executor
 from elastickv.kv.layers import Layer, Puts
 from elastickv.observability.durations import Durations
+from elastickv.runtime.disk_space import measure
 from elastickv.runtime.replica import Replica
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.log_writer import LogWriter
@@ -89,7 +90,7 @@ class Flushing:
         self.disk_full = ""
         """Why this node refuses requests that add data when it is the leader; empty when it does not."""
         self.space: tuple[int, int] | None = None
-        """The free space and the size of the file system in bytes, when they were checked last."""
+        """The free space and the size of the fullest file system in bytes, when they were checked last."""
         self._scarce = False
         """Less than twice the reserve is free. Then the log keeps no entries for slow followers, and the state is
         flushed earlier, so that deleted data frees its space soon."""
@@ -206,6 +207,17 @@ class Flushing:
             # readers switch to a newer one.
             await run(lambda: engine.write(WriteBatch(mark)))
             engine.refresh()
+            await self._compact()
+
+    async def _compact(self) -> None:
+        """Return the space of deleted data to a file system on which the state cannot use it again."""
+        engine = self._replica.engine
+        try:
+            if measure(self._replica).worth_compacting:
+                await self._thread.run(engine.compact)
+                engine.refresh()
+        except (OSError, KvError) as error:
+            _log.warning("the state could not be compacted: %s", error)
 
     def _done(self, mark: Applied, error: Exception | None) -> None:
         self.busy = False
@@ -305,26 +317,16 @@ class Flushing:
         if replica.paused:
             return  # a snapshot is being installed, so the engine is closed
         try:
-            free, total = replica.data_dir.space()
+            space = measure(replica)
         except OSError as error:
             self._set_disk_full(f"the free space of the data directory cannot be determined: {error}")
             return
-        reserve = min(replica.settings.disk_reserve_bytes, total // 4)
-        log, engine = replica.log, replica.engine
-        log_free = free + log.size_bytes() - log.used_bytes()
-        # Changes that are not flushed yet will need space in the state. Afterwards the log no longer needs them.
-        free += engine.size_bytes() - engine.used_bytes() - replica.view.unflushed_bytes
-        self._scarce = free < 2 * reserve or log_free < reserve
-        if log_free < reserve // 2:
-            free = min(free, log_free)
-        self.space = max(free, 0), total
-        if free < reserve:
-            self._set_disk_full(
-                f"disk full: {max(free, 0) >> 20} MiB free in {replica.data_dir.path}, {reserve >> 20} MiB are reserved"
-            )
-        elif (
-            self.disk_full and not self._log_problem and free >= reserve + reserve // 4 and replica.view.frozen is None
-        ):
+        room = space.tightest
+        self._scarce = space.scarce
+        self.space = max(room.free, 0), room.total
+        if room.free < room.reserve:
+            self._set_disk_full(f"disk full: {room}")
+        elif self.disk_full and not self._log_problem and space.ample and replica.view.frozen is None:
             self._clear_disk_full()
         elif self.disk_full and not self.busy and replica.view.frozen is not None:
             self._retry_at = 0.0

@@ -3,9 +3,12 @@
     LOCK             locked with flock by the process that uses the directory
     identity.json    node ID, instance ID, cluster ID and secret, format version; readable only for the node's user
     log/             the Raft log
-    state/           the applied state (LMDB); state.new and state.old only exist while a snapshot is being installed
+    state/           the applied state (LMDB)
     snapshots/       the snapshots of this node
     incoming/        snapshots that are being received
+
+log/ and state/ may be mount points or symbolic links. When state/ is on another file system, snapshots/ and incoming/
+are inside of it, because they need as much space as the state.
 
 The identity is written first. It reveals a lost disk: a new directory has a new random instance ID, but the cluster
 knows the old one. When a part of the data was lost (see `storage.losses`), the directory also gets a new instance ID,
@@ -27,6 +30,7 @@ import orjson
 from elastickv import __version__
 from elastickv.formats import FORMATS, SUPPORTED, FormatRange
 from elastickv.storage.durable import disk_faults, make_directory, remove_tree, size_of_tree, write_file
+from elastickv.storage.file_systems import same_mount, space
 from elastickv.storage.snapshot_file import DRAFT_PREFIX, repair_install
 
 logger = logging.getLogger(__name__)
@@ -44,6 +48,9 @@ class DataDirectory:
         self.path = path
         self._lock: int | None = lock
         self._identity = identity
+        self._copies = path
+        """The directory that contains snapshots/ and incoming/."""
+        self._file_systems: dict[Path, Path] = {}
 
     @classmethod
     def open(cls, path: Path | str, node_id: str, formats: FormatRange = SUPPORTED) -> DataDirectory:
@@ -156,20 +163,27 @@ class DataDirectory:
 
     @property
     def snapshots_dir(self) -> Path:
-        return self.path / "snapshots"
+        return self._copies / "snapshots"
 
     @property
     def incoming_dir(self) -> Path:
-        return self.path / "incoming"
+        return self._copies / "incoming"
 
     def size_bytes(self) -> int:
         """Return the disk usage of the directory in bytes."""
         return size_of_tree(self.path)
 
     def space(self) -> tuple[int, int]:
-        """Return the free space and the size of the file system in bytes."""
-        space = os.statvfs(self.path)
-        return space.f_bavail * space.f_frsize, space.f_blocks * space.f_frsize
+        """Return the free space and the size of the file system of the directory itself, in bytes."""
+        return space(self.path)
+
+    def file_system_of(self, place: Path) -> Path:
+        """Return the first of the data directory, state/ and log/ that is on the same file system as this place."""
+        return self._file_systems.get(place, self.path)
+
+    def space_of(self, place: Path) -> tuple[int, int]:
+        """Like `space`, for the file system of `log_dir` or `state_dir`."""
+        return self.space() if self.file_system_of(place) == self.path else space(place)
 
     def close(self) -> None:
         if self._lock is not None:
@@ -178,16 +192,34 @@ class DataDirectory:
 
     def _prepare(self) -> None:
         repair_install(self.state_dir)
-        for place in (self.log_dir, self.state_dir, self.snapshots_dir, self.incoming_dir):
+        devices = {self.path.stat().st_dev: self.path}
+        for place in (self.state_dir, self.log_dir):
+            if place.is_symlink() and not place.exists():
+                raise DataDirectoryError(f"{place} is a link to {place.readlink()}, which does not exist")
             make_directory(place)
+            if not os.access(place, os.W_OK | os.X_OK):
+                raise DataDirectoryError(f"{place} cannot be used: the user of this node may not write to it")
+            self._file_systems[place] = devices.setdefault(place.stat().st_dev, place)
+        if not same_mount(self.path, self.state_dir):
+            self._copies = self.state_dir
+        make_directory(self.snapshots_dir)
+        make_directory(self.incoming_dir)
         for leftover in self._leftovers():
             logger.info("removing %s, left over from an earlier run", leftover)
             remove_tree(leftover)
 
     def _leftovers(self) -> Iterator[Path]:
-        yield from sorted(self.incoming_dir.iterdir())
+        yield from sorted(it for it in self.incoming_dir.iterdir() if it.name != "lost+found")
         yield from sorted(it for it in self.snapshots_dir.iterdir() if it.name.startswith(DRAFT_PREFIX))
-        yield from sorted(self.path.glob("*.draft"))
+        for place in (self.path, self.state_dir, self.log_dir):
+            yield from sorted(place.glob("*.draft"))
+
+
+def has_data(place: Path) -> bool:
+    """Report whether log/ or state/ contains more than a new file system does, and than what was put aside."""
+    return place.is_dir() and any(
+        it.name != "lost+found" and it.suffix != ".draft" and not it.name.startswith("aside-") for it in place.iterdir()
+    )
 
 
 def _take_lock(path: Path) -> int:
@@ -215,7 +247,7 @@ def _read_or_create_identity(path: Path, node_id: str, formats: FormatRange) -> 
     file = path / "identity.json"
     if not file.exists():
         for place in ("log", "state"):
-            if (path / place).is_dir() and any((path / place).iterdir()):
+            if has_data(path / place):
                 raise DataDirectoryError(
                     f"data directory {path} contains data but {file.name} is missing: restore it, or replace the node"
                 )

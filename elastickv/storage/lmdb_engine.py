@@ -160,6 +160,10 @@ class LmdbEngine:
         self._environment.copy_to(directory)
         return read_mark(directory)
 
+    def compact(self) -> None:
+        """Replace the file by a copy without free pages. Snapshots become invalid."""
+        self._environment.compact()
+
     def size_bytes(self) -> int:
         return self._environment.size_bytes()
 

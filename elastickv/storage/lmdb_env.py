@@ -30,7 +30,16 @@ import lmdb
 
 from elastickv.errors import Fault, KvError
 from elastickv.storage.codec import Corruption
-from elastickv.storage.durable import DISK_ERRORS, disk_error, disk_faults, make_directory, sync_path
+from elastickv.storage.durable import (
+    DISK_ERRORS,
+    disk_error,
+    disk_faults,
+    make_directory,
+    remove_tree,
+    rename,
+    sync_path,
+)
+from elastickv.storage.file_systems import release_deleted
 
 logger = logging.getLogger(__name__)
 
@@ -139,6 +148,23 @@ class LmdbEnvironment:
             sync_path(directory / DATA_FILE)
             sync_path(directory)
 
+    def compact(self) -> None:
+        """Replace the file by a copy without free pages, atomically. Only for the writer's thread."""
+        draft = self.directory / "compact.draft"
+        with disk_faults("to compact the database"):
+            try:
+                make_directory(draft)
+                self.copy_to(draft)
+                size = self.map_bytes()
+                try:
+                    rename(draft / DATA_FILE, self.directory / DATA_FILE)
+                finally:
+                    # Even if the sync has failed, later writes must go to the file that has the name now.
+                    self._replace(size, fallback=None)
+            finally:
+                remove_tree(draft)
+            release_deleted(self.directory)
+
     def map_bytes(self) -> int:
         with self._replacing:
             self._ensure_open()
@@ -150,9 +176,14 @@ class LmdbEnvironment:
 
     def used_bytes(self, database: bytes = b"") -> int:
         """Return the size of the pages that a database uses. The rest of the file is free for new data."""
+        generation = self.generation
         transaction = self.begin(database)
         try:
             figures = transaction.stat(self.handle(database))
+        except lmdb.Error:
+            if generation == self.generation:
+                raise
+            return self.used_bytes(database)  # the writer's thread has replaced the environment
         finally:
             transaction.abort()
         return figures["psize"] * (figures["branch_pages"] + figures["leaf_pages"] + figures["overflow_pages"])

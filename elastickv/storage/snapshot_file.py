@@ -4,18 +4,14 @@ A snapshot is a directory `snapshot-<term>-<index>`. It contains the files of `E
 with the index, the configuration, the cluster ID, and the size and checksum of every file. The directory gets its final
 name only after all files are synced, so a directory with such a name is complete.
 
-Installing a snapshot replaces the state's directory with several renames. After a crash, `repair_install` completes or
-reverts the installation at the next start, depending on which directories exist:
-
-    state                          no installation was in progress
-    state, state.new               state.new is incomplete and is deleted; the leader sends the snapshot again
-    state.old, state.new           state.new is complete and becomes state
-    state, state.old               the installation was complete; state.old is deleted
+A snapshot has one file. Installing it replaces the file of the state with one rename. The directory of the state stays,
+because it may be a mount point or a symbolic link.
 """
 
 from __future__ import annotations
 
 import re
+import shutil
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -207,32 +203,32 @@ def verify(directory: Path) -> Snapshot:
 
 
 def install(directory: Path, state_dir: Path) -> Snapshot:
-    """Verify a received snapshot and replace the state with it. The files are moved, and `directory` is deleted.
+    """Verify a received snapshot and replace the state with it. Its file is moved, and `directory` is deleted.
 
     The engine of `state_dir` must be closed. After a crash at any time, `state_dir` contains the complete old or new
     state. The log must be replaced *after* this: when the state is newer than the log, the next start repairs it, but
     when the log begins after the end of the state, entries are lost.
     """
     snapshot = verify(directory)
-    new, old = _beside(state_dir)
+    if len(snapshot.parts) != 1:
+        raise Corruption(f"the snapshot {directory} has {len(snapshot.parts)} files instead of one")
+    name = snapshot.parts[0].name
+    draft = state_dir / f"{name}.draft"  # after a crash, the next start removes it
     with disk_faults("to install a snapshot"):
-        repair_install(state_dir)
-        make_directory(new)
-        for part in snapshot.parts:
-            (directory / part.name).rename(new / part.name)
-        sync_tree(new)
-        sync_path(directory)
-        if state_dir.exists():
-            rename(state_dir, old)  # after a crash from here on, `repair_install` uses the new state
-        rename(new, state_dir)
-        remove_tree(old)
+        make_directory(state_dir)
+        shutil.move(directory / name, draft)
+        sync_path(draft)
+        rename(draft, state_dir / name)
         remove_tree(directory)
     return snapshot
 
 
 def repair_install(state_dir: Path) -> None:
-    """Complete or revert an installation that a crash has interrupted. Must be called before an engine is opened."""
-    new, old = _beside(state_dir)
+    """Complete or revert an installation of an earlier release, which replaced the whole directory, after a crash.
+
+    `state.new` is complete once `state` has become `state.old`. Must be called before an engine is opened.
+    """
+    new, old = state_dir.with_name(state_dir.name + ".new"), state_dir.with_name(state_dir.name + ".old")
     if state_dir.exists():
         remove_tree(new)
         remove_tree(old)
@@ -241,7 +237,3 @@ def repair_install(state_dir: Path) -> None:
         remove_tree(old)
     else:
         remove_tree(new)
-
-
-def _beside(state_dir: Path) -> tuple[Path, Path]:
-    return state_dir.with_name(state_dir.name + ".new"), state_dir.with_name(state_dir.name + ".old")

@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import os
 import subprocess
+import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
 
+from tests.kit.tools import program
+
 
 class SmallDisk:
-    """A tmpfs of a few MiB. `fill` uses all but some of the free space, and `empty` frees it again."""
+    """A file system of a few MiB. `fill` uses all but some of the free space, and `empty` frees it again."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
@@ -35,16 +38,21 @@ class SmallDisk:
 
 
 @contextmanager
-def mounted(path: Path, mebibytes: int) -> Iterator[SmallDisk]:
-    """Mount a small file system at `path`. If this is not permitted, the test is skipped."""
+def mounted(path: Path, mebibytes: int, kind: str = "tmpfs") -> Iterator[SmallDisk]:
+    """Mount a small file system at `path`. If this is not permitted, the test is skipped.
+
+    The kinds ext4, xfs (from 300 MiB) and btrfs (from 128 MiB) are on a loop device.
+    """
     path.mkdir(parents=True, exist_ok=True)
-    command = ["mount", "-t", "tmpfs", "-o", f"size={mebibytes}m", "elastickv-test", str(path)]
-    try:
-        done = subprocess.run(command, capture_output=True, text=True)
-    except FileNotFoundError:
-        pytest.skip("there is no mount command")
+    with tempfile.NamedTemporaryFile(suffix=".img") as image:
+        source = ["-o", f"size={mebibytes}m", "elastickv-test"]
+        if kind != "tmpfs":
+            image.truncate(mebibytes << 20)
+            subprocess.run([program(f"mkfs.{kind}"), "-q", image.name], check=True, capture_output=True)
+            source = ["-o", "loop", image.name]
+        done = subprocess.run([program("mount"), "-t", kind, *source, str(path)], capture_output=True, text=True)
     if done.returncode != 0:
-        pytest.skip(f"mounting a tmpfs is not permitted here: {done.stderr.strip()}")
+        pytest.skip(f"{kind} cannot be mounted here: {' '.join(done.stderr.replace(str(path), 'PATH').split())}")
     try:
         yield SmallDisk(path)
     finally:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import shutil
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import orjson
@@ -13,10 +13,11 @@ from elastickv.errors import Fault, KvError
 from elastickv.raft.types import ConfState, Member, SnapshotMeta
 from elastickv.storage import snapshot_file
 from elastickv.storage.codec import Corruption
+from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.engine import Applied, Engine, WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.snapshot_file import SnapshotStore, install, repair_install, verify
-from tests.kit.small_disk import SmallDisk
+from tests.kit.small_disk import SmallDisk, mounted
 
 CONF = ConfState(voters=("n1", "n2"), learners=("n3",), members=(Member("n1", "h:1", "i1"),))
 
@@ -153,14 +154,30 @@ class Killed(BaseException):
 STEPS = ("rename", "remove_tree", "make_directory", "sync_tree", "sync_path")
 
 
-@pytest.mark.parametrize("point", range(40))
+@pytest.fixture(params=["directory", "link", "mount point"])
+def state(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Path]:
+    """The state/ of a data directory, in each of the forms that it may have."""
+    state = tmp_path / "data" / "state"
+    state.parent.mkdir()
+    if request.param == "mount point":
+        with mounted(state, 8):
+            (state / "lost+found").mkdir()
+            yield state
+        return
+    if request.param == "link":
+        (tmp_path / "elsewhere").mkdir()
+        state.symlink_to(tmp_path / "elsewhere")
+    yield state
+
+
+@pytest.mark.parametrize("point", range(7))
 def test_a_crash_between_any_two_steps_leaves_a_complete_state(
-    tmp_path: Path, snapshot_dir: Path, monkeypatch: pytest.MonkeyPatch, point: int
+    state: Path, snapshot_dir: Path, monkeypatch: pytest.MonkeyPatch, point: int
 ) -> None:
     """The process is killed at step `point` of the installation. Then the state is either the old or the new one."""
-    state = tmp_path / "state"
-    state.mkdir()
+    DataDirectory.open(state.parent, "n1").close()
     filled(LmdbEngine(state), 1, b"old").close()
+    place, names = state.lstat().st_ino, sorted(state.iterdir())
     count = 0
 
     def mortal(step: Callable[..., object]) -> Callable[..., object]:
@@ -176,24 +193,39 @@ def test_a_crash_between_any_two_steps_leaves_a_complete_state(
     for name in STEPS:
         monkeypatch.setattr(snapshot_file, name, mortal(getattr(snapshot_file, name)))
     monkeypatch.setattr(Path, "rename", mortal(Path.rename))
+    monkeypatch.setattr(shutil, "move", mortal(shutil.move))
     try:
         install(snapshot_dir, state)
         completed = True
     except Killed:
         completed = False
     monkeypatch.undo()
-    repair_install(state)
-    repair_install(state)
-    assert [it.name for it in tmp_path.iterdir() if it.name.startswith("state")] == ["state"]
+    DataDirectory.open(state.parent, "n1").close()
+    assert (state.lstat().st_ino, sorted(state.iterdir())) == (place, names)
+    assert completed == (point == 6), "change the range of points: each step must be tried"
     engine = LmdbEngine(state)
     values = {value for _, value in engine.scan(b"", b"")}
     assert (engine.applied().index, values) in ((1, {b"old"}), (7, {b"v"}))
     if completed:
         assert engine.applied().index == 7
-        assert point >= count, "raise the range of points: some steps were not tried"
     else:
         assert len(list(engine.scan(b"", b""))) == 1000
     engine.close()
+
+
+@pytest.mark.parametrize(
+    ("present", "survivor"),
+    [(("state", "state.new"), "state"), (("state.old", "state.new"), "state.new"), (("state", "state.old"), "state")],
+)
+def test_an_installation_that_an_earlier_release_began_is_completed_or_reverted(
+    tmp_path: Path, present: tuple[str, str], survivor: str
+) -> None:
+    for name in present:
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "data.mdb").write_text(name)
+    repair_install(tmp_path / "state")
+    assert [it.name for it in tmp_path.iterdir()] == ["state"]
+    assert (tmp_path / "state" / "data.mdb").read_text() == survivor
 
 
 def test_a_crash_while_creating_a_snapshot_leaves_no_partial_one(

@@ -1,0 +1,103 @@
+"""Computes how much space a node has for further data, on each file system that it uses.
+
+The files of the state and the log do not shrink when data is deleted, so their unused parts count as free, but only
+for the same files, and only where overwriting them needs no new space.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+
+from elastickv.runtime.replica import Replica
+from elastickv.storage.data_dir import DataDirectory
+from elastickv.storage.file_systems import allocated_ahead, overwrites_in_place
+from elastickv.storage.lmdb_env import DATA_FILE
+
+_SMALL_FILES_BYTES = 1 << 20
+"""The reserve of a file system that contains neither the state nor the log, but files such as identity.json."""
+
+
+@dataclass(frozen=True, slots=True)
+class Room:
+    """The space for one part of the data directory, in bytes."""
+
+    path: Path
+    free: int
+    total: int
+    reserve: int
+
+    def __str__(self) -> str:
+        return f"{max(self.free, 0) >> 20} MiB free in {self.path}, {self.reserve >> 20} MiB are reserved"
+
+
+@dataclass(frozen=True, slots=True)
+class DiskSpace:
+    rooms: tuple[Room, ...]
+    scarce: bool
+    """Less than twice the reserve is free, or less than the reserve for the log."""
+    for_copy: int
+    """How large a copy of the state may be, so that all reserves remain."""
+    worth_compacting: bool
+    """The free pages of the state are of no use, and a compact copy that replaces it fits beside it."""
+
+    @property
+    def ample(self) -> bool:
+        """Whether a full disk has recovered. This takes more than the reserve, so that it is not full again at once."""
+        return all(room.free >= room.reserve + room.reserve // 4 for room in self.rooms)
+
+    @property
+    def tightest(self) -> Room:
+        """The room that has less than its reserve, or else the smallest free share of its file system."""
+        return min(self.rooms, key=lambda room: (room.free >= room.reserve, room.free / max(room.total, 1)))
+
+
+def reserve_of(setting: int, total: int) -> int:
+    """Return the reserve of a file system of this size."""
+    return min(setting, total // 4)
+
+
+def snapshot_reserve(directory: DataDirectory, setting: int) -> int:
+    """Return how much must stay free while a snapshot is received: the part of the reserve that the log needs."""
+    return reserve_of(setting, directory.space_of(directory.state_dir)[1]) // 2
+
+
+def measure(replica: Replica) -> DiskSpace:
+    """Return the present space. Raises OSError."""
+    directory, engine, log = replica.data_dir, replica.engine, replica.log
+    state_dir, log_dir = directory.state_dir, directory.log_dir
+    state_disk, log_disk = directory.file_system_of(state_dir), directory.file_system_of(log_dir)
+    free, total = {}, {}
+    for disk in {directory.path, state_disk, log_disk}:
+        free[disk], total[disk] = directory.space_of(disk)
+    ahead = allocated_ahead(state_dir)
+    free[state_disk] += ahead
+    free[log_disk] += allocated_ahead(log_dir)
+
+    def room(disk: Path, further: int) -> Room:
+        return Room(
+            disk, free[disk] + further, total[disk], reserve_of(replica.settings.disk_reserve_bytes, total[disk])
+        )
+
+    used = engine.used_bytes()
+    # On a file system that compresses, the file occupies less than its data.
+    unused = max(engine.size_bytes() - ahead - used, 0)
+    in_place = overwrites_in_place(state_dir / DATA_FILE)
+    # Changes that are not flushed yet will need space in the state. Afterwards the log no longer needs them.
+    of_state = room(state_disk, (unused if in_place else 0) - replica.view.unflushed_bytes)
+    of_log = room(log_disk, log.size_bytes() - log.used_bytes() if overwrites_in_place(log_dir) else 0)
+    rooms = [of_state]
+    for_copy = min(of_state.free - of_state.reserve, free[state_disk])
+    if log_disk != state_disk:
+        rooms.append(of_log)
+    else:
+        # The reserve is shared. Half of it must be outside of the file of the state, where the log can use it.
+        for_copy = min(for_copy, of_log.free - of_log.reserve // 2)
+        if of_log.free < of_log.reserve // 2:
+            rooms.append(of_log)
+    scarce = of_log.free < of_log.reserve or any(one.free < 2 * one.reserve for one in rooms)
+    if directory.path not in (state_disk, log_disk):
+        disk = directory.path
+        rooms.append(Room(disk, free[disk], total[disk], min(of_state.reserve, _SMALL_FILES_BYTES)))
+    worth_compacting = not in_place and unused > max(used, of_state.reserve // 4) and 2 * used < free[state_disk]
+    return DiskSpace(tuple(rooms), scarce, max(for_copy, 0), worth_compacting)
