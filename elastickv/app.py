@@ -52,6 +52,7 @@ from elastickv.redis_api.execution.state import NodeFacts
 from elastickv.redis_api.server import RedisServer
 from elastickv.redis_api.values.databases import Databases
 from elastickv.runtime.control import GroupControl
+from elastickv.runtime.disk_space import snapshot_reserve
 from elastickv.runtime.group import Group
 from elastickv.runtime.replica import Replica
 from elastickv.runtime.settings import GroupSettings
@@ -105,7 +106,10 @@ class Node:
             map_bytes=settings.storage.map_bytes,
         )
         self.tls = _tls(settings.tls, raft.id)
-        self.transport = TcpTransport(self.data_dir.incoming_dir, rng, TransportSettings(tls=self.tls))
+        reserve = snapshot_reserve(self.data_dir, settings.storage.reserve_bytes)
+        self.transport = TcpTransport(
+            self.data_dir.incoming_dir, rng, TransportSettings(tls=self.tls, snapshot_reserve_bytes=reserve)
+        )
         self.port = SharedPort(self.transport.accept, self.tls)
         self.replica = Replica(group_settings, self.data_dir, SystemClock(), loop, rng)
         self.replica.on_fatal = self._on_fatal

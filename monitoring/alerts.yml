@@ -11,13 +11,14 @@ groups:
           count by (cluster) (
             elastickv_raft_member_present{suffrage="voter"} and on (instance) elastickv_raft_local_state{state="leader"} == 1
           )
-      # The leader, and the voters from which it has received a message in the last ten seconds.
+      # The leader, and the voters from which it has received a message in the last ten seconds, unless they cannot catch up.
       - record: cluster:elastickv_voters_reachable:count
         expr: >-
           1 + count by (cluster) (
             elastickv_raft_member_last_contact_seconds >= 0 < 10
             and on (instance, member_id) elastickv_raft_member_present{suffrage="voter"}
             and on (instance) elastickv_raft_local_state{state="leader"} == 1
+            unless on (instance, member_id) elastickv_raft_member_stuck == 1
           )
 
       - alert: ElastickvNodeDown
@@ -73,7 +74,11 @@ groups:
 
       - alert: ElastickvFollowerLags
         expr: >-
-          elastickv_raft_commit_index - on (instance) group_right () elastickv_raft_member_match_index > 5000
+          (
+            elastickv_raft_commit_index - on (instance) group_right () elastickv_raft_member_match_index > 5000
+            or elastickv_raft_commit_index - on (instance) group_right () elastickv_raft_member_match_index
+            and on (instance, member_id) elastickv_raft_member_stuck == 1
+          )
           and on (instance, member_id) elastickv_raft_member_last_contact_seconds >= 0 < 10
         for: 5m
         labels: {severity: warning}

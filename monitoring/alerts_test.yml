@@ -205,3 +205,23 @@ tests:
             exp_annotations:
               summary: No backup of the last two days has been verified
               runbook: docs/runbooks.md#elastickvnoverifiedbackup
+
+  - name: A voter that answers but cannot catch up does not count, however few entries it lacks
+    interval: 1m
+    input_series:
+      - {series: 'elastickv_raft_local_state{instance="a", state="leader"}', values: 1x10}
+      - {series: 'elastickv_raft_member_present{instance="a", member_id="n1", suffrage="voter"}', values: 1x10}
+      - {series: 'elastickv_raft_member_present{instance="a", member_id="n2", suffrage="voter"}', values: 1x10}
+      - {series: 'elastickv_raft_member_present{instance="a", member_id="n3", suffrage="voter"}', values: 1x10}
+      - {series: 'elastickv_raft_member_last_contact_seconds{instance="a", member_id="n2"}', values: 0.1x10}
+      - {series: 'elastickv_raft_member_last_contact_seconds{instance="a", member_id="n3"}', values: 0.1x10}
+      - {series: 'elastickv_raft_commit_index{instance="a"}', values: 100x10}
+      - {series: 'elastickv_raft_member_match_index{instance="a", member_id="n2"}', values: 90x10}
+      - {series: 'elastickv_raft_member_match_index{instance="a", member_id="n3"}', values: 50x10}
+      - {series: 'elastickv_raft_member_stuck{instance="a", member_id="n3"}', values: 1x10}
+    promql_expr_test:
+      - expr: count by (alertname, member_id) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="ElastickvQuorumAtRisk"}', value: 1}
+          - {labels: '{alertname="ElastickvFollowerLags", member_id="n3"}', value: 1}

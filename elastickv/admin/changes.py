@@ -10,8 +10,8 @@ import time
 from collections.abc import Collection, Sequence
 from typing import Any, Literal, TypedDict
 
-from elastickv.admin.client import AdminClient, AdminError, Member, Report
-from elastickv.admin.cluster import POLL_SECONDS, ask, ask_members, quorum_of, summary, upgrade_of
+from elastickv.admin.client import AdminClient, AdminError, Member, NoAnswer, Report
+from elastickv.admin.cluster import POLL_SECONDS, ask, ask_members, quorum_of, stuck_members, summary, upgrade_of
 from elastickv.pb import raftadmin_pb2 as pb
 
 Wanted = Literal["voter", "learner", "absent"]
@@ -60,7 +60,8 @@ def change_member(
         known = ", ".join(member["id"] for member in facts["members"])
         raise AdminError(f"{member_id} is not a member; the members are {known}")
     steps = plan(before, wanted, address)
-    refusal = why_not(member_id, steps, facts["members"], facts["answering"])
+    working = set(facts["answering"]) - stuck_members(facts["nodes"]).keys()
+    refusal = why_not(member_id, steps, facts["members"], working)
     if refusal:
         raise AdminError(f"the change is refused, because the cluster would lose its quorum: {refusal}")
     after: Member | None = None
@@ -174,7 +175,13 @@ def with_leader(addresses: Sequence[str], deadline: float) -> dict[str, Any]:
     """Return the summary of the cluster as soon as it has a leader."""
     deadline = min(deadline, time.monotonic() + ELECTION_SECONDS)
     while True:
-        facts = summary(ask_members(addresses, QUERY_SECONDS))
+        try:
+            facts = summary(ask_members(addresses, QUERY_SECONDS))
+        except NoAnswer:
+            if time.monotonic() > deadline:
+                raise
+            time.sleep(POLL_SECONDS)
+            continue
         if facts["leader"]:
             return facts
         if time.monotonic() > deadline:

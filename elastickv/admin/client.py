@@ -20,6 +20,13 @@ class AdminError(Exception):
     """A node did not answer, or refused a call. The message says why."""
 
 
+class NoAnswer(AdminError):
+    """A call has timed out. The node may only be slow, so a wait that has time left asks again."""
+
+
+LATE = "no answer in time"
+
+
 class Member(TypedDict):
     id: str
     address: str
@@ -53,6 +60,8 @@ class Report(TypedDict, total=False):
     problem: str
     warnings: list[str]
     """About the settings of the node."""
+    cannot_catch_up: dict[str, str]
+    """On the leader: the reason for each member that cannot catch up."""
     version: str
     """The release."""
     format_version: int
@@ -62,7 +71,7 @@ class Report(TypedDict, total=False):
     upgrade_obstacle: str
     """Why the upgrade cannot be finalised yet."""
     disk_bytes: int
-    """The size of the file system with the data directory; 0 when it is unknown."""
+    """The size of the fullest file system of the data directory; 0 when it is unknown."""
     disk_free_bytes: int
     certificate_expires: float | None
     """Unix time; 0 without TLS, None when it is unknown."""
@@ -136,7 +145,7 @@ class AdminClient:
             result: Answer = run(request, timeout=self._timeout, metadata=self._metadata(path))
             return result
         except grpc.RpcError as error:
-            raise AdminError(_reason(error)) from None
+            raise _error(error) from None
 
     def stream(self, request: Message, answer: type[Answer]) -> Iterator[Answer]:
         """Call a method that returns a stream. `timeout` is for the whole stream."""
@@ -145,7 +154,7 @@ class AdminClient:
         try:
             yield from run(request, timeout=self._timeout, metadata=self._metadata(path))
         except grpc.RpcError as error:
-            raise AdminError(_reason(error)) from None
+            raise _error(error) from None
 
     def _metadata(self, path: str) -> tuple[tuple[str, str], ...]:
         return (("authorization", f"Bearer {token(self._secret, path)}"),) if self._secret else ()
@@ -188,6 +197,9 @@ def report_of(
         "instance": stats["instance"],
         "problem": stats["problem"],
         "warnings": stats.get("warnings", "").splitlines(),
+        "cannot_catch_up": {
+            key.partition(".")[2]: stats[key] for key in sorted(stats) if key.startswith("cannot_catch_up.")
+        },
         "version": stats["version"],
         # The first builds do not report these.
         "format_version": int(stats.get("format_version", "1")),
@@ -206,8 +218,13 @@ def _number(text: str) -> float | None:
     return float(text) if text else None
 
 
+def _error(error: Any) -> AdminError:
+    reason = _reason(error)
+    return NoAnswer(reason) if reason == LATE else AdminError(reason)
+
+
 def _reason(error: Any) -> str:
     if error.trailing_metadata():
         return str(error.details())  # the node has answered; this is its reason
-    texts = {grpc.StatusCode.UNAVAILABLE: "not reachable", grpc.StatusCode.DEADLINE_EXCEEDED: "no answer in time"}
+    texts = {grpc.StatusCode.UNAVAILABLE: "not reachable", grpc.StatusCode.DEADLINE_EXCEEDED: LATE}
     return texts.get(error.code()) or f"{error.code().name}: {error.details()}"

@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from elastickv.admin.client import AdminClient, AdminError, Member, Report
+from elastickv.admin.client import LATE, AdminClient, AdminError, Member, NoAnswer, Report
 from elastickv.pb import raftadmin_pb2 as pb
 
 POLL_SECONDS = 0.3
@@ -38,7 +38,8 @@ def ask_members(addresses: Sequence[str], timeout: float) -> list[Report]:
     first = {report["address"]: report for report in ask({address: address for address in addresses}, timeout)}
     answers = [report for report in first.values() if report["reachable"]]
     if not answers:
-        raise AdminError("; ".join(f"{address}: {report['error']}" for address, report in first.items()))
+        kind = NoAnswer if any(report["error"] == LATE for report in first.values()) else AdminError
+        raise kind("; ".join(f"{address}: {report['error']}" for address, report in first.items()))
     newest = max(answers, key=lambda report: report["configuration_index"])
     nodes = {member["id"]: member["address"] for member in newest["members"]}
     for report in answers:
@@ -69,6 +70,12 @@ def leader_of(reports: Sequence[Report]) -> Report | None:
     return max(leading, key=lambda report: report["term"], default=None)
 
 
+def stuck_members(reports: Sequence[Report]) -> dict[str, str]:
+    """Return the reason for each member that cannot catch up with the leader."""
+    leader = leader_of(reports)
+    return leader.get("cannot_catch_up", {}) if leader else {}
+
+
 def quorum_of(members: Sequence[Member]) -> int:
     """Return the size of a majority of the voters."""
     return sum(member["suffrage"] == "voter" for member in members) // 2 + 1
@@ -89,6 +96,9 @@ def summary(reports: Sequence[Report]) -> dict[str, Any]:
     cluster_ids = sorted({report["cluster_id"] for report in answers} - {""})
     # A node that was started on an empty disk answers, too, but it cannot vote.
     intact = [r["id"] for r in answers if r["members"] and not r["problem"].startswith(("amnesiac", "lost_log"))]
+    # One that cannot catch up does not help to commit entries.
+    stuck = stuck_members(reports)
+    intact = [node_id for node_id in intact if node_id not in stuck]
     working = [member for member in members if member["suffrage"] == "voter" and member["id"] in intact]
     can_lose = max(len(working) - quorum_of(members), 0)
     term = max((report["term"] for report in answers), default=0)
@@ -181,7 +191,7 @@ def problems(
         found.append(f"the leader {facts['silent_leader']} does not answer")
     elif not facts["leader"]:
         found.append("there is no leader")
-    excused = set(absent)
+    excused, stuck = set(absent), stuck_members(reports)
     for report in reports:
         node_id, address = report["id"], report["address"]
         if node_id in excused or (expected is not None and node_id not in expected):
@@ -193,6 +203,8 @@ def problems(
                 found.append(f"{address} is {report['node_id']}, not {node_id}")
             if report["problem"]:
                 found.append(f"{node_id} reports: {report['problem']}")
+            if node_id in stuck:
+                found.append(f"{node_id} cannot catch up: {stuck[node_id]}")
             if not report["cluster_id"]:
                 found.append(f"{node_id} does not belong to a cluster yet")
             if facts["leader"] and report["leader_id"] != facts["leader"]:
@@ -260,6 +272,7 @@ def wait_until_healthy(
 def table(facts: Mapping[str, Any]) -> list[str]:
     """Format a summary for operators, one line per node."""
     suffrages = {member["id"]: member["suffrage"] for member in facts["members"]}
+    stuck = stuck_members(facts["nodes"])
     rows = [["NODE", "ADDRESS", "ROLE", "TERM", "APPLIED", "LAG", "VERSION", "REMARK"]]
     for node in facts["nodes"]:
         row = [node["id"], node["address"]]
@@ -267,7 +280,8 @@ def table(facts: Mapping[str, Any]) -> list[str]:
             suffrage = suffrages.get(node["id"], "not a member")
             lag = "-" if node["lag"] is None else node["lag"]
             row += [node["state"] if suffrage == "voter" else suffrage, node["term"], node["applied_index"], lag]
-            rows.append([*map(str, row), node["version"], node["problem"]])
+            remark = node["problem"] or ("cannot catch up" if node["id"] in stuck else "")
+            rows.append([*map(str, row), node["version"], remark])
         else:
             rows.append([*row, "-", "-", "-", "-", "-", node["error"]])
     return [*columns(rows), facts["message"]]

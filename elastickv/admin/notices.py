@@ -13,7 +13,7 @@ from datetime import timedelta
 from typing import Final
 
 from elastickv.admin.client import Report
-from elastickv.admin.cluster import leader_of, upgrade_of
+from elastickv.admin.cluster import leader_of, stuck_members, upgrade_of
 
 PROBLEM, WARNING = "problem", "warning"
 
@@ -67,6 +67,29 @@ REMEDIES: Final = (
         "Delete data, or enlarge the disk. The node accepts data again without a restart.",
         "",
     ),
+    (
+        r"\S+ cannot catch up: the leader \S+ has no space for a snapshot",
+        "The leader needs free space for a copy of its data. Enlarge its disk, delete data, or transfer the leadership "
+        "to a node with more space. The member then catches up by itself.",
+        "",
+    ),
+    (
+        r"\S+ cannot catch up: it has no space for the snapshot",
+        "The member needs space for the new data beside its old data. Enlarge its disk, and it catches up by itself. "
+        "Or replace it, and delete its old data.",
+        "",
+    ),
+    (
+        r"\S+ cannot catch up: the leader \S+ cannot create a snapshot",
+        "Check the disk of the leader, or transfer the leadership to another node.",
+        "",
+    ),
+    (
+        r"\S+ cannot catch up: ",
+        "Read the log of the member, and check its disk and the network between it and the leader. It catches up by "
+        "itself when the cause is gone.",
+        "",
+    ),
     (r"\S+ reports: waiting for a majority of the ", "Start the other nodes of the new cluster.", _START),
     (r"(?P<node>\S+) reports: removed: ", "Stop the node, or add it again.", f"{PLAYBOOK}scale.yml"),
     (
@@ -118,7 +141,7 @@ def notices(reports: Sequence[Report], problems: Sequence[str], now: float) -> l
     found += _certificates(answers, now)
     leader = leader_of(reports)
     for report in answers if leader else ():
-        if (report["lag"] or 0) > LAG_ENTRIES:
+        if (report["lag"] or 0) > LAG_ENTRIES and report["id"] not in stuck_members(reports):
             text = f"{report['id']} has not applied the last {report['lag']:,} entries of the log yet"
             found.append(Notice(WARNING, text, "It catches up by itself, unless its disk or network is too slow."))
     upgrade = upgrade_of(reports)

@@ -145,6 +145,8 @@ class MemberStatus:
     connected: bool = True
     """False if this node is the leader, and has no connection to the member or has had no message from it for an
     election timeout."""
+    stuck: str = ""
+    """Why it cannot catch up; empty when it can. Only the leader knows it."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -162,6 +162,12 @@ RAFT_MEMBER_ROUND_TRIP = _declare(
 RAFT_MEMBER_REFUSED = _gauge(
     "elastickv_raft_member_refused", "1 while connections with the member are refused.", "group", "member_id", "reason"
 )
+RAFT_MEMBER_STUCK = _gauge(
+    "elastickv_raft_member_stuck",
+    "1 while the member cannot catch up (leader only). `elastickv status` says why.",
+    "group",
+    "member_id",
+)
 RAFT_NUM_PEERS = _gauge("elastickv_raft_num_peers", "Voters other than this node.", "group")
 RAFT_TERM = _gauge("elastickv_raft_term", "Current term.", "group")
 RAFT_COMMIT_INDEX = _gauge("elastickv_raft_commit_index", "Last entry known to be committed.", "group")
@@ -282,10 +288,12 @@ STORAGE_MEMTABLE_BYTES = _gauge(
 STORAGE_STATE_BYTES = _gauge("elastickv_storage_state_bytes", "Size of the state on disk.", "group")
 STORAGE_LOG_BYTES = _gauge("elastickv_storage_log_bytes", "Size of the Raft log on disk.", "group")
 STORAGE_FREE_BYTES = _gauge(
-    "elastickv_storage_free_bytes", "Disk space for further data, including what the node's files can reuse.", "group"
+    "elastickv_storage_free_bytes",
+    "Space for further data on the fullest file system, including what the node's files can reuse.",
+    "group",
 )
 STORAGE_DISK_BYTES = _gauge(
-    "elastickv_storage_disk_bytes", "Size of the file system that contains the data directory.", "group"
+    "elastickv_storage_disk_bytes", "Size of the fullest file system of the data directory.", "group"
 )
 BACKUP_VERIFIED = _gauge(
     "elastickv_backup_verified_timestamp_seconds",

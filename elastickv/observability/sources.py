@@ -55,6 +55,8 @@ class ClusterPoints:
                 yield m.RAFT_MEMBER_MATCH_INDEX(member.match_index, group, member.id)
             if member.id != status.node_id:
                 yield m.RAFT_MEMBER_LAST_CONTACT(_or_never(member.last_contact_seconds), group, member.id)
+            if member.stuck:
+                yield m.RAFT_MEMBER_STUCK(1, group, member.id)
             if member.refused:
                 yield m.RAFT_MEMBER_REFUSED(1, group, member.id, member.refused)
         yield m.RAFT_TERM(status.term, group)

@@ -61,6 +61,7 @@ class GroupControl:
             Role.CANDIDATE: "candidate",
             Role.LEADER: "leader",
         }[status.role]
+        stuck = group.stragglers.reasons if is_leader else {}
         members = []
         for member in replica.peers.members.values():
             progress = status.progress.get(member.id)
@@ -80,6 +81,7 @@ class GroupControl:
                     last_contact_seconds=0.0 if own else now - heard[member.id] if member.id in heard else None,
                     refused=refusal.code if refusal is not None else "",
                     connected=own or not is_leader or (answers and group.transport.connected(member.id)),
+                    stuck=stuck.get(member.id, ""),
                 )
             )
         if is_leader:
@@ -131,6 +133,7 @@ class GroupControl:
                 "transferring_to": status.transferring,
                 "disk_free_bytes": str(free),
                 "disk_bytes": str(total),
+                **{f"cannot_catch_up.{member}": reason for member, reason in stuck.items()},
                 **self._facts(),
             },
         )
@@ -280,7 +283,7 @@ class GroupControl:
             return refusal.reason
         if member is not None and node_id not in peers.identities:
             return f"no node has answered as {node_id} at {member.address}"
-        return ""
+        return self._group.stragglers.reasons.get(node_id, "")
 
     async def promote_learner(
         self, node_id: str, previous_index: int, *, min_applied_index: int = 0, timeout: float | None = None
@@ -386,6 +389,8 @@ class GroupControl:
         progress = status.progress.get(target)
         if progress is None or not replica.answers(target):
             return f"{target} does not answer"
+        if reason := self._group.stragglers.reasons.get(target):
+            return f"{target} cannot catch up: {reason}"
         lag = status.last_index - progress.match
         if max_lag is not None and lag > max_lag:
             return f"{target} lags {lag} entries behind, more than {max_lag}"

@@ -45,6 +45,7 @@ from elastickv.runtime.read_rounds import ReadRounds
 from elastickv.runtime.replica import Replica
 from elastickv.runtime.round_trips import RoundTrips
 from elastickv.runtime.snapshots import Snapshots
+from elastickv.runtime.stragglers import Stragglers
 from elastickv.runtime.waiting import Waiting
 from elastickv.storage.codec import decode_conf_change
 from elastickv.storage.log_writer import LogWriter
@@ -94,6 +95,7 @@ class Group:
         self.flushing = Flushing(replica, self.executor, self.writer, threads)
         self.snapshots = Snapshots(replica, self.flushing, transport, self.process_ready, self._snapshot_installed)
         self.disk_faults = DiskFaults(replica, self.writer, self.flushing, self.schedule_processing)
+        self.stragglers = Stragglers(replica, self.snapshots)
         self._acknowledged = Acknowledged(replica, self.executor)
         self._elections = ElectionLog(replica)
         self.round_trips = RoundTrips()
@@ -197,6 +199,7 @@ class Group:
             self._checked_at = now
             self.executor.check_deadlines()
             self.rounds.expire()
+            self.stragglers.check(now)
             if self.executor.serving:
                 replica.clock.follow_majority(replica.peers.voters)
             replica.clock.check()

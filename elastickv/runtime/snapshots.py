@@ -3,6 +3,8 @@
 A snapshot is a compact copy of the engine at one applied index. It is only created when a follower or an administrator
 needs it, because a restart uses the engine itself. To install a snapshot, the group pauses, waits for the flusher,
 replaces the state atomically and restarts the log after the snapshot. `Replica` completes this after a crash.
+
+A copy is only begun when it fits. Copies and transfers that have failed are repeated after longer and longer pauses.
 """
 
 from __future__ import annotations
@@ -10,12 +12,14 @@ from __future__ import annotations
 import asyncio
 import logging
 import shutil
-from collections.abc import Callable
+from collections.abc import Callable, Collection
+from dataclasses import dataclass
 from pathlib import Path
 
 from elastickv.errors import Fault, KvError
 from elastickv.raft.ready import Ready
 from elastickv.raft.types import Message, NodeId, SnapshotMeta
+from elastickv.runtime.disk_space import measure
 from elastickv.runtime.flushing import Flushing
 from elastickv.runtime.replica import Replica
 from elastickv.storage.snapshot_file import SnapshotStore, install
@@ -25,6 +29,30 @@ _log = logging.getLogger(__name__)
 
 _KEEP_SECONDS = 60.0
 """An unused snapshot is deleted after this time."""
+_FIRST_PAUSE_SECONDS = 0.25
+_LONGEST_SEND_PAUSE_SECONDS = 8.0
+_LONGEST_COPY_PAUSE_SECONDS = 60.0
+_SPACE_PAUSE_SECONDS = 1.0
+_USUAL_ATTEMPTS = 2
+"""A member that restarts during a transfer needs a second one."""
+
+
+class _NoSpace(KvError):
+    """A copy was not begun, because it would not fit."""
+
+
+@dataclass(slots=True)
+class _Attempts:
+    """The transfers to a member since it last followed the log."""
+
+    count: int = 0
+    failure: str = ""
+    """Why the last one has failed; empty when it has succeeded."""
+    ended_at: float = 0.0
+
+
+def _pause(attempts: int, longest: float) -> float:
+    return min(_FIRST_PAUSE_SECONDS * (1 << min(attempts - 1, 16)), longest)
 
 
 class Snapshots:
@@ -51,6 +79,9 @@ class Snapshots:
         self._arrived: dict[tuple[int, int], Path] = {}
         self._installing: asyncio.Task[None] | None = None
         self._retry_at = 0.0
+        self._failed_copies = 0
+        self._copy_failure = ""
+        self._attempts: dict[NodeId, _Attempts] = {}
         self.installed = 0
         self.sent = 0
         self.store.prune(keep=0)
@@ -68,6 +99,31 @@ class Snapshots:
         self.meta = None
         self._replica.log.set_snapshot(None)
         self.store.prune(keep=0)
+
+    # members that need a snapshot
+
+    def obstacle(self, peer: NodeId) -> str:
+        """Return why a member that needs a snapshot does not get one; empty when no reason is known."""
+        attempts = self._attempts.get(peer, _Attempts())
+        if self._copy_failure and peer not in self._sending:
+            return self._copy_failure
+        if attempts.failure and attempts.count >= _USUAL_ATTEMPTS:
+            return attempts.failure
+        if attempts.count > _USUAL_ATTEMPTS and peer in self._sending:
+            return f"it needs a snapshot again after {attempts.count} transfers"
+        return ""
+
+    def under_way(self, peer: NodeId, now: float) -> bool:
+        """Report whether a snapshot is being created, or sent to this member, or may still be being installed."""
+        attempts = self._attempts.get(peer)
+        installing = attempts is not None and not attempts.failure and now - attempts.ended_at < _KEEP_SECONDS
+        return installing or peer in self._sending or self._making is not None
+
+    def needed_by(self, peers: Collection[NodeId]) -> None:
+        """Forget the failures of all members but these, which do not follow the log yet."""
+        self._attempts = {peer: attempts for peer, attempts in self._attempts.items() if peer in peers}
+        if not peers:
+            self._copy_failure = ""
 
     # creating
 
@@ -88,6 +144,7 @@ class Snapshots:
 
     async def _make(self) -> SnapshotMeta:
         replica = self._replica
+        self._require_space()
         await self._flushing.flush()
         snapshot = await asyncio.to_thread(self.store.create, replica.engine, cluster_id=replica.data_dir.cluster_id)
         meta = snapshot.meta
@@ -98,18 +155,51 @@ class Snapshots:
         _log.info("created a snapshot", extra={"index": meta.index, "term": meta.term})
         return meta
 
+    def _require_space(self) -> None:
+        replica = self._replica
+        if replica.paused or (self.meta is not None and self.meta.index == replica.machine.index):
+            return  # there is nothing to copy, or the state is being replaced
+        needed = replica.engine.used_bytes() + replica.view.unflushed_bytes
+        available = measure(replica).for_copy
+        if needed > available:
+            raise _NoSpace(
+                Fault.DISK_FULL,
+                f"no space for a snapshot: {needed / 2**20:.0f} MiB are needed in {self.store.directory}, "
+                f"and {available >> 20} MiB are free beyond the reserve",
+            )
+
     def _made(self, task: asyncio.Task[SnapshotMeta]) -> None:
         self._making = None
-        if not task.cancelled() and (error := task.exception()) is not None:
-            self._retry_at = self._replica.clock.monotonic() + 1.0
+        if task.cancelled():
+            return
+        error = task.exception()
+        if error is None:
+            self._failed_copies, self._copy_failure = 0, ""
+            return
+        replica = self._replica
+        replica.log.snapshot_wanted = False  # the core asks again if it still needs one
+        if not self._copy_failure or not isinstance(error, _NoSpace):
             _log.error("a snapshot could not be created: %s", error)
+        if isinstance(error, _NoSpace):
+            self._copy_failure = f"the leader {replica.settings.node_id} has {error}"
+            pause = _SPACE_PAUSE_SECONDS
+        else:
+            self._copy_failure = f"the leader {replica.settings.node_id} cannot create a snapshot: {error}"
+            self._failed_copies += 1
+            pause = _pause(self._failed_copies, _LONGEST_COPY_PAUSE_SECONDS)
+        self._retry_at = replica.clock.monotonic() + pause
 
     # sending
 
     def send(self, message: Message) -> None:
         """Send the snapshot that the message names to the follower `message.to`."""
         replica = self._replica
-        if message.snapshot is None or self.meta is None or message.snapshot.index != self.meta.index:
+        last = self._attempts.get(message.to)
+        # Each transfer begins by reading the whole snapshot, for its checksum.
+        too_soon = last is not None and replica.clock.monotonic() < last.ended_at + _pause(
+            last.count, _LONGEST_SEND_PAUSE_SECONDS
+        )
+        if too_soon or message.snapshot is None or self.meta is None or message.snapshot.index != self.meta.index:
             replica.node.report_snapshot(message.to, False)
             return
         assert self._directory is not None
@@ -119,7 +209,15 @@ class Snapshots:
 
         def done(ok: bool) -> None:
             self._sending.pop(peer, None)
-            self._used_at = replica.clock.monotonic()
+            attempts = self._attempts.setdefault(peer, _Attempts())
+            attempts.count += 1
+            attempts.ended_at = replica.clock.monotonic()
+            attempts.failure = (
+                "" if ok else self._transport.snapshot_failure(peer) or "the transfer of the snapshot failed"
+            )
+            if ok or attempts.count <= _USUAL_ATTEMPTS:
+                # The log is not truncated beyond a snapshot, so failures must not keep one for ever.
+                self._used_at = attempts.ended_at
             self.sent += ok
             if not replica.stopping:
                 replica.node.report_snapshot(peer, ok)

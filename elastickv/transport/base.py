@@ -146,6 +146,10 @@ class PeerTransport(Protocol):
         """
         ...
 
+    def snapshot_failure(self, node_id: NodeId) -> str:
+        """Return why the last snapshot for this node was not delivered; empty when it was, or when that is unknown."""
+        ...
+
     def connected(self, node_id: NodeId) -> bool:
         """Report whether there is a stream with the node."""
         ...

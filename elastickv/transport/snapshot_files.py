@@ -173,7 +173,9 @@ class IncomingFiles:
         free = shutil.disk_usage(self._root).free
         if missing + self._reserve_bytes > free:
             raise OSError(
-                errno.ENOSPC, f"{missing} bytes are needed, {free} are free, {self._reserve_bytes} are reserved"
+                errno.ENOSPC,
+                f"{missing / 2**20:.0f} MiB are needed, {free >> 20} MiB are free, "
+                f"{self._reserve_bytes >> 20} MiB are reserved",
             )
         self._file = 0
         self._offset = 0

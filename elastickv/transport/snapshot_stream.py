@@ -44,6 +44,10 @@ class _Broken(Exception):
     """This attempt has failed, but another one may succeed."""
 
 
+class _Refused(Exception):
+    """The receiver does not take the snapshot."""
+
+
 class SnapshotSender:
     """Sends snapshots, at most one at a time to each node."""
 
@@ -53,6 +57,8 @@ class SnapshotSender:
         self._random = random
         self._transfers: dict[NodeId, asyncio.Task[bool]] = {}
         self._tasks: set[asyncio.Task[bool]] = set()
+        self.failures: dict[NodeId, str] = {}
+        """Why the last transfer to a node has failed."""
 
     def send(
         self, message: Message, meta: SnapshotMeta, directory: Path, address: str, done: Callable[[bool], None]
@@ -77,6 +83,7 @@ class SnapshotSender:
         error = task.exception()
         if error is not None:
             logger.error("the snapshot for %s could not be sent", message.to, exc_info=error)
+            self.failures[message.to] = f"the snapshot could not be sent: {error}"
         done(error is None and task.result())
 
     def cancel(self, node_id: NodeId) -> None:
@@ -94,6 +101,7 @@ class SnapshotSender:
     async def _send(self, message: Message, directory: Path, address: str, older: asyncio.Task[bool] | None) -> bool:
         if older is not None:
             await asyncio.wait((older,))
+        self.failures.pop(message.to, None)
         files = snapshot_files.OutgoingFiles(directory)
         try:
             await snapshot_files.on_thread(files.stop, files.scan)
@@ -103,11 +111,17 @@ class SnapshotSender:
             while attempts < self._settings.snapshot_attempts:
                 attempt = _Attempt(message, files, self._inbox, self._settings)
                 try:
-                    return await attempt.run(address)
+                    await attempt.run(address)
+                    self.failures.pop(message.to, None)
+                    return True
+                except _Refused as refusal:
+                    logger.warning("no snapshot can be sent to %s: %s", message.to, refusal)
+                    self.failures[message.to] = str(refusal)
+                    return False
                 except (_Broken, *STREAM_ERRORS) as error:
-                    logger.info(
-                        "sending a snapshot to %s was interrupted: %s", message.to, error or type(error).__name__
-                    )
+                    reason = str(error) or type(error).__name__
+                    logger.info("sending a snapshot to %s was interrupted: %s", message.to, reason)
+                    self.failures[message.to] = f"the transfer of the snapshot was interrupted: {reason}"
                 # Only data that the receiver has kept counts as progress. So this loop ends even if the checksum of a
                 # file never matches.
                 if attempt.resumed_at > best:
@@ -132,28 +146,29 @@ class _Attempt:
         self.resumed_at = -1
         """How many bytes the receiver had when this attempt began."""
 
-    async def run(self, address: str) -> bool:
-        """Send the snapshot. Return False when the receiver refuses it. Raises when another attempt may succeed."""
+    async def run(self, address: str) -> None:
+        """Send the snapshot. Raises _Refused, and other errors when another attempt may succeed."""
         stream = await connect(address, self._settings)
         stream.allow_pauses(self._settings.snapshot_idle_seconds)
         try:
             async with asyncio.timeout(self._settings.connect_seconds):
                 await stream.write(SNAPSHOT)
                 if await shake_hands(stream, handshake.call(self._inbox, self._message.to, stream.is_node)) is None:
-                    return False
+                    raise _Refused("the connection for the snapshot was refused")
             async with asyncio.timeout(self._settings.snapshot_idle_seconds):
                 await stream.write(wire.write_snapshot_begin(self._message, self._files.files))
                 answer = await self._read(stream)
             if isinstance(answer, wire.SnapshotEnd):
-                return self._verdict(answer)
+                _check_end(answer)
+                return
             if len(answer.offsets) != len(self._files.files):
                 raise wire.WireError("the receiver answered with a wrong number of files")
             self.resumed_at = sum(answer.offsets)
-            return await self._send_from(stream, answer.offsets)
+            await self._send_from(stream, answer.offsets)
         finally:
             stream.close()
 
-    async def _send_from(self, stream: PacketStream, offsets: tuple[int, ...]) -> bool:
+    async def _send_from(self, stream: PacketStream, offsets: tuple[int, ...]) -> None:
         idle_seconds = self._settings.snapshot_idle_seconds
         verdict = asyncio.create_task(self._read(stream))
         try:
@@ -177,7 +192,7 @@ class _Attempt:
                 answer = await verdict
             if not isinstance(answer, wire.SnapshotEnd):
                 raise wire.WireError("the receiver did not send a SnapshotEnd")
-            return self._verdict(answer)
+            _check_end(answer)
         finally:
             verdict.cancel()
             await asyncio.gather(verdict, return_exceptions=True)
@@ -191,13 +206,16 @@ class _Attempt:
             raise wire.WireError("the receiver sent an unexpected packet")
         return answer
 
-    def _verdict(self, end: wire.SnapshotEnd) -> bool:
-        if end.ok:
-            return True
-        if end.retry:
-            raise _Broken(end.reason)
-        logger.warning("%s refused the snapshot: %s (%s)", self._message.to, end.reason, end.code)
-        return False
+
+def _check_end(end: wire.SnapshotEnd) -> None:
+    """Raise unless the receiver has the snapshot."""
+    if end.ok:
+        return
+    if end.retry:
+        raise _Broken(end.reason)
+    if end.code == DISK_FULL:
+        raise _Refused(f"it has no space for the snapshot: {end.reason}")
+    raise _Refused(f"it has refused the snapshot: {end.reason} ({end.code})")
 
 
 @dataclass(eq=False, slots=True)

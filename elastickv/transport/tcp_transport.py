@@ -109,6 +109,9 @@ class TcpTransport:
             return
         running.sender.send(message, meta, directory, member.address, done)
 
+    def snapshot_failure(self, node_id: NodeId) -> str:
+        return self._running.sender.failures.get(node_id, "") if self._running is not None else ""
+
     async def probe(self, address: str, timeout: float) -> Hello | None:
         return await peer_client.probe(address, timeout, self.settings)
 

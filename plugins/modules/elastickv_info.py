@@ -73,7 +73,7 @@ members: {description: The members (id, address, suffrage)., type: list, element
 quorum: {description: The number of voters in a majority., type: int, returned: always}
 can_lose: {description: How many more voters may fail., type: int, returned: always}
 answering: {description: IDs of the nodes that answered., type: list, elements: str, returned: always}
-intact: {description: IDs of the nodes that answered and have their data., type: list, elements: str, returned: always}
+intact: {description: IDs of the nodes that have their data and keep up., type: list, elements: str, returned: always}
 silent: {description: IDs of the nodes that did not answer., type: list, elements: str, returned: always}
 problems: {description: Why the cluster is not healthy., type: list, elements: str, returned: always}
 nodes:

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from elastickv.admin.cluster import problems
+from elastickv.admin.cluster import problems, summary, table
 from elastickv.admin.notices import PROBLEM, WARNING, notice, notices
 from elastickv.config import WITHOUT_TLS
 from tests.admin.test_cluster import report, silent, three
@@ -25,6 +25,25 @@ def texts(**changes: Any) -> list[tuple[str, str]]:
 
 def test_a_healthy_cluster_needs_no_attention() -> None:
     assert texts(n1=report("n1", backup_verified=NOW - DAY, certificate_expires=NOW + 30 * DAY)) == []
+
+
+@pytest.mark.parametrize(
+    ("reason", "remedy"),
+    [
+        ("the leader n1 has no space for a snapshot: 57 MiB are needed", "The leader needs free space"),
+        ("the leader n1 cannot create a snapshot: Input/output error", "Check the disk of the leader"),
+        ("it has no space for the snapshot: 57 MiB are needed", "The member needs space"),
+        ("it has acknowledged no entry for 12 s", "Read the log of the member"),
+    ],
+)
+def test_a_member_that_cannot_catch_up(reason: str, remedy: str) -> None:
+    reports = three(n1=report("n1", cannot_catch_up={"n3": reason}), n3=report("n3", lag=20_000))
+    (found,) = notices(reports, problems(reports), NOW)
+    assert (found.level, found.text) == (PROBLEM, f"n3 cannot catch up: {reason}")
+    assert found.remedy.startswith(remedy)
+    facts = summary(reports)
+    assert (facts["can_lose"], facts["intact"]) == (0, ["n1", "n2"])
+    assert table(facts)[3].endswith("cannot catch up")
 
 
 def test_a_dead_node() -> None:

@@ -359,6 +359,9 @@ class InMemoryTransport:
         self._transfers[message.to] = transfer
         self.network.call_later(0.0, transfer.begin)
 
+    def snapshot_failure(self, node_id: NodeId) -> str:
+        return ""
+
     async def probe(self, address: str, timeout: float) -> Hello | None:
         found = self.network.find(address, self)
         return None if found is None or found.inbox is None else found.inbox.hello()

@@ -33,6 +33,9 @@ class SilentTransport:
     ) -> None:
         done(False)
 
+    def snapshot_failure(self, node_id: NodeId) -> str:
+        return ""
+
     async def probe(self, address: str, timeout: float) -> Hello | None:
         return None
 
