@@ -105,7 +105,8 @@ def about_machines(figures: Mapping[str, Mapping[str, Any]]) -> Iterator[Notice]
                 yield Notice(WARNING, text, "Its network is slow, or its machine is busy with something else.")
         total, free = node["memory_bytes"], node["memory_free_bytes"]
         if free < FREE_MEMORY * total:
-            text = f"the machine of {node_id} has only {free / 1e6:,.0f} MB of free memory"
+            where = "container" if node.get("memory_limited") else "machine"
+            text = f"the {where} of {node_id} has only {free / 1e6:,.0f} MB of free memory"
             yield Notice(WARNING, text, "Find out what uses it, or add memory. Otherwise Linux may end the node.")
         if (used := busy(node)) > BUSY_CORE:
             yield Notice(

@@ -19,6 +19,7 @@ import orjson
 
 from elastickv.kv.ports import ClusterControl
 from elastickv.observability.durations import Durations
+from elastickv.observability.memory import memory
 from elastickv.pb import console_pb2 as pb
 from elastickv.redis_api.commands.info import resident_bytes
 from elastickv.redis_api.execution.monitor import KeySample
@@ -134,10 +135,9 @@ class NodeFigures:
 
 
 def _memory() -> dict[str, int]:
-    """Return the memory of the machine, and how much of it is available."""
-    with open("/proc/meminfo", encoding="ascii") as file:
-        kilobytes = {line.split()[0]: int(line.split()[1]) for line in file}
-    return {"memory_bytes": 1024 * kilobytes["MemTotal:"], "memory_free_bytes": 1024 * kilobytes["MemAvailable:"]}
+    """Return the memory of the machine or the container, and how much of it is available."""
+    total, available, limited = memory()
+    return {"memory_bytes": total, "memory_free_bytes": available, "memory_limited": limited}
 
 
 def _text(data: bytes) -> str:

@@ -53,6 +53,7 @@ def test_different_releases() -> None:
         ({"log_sync_p99": 0.25}, "the disk of n1 is slow: 1 % of the writes to its log took more than 250 ms"),
         ({"round_trip_p99": {"n2": 0.3}}, "n2 answered 1 % of the heartbeats after more than 300 ms"),
         ({"memory_free_bytes": 5e8}, "the machine of n1 has only 500 MB of free memory"),
+        ({"memory_free_bytes": 5e8, "memory_limited": True}, "the container of n1 has only 500 MB of free memory"),
         (
             {"samples": [[0, "", 1, "", 9.0, {}], [2000, "", 1, "", 1.9, {}]]},
             "n1 uses 95 % of a processor core, and cannot use much more",

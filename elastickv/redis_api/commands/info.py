@@ -15,6 +15,7 @@ import sys
 from collections.abc import Callable, Iterator
 from typing import Final
 
+from elastickv.observability.memory import total_memory
 from elastickv.redis_api.codecs.replies import Verbatim
 from elastickv.redis_api.commands.server import redis_address, replicas
 from elastickv.redis_api.execution.session import Call
@@ -67,7 +68,7 @@ def peak_bytes() -> int:
 
 
 def total_bytes() -> int:
-    return os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+    return total_memory()
 
 
 def _server(call: Call) -> Lines:
