@@ -71,6 +71,7 @@ class Forwarder:
             ("grpc.max_send_message_length", max_message_bytes),
             ("grpc.max_receive_message_length", max_message_bytes),
             ("grpc.enable_retries", 0),
+            ("grpc.enable_http_proxy", 0),  # else gRPC would obey http_proxy and similar variables
             # By default gRPC would wait for up to two minutes until it tries to connect to a restarted leader again.
             ("grpc.initial_reconnect_backoff_ms", 100),
             ("grpc.min_reconnect_backoff_ms", 100),

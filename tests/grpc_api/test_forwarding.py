@@ -54,6 +54,15 @@ def closed_port() -> int:
         return int(probe.getsockname()[1])
 
 
+@pytest.mark.parametrize("variable", ["http_proxy", "https_proxy", "grpc_proxy"])
+async def test_proxy_variables_are_ignored(follower: Node, monkeypatch: pytest.MonkeyPatch, variable: str) -> None:
+    await follower.call("RaftAdmin/Status")  # the test's own channel connects without the proxy
+    monkeypatch.setenv(variable, f"http://127.0.0.1:{closed_port()}")
+    for name in ("no_proxy", "no_grpc_proxy"):
+        monkeypatch.delenv(name, raising=False)
+    assert (await follower.call("RawKV/RawPut", key=b"k", value=b"v")).success
+
+
 async def test_every_call_works_on_a_follower(leader: Node, follower: Node) -> None:
     put = await follower.call("RawKV/RawPut", key=b"k", value=b"v" * 1_000_000)
     assert (put.success, put.commit_index) == (True, 90)

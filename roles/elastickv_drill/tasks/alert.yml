@@ -3,6 +3,7 @@
 - name: Wait for Prometheus
   ansible.builtin.uri:
     url: "http://{{ _elastickv_drill_prometheus }}/api/v1/rules?type=alert"
+    use_proxy: false
   register: __elastickv_drill_rules
   until: >-
     __elastickv_drill_rules.json is defined

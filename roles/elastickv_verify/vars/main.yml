@@ -5,8 +5,10 @@ _elastickv_verify_where: "{{ [] if elastickv_verify_host else ['docker', 'exec',
 _elastickv_verify_certificates: >-
   {{ ['--cacert', elastickv_tls_authority ~ '/ca.crt'] if elastickv_verify_host else
   ['--cacert', '/run/tls/ca.crt', '--cert', '/run/tls/node.crt', '--key', '/run/tls/node.key'] }}
+# Without NO_PROXY, newer releases of grpcurl would connect through HTTPS_PROXY.
 _elastickv_verify_grpcurl: >-
-  {{ _elastickv_verify_where + [elastickv_verify_grpcurl] + (_elastickv_verify_certificates if _elastickv_tls_mode != 'off' else ['-plaintext']) }}
+  {{ _elastickv_verify_where + ['env', 'NO_PROXY=*', elastickv_verify_grpcurl]
+  + (_elastickv_verify_certificates if _elastickv_tls_mode != 'off' else ['-plaintext']) }}
 _elastickv_verify_redis_cli: "{{ [elastickv_verify_redis_cli] + (['--tls'] + _elastickv_verify_certificates if _elastickv_tls_mode != 'off' else []) }}"
 # The password comes from stdin, so that neither a process list nor -vvv shows it.
 _elastickv_verify_redis: >-
