@@ -86,7 +86,6 @@ class Console:
             "slow-log": self._slow_log,
             "hot-keys": self._hot_keys,
             "redis": self._redis,
-            "access-key": self._access_key,
             "dynamodb": self._dynamodb,
             "transfer": self._transfer,
             "drill": self._drill,
@@ -138,6 +137,8 @@ class Console:
             if name == "logout":
                 self._sessions.log_out(session)
                 return _json({})
+            if name == "access-key":
+                return await self._access_key(session, parameters, request)
             method = self._methods.get(name)
             if method is None:
                 raise ApiError("there is no such request", HTTPStatus.NOT_FOUND)
@@ -160,6 +161,9 @@ class Console:
 
     async def _log_in(self, request: Request, parameters: Mapping[str, Any]) -> Answer:
         cookie = await self._sessions.log_in(request, str(parameters["user"]), str(parameters["password"]))
+        return self._with_cookie(request, cookie)
+
+    def _with_cookie(self, request: Request, cookie: str) -> Answer:
         flags = f"Path={PATH}; HttpOnly; SameSite=Strict" + ("; Secure" if request.secure else "")
         answer = _json({})
         return Answer(
@@ -178,7 +182,7 @@ class Console:
         state["newest_report"] = self._newest_report
         state["user"] = {
             "name": session.user,
-            "can_log_out": bool(session.secret),
+            "can_log_out": bool(session.secret or session.access_key),
             "may": {
                 "info": session.may("info"),
                 "slow_log": session.may("slowlog", "get"),
@@ -213,7 +217,7 @@ class Console:
             raise ApiError(str(first))
         return list(map(_readable, replies))
 
-    async def _access_key(self, session: Session, parameters: Mapping[str, Any], request: Request) -> object:
+    async def _access_key(self, session: Session, parameters: Mapping[str, Any], request: Request) -> Answer:
         """Use this access key for DynamoDB tables from now on, if it is valid."""
         key = AccessKey(str(parameters["id"]), str(parameters["secret"]))
         try:
@@ -222,8 +226,9 @@ class Console:
             raise
         except DynamoError:
             pass  # the key is valid, but has no permission for this operation
+        session, cookie = self._sessions.own(request, session)
         session.access_key = key
-        return {}
+        return self._with_cookie(request, cookie) if cookie else _json({})
 
     async def _dynamodb(self, session: Session, parameters: Mapping[str, Any], request: Request) -> object:
         operation = parameters["operation"]

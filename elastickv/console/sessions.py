@@ -54,6 +54,8 @@ class Session:
     used_at: float
     access_key: AccessKey | None = None
     """For the DynamoDB tables, if they need one."""
+    shared: bool = False
+    """It serves all clients that have no cookie and need no login."""
 
     @property
     def user(self) -> str:
@@ -73,7 +75,8 @@ class Sessions:
         self._clock = clock
         self._token = token
         self._sessions: dict[str, Session] = {}
-        """By cookie, the one that was used last at the end. The session of clients that need no cookie has none."""
+        """By cookie, the one that was used last at the end. Clients that need no login share the session "",
+        which holds nothing of any of them (`own`)."""
         self._failures: dict[str, list[float]] = {}
         """The times of wrong passwords, by the network of the client."""
         self.cookie = f"elastickv-{hub.state.facts.id.encode().hex()}"
@@ -96,15 +99,31 @@ class Sessions:
             session.link.close()
             del self._sessions[name]
             session = None
+        if not (session is not None and session.secret) and not _is_local(request):
+            return None
         if session is None:
-            if self.needed or not _is_local(request):
+            if self.needed:
                 return None
             name = ""
-            session = self._sessions.get(name) or Session(RedisLink(self._hub, request.client), b"", now)
+            session = self._sessions.get(name) or Session(RedisLink(self._hub, request.client), b"", now, shared=True)
         session.used_at = now
         session.link.session.last_active_at = perf_counter_ns()  # CONFIG SET timeout does not apply to it
         self._sessions[name] = self._sessions.pop(name, session)
         return session
+
+    def own(self, request: Request, session: Session) -> tuple[Session, str]:
+        """Return a session that only this client uses, and its cookie if it is new."""
+        if not session.shared:
+            return session, ""
+        session = Session(RedisLink(self._hub, request.client), b"", self._clock.monotonic())
+        return session, self._add(session)
+
+    def _add(self, session: Session) -> str:
+        cookie = secrets.token_urlsafe(32)
+        self._sessions[cookie] = session
+        if len(self._sessions) > MOST_SESSIONS:
+            self._sessions.pop(next(iter(self._sessions))).link.close()
+        return cookie
 
     def _is_valid(self, session: Session) -> bool:
         user = session.link.session.user
@@ -140,11 +159,7 @@ class Sessions:
             except BaseException:  # also when the request is cancelled at its deadline
                 link.close()
                 raise
-        cookie = secrets.token_urlsafe(32)
-        self._sessions[cookie] = Session(link, secret, self._clock.monotonic())
-        if len(self._sessions) > MOST_SESSIONS:
-            self._sessions.pop(next(iter(self._sessions))).link.close()
-        return cookie
+        return self._add(Session(link, secret, self._clock.monotonic()))
 
     async def _authenticate(self, link: RedisLink, name: bytes, password: bytes, local: bool) -> bytes:
         """Return the secret of the session. Raises Refused."""
@@ -167,6 +182,8 @@ class Sessions:
                 raise Refused("The password is wrong.")
 
     def log_out(self, session: Session) -> None:
+        if session.shared:
+            return
         for name in [name for name, one in self._sessions.items() if one is session]:
             del self._sessions[name]
         session.link.close()

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from elastickv.console import server
-from tests.console.conftest import Browser
+from tests.console.conftest import Browser, Open
 
 STATIC = Path(server.__file__).parent / "static"
 
@@ -114,6 +114,20 @@ async def test_dynamodb_tables_with_an_access_key(browser: Browser) -> None:
     assert await browser.post("access-key", id="AKIB", secret="s3cret") == wrong
     assert await browser.post("access-key", id="AKIA", secret="s3cret") == (200, {})
     assert await browser.post("dynamodb", operation="ListTables", request={}) == (200, {"TableNames": []})
+
+
+async def test_without_a_login_an_access_key_is_only_for_the_browser_that_has_entered_it(open_console: Open) -> None:
+    from elastickv.dynamodb_api.http.signing import Credentials
+
+    browser = await open_console("")
+    browser.dynamo.use_credentials({"AKIA": Credentials("s3cret")})
+    assert await browser.post("access-key", id="AKIA", secret="s3cret") == (200, {})
+    assert await browser.post("dynamodb", operation="ListTables", request={}) == (200, {"TableNames": []})
+    browser.headers["host"] = "other.example:9090"
+    assert (await browser.post("dynamodb", operation="ListTables", request={}))[0] == 401
+    browser.headers |= {"host": "localhost:9090", "cookie": ""}
+    answer = await browser.post("dynamodb", operation="ListTables", request={})
+    assert answer == (400, {"error": "An access key is needed.", "access_key": True})
 
 
 @pytest.mark.parametrize("body", [b"[]", b"{", b"1"])

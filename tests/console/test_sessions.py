@@ -126,6 +126,7 @@ async def test_without_password_and_token_only_local_addresses_work(
 ) -> None:
     """A page of another site could give its own name the address 127.0.0.1 (DNS rebinding)."""
     browser = await open_console("")
+    assert await logged_in(browser), "an earlier visit must not end the check"
     browser.headers["host"] = host
     assert await logged_in(browser) is expected
     assert (await browser.post("login", user="", password=""))[0] == (200 if expected else 403)
