@@ -149,7 +149,7 @@ class Access:
             "'authorization: Bearer <secret>' with the cluster_secret from identity.json in a member's data directory",
         )
 
-    def record(self, path: str, request: Message, context: Context) -> None:
+    def record(self, path: str, request: Message, context: Context, outcome: str = "") -> None:
         """Write administration to the audit log, without secrets."""
         if path in ADMINISTRATION and not getattr(request, "dry_run", False):
             details = MessageToDict(request, preserving_proto_field_name=True)
@@ -163,7 +163,8 @@ class Access:
                 role = "admin"
             peer = context.peer()
             names = ", ".join(self._certificate(peer).names)
-            audit.record(path.rpartition("/")[2], details, client=self._client(peer), role=role, certificate=names)
+            action = path.rpartition("/")[2]
+            audit.record(action, details, client=self._client(peer), role=role, certificate=names, outcome=outcome)
 
     def _knows_secret(self, path: str, context: Context) -> bool:
         secret = self._secret()

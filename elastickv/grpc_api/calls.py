@@ -89,7 +89,7 @@ async def allow(path: str, context: Context) -> None:
 
 
 Performed = Callable[[str, Message, Context], None]
-"""Called with the path and request of a call that succeeded."""
+"""Called with the path and request of a call that succeeded, or of a stream that begins."""
 
 
 def forget(path: str, request: Message, context: Context) -> None:
@@ -108,13 +108,16 @@ def service(
     *,
     authorize: Authorize = allow,
     performed: Performed = forget,
+    interrupted: Performed = forget,
 ) -> grpc.GenericRpcHandler[Any, Any]:
-    """Create the handlers of a service. Raises ValueError unless `methods` has exactly the service's RPCs."""
+    """Create the handlers of a service. Raises ValueError unless `methods` has exactly the service's RPCs.
+
+    `interrupted` is called instead of `performed` for a call that may or may not take effect."""
     difference = methods.keys() ^ set(descriptor.methods_by_name)
     if difference:
         raise ValueError(f"{descriptor.full_name}: RPCs and methods differ in {sorted(difference)}")
     handlers = {
-        name: _handler(descriptor.methods_by_name[name], run, limit, finished, authorize, performed)
+        name: _handler(descriptor.methods_by_name[name], run, limit, finished, authorize, performed, interrupted)
         for name, run in methods.items()
     }
     return grpc.method_handlers_generic_handler(descriptor.full_name, handlers)
@@ -125,7 +128,13 @@ def serialize(message: Message) -> bytes:
 
 
 def _handler(
-    method: MethodDescriptor, run: Any, limit: CallLimit, finished: Finished, authorize: Authorize, performed: Performed
+    method: MethodDescriptor,
+    run: Any,
+    limit: CallLimit,
+    finished: Finished,
+    authorize: Authorize,
+    performed: Performed,
+    interrupted: Performed,
 ) -> grpc.RpcMethodHandler[Any, Any]:
     path = f"/{method.containing_service.full_name}/{method.name}"
     parse = GetMessageClass(method.input_type).FromString
@@ -138,7 +147,12 @@ def _handler(
                 request = parse(data)
             except DecodeError:
                 raise KvError(Fault.BAD_REQUEST, f"the request is no {method.input_type.name}") from None
-            response: Message = await run(request, context)
+            try:
+                response: Message = await run(request, context)
+            except (KvError, asyncio.CancelledError) as error:
+                if not isinstance(error, KvError) or error.fault is Fault.OUTCOME_UNKNOWN:
+                    interrupted(path, request, context)
+                raise
             performed(path, request, context)
             return response
 
@@ -146,10 +160,10 @@ def _handler(
     async def stream(request: Any, context: Context) -> None:
         async with _Call(path, context, limit, finished, measured=False):
             await authorize(path, context)
+            performed(path, request, context)  # a stream may never end, and the client keeps what it has got
             async with aclosing(run(request, context)) as messages:
                 async for message in messages:
                     await context.write(message)
-            performed(path, request, context)
 
     if not method.server_streaming:
         return grpc.unary_unary_rpc_method_handler(unary, None, serialize)

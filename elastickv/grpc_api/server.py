@@ -15,6 +15,7 @@ import asyncio
 import logging
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from typing import Any, Final
 
 import grpc
@@ -158,6 +159,7 @@ class GrpcServer:
                 self._finished,
                 authorize=self._access.check,
                 performed=self._access.record,
+                interrupted=partial(self._access.record, outcome="unknown"),
             )
             server.add_generic_rpc_handlers((handlers,))
         port = server.add_insecure_port("127.0.0.1:0")

@@ -228,6 +228,27 @@ async def test_the_audit_log_shows_who_has_called(
     assert not token or token not in str(line)
 
 
+@pytest.mark.parametrize("method", ["Backup", "Entries"])
+async def test_a_stream_is_in_the_audit_log_when_it_begins(
+    node: Node, caplog: pytest.LogCaptureFixture, method: str
+) -> None:
+    for token, recorded in (("guess", []), (SECRET, [method])):
+        await code_of(node, f"RaftAdmin/{method}", token)
+        assert [one.message for one in caplog.records if one.name == "elastickv.audit"] == recorded
+
+
+@pytest.mark.parametrize(("fault", "outcomes"), [(Fault.OUTCOME_UNKNOWN, ["unknown"]), (Fault.CONFLICT, [])])
+async def test_a_change_that_may_take_effect_is_in_the_audit_log(
+    node: Node, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch, fault: Fault, outcomes: list[str]
+) -> None:
+    async def fail(*_: object, **__: object) -> None:
+        raise KvError(fault)
+
+    monkeypatch.setattr(node.store, "execute", fail)
+    assert await code_of(node, "RaftAdmin/RecordBackup", SECRET) is not grpc.StatusCode.OK
+    assert [vars(one)["outcome"] for one in caplog.records if one.name == "elastickv.audit"] == outcomes
+
+
 @pytest.mark.parametrize("line", ["hidden", "hidden owner", "hidden read write"])
 def test_a_file_with_tokens_that_is_not_valid(tmp_path: Path, line: str) -> None:
     file = tmp_path / "tokens"
