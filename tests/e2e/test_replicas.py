@@ -25,6 +25,14 @@ def counted(leader: Node) -> set[int]:
 def test_members_that_hang_or_have_ended_are_not_counted(make_cluster: ClusterFactory) -> None:
     cluster = make_cluster(3, extra_flags=["--redisClusterEnabled"])
     follower = cluster.followers()[0]
-    for step, replicas in ((lambda: None, 2), (follower.pause, 1), (follower.resume, 2), (follower.kill, 1)):
-        step()
-        cluster.wait_until(lambda n=replicas: counted(cluster.wait_for_leader()) == {n}, f"{replicas} replicas")  # type: ignore[misc]
+
+    def expect(replicas: int) -> None:
+        cluster.wait_until(lambda: counted(cluster.wait_for_leader()) == {replicas}, f"{replicas} replicas")
+
+    expect(2)
+    follower.pause()
+    expect(1)
+    follower.resume()
+    expect(2)
+    follower.kill()
+    expect(1)

@@ -39,7 +39,7 @@ _FAST_ATTEMPTS: Final = 2
 
 Words = list[bytes]
 
-REFUSED: Final = b"(refused)"
+REFUSED: Final = "(refused)".encode("ascii")  # mypyc would copy a literal into the modules that use it
 """`[REFUSED, error]` takes the place of a command that is too large. This very object is meant, not equal bytes."""
 
 
