@@ -346,7 +346,7 @@ class Node:
         metrics.register_value(m.RAFT_PROPOSALS_FAILED, lambda: group.proposals_failed, 1)
         metrics.register_value(m.LEASE_READS, lambda: group.executor.lease_reads, "hit")
         metrics.register_value(m.LEASE_READS, lambda: group.executor.confirmed_reads, "miss")
-        metrics.register_value(m.STORAGE_MEMTABLE_BYTES, lambda: group.replica.view.applied.size_bytes, 1)
+        metrics.register_value(m.STORAGE_MEMTABLE_BYTES, lambda: group.replica.view.unflushed_bytes, 1)
         metrics.register_value(m.STORAGE_STATE_BYTES, self._state_bytes, 1)
         metrics.register_value(m.STORAGE_LOG_BYTES, group.replica.log.size_bytes, 1)
         metrics.register_value(m.TLS_EXPIRY, lambda: self.tls.expires if self.tls is not None else 0)

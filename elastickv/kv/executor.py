@@ -141,6 +141,8 @@ class Executor:
         self.lease_reads = 0
         self.confirmed_reads = 0
         self.batches = 0
+        self.failed_batches = 0
+        """Batches that were refused or dropped, or whose outcome is unknown."""
         self.before_proposal: list[Callable[[], None]] = []
         """Called before a batch is encoded. The functions may still write to it."""
         self.on_serving: list[Callable[[], None]] = []
@@ -241,9 +243,11 @@ class Executor:
 
         Their replies wait for nothing."""
         lease, self._lease = self._lease, _FixedLease(math.inf)
+        lease_reads = self.lease_reads
         try:
             read()
         finally:
+            self.lease_reads = lease_reads  # these did not use a lease
             self._lease = lease
 
     # proposing
@@ -340,6 +344,8 @@ class Executor:
     def _drop_forming(self, fault: KvError) -> None:
         """Undo the forming batch, which is not in the log, and fail its requests."""
         batch = self.view.forming
+        if batch:
+            self.failed_batches += 1
         if self.view.pinned is batch:
             self.view.pinned = None
         self._fresh_batch()
@@ -409,6 +415,7 @@ class Executor:
             for waiter in orphan.batch.waiters:
                 waiter.release(orphan.batch)
         else:
+            self.failed_batches += 1
             for waiter in orphan.batch.waiters:
                 waiter.fail(orphan.batch, KvError(Fault.NOT_LEADER, "the request was dropped with the former leader"))
 
@@ -425,6 +432,7 @@ class Executor:
     def _give_up(self, logged: _Logged, why: str) -> None:
         if not logged.timed_out:
             logged.timed_out = True
+            self.failed_batches += 1
             for waiter in logged.batch.waiters:
                 waiter.fail(logged.batch, KvError(Fault.OUTCOME_UNKNOWN, f"{why}; outcome unknown"))
             logged.batch.waiters.clear()

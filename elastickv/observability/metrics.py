@@ -155,7 +155,7 @@ RAFT_MEMBER_LAST_CONTACT = _gauge(
 RAFT_MEMBER_ROUND_TRIP = _declare(
     Type.HISTOGRAM,
     "elastickv_raft_member_round_trip_seconds",
-    "Time from a heartbeat to the answer of the member (leader only).",
+    "Time from a heartbeat to the answer of the member, measured while this node is the leader.",
     "group",
     "member_id",
 )
@@ -193,12 +193,16 @@ CLOCK_DIFFERENCE = _gauge(
     "elastickv_clock_difference_seconds",
     "How far the clock of this machine is ahead of the cluster time. More than --maxClockOffset is wrong.",
 )
-RAFT_PROBLEM = _gauge("elastickv_raft_problem", "1 while `elastickv status` shows a problem of this node.", "group")
+RAFT_PROBLEM = _gauge(
+    "elastickv_raft_problem", "1 while this node reports a problem of its own to `elastickv status`.", "group"
+)
 RAFT_LEADER_CHANGES = _counter(
     "elastickv_raft_leader_changes_seen_total", "Leader changes that this node has seen.", "group"
 )
 RAFT_PROPOSALS_FAILED = _counter(
-    "elastickv_raft_proposals_failed_total", "Proposals that were refused or whose outcome is unknown.", "group"
+    "elastickv_raft_proposals_failed_total",
+    "Proposals that were refused or dropped, or whose outcome is unknown. One can contain many requests.",
+    "group",
 )
 RAFT_DISPATCH_DROPPED = _counter(
     "elastickv_raft_dispatch_dropped_total", "Messages to peers that were dropped because a queue was full.", "group"
@@ -206,7 +210,8 @@ RAFT_DISPATCH_DROPPED = _counter(
 
 LEASE_READS = _counter(
     "elastickv_lease_read_total",
-    "Reads on the leader by outcome: hit (the lease was valid), miss (a majority had to confirm the leadership).",
+    "Reads on the leader by outcome: hit (the lease was valid), miss (a majority had to confirm the leadership). "
+    "A pipeline counts once, and background work counts, too.",
     "outcome",
 )
 
@@ -214,14 +219,16 @@ LEASE_READS = _counter(
 
 REDIS_REQUESTS = _counter(
     "elastickv_redis_requests_total",
-    "Commands by outcome: ok, error (executed with an error), rejected (not executed).",
+    "Known commands by outcome: ok, error (executed with an error), rejected (not executed). A forwarded command "
+    "counts on the leader. One whose commit fails later counts as ok here, and as an error reply.",
     "command",
     "outcome",
 )
 REDIS_DURATION = _declare(
     Type.HISTOGRAM,
     "elastickv_redis_request_duration_seconds",
-    "Time from the arrival of a command to its reply, including all waits. The type is read or write.",
+    "Time from the arrival of a command to its reply, without the time that a blocking command waits for data. "
+    "The type is read or write; reads in a pipeline with writes may count as writes.",
     "type",
 )
 REDIS_EXECUTION = _declare(
@@ -233,17 +240,21 @@ REDIS_EXECUTION = _declare(
 REDIS_ERRORS = _counter(
     "elastickv_redis_errors_total", "Error replies by their first word, as in INFO errorstats.", "error"
 )
-REDIS_CLIENTS = _gauge("elastickv_redis_connected_clients", "Open connections.")
+REDIS_CLIENTS = _gauge(
+    "elastickv_redis_connected_clients", "Open connections, including those on which other nodes forward commands."
+)
 REDIS_CONNECTIONS = _counter("elastickv_redis_connections_total", "Accepted connections.")
 REDIS_CONNECTIONS_REJECTED = _counter(
-    "elastickv_redis_connections_rejected_total", "Connections that were refused because of --redisMaxClients."
+    "elastickv_redis_connections_rejected_total",
+    "Connections that were refused because of --redisMaxClients, or for lack of file descriptors.",
 )
-REDIS_INPUT_BYTES = _counter("elastickv_redis_input_bytes_total", "Bytes received from clients.")
-REDIS_OUTPUT_BYTES = _counter("elastickv_redis_output_bytes_total", "Bytes sent to clients.")
+REDIS_INPUT_BYTES = _counter("elastickv_redis_input_bytes_total", "Bytes received from clients and forwarding nodes.")
+REDIS_OUTPUT_BYTES = _counter("elastickv_redis_output_bytes_total", "Bytes sent to clients and forwarding nodes.")
 
 DYNAMODB_REQUESTS = _counter(
     "elastickv_dynamodb_requests_total",
-    "Requests by outcome: ok, or the name of the exception.",
+    "Requests for known operations by outcome: ok, or the name of the exception. A forwarded request counts on both "
+    "nodes.",
     "operation",
     "outcome",
 )
@@ -257,10 +268,15 @@ DYNAMODB_CLIENTS = _gauge("elastickv_dynamodb_connections", "Open connections.")
 DYNAMODB_CONNECTIONS = _counter("elastickv_dynamodb_connections_total", "Accepted connections.")
 DYNAMODB_CONNECTIONS_REJECTED = _counter(
     "elastickv_dynamodb_connections_rejected_total",
-    "Connections that were refused because of --dynamoMaxConnections.",
+    "Connections that were refused because of --dynamoMaxConnections, or for lack of file descriptors.",
 )
 
-GRPC_REQUESTS = _counter("elastickv_grpc_requests_total", "Finished calls by method and status code.", "method", "code")
+GRPC_REQUESTS = _counter(
+    "elastickv_grpc_requests_total",
+    "Finished calls by method and status code. A forwarded call counts on both nodes.",
+    "method",
+    "code",
+)
 GRPC_DURATION = _declare(
     Type.HISTOGRAM,
     "elastickv_grpc_request_duration_seconds",

@@ -205,11 +205,16 @@ class GroupControl:
                 # When the pending change is only this leader's own update of member details, it ends soon, so retry. A
                 # conflict with the change of another administrator is reported to the caller.
                 if fault.fault is not Fault.CONFLICT or previous_index or not replica.peers.updates():
+                    group.failed_changes += 1
                     raise fault from dropped
                 await asyncio.sleep(_POLL_SECONDS)
         applied = group.waiting.entry(index, replica.node.term)
         group.schedule_processing()
-        return await applied
+        try:
+            return await applied
+        except (KvError, asyncio.CancelledError):
+            group.failed_changes += 1
+            raise
 
     async def add_learner(
         self, node_id: str, address: str, previous_index: int, *, timeout: float | None = None

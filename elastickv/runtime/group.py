@@ -102,7 +102,8 @@ class Group:
         self.stopped = False
         self.leader_changes = 0
         self._last_leader = ""
-        self.proposals_failed = 0
+        self.failed_changes = 0
+        """Membership changes that the core refused, or whose outcome is unknown."""
         self._pending: deque[tuple[int, tuple[Message, ...], bool]] = deque()
         """Readies that wait for the log writer: (number, messages to send afterwards, whether it is written)."""
         self._processing_scheduled = False
@@ -461,13 +462,16 @@ class Group:
             self.rounds.fail(Fault.NOT_LEADER)  # the former leader may not answer any more
         self.replica.notify()
 
+    @property
+    def proposals_failed(self) -> int:
+        return self.executor.failed_batches + self.failed_changes
+
     # executor.Replicator
 
     def propose(self, data: bytes) -> int:
         try:
             index = self.replica.node.propose(data)
         except ProposalDropped as dropped:
-            self.proposals_failed += 1
             raise self.dropped(dropped) from dropped
         return index
 

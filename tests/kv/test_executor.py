@@ -183,6 +183,7 @@ def test_a_refused_unwritten_record_is_undone(leader: Leader) -> None:
     client = leader.settle()
     leader.end_turn()
     assert client.results == ["DISK_FULL"]
+    assert leader.executor.failed_batches == 1
     assert leader.view.get(b"total") is None
 
 
@@ -295,6 +296,15 @@ def test_with_a_lease_reads_of_committed_data_are_answered_at_once(leader: Leade
     assert leader.read().results == ["at once"]
 
 
+def test_reads_on_a_follower_do_not_count_as_reads_with_a_lease(leader: Leader) -> None:
+    leader.read()
+    leader.executor.end()
+    clients: list[Client] = []
+    leader.executor.read_locally(lambda: clients.append(leader.read()))
+    assert clients[0].results == ["at once"]
+    assert leader.executor.lease_reads == 1
+
+
 def test_a_read_of_an_uncommitted_write_waits_for_its_commit(leader: Leader) -> None:
     leader.write(b"k")
     leader.end_turn()
@@ -346,6 +356,7 @@ def test_writes_that_are_not_in_the_log_may_be_repeated(leader: Leader) -> None:
     leader.executor.end()
     assert forming.results == ["NOT_LEADER"]
     assert in_flight.results == [], "it may still be committed"
+    assert leader.executor.failed_batches == 1
 
 
 def test_a_write_that_is_committed_by_the_next_leader_is_acknowledged(leader: Leader) -> None:
@@ -354,6 +365,7 @@ def test_a_write_that_is_committed_by_the_next_leader_is_acknowledged(leader: Le
     leader.executor.end()
     leader.executor.entry_applied(1, 3)
     assert client.results == ["released"]
+    assert leader.executor.failed_batches == 0
 
 
 def test_a_write_whose_entry_was_replaced_may_be_repeated(leader: Leader) -> None:
@@ -362,6 +374,7 @@ def test_a_write_whose_entry_was_replaced_may_be_repeated(leader: Leader) -> Non
     leader.executor.end()
     leader.executor.entry_applied(1, 4)
     assert client.results == ["NOT_LEADER"]
+    assert leader.executor.failed_batches == 1
 
 
 def test_after_the_timeout_the_outcome_of_a_logged_write_is_unknown(leader: Leader) -> None:
@@ -372,6 +385,7 @@ def test_after_the_timeout_the_outcome_of_a_logged_write_is_unknown(leader: Lead
     assert client.results == ["OUTCOME_UNKNOWN"]
     leader.executor.entry_applied(1, 3)
     assert client.results == ["OUTCOME_UNKNOWN"]
+    assert leader.executor.failed_batches == 1
 
 
 def test_after_a_snapshot_the_outcome_of_a_logged_write_is_unknown(leader: Leader) -> None:
@@ -392,6 +406,7 @@ def test_after_the_timeout_writes_in_flight_and_later_ones_fail(leader: Leader) 
     assert leader.view.get(b"b") is None
     leader.commit(1)
     assert stuck.results == ["OUTCOME_UNKNOWN"], "the waiter is called once"
+    assert leader.executor.failed_batches == 2
 
 
 def test_writes_are_undone_when_the_proposal_fails(leader: Leader) -> None:

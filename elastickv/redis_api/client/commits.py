@@ -97,7 +97,8 @@ class Commits:
         reply = LEADERSHIP_LOST if error.fault is Fault.NOT_LEADER else from_fault(error)
         # If this happens between MULTI and EXEC, EXEC must fail, so that half a transaction is never executed.
         session.queue_failed = session.queue is not None
-        stats.error(reply.text)
+        for _ in pending.parts:
+            stats.error(reply.text)
         pending.parts = [encode(reply)] * len(pending.parts)
 
     def _continue(self) -> None:

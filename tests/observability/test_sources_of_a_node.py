@@ -1,0 +1,57 @@
+"""The metrics of a real node count what their descriptions say."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator
+from pathlib import Path
+
+import pytest
+
+from elastickv.app import Node
+from elastickv.config import load
+from elastickv.errors import Fault, KvError
+from elastickv.kv.layers import Layer
+from tests.kit.eventually import eventually
+from tests.kit.ports import free_port
+
+
+@pytest.fixture
+async def node(tmp_path: Path) -> AsyncIterator[Node]:
+    names = ("address", "redisAddress", "dynamoAddress", "metricsAddress")
+    flags = {name: f"127.0.0.1:{free_port()}" for name in names}
+    settings = load(flags | {"raftId": "n1", "raftBootstrap": "true", "raftDataDir": str(tmp_path)}, {})
+    node = Node(settings, asyncio.get_running_loop())
+    await node.start()
+    await eventually(lambda: node.store.serving)
+    yield node
+    await node.stop()
+
+
+def value(node: Node, name: str) -> float:
+    return sum(sample.value for family in node.metrics.families() for sample in family.samples if sample.name == name)
+
+
+async def test_changes_that_are_being_flushed_are_not_on_disk_yet(node: Node) -> None:
+    await node.store.execute(lambda view: view.put(b"k", bytes(100_000)))
+    view = node.replica.view
+    view.frozen, view.applied = view.applied, Layer()
+    assert value(node, "elastickv_storage_memtable_bytes") > 100_000
+
+
+async def test_each_reply_of_a_refused_pipeline_is_an_error_and_the_proposal_has_failed(node: Node) -> None:
+    address = node.settings.redis.address
+    reader, writer = await asyncio.open_connection(address.host, address.port)
+    node.group.executor.refusal = KvError(Fault.DISK_FULL)
+    writer.write(b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n" * 3)
+    assert [await reader.readline() for _ in range(3)] == [b"-ERR disk full\r\n"] * 3
+    writer.close()
+    await writer.wait_closed()
+    assert value(node, "elastickv_redis_errors_total") == 3
+    assert value(node, "elastickv_raft_proposals_failed_total") == 1
+
+
+async def test_a_membership_change_whose_outcome_is_unknown_has_failed(node: Node) -> None:
+    with pytest.raises(KvError, match="was not confirmed in time"):
+        await node.control.add_learner("n2", f"127.0.0.1:{free_port()}", 0, timeout=0)
+    assert value(node, "elastickv_raft_proposals_failed_total") == 1
