@@ -6,8 +6,10 @@ Property tests have no time limits for generating and running examples, because 
 from __future__ import annotations
 
 import asyncio
+import os
 from collections.abc import Callable
 
+import pytest
 from hypothesis import HealthCheck, settings
 
 from tests.kit.event_loop import EventLoop
@@ -18,3 +20,12 @@ settings.load_profile("untimed")
 
 def pytest_asyncio_loop_factories() -> dict[str, Callable[[], asyncio.AbstractEventLoop]]:
     return {"asyncio": EventLoop}
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+    """Write the reason of each skipped test to the file that `.ci/test` shows in its table."""
+    file = os.environ.get("ELASTICKV_SKIPPED")
+    if file and not hasattr(terminalreporter.config, "workerinput"):
+        with open(file, "a", encoding="utf-8") as skipped:
+            for report in terminalreporter.stats.get("skipped", ()):
+                print(*report.longrepr[2].removeprefix("Skipped: ").split(), file=skipped)

@@ -109,7 +109,8 @@ class AdminClient:
         options: tuple[tuple[str, int | str], ...] = (
             ("grpc.enable_http_proxy", 0),
             ("grpc.use_local_subchannel_pool", 1),  # otherwise, a new client waits after the failure of an older one
-            ("grpc.min_reconnect_backoff_ms", int(timeout * 1000)),  # how long an attempt to connect may take
+            # How long an attempt to connect may take: longer than the call, so that a slow node is not "not reachable".
+            ("grpc.min_reconnect_backoff_ms", int(timeout * 1000) + 1000),
             ("grpc.max_reconnect_backoff_ms", 1000),
             ("grpc.max_receive_message_length", -1),  # log entries can be large
             ("grpc.keepalive_time_ms", int(keepalive * 1000)),

@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
+import socket
+import time
+
 import pytest
 
-from elastickv.admin.changes import Wanted, choose, plan, why_not
-from elastickv.admin.client import Member
+from elastickv.admin import changes
+from elastickv.admin.changes import Wanted, change_member, choose, plan, why_not, with_leader
+from elastickv.admin.client import AdminError, Member, Report
+from elastickv.admin.cluster import ask_members
 from tests.admin.test_cluster import MEMBERS, report, silent, three
 
 LEARNER: Member = {"id": "n4", "address": "d:1", "suffrage": "learner"}
@@ -52,3 +57,23 @@ def test_the_next_leader_is_the_most_up_to_date_voter() -> None:
     assert choose(three(n3=report("n3", last_log_index=12)), "n1") == "n3"
     assert choose(three(n3=silent("n3")), "n1") == "n2"
     assert choose(three(n2=silent("n2"), n3=silent("n3")), "n1") == ""
+
+
+def test_a_query_that_times_out_does_not_end_the_wait_for_a_leader(monkeypatch: pytest.MonkeyPatch) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as paused:
+        slow = [f"127.0.0.1:{paused.getsockname()[1]}"]
+
+        def late_at_first(*_: object) -> list[Report]:
+            return ask_members([slow.pop()], 0.05) if slow else three()
+
+        monkeypatch.setattr(changes, "ask_members", late_at_first)
+        assert with_leader(["a:1"], time.monotonic() + 60)["leader"] == "n1"
+    assert not slow
+
+
+def test_a_member_that_cannot_catch_up_does_not_count_for_the_remaining_quorum(monkeypatch: pytest.MonkeyPatch) -> None:
+    reports = three(n1=report("n1", cannot_catch_up={"n3": "it has no space for the snapshot"}))
+    monkeypatch.setattr(changes, "ask_members", lambda *_: reports)
+    with pytest.raises(AdminError, match="would lose its quorum"):
+        change_member(["a:1"], "n2", "absent", timeout=5, dry_run=True)
+    assert change_member(["a:1"], "n3", "absent", timeout=5, dry_run=True)["changed"]

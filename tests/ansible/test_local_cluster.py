@@ -34,7 +34,7 @@ from redis.retry import Retry
 
 from tests.ansible.leaks import ProcessLists, leaks
 from tests.ansible.plugins import PROJECT
-from tests.kit.tools import redis_cli
+from tests.kit.tools import redis_cli, start_docker
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(1200)]
 
@@ -122,11 +122,7 @@ def ip(node: str) -> str:
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
-    engine = subprocess.run(
-        [sys.executable, "images/dockerd.py", "start"], cwd=PROJECT, capture_output=True, text=True, timeout=600
-    )
-    if engine.returncode:
-        pytest.skip(f"no Docker engine can run here: {engine.stderr.strip().splitlines()[-1]}")
+    start_docker()
     run(sys.executable, "images/build.py", timeout=900)
     try:
         yield Site(tmp_path_factory.mktemp("site"))

@@ -340,7 +340,7 @@ def test_a_restore_refuses_to_leave_excluded_nodes_running(tmp_path: Path) -> No
         assert code == 0, output
 
 
-@pytest.mark.skipif(os.geteuid() != 0 or not Path("/usr/bin/restic").exists(), reason="needs root and restic")
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 def test_a_restore_does_not_change_the_repository_of_the_timers(tmp_path: Path) -> None:
     playbook = tmp_path / "restore.yml"
     playbook.write_text(RESTORE)

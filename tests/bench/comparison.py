@@ -26,8 +26,6 @@ from statistics import median
 from typing import Any
 from urllib.parse import urlsplit
 
-import pytest
-
 from tests.bench import dynamodb_load
 from tests.kit.dynalite_server import running_dynalite
 from tests.kit.local_cluster import REPOSITORY, LocalCluster
@@ -238,7 +236,7 @@ def results(
                 url = urlsplit(stack.enter_context(running_dynalite()))
                 dynalite = (str(url.hostname), int(url.port or 0))
                 dynamodb_load.prepare(dynalite)
-            except pytest.skip.Exception as error:
+            except RuntimeError as error:
                 print(error)
             dynamodb_load.prepare((cluster.wait_for_leader().ip, cluster.ports.dynamo))
             for test in dynamo:

@@ -11,9 +11,7 @@ import pytest
 from elastickv.redis_api.codecs.resp import encode_command
 from tests.conformance.words import Words
 from tests.kit.redis_node import RedisNode
-from tests.kit.redis_reference import AVAILABLE, running_redis_server
-
-pytestmark = pytest.mark.skipif(not AVAILABLE, reason="redis-server is not installed")
+from tests.kit.redis_reference import running_redis_server
 
 CLIENTS = 5
 KEYS = (b"a", b"b", b"c")

@@ -20,9 +20,7 @@ from tests.conformance.groups import GROUPS
 from tests.conformance.redis_commands import commands
 from tests.conformance.words import Words
 from tests.kit.raw_redis import RawRedis, decode
-from tests.kit.redis_reference import AVAILABLE, running_redis_server
-
-pytestmark = pytest.mark.skipif(not AVAILABLE, reason="redis-server is not installed")
+from tests.kit.redis_reference import running_redis_server
 
 
 @pytest.fixture(scope="module")

@@ -15,10 +15,8 @@ import pytest
 from tests.conformance.differential import close_enough, excused, normalised
 from tests.conformance.script_commands import Asked, play
 from tests.kit.raw_redis import RawRedis
-from tests.kit.redis_reference import AVAILABLE, running_redis_server
+from tests.kit.redis_reference import running_redis_server
 from tests.kit.server_calls import ServerCalls
-
-pytestmark = pytest.mark.skipif(not AVAILABLE, reason="redis-server is not installed")
 
 
 @pytest.fixture(scope="module")

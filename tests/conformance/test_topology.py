@@ -21,9 +21,7 @@ from tests.kit.ports import free_port
 from tests.kit.raw_redis import RawRedis
 from tests.kit.redis_clients import DirectClient
 from tests.kit.redis_cluster import RAFT, RedisCluster
-from tests.kit.redis_reference import AVAILABLE, running_redis_server
-
-pytestmark = pytest.mark.skipif(not AVAILABLE, reason="redis-server is not installed")
+from tests.kit.redis_reference import running_redis_server
 
 SENTINEL = """
     MASTERS|MASTER mymaster|MASTER x|SLAVES mymaster|SLAVES x|REPLICAS mymaster|REPLICAS x|SENTINELS mymaster

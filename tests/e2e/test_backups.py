@@ -7,11 +7,11 @@ import re
 import subprocess
 import sys
 import time
-from collections.abc import Callable
 from datetime import UTC, datetime
 from pathlib import Path
 
 from tests.e2e.conftest import ClusterFactory
+from tests.kit.eventually import wait_until
 from tests.kit.every_type import clients, read, write
 from tests.kit.local_cluster import LocalCluster, Node
 
@@ -23,13 +23,6 @@ def run(*words: object, data: bytes | None = None, code: int = 0) -> bytes:
     )
     assert done.returncode == code, done.stderr.decode()
     return done.stderr if code else done.stdout
-
-
-def eventually(condition: Callable[[], object]) -> None:
-    end = time.monotonic() + 60
-    while not condition():
-        assert time.monotonic() < end
-        time.sleep(0.1)
 
 
 def contents(node: Node) -> dict[str, str]:
@@ -125,10 +118,10 @@ def test_a_deleted_database_is_restored_to_the_second_before(make_cluster: Clust
     failing = subprocess.Popen(command, stderr=subprocess.DEVNULL)
     archiving = failing
     try:
-        eventually(lambda: list(tmp_path.glob("archive/*/*.backup")))
+        wait_until(lambda: list(tmp_path.glob("archive/*/*.backup")))
         archiving = subprocess.Popen(command, stderr=subprocess.PIPE)
         waits_for_lock = re.compile(rf"-> FLOCK +ADVISORY +WRITE {archiving.pid} ")
-        eventually(lambda: waits_for_lock.search(Path("/proc/locks").read_text(encoding="utf-8")))
+        wait_until(lambda: waits_for_lock.search(Path("/proc/locks").read_text(encoding="utf-8")))
         failing.kill()
         write(*clients(first.redis_address, first.dynamo_address))
         before = contents(first)
@@ -144,7 +137,7 @@ def test_a_deleted_database_is_restored_to_the_second_before(make_cluster: Clust
             client.flushall()
             client.set("later", 1)
         done = time.time() * 1000
-        eventually(lambda: json.loads(next(tmp_path.glob("archive/*/status.json")).read_bytes())["unix_ms"] > done)
+        wait_until(lambda: json.loads(next(tmp_path.glob("archive/*/status.json")).read_bytes())["unix_ms"] > done)
     finally:
         failing.kill()
         failing.wait()

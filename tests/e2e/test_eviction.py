@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
-import pytest
 import redis
 
 from tests.bench.bench_eviction import VALUE, own_maximum, redis_maximum, run
 from tests.e2e.conftest import ClusterFactory
-from tests.kit.redis_reference import AVAILABLE, running_redis_server
+from tests.kit.redis_reference import running_redis_server
 
 KEYS = 10_000
 REQUESTS = 30_000
 
 
-@pytest.mark.skipif(not AVAILABLE, reason="redis-server is not installed")
 def test_as_many_hits_as_redis(make_cluster: ClusterFactory) -> None:
     cluster = make_cluster(1)
     with (

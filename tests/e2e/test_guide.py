@@ -15,6 +15,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.kit.eventually import wait_until
 from tests.kit.guide_vm import Vm
 from tests.kit.tools import redis_cli
 
@@ -277,7 +278,10 @@ def test_four_nodes(machines: Machines) -> None:
 
 def _eventually(ask: Callable[[], str], expected: str, timeout: float = 60.0) -> None:
     """Repeat the request until it has the expected reply. It may fail while there is no leader."""
-    deadline = time.monotonic() + timeout
-    while (reply := ask()) != expected:
-        assert reply.startswith(("CLUSTERDOWN ", "ERR ")), reply
-        assert time.monotonic() < deadline, reply
+
+    def replies() -> bool:
+        reply = ask()
+        assert reply == expected or reply.startswith(("CLUSTERDOWN ", "ERR ")), reply
+        return reply == expected
+
+    wait_until(replies, f"the reply is {expected}", timeout)

@@ -12,7 +12,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -25,6 +25,7 @@ import redis
 from tests.e2e import jobs
 from tests.e2e.conftest import ClusterFactory
 from tests.kit import tools
+from tests.kit.eventually import TIMEOUTS
 from tests.kit.local_cluster import REPOSITORY, LocalCluster, Node
 
 
@@ -132,7 +133,12 @@ def kill_and_restart(cluster: LocalCluster) -> None:
 def wait_for(cluster: LocalCluster, wanted: Iterable[int], timeout: float) -> set[int]:
     """Wait until these jobs have run, and return those that have not when the time is over."""
     deadline = time.monotonic() + timeout
-    while (missing := set(wanted) - ran(cluster.wait_for_leader())) and time.monotonic() < deadline:
+    missing = set(wanted)
+    while True:
+        with suppress(*TIMEOUTS):
+            missing -= ran(cluster.wait_for_leader())
+        if not missing or time.monotonic() > deadline:
+            break
         time.sleep(0.5)
     return missing
 
@@ -213,10 +219,7 @@ BULLMQ = Path(__file__).parent / "bullmq"
 @pytest.fixture(scope="session")
 def node() -> str:
     """Install BullMQ as in package-lock.json, and return the path of Node.js."""
-    try:
-        tools.npm_ci(BULLMQ)
-    except RuntimeError as error:
-        pytest.skip(str(error))
+    tools.npm_ci(BULLMQ)
     return tools.node()
 
 

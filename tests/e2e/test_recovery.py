@@ -49,7 +49,7 @@ def test_a_leader_that_was_paused_returns_no_stale_data(make_cluster: ClusterFac
         during = [answer for answer in load.answers if answer.write and answer.asked_at > paused_at]
         leader.resume()
         resumed_at = time.monotonic()
-        cluster.wait_until(lambda: steps_down(leader.status(), term), "the old leader steps down", 10)
+        cluster.wait_until(lambda: steps_down(leader.status(), term), "the old leader steps down")
         load.wait_for_write("w0", asked_after=resumed_at)
         cluster.wait_until(leader.ready, "the old leader follows")
         load.wait_for_write("w0", asked_after=time.monotonic() + 0.5)

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable
 from typing import Any
 
 import pytest
 import redis
 
 from tests.e2e.conftest import ClusterFactory
+from tests.kit.eventually import wait_until
 from tests.kit.local_cluster import LocalCluster, Node
 
 LIBRARY = (
@@ -28,8 +28,10 @@ def insist(cluster: LocalCluster, node: Node, *words: Any) -> Any:
         try:
             with node.redis() as client:
                 return client.execute_command(*words)
-        except (redis.ConnectionError, redis.ResponseError) as error:
-            if time.monotonic() > deadline or not ("CLUSTERDOWN" in str(error) or "Connection" in type(error).__name__):
+        except (redis.ConnectionError, redis.TimeoutError, redis.ResponseError) as error:
+            if time.monotonic() > deadline or (
+                isinstance(error, redis.ResponseError) and "CLUSTERDOWN" not in str(error)
+            ):
                 raise
             time.sleep(0.1)
 
@@ -57,13 +59,6 @@ class Running:
         self._thread.join(120)
         assert self.ended
         return self.outcome
-
-
-def wait_for(condition: Callable[[], object], what: str) -> None:
-    deadline = time.monotonic() + 60
-    while not condition():
-        assert time.monotonic() < deadline, what
-        time.sleep(0.05)
 
 
 def is_busy(node: Node) -> bool:
@@ -113,7 +108,7 @@ def test_the_leader_keeps_its_leadership_during_a_long_script(make_cluster: Clus
     insist(cluster, follower, "SET", "k", "before")
     script = "redis.call('set', KEYS[1], 'during') while redis.call('get', 'never') do end " + FOREVER
     quiet = Running(follower, "EVAL", FOREVER, 0)
-    wait_for(lambda: is_busy(leader), "others hear BUSY")
+    wait_until(lambda: is_busy(leader), "others hear BUSY")
     assert not is_busy(follower)  # it answers reads itself
     until = time.monotonic() + 7  # longer than a request may take, and than many elections
     while time.monotonic() < until:
@@ -126,7 +121,7 @@ def test_the_leader_keeps_its_leadership_during_a_long_script(make_cluster: Clus
     assert "Script killed by user" in str(quiet.result())
 
     writing = Running(leader, "EVAL", script, 1, "k")
-    wait_for(lambda: is_busy(leader), "others hear BUSY")
+    wait_until(lambda: is_busy(leader), "others hear BUSY")
     with leader.redis() as client, pytest.raises(redis.ResponseError, match="UNKILLABLE"):
         client.execute_command("SCRIPT", "KILL")
     leader.kill()

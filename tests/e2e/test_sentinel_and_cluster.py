@@ -9,7 +9,6 @@ the same number. It never connects anew itself: this is the task of the library.
 from __future__ import annotations
 
 import os
-import shutil
 import subprocess
 import sys
 import threading
@@ -48,12 +47,6 @@ def build(command: list[str], directory: Path, **environment: str) -> None:
     assert done.returncode == 0, done.stdout[-3000:]
 
 
-def need(*programs: str) -> None:
-    for name in programs:
-        if shutil.which(name) is None:
-            pytest.skip(f"{name} is not installed")
-
-
 Prepare = Callable[[Path, Path | None], list[str]]
 """Installs the libraries and returns the command of the program. The arguments are a new directory and, if the cluster
 has TLS, the certificate of the authority."""
@@ -69,22 +62,20 @@ def node(scratch: Path, authority: Path | None) -> list[str]:
 
 
 def go(scratch: Path, authority: Path | None) -> list[str]:
-    need("go")
-    build(["go", "build", "-o", str(scratch / "clients"), "."], PROGRAMS / "go", CGO_ENABLED="0")
+    build([tools.program("go"), "build", "-o", str(scratch / "clients"), "."], PROGRAMS / "go", CGO_ENABLED="0")
     return [str(scratch / "clients")]
 
 
 def java(scratch: Path, authority: Path | None) -> list[str]:
-    need("java", "javac", "mvn")
     copy = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies"
-    build(["mvn", "-B", "-q", copy, f"-DoutputDirectory={scratch}/lib"], PROGRAMS / "java")
+    build([tools.program("mvn"), "-B", "-q", copy, f"-DoutputDirectory={scratch}/lib"], PROGRAMS / "java")
     options = ["-cp", f"{scratch}/lib/*"]
     if authority is not None:
         trusted = scratch / "trusted.p12"
         key_tool = ["keytool", "-importcert", "-noprompt", "-alias", "authority", "-storepass", "changeit"]
         build([*key_tool, "-file", str(authority), "-keystore", str(trusted)], scratch)
         options += [f"-Djavax.net.ssl.trustStore={trusted}", "-Djavax.net.ssl.trustStorePassword=changeit"]
-    return ["java", *options, str(PROGRAMS / "java" / "Clients.java")]
+    return [tools.program("java"), *options, str(PROGRAMS / "java" / "Clients.java")]
 
 
 LIBRARIES: dict[Prepare, tuple[str, ...]] = {

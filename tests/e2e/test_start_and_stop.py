@@ -13,6 +13,7 @@ from contextlib import ExitStack, contextmanager
 import pytest
 
 from tests.e2e.conftest import ClusterFactory
+from tests.kit.eventually import attempt
 from tests.kit.load import Load
 from tests.kit.local_cluster import REPOSITORY, Node
 from tests.kit.tools import redis_cli
@@ -91,7 +92,7 @@ def test_a_node_starts_although_the_default_metrics_port_is_in_use(make_cluster:
         )
         try:
             deadline = time.monotonic() + 60
-            while redis_cli(node.ip, 6379, "SET", "x", "1") != "OK":
+            while not attempt(lambda: redis_cli(node.ip, 6379, "SET", "x", "1") == "OK"):
                 assert time.monotonic() < deadline
                 assert process.poll() is None
             process.terminate()

@@ -16,8 +16,6 @@ from tests.kit.grpc_node import Node, grpc_node
 
 GRPCURL = Path(sys.executable).with_name("grpcurl")
 
-pytestmark = pytest.mark.skipif(not GRPCURL.exists(), reason="grpcurl is not installed")
-
 
 @pytest.fixture
 async def node() -> AsyncIterator[Node]:

@@ -12,14 +12,15 @@ import os
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from tests.e2e import test_guide as guide
-from tests.kit.tools import redis_cli
+from tests.kit.eventually import wait_until
+from tests.kit.tools import redis_cli, start_docker
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow, pytest.mark.timeout(900)]
 
@@ -49,9 +50,7 @@ def inspect(name: str, kind: str = "container") -> dict[str, Any]:
 @pytest.fixture(scope="module")
 def image() -> dict[str, Any]:
     """Build the image from these sources if it does not exist."""
-    engine = run(sys.executable, "images/dockerd.py", "start", timeout=600, check=False)
-    if engine.returncode:
-        pytest.skip(f"no Docker engine can run here: {engine.stderr.strip().splitlines()[-1]}")
+    start_docker()
     built = run(sys.executable, "images/build.py", timeout=900, check=False)
     assert built.returncode == 0, built.stderr
     return inspect(IMAGE, "image")
@@ -104,13 +103,6 @@ def machines(image: dict[str, Any], tmp_path: Path) -> Iterator[list[Machine]]:
             run("docker", "rm", "-f", machine.name, check=False)
 
 
-def until(holds: Callable[[], bool], what: str, timeout: float = 60.0) -> None:
-    deadline = time.monotonic() + timeout
-    while not holds():
-        assert time.monotonic() < deadline, f"not within {timeout:g} s: {what}"
-        time.sleep(0.2)
-
-
 def test_the_guide_word_for_word(machines: list[Machine]) -> None:
     first, second, third, fourth, fifth = machines
     # Sections 2 and 4. The directories belong to root, as after `sudo mkdir`.
@@ -126,11 +118,11 @@ def test_the_guide_word_for_word(machines: list[Machine]) -> None:
     assert {each["address"] for each in members} == {f"{machine.ip}:50051" for machine in machines}
 
     # 6) Validate read/write
-    until(lambda: "address" in json.loads(first.block(guide.CHECK_LEADER)), "a leader")
+    wait_until(lambda: "address" in json.loads(first.block(guide.CHECK_LEADER)), "a leader")
     assert first.redis("SET", "health", "ok") == "OK"
     assert second.redis("GET", "health") == "ok"
     for machine in machines:
-        until(lambda m=machine: m.state["Health"]["Status"] == "healthy", f"{machine.name} is healthy", 90)  # type: ignore[misc]
+        wait_until(lambda m=machine: m.state["Health"]["Status"] == "healthy", f"{machine.name} is healthy", 90)  # type: ignore[misc]
         assert machine.directory.stat().st_uid == UID, "the node's user owns its data"
         assert all(path.stat().st_uid == UID for path in machine.directory.rglob("*"))
 
@@ -145,19 +137,19 @@ def test_the_guide_word_for_word(machines: list[Machine]) -> None:
         assert machine.state["ExitCode"] == 0
         assert not machine.state["OOMKilled"]
     left = [machine for machine in machines if machine not in lost]
-    until(lambda: left[0].redis("SET", "survive", "yes") == "OK", "writes go on")
+    wait_until(lambda: left[0].redis("SET", "survive", "yes") == "OK", "writes go on")
     assert left[1].redis("GET", "survive") == "yes"
     assert left[2].redis("GET", "health") == "ok"
 
     # The nodes start again with their data.
     for machine in lost:
         run("docker", "start", machine.name)
-    until(lambda: all(m.redis("GET", "survive") == "yes" for m in lost), "the lost nodes serve again")
+    wait_until(lambda: all(m.redis("GET", "survive") == "yes" for m in lost), "the lost nodes serve again")
 
     # Docker restarts a container after its process was killed, but not after `docker kill`.
     os.kill(int(third.state["Pid"]), 9)
-    until(lambda: inspect(third.name)["RestartCount"] == 1 and third.state["Running"], "the restart policy acts")
-    until(lambda: third.redis("GET", "survive") == "yes", "the killed node serves again")
+    wait_until(lambda: inspect(third.name)["RestartCount"] == 1 and third.state["Running"], "the restart policy acts")
+    wait_until(lambda: third.redis("GET", "survive") == "yes", "the killed node serves again")
 
     # Stop and cleanup
     for machine in machines:
@@ -236,7 +228,7 @@ def test_a_drill_in_a_container_leaves_its_report_on_the_host(machines: list[Mac
         *("--address", f"{machine.ip}:50051", "--redisAddress", f"{machine.ip}:6379"),
         *("--dynamoAddress", f"{machine.ip}:8000", "--metricsAddress", f"{machine.ip}:9090"),
     )
-    until(lambda: machine.redis("PING") == "PONG" and machine.redis("SET", "a", "b") == "OK", "the node serves")
+    wait_until(lambda: machine.redis("PING") == "PONG" and machine.redis("SET", "a", "b") == "OK", "the node serves")
     drill = ("drill", "--address", f"{machine.ip}:50051", "--duration", "2s", "--out", "/report")
     done = run("docker", "run", "--rm", "--network", "host", "-v", f"{report}:/report", IMAGE, *drill)
     assert "linearizable: " in done.stdout

@@ -9,8 +9,6 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-import pytest
-
 from tests.kit import tools
 from tests.kit.ports import free_port
 
@@ -20,12 +18,8 @@ PROGRAM = HERE / "node_modules" / "dynalite" / "cli.js"
 
 @contextmanager
 def running_dynalite() -> Iterator[str]:
-    """Start Dynalite and yield its URL. Tables are active immediately and kept in memory. If npm's registry cannot be
-    reached, the test is skipped."""
-    try:
-        tools.npm_ci(HERE)
-    except RuntimeError as error:
-        pytest.skip(str(error))
+    """Start Dynalite and yield its URL. Tables are active immediately and kept in memory."""
+    tools.npm_ci(HERE)
     port = free_port()
     command = [tools.node(), str(PROGRAM), "--host", "127.0.0.1", "--createTableMs", "0", "--port", str(port)]
     quiet = subprocess.DEVNULL

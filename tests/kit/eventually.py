@@ -1,9 +1,21 @@
-"""Lets tests wait for a condition with a timeout."""
+"""Lets tests wait for a condition with a timeout.
+
+On a busy machine, one attempt can get no answer in time. That never ends a wait that has time left.
+"""
 
 from __future__ import annotations
 
 import asyncio
+import subprocess
+import time
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
+
+import redis
+
+from elastickv.admin.client import NoAnswer
+
+TIMEOUTS = (TimeoutError, NoAnswer, redis.TimeoutError, subprocess.TimeoutExpired)
 
 
 async def eventually(
@@ -12,10 +24,28 @@ async def eventually(
     """Wait until `holds()` is true. Raises TimeoutError after `timeout` seconds."""
     async with asyncio.timeout(timeout):
         while True:
-            answer = holds()
-            if await answer if isinstance(answer, Awaitable) else answer:
-                return
+            with suppress(*TIMEOUTS):
+                answer = holds()
+                if await answer if isinstance(answer, Awaitable) else answer:
+                    return
             await asyncio.sleep(pause)
+
+
+def attempt(condition: Callable[[], object]) -> bool:
+    """Report whether the condition holds. It does not if it gets no answer in time."""
+    try:
+        return bool(condition())
+    except TIMEOUTS as error:
+        print(f"an attempt has timed out: {error!r}")  # pytest shows this if the test fails
+        return False
+
+
+def wait_until(condition: Callable[[], object], what: str = "the condition holds", timeout: float = 60.0) -> None:
+    """Like `eventually`, without an event loop."""
+    deadline = time.monotonic() + timeout
+    while not attempt(condition):
+        assert time.monotonic() < deadline, f"not within {timeout:g} s: {what}"
+        time.sleep(0.05)
 
 
 async def turns(count: int = 5) -> None:

@@ -30,6 +30,7 @@ import redis
 
 from elastickv.admin.client import AdminClient, AdminError, Report
 from elastickv.admin.cluster import ask, leader_of
+from tests.kit.eventually import attempt
 
 REPOSITORY = Path(__file__).resolve().parent.parent.parent
 FAULTY_MACHINE = REPOSITORY / "tests/kit/faulty_machine"
@@ -155,14 +156,14 @@ class Node:
 
     # ---- requests ---------------------------------------------------------------------------------------------------
 
-    def status(self, timeout: float = 1.0) -> Report:
+    def status(self, timeout: float = 10.0) -> Report:
         """Return the status of the node. Raises AdminError."""
         with AdminClient(self.address, timeout) as client:
             return client.report()
 
     def leads(self) -> bool:
         try:
-            return self.running and self.status()["state"] == "leader"
+            return self.running and self.status(1.0)["state"] == "leader"
         except AdminError:
             return False
 
@@ -171,7 +172,7 @@ class Node:
         defaults: dict[str, Any] = {"socket_timeout": 10.0, "socket_connect_timeout": 5.0}
         return redis.Redis(host=self.ip, port=self._cluster.ports.redis, **{**defaults, **options})
 
-    def http(self, path: str, timeout: float = 2.0) -> tuple[int, str]:
+    def http(self, path: str, timeout: float = 10.0) -> tuple[int, str]:
         """Send a GET request to the metrics listener. Returns status and body, or 0 and the error if there is no
         response."""
         context = ssl.create_default_context(cafile=self.authority) if self.authority else None
@@ -253,7 +254,7 @@ class LocalCluster:
 
     def wait_until(self, condition: Callable[[], object], what: str, timeout: float = 60.0) -> None:
         deadline = time.monotonic() + timeout
-        while not condition():
+        while not attempt(condition):
             ended = [node for node in self.nodes if node.process is not None and not node.running]
             if time.monotonic() > deadline or (ended and not self.running):
                 tails = "\n".join(node.log_tail() for node in self.nodes if node.process is not None)
@@ -282,5 +283,5 @@ class LocalCluster:
         self.wait_until(lambda: all(node.ready() for node in self.running), "all nodes ready", timeout)
 
     def followers(self) -> list[Node]:
-        leader = self.leader()
+        leader = self.wait_for_leader()
         return [node for node in self.running if node is not leader]

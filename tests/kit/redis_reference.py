@@ -6,7 +6,6 @@ with running_redis_server() as reference:
 
 from __future__ import annotations
 
-import shutil
 import socket
 import subprocess
 import tempfile
@@ -19,8 +18,7 @@ from pathlib import Path
 import redis
 
 from tests.kit.ports import free_port
-
-AVAILABLE = shutil.which("redis-server") is not None
+from tests.kit.tools import program
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,7 +59,7 @@ def running_redis_server(*options: str, sentinel: Path | None = None) -> Iterato
     With `sentinel`, the configuration file of a sentinel, start this sentinel."""
     port = free_port()
     with tempfile.TemporaryDirectory() as directory:
-        command = ["redis-server", *([str(sentinel), "--sentinel"] if sentinel else [])]
+        command = [program("redis-server"), *([str(sentinel), "--sentinel"] if sentinel else [])]
         if not sentinel:
             options = ("--save", "", "--appendonly", "no", "--enable-debug-command", "yes", *options)
         process = subprocess.Popen(
@@ -78,7 +76,7 @@ def running_redis_server(*options: str, sentinel: Path | None = None) -> Iterato
 
 
 def _wait_until_it_answers(port: int, process: subprocess.Popen[bytes]) -> None:
-    deadline = time.monotonic() + 10
+    deadline = time.monotonic() + 60
     while time.monotonic() < deadline and process.poll() is None:
         try:
             with socket.create_connection(("127.0.0.1", port), timeout=1) as connection:

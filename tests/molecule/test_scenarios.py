@@ -14,6 +14,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.kit.tools import start_docker
+
 PROJECT = Path(__file__).resolve().parents[2]
 BIN = Path(sys.executable).parent
 
@@ -34,10 +36,7 @@ def run(*command: str, timeout: float = 1700) -> tuple[int, str]:
 
 @pytest.fixture(scope="module", autouse=True)
 def engine() -> None:
-    code, output = run(sys.executable, str(PROJECT / "images" / "dockerd.py"), "start")
-    if code and os.geteuid() != 0:
-        pytest.skip(f"no Docker engine: {output.strip()}")
-    assert code == 0, output
+    start_docker()
 
 
 def left_over(scenario: str) -> list[str]:

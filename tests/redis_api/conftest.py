@@ -8,14 +8,12 @@ from elastickv.redis_api.client import connection, general_loop, hot_loop
 from elastickv.redis_api.scripting import slices
 from tests.kit.redis_cluster import RedisCluster
 from tests.kit.redis_node import RedisNode
-from tests.kit.redis_reference import AVAILABLE, RedisReference, running_redis_server
+from tests.kit.redis_reference import RedisReference, running_redis_server
 
 
 @pytest.fixture(scope="session")
 def redis_reference() -> Iterator[RedisReference]:
-    """A real redis-server to compare with; such tests are skipped where none is installed."""
-    if not AVAILABLE:
-        pytest.skip("redis-server is not installed")
+    """A real redis-server to compare with."""
     with running_redis_server() as reference:
         yield reference
 

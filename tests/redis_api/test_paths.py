@@ -464,11 +464,16 @@ def commands_for(condition: Condition, path: Path) -> list[Command]:
     return [command for command in all_commands() if condition.concerns(command) and not command.flags & path.refuses]
 
 
-@pytest.mark.parametrize("path", PATHS)
-@pytest.mark.parametrize("condition", CONDITIONS, ids=lambda condition: condition.name)
+@pytest.mark.parametrize(
+    ("condition", "path"),
+    [
+        pytest.param(condition, path, id=f"{condition.name}-{path}")
+        for condition in CONDITIONS
+        for path in PATHS
+        if (condition.name, path) not in NOT_POSSIBLE
+    ],
+)
 async def test_a_command_is_the_same_along_every_path(condition: Condition, path: str) -> None:
-    if (condition.name, path) in NOT_POSSIBLE:
-        pytest.skip(NOT_POSSIBLE[condition.name, path])
     way = PATHS[path]
     commands = commands_for(condition, way)
     assert len(commands) > 50
@@ -542,11 +547,16 @@ def compared_commands(condition: Condition, path: Path) -> list[Command]:
     ]
 
 
-@pytest.mark.parametrize("path", ["alone", *PATHS])
-@pytest.mark.parametrize("condition", CONDITIONS, ids=lambda condition: condition.name)
+@pytest.mark.parametrize(
+    ("condition", "path"),
+    [
+        pytest.param(condition, path, id=f"{condition.name}-{path}")
+        for condition in CONDITIONS
+        for path in ("alone", *PATHS)
+        if not (condition.new_client and (condition.name, path) in NOT_POSSIBLE)
+    ],
+)
 async def test_paths_are_those_of_redis(redis_reference: RedisReference, condition: Condition, path: str) -> None:
-    if condition.new_client and (condition.name, path) in NOT_POSSIBLE:
-        pytest.skip(NOT_POSSIBLE[condition.name, path])
     way = PATHS.get(path, ALONE)
     commands = compared_commands(condition, way)
     ours = await play(InProcess(RedisNode()), condition, way, commands)
@@ -580,11 +590,17 @@ async def wait(world: World, condition: Condition, command: Command) -> Seen:
     return await look(world, [command], [argv], await reply)
 
 
-@pytest.mark.parametrize("condition", CONDITIONS, ids=lambda condition: condition.name)
-@pytest.mark.parametrize("command", WAITING, ids=lambda command: str(command.name))
+@pytest.mark.parametrize(
+    ("command", "condition"),
+    [
+        pytest.param(command, condition, id=f"{command.name}-{condition.name}")
+        for command in WAITING
+        for condition in CONDITIONS
+        # With these conditions, the command does not start to wait, or continues to wait.
+        if condition.concerns(command) and not (condition.new_client or condition.few_words or condition.other_type)
+    ],
+)
 async def test_a_command_that_waited_is_the_same(command: Command, condition: Condition) -> None:
-    if condition.new_client or condition.few_words or condition.other_type or not condition.concerns(command):
-        pytest.skip("the command does not start to wait, continues to wait, or does not depend on the condition")
     alone = await play(InProcess(RedisNode()), condition, ALONE, [command], times=1)
     resumed = await wait(InProcess(RedisNode()), condition, command)
     assert resumed.shown.total() == 1, "MONITOR shows it when it begins to wait"

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import shutil
 
 import pytest
 import redis
@@ -54,7 +53,6 @@ async def test_redis_py_blocking_client(node: RedisNode) -> None:
     await asyncio.to_thread(use)
 
 
-@pytest.mark.skipif(shutil.which("redis-cli") is None, reason="redis-cli is not installed")
 async def test_redis_cli(node: RedisNode) -> None:
     process = await asyncio.create_subprocess_exec(
         *["redis-cli", "-p", str(node.port), "-3"],

@@ -138,11 +138,11 @@ def test_changes_of_keys_and_argv_do_not_affect_later_scripts(server: ServerCall
     assert server.run("EVAL", "return {#KEYS, #ARGV, tostring(KEYS.mine)}", 2, "a", "b", "c") == [2, 1, b"nil"]
 
 
-@pytest.mark.parametrize("count", [0, 1, 2, 3, 999, 1000, 1001, 2500])
-@pytest.mark.parametrize("keys", [0, 1, 2, 1001])
+@pytest.mark.parametrize(
+    ("count", "keys"),
+    [(count, keys) for count in (0, 1, 2, 3, 999, 1000, 1001, 2500) for keys in (0, 1, 2, 1001) if keys <= count],
+)
 def test_any_number_of_keys_and_arguments(server: ServerCalls, count: int, keys: int) -> None:
-    if keys > count:
-        pytest.skip("more keys than words")
     words = [b"%d" % number for number in range(count)]
     reply = server.run("EVAL", "return {#KEYS, #ARGV, KEYS[#KEYS], ARGV[#ARGV]}", keys, *words)
     expected = [keys, count - keys]

@@ -1,0 +1,44 @@
+"""The tests do not pass without having run, and do not fail because the machine is slow."""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import socket
+import subprocess
+import sys
+from pathlib import Path
+
+from elastickv.admin.client import AdminClient
+from tests.kit.local_cluster import REPOSITORY, LocalCluster
+
+
+def test_an_attempt_that_times_out_does_not_end_a_wait(tmp_path: Path) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as paused:
+        slow = [f"127.0.0.1:{paused.getsockname()[1]}"]
+
+        def answers() -> bool:
+            if slow:
+                with AdminClient(slow.pop(), 0.05) as client:
+                    client.report()
+            return True
+
+        LocalCluster(tmp_path).wait_until(answers, "an answer")
+    assert not slow
+
+
+def test_the_table_of_make_test_shows_skips(tmp_path: Path) -> None:
+    """The script runs with a Makefile whose phase `unit` has two tests that are skipped."""
+    (tmp_path / ".ci").mkdir()
+    shutil.copy(REPOSITORY / ".ci" / "test", tmp_path / ".ci")
+    (tmp_path / "test_it.py").write_text(
+        "import pytest\n@pytest.mark.parametrize('n', [1, 2])\ndef test_it(n):\n    pytest.skip('needs root')\n"
+    )
+    (tmp_path / "Makefile").write_text(
+        "static compiled e2e deployment simulate:\n\ttrue\n"
+        f"unit:\n\t{sys.executable} -m pytest -p tests.conftest -p pytest_asyncio.plugin test_it.py\n"
+    )
+    environment = os.environ | {"PYTHONPATH": str(REPOSITORY), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "MAKEFLAGS": ""}
+    done = subprocess.run([tmp_path / ".ci" / "test"], env=environment, capture_output=True, text=True)
+    assert re.search(r"^unit .* passed\n +2 skipped: needs root\ncompiled ", done.stdout, re.MULTILINE), done.stdout
