@@ -33,7 +33,7 @@ def ask(nodes: Mapping[str, str], timeout: float) -> list[Report]:
 def ask_members(addresses: Sequence[str], timeout: float) -> list[Report]:
     """Ask nodes for the members of their cluster, and query them all. Raises AdminError when none of the nodes answers.
 
-    If one of the nodes has not joined yet, or was removed, it is among the reports, too.
+    If one of the nodes has not joined yet, was removed, has moved or is a copy, it is among the reports, too.
     """
     first = {report["address"]: report for report in ask({address: address for address in addresses}, timeout)}
     answers = [report for report in first.values() if report["reachable"]]
@@ -46,7 +46,16 @@ def ask_members(addresses: Sequence[str], timeout: float) -> list[Report]:
         nodes.setdefault(report["node_id"], report["address"])
     others = ask({node_id: address for node_id, address in nodes.items() if address not in first}, timeout)
     known = first | {report["address"]: report for report in others}
+    for report in filter(has_moved, answers):
+        node_id = report["node_id"]
+        is_copy = known[nodes[node_id]].get("node_id") == node_id and not has_moved(known[nodes[node_id]])
+        nodes[f"{node_id}-copy" if is_copy else node_id] = report["address"]
     return with_lag([{**known[address], "id": node_id} for node_id, address in nodes.items()])
+
+
+def has_moved(report: Report) -> bool:
+    """Whether the node says that it is not at the address of the member with its ID."""
+    return report.get("problem", "").startswith("moved: ")
 
 
 def ask_expected(nodes: Mapping[str, str], timeout: float) -> list[Report]:
@@ -94,8 +103,9 @@ def summary(reports: Sequence[Report]) -> dict[str, Any]:
     source = leader or max((r for r in answers if r["members"]), key=lambda r: r["configuration_index"], default=None)
     members = source["members"] if source else []
     cluster_ids = sorted({report["cluster_id"] for report in answers} - {""})
-    # A node that was started on an empty disk answers, too, but it cannot vote.
-    intact = [r["id"] for r in answers if r["members"] and not r["problem"].startswith(("amnesiac", "lost_log"))]
+    # A node that was started on an empty disk answers, too, but it cannot vote. Nor can the others here.
+    unable = ("amnesiac", "lost_log", "moved", "disk stalled")
+    intact = [r["id"] for r in answers if r["members"] and not r["problem"].startswith(unable)]
     # One that cannot catch up does not help to commit entries.
     stuck = stuck_members(reports)
     intact = [node_id for node_id in intact if node_id not in stuck]
@@ -198,6 +208,8 @@ def problems(
             continue
         if not report["reachable"]:
             found.append(f"{node_id} at {address} does not answer: {report['error']}")
+        elif has_moved(report):
+            found.append(f"{node_id} reports: {report['problem']}")
         else:
             if report["node_id"] != node_id:
                 found.append(f"{address} is {report['node_id']}, not {node_id}")

@@ -43,6 +43,7 @@ class Notice:
 SITE: Final = "ansible-playbook -i inventories/mine site.yml"
 PLAYBOOK: Final = "ansible-playbook -i inventories/mine playbooks/"
 _START: Final = f"{PLAYBOOK}start.yml"
+_MOVED: Final = re.compile(r" runs at \S+, but the cluster knows it at ")
 
 REMEDIES: Final = (
     (
@@ -88,6 +89,11 @@ REMEDIES: Final = (
         r"\S+ cannot catch up: ",
         "Read the log of the member, and check its disk and the network between it and the leader. It catches up by "
         "itself when the cause is gone.",
+        "",
+    ),
+    (
+        r"\S+ reports: disk stalled: ",
+        "Check the disk and the kernel's log. The node recovers by itself when the write ends.",
         "",
     ),
     (r"\S+ reports: waiting for a majority of the ", "Start the other nodes of the new cluster.", _START),
@@ -137,6 +143,9 @@ def notices(reports: Sequence[Report], problems: Sequence[str], now: float) -> l
         for text in report.get("warnings", ()):
             by_text.setdefault(text, []).append(report["id"])
     found += [notice(WARNING, text, nodes) for text, nodes in by_text.items()]
+    if any(_MOVED.search(each.text) for each in found):
+        # Nodes that seem to be down may run at other addresses. The notice about these has the remedy.
+        found = [Notice(each.level, each.text) if _START in each.command else each for each in found]
     found += _space(answers)
     found += _certificates(answers, now)
     leader = leader_of(reports)

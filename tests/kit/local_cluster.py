@@ -53,11 +53,8 @@ class Node:
 
     def __init__(self, cluster: LocalCluster, number: int, ip: str) -> None:
         self.id = f"n{number}"
-        self.ip = ip
-        self.address = f"{ip}:{cluster.ports.grpc}"
-        self.redis_address = f"{ip}:{cluster.ports.redis}"
-        self.dynamo_address = f"{ip}:{cluster.ports.dynamo}"
-        self.metrics_address = f"{ip}:{cluster.ports.metrics}"
+        self._cluster = cluster
+        self.move(ip)
         self.data_dir = cluster.root / self.id / "data"
         self.log_path = cluster.root / self.id / "log"
         self.own_flags: list[str] = []
@@ -67,7 +64,15 @@ class Node:
         self.release = REPOSITORY
         """The directory that contains the package `elastickv` of its release."""
         self.process: subprocess.Popen[bytes] | None = None
-        self._cluster = cluster
+
+    def move(self, ip: str) -> None:
+        """Use this IP address from the next start on."""
+        ports = self._cluster.ports
+        self.ip = ip
+        self.address = f"{ip}:{ports.grpc}"
+        self.redis_address = f"{ip}:{ports.redis}"
+        self.dynamo_address = f"{ip}:{ports.dynamo}"
+        self.metrics_address = f"{ip}:{ports.metrics}"
 
     def __repr__(self) -> str:
         return f"<{self.id} at {self.address}{'' if self.running else ', not running'}>"

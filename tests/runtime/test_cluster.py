@@ -317,6 +317,41 @@ async def test_nodes_of_two_clusters_refuse_each_other(tmp_path: Path) -> None:
         assert stranger.group.replica.view.get(b"k") != b"one"
 
 
+async def test_members_may_be_known_by_other_names_than_their_own_addresses(tmp_path: Path) -> None:
+    async with cluster(tmp_path) as nodes:
+        await nodes.start()
+        for node_id, member in nodes.members.items():
+            await nodes.put(b"k", b"before")
+            await eventually(lambda: not any(node.group.replica.peers.updates() for node in nodes.running.values()))
+            await (await nodes.leader()).control.add_voter(node_id, member.address.replace("127.0.0.1", "localhost"), 0)
+        await nodes.converged()
+        await nodes.stop()
+        await nodes.start("n2", "n3")
+        await nodes.put(b"k", b"after")
+        assert [node.control.problem() for node in nodes.running.values()] == ["", ""]
+
+
+async def test_a_node_logs_why_it_does_not_vote(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+    caplog.set_level("INFO", "elastickv.runtime.elections")
+    async with cluster(tmp_path) as nodes:
+        await nodes.start()
+        await nodes.put(b"k", b"v")
+        await nodes.stop("n3")
+        await nodes.put(b"k", b"n3 misses this")
+        await nodes.converged()
+        await nodes.stop()
+        await nodes.start("n2")
+        nodes.running["n2"].group.replica.node.dismissed = True  # so the cluster elects nobody
+        await nodes.start("n3")
+        await eventually(lambda: "refused the pre-vote request of n3 for term" in caplog.text)
+        assert "but that of this node at" in caplog.text
+        await eventually(lambda: "starts no election, because it is excluded" in caplog.text)
+        term = nodes.running["n3"].group.replica.node.term
+        await eventually(lambda: nodes.running["n2"].group.replica.node._core.ticks_since_leader > 300)
+        repeated = [record for record in caplog.records if f"of n3 for term {term + 1}: its log" in record.message]
+        assert len(repeated) == 1
+
+
 async def test_a_member_is_added_while_the_leadership_is_lost(tmp_path: Path) -> None:
     """The wait until the new member has caught up ends with NOT_LEADER."""
     async with cluster(tmp_path) as nodes:
