@@ -73,47 +73,22 @@ class StartError(Exception):
 class Node:
     """One running node."""
 
-    def __init__(self, settings: Settings, loop: asyncio.AbstractEventLoop) -> None:
+    def __init__(self, settings: Settings, loop: asyncio.AbstractEventLoop, rng: random.Random | None = None) -> None:
         self.settings = settings
         self.stop_requested = asyncio.Event()
         self._drain_ended = asyncio.Event()
         """A second request to stop has ended the wait for --drainTime."""
         self.failed = ""
         """Why the node stopped by itself; empty when it was asked to stop."""
-        rng = random.SystemRandom()
+        rng = rng or random.SystemRandom()
         raft = settings.raft
-        self.data_dir = DataDirectory.open(raft.data_dir, raft.id)
-        group_settings = GroupSettings(
-            node_id=raft.id,
-            address=str(settings.grpc.address),
-            version=__version__,
-            redis_address=settings.redis_for_members,
-            dynamo_address=settings.dynamo_for_members,
-            heartbeat_interval=raft.heartbeat_interval,
-            election_timeout=raft.election_timeout,
-            request_timeout=settings.node.request_timeout,
-            lease_reads=raft.lease_reads,
-            max_clock_offset=raft.max_clock_offset,
-            max_append_bytes=raft.max_append_bytes,
-            max_entry_bytes=raft.max_entry_bytes,
-            max_inflight_bytes=raft.max_inflight_bytes,
-            snapshot_entries=raft.snapshot_entries,
-            log_retain=raft.log_retain,
-            log_retain_bytes=raft.log_retain_bytes,
-            flush_interval=settings.storage.flush_interval,
-            memtable_bytes=settings.storage.memtable_bytes,
-            disk_reserve_bytes=settings.storage.reserve_bytes,
-            map_bytes=settings.storage.map_bytes,
-        )
         self.tls = _tls(settings.tls, raft.id)
-        reserve = snapshot_reserve(self.data_dir, settings.storage.reserve_bytes)
-        self.transport = TcpTransport(
-            self.data_dir.incoming_dir, rng, TransportSettings(tls=self.tls, snapshot_reserve_bytes=reserve)
-        )
-        self.port = SharedPort(self.transport.accept, self.tls)
-        self.replica = Replica(group_settings, self.data_dir, SystemClock(), loop, rng)
+        self.transport: TcpTransport
+        self.group = self._open_group(_group_settings(settings), loop, rng)
+        self.replica = self.group.replica
         self.replica.on_fatal = self._on_fatal
-        self.group = Group(self.replica, self.transport)
+        self.data_dir = self.replica.data_dir
+        self.port = SharedPort(self.transport.accept, self.tls)
         clock = self.replica.clock
         self.store = GroupStore(self.group)
         self._warnings = list(settings.warnings)
@@ -177,6 +152,15 @@ class Node:
         )
         self._background: asyncio.Task[None] | None = None
         self._check_encryption()
+
+    def _open_group(self, settings: GroupSettings, loop: asyncio.AbstractEventLoop, rng: random.Random) -> Group:
+        """Create the group with this machine's disk, clock and network. The simulation uses its own instead."""
+        data_dir = DataDirectory.open(self.settings.raft.data_dir, settings.node_id)
+        reserve = snapshot_reserve(data_dir, settings.disk_reserve_bytes)
+        self.transport = TcpTransport(
+            data_dir.incoming_dir, rng, TransportSettings(tls=self.tls, snapshot_reserve_bytes=reserve)
+        )
+        return Group(Replica(settings, data_dir, SystemClock(), loop, rng), self.transport)
 
     def _check_encryption(self) -> None:
         """Warn once in the log, and in the status as long as TLS is missing. Users and access keys may change."""
@@ -383,12 +367,7 @@ class Node:
     async def start(self) -> None:
         """Start Raft and all listeners. Raises StartError when a listener cannot be started."""
         settings = self.settings
-        try:
-            await self.port.start(settings.grpc.address.host, settings.grpc.address.port, await self.grpc.start())
-        except OSError as error:
-            raise StartError(
-                f"the gRPC listener cannot be started at {settings.grpc.address} (--address): {error.strerror}"
-            ) from error
+        await self._listen_for_grpc()
         members = tuple(Member(one.id, str(one.address)) for one in settings.raft.bootstrap_members)
         await self.group.start(bootstrap=settings.raft.bootstrap, members=members)
         address = settings.redis.address
@@ -418,6 +397,15 @@ class Node:
                 "cluster": self.data_dir.cluster_id,
             },
         )
+
+    async def _listen_for_grpc(self) -> None:
+        address = self.settings.grpc.address
+        try:
+            await self.port.start(address.host, address.port, await self.grpc.start())
+        except OSError as error:
+            raise StartError(
+                f"the gRPC listener cannot be started at {address} (--address): {error.strerror}"
+            ) from error
 
     async def _start_metrics(self) -> None:
         settings = self.settings.metrics
@@ -504,6 +492,32 @@ class Node:
             await self.control.transfer_leadership(timeout=seconds)
         except KvError as error:
             _log.warning("the leadership could not be transferred: %s", error)
+
+
+def _group_settings(settings: Settings) -> GroupSettings:
+    raft = settings.raft
+    return GroupSettings(
+        node_id=raft.id,
+        address=str(settings.grpc.address),
+        version=__version__,
+        redis_address=settings.redis_for_members,
+        dynamo_address=settings.dynamo_for_members,
+        heartbeat_interval=raft.heartbeat_interval,
+        election_timeout=raft.election_timeout,
+        request_timeout=settings.node.request_timeout,
+        lease_reads=raft.lease_reads,
+        max_clock_offset=raft.max_clock_offset,
+        max_append_bytes=raft.max_append_bytes,
+        max_entry_bytes=raft.max_entry_bytes,
+        max_inflight_bytes=raft.max_inflight_bytes,
+        snapshot_entries=raft.snapshot_entries,
+        log_retain=raft.log_retain,
+        log_retain_bytes=raft.log_retain_bytes,
+        flush_interval=settings.storage.flush_interval,
+        memtable_bytes=settings.storage.memtable_bytes,
+        disk_reserve_bytes=settings.storage.reserve_bytes,
+        map_bytes=settings.storage.map_bytes,
+    )
 
 
 def _tls(settings: TlsSettings, node_id: str) -> Tls | None:

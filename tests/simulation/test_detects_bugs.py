@@ -25,16 +25,23 @@ from elastickv.raft import candidate, follower, leader, membership, quorum, repl
 from elastickv.raft.core import Core
 from elastickv.raft.lease import Lease
 from elastickv.raft.log import RaftLog
+from elastickv.raft.node import RawNode
 from elastickv.raft.progress import Progress
 from elastickv.raft.ready import Ready
 from elastickv.raft.types import Entry, EntryKind, HardState, Kind, Message, NodeId, Role
-from elastickv.runtime import control, digests, past_state
+from elastickv.redis_api.commands import info
+from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.values.database import Database
+from elastickv.redis_api.values.databases import Databases
+from elastickv.runtime import addresses, control, digests, past_state
 from elastickv.runtime import replica as replica_module
 from elastickv.runtime.cluster_clock import ClusterClock
+from elastickv.runtime.disk_faults import DiskFaults
 from elastickv.runtime.flushing import Flushing
 from elastickv.runtime.group import Group
 from elastickv.runtime.peers import Peers
 from elastickv.runtime.replica import Replica
+from elastickv.runtime.settings import GroupSettings
 from elastickv.runtime.upgrades import next_upgrade
 from elastickv.storage import log_segment
 from elastickv.storage.disk_log import DiskLog
@@ -212,6 +219,56 @@ def a_full_disk_refuses_deletions(monkeypatch: pytest.MonkeyPatch) -> None:
 @inject(0, "crash", reads=0.3)
 def an_entry_may_have_any_size(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(View, "check_size", lambda view, size: None)
+
+
+@inject(0, "crash", redis=True)
+def info_on_a_new_node_invents_the_hash_seed(monkeypatch: pytest.MonkeyPatch) -> None:
+    def counted(call: Call) -> list[Database]:
+        databases = Databases(call.view, 16, random.Random(0))
+        writable, call.view.writable = call.view.writable, True
+        databases.load()
+        call.view.writable = writable
+        return databases.numbered
+
+    monkeypatch.setattr(info, "counted", counted)
+
+
+@inject(0, "pace", redis=True, delay_seconds=0.01, disk_seconds=0.03)
+def a_follower_decides_that_a_key_has_expired(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(View, "confirm_expiry", View.depend_on_all)
+
+
+@inject(0, "copy")
+def a_copy_of_a_member_is_accepted(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(addresses, "same_address", lambda one, other: True)
+
+
+@inject(0, "false_blame")
+def a_node_believes_every_claim_that_it_has_lost_entries(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(RawNode, "lacks_acknowledged_entry", True)
+
+
+@inject(0, "paused_machine", lease_reads=False)
+def a_lease_is_used_although_clocks_may_stop(monkeypatch: pytest.MonkeyPatch) -> None:
+    original = GroupSettings.raft_config
+    monkeypatch.setattr(GroupSettings, "raft_config", lambda settings: original(replace(settings, lease_reads=True)))
+
+
+@inject(1, "hanging_sync", reads=0.5)
+def a_leader_whose_syncs_hang_stays_the_leader(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(DiskFaults, "_yield_leadership", lambda faults, now: None)
+
+
+@inject(2, "hanging_sync", reads=0.5)
+def a_follower_syncs_on_its_event_loop(monkeypatch: pytest.MonkeyPatch) -> None:
+    def append_and_wait(writer: LogWriter, number: int, hard_state: HardState | None, entries: Sequence[Entry]) -> bool:
+        if writer._unfinished:
+            writer.append(number, hard_state, entries)
+            return False
+        writer._log.persist(hard_state, entries)
+        return True
+
+    monkeypatch.setattr(LogWriter, "append_and_wait", append_and_wait)
 
 
 # -- replies that are sent too early ----------------------------------------------------------------------------------

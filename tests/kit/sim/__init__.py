@@ -1,6 +1,6 @@
 """A deterministic simulation of a cluster: production code in virtual time, with faults that a seed determines.
 
-Each node is a `runtime.group.Group` with the production log and engine. Only its environment is simulated: the event
+Each node is an `app.Node` without its gRPC and metrics listeners. Only its environment is simulated: the event
 loop and the threads run in virtual time, the network loses, duplicates and delays messages, the clocks differ, and the
 disks are in memory.
 
@@ -13,7 +13,10 @@ cluster must become healthy within a limited time, and the history of the reques
     threads     the threads of the log writer and the flusher, as greenlets
     network     the in-memory transport between processes that may be paused or stopped
     node        one machine with its process and its disk
-    client      sends requests and records the results
+    copies      clones of a machine
+    client      sends requests to the store of a node and records the results
+    front_end   the same with Redis commands
+    probes      Redis clients of nodes that have just started, and of keys that are about to expire
     faults      causes and repairs faults
     operator    changes the membership, and replaces members that have lost their data
     invariants  conditions that must hold after every step

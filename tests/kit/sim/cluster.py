@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import gc
 import logging
 import shutil
 import tempfile
 from collections import deque
 from collections.abc import Callable
+from contextlib import nullcontext
 from dataclasses import dataclass, replace
 from pathlib import Path
 from random import Random
+from unittest.mock import patch
 
 from elastickv.drill.checker import Report, Verdict, check
 from elastickv.drill.history import Outcome, Recorder
@@ -22,6 +25,7 @@ from tests.kit.sim.invariants import Invariants, Violation
 from tests.kit.sim.loop import NodeClock, NodeLoop, World
 from tests.kit.sim.network import SimNetwork
 from tests.kit.sim.node import SimNode
+from tests.kit.sim.probes import ask_early, renew_at_the_last_moment
 from tests.kit.sim.profile import PACE_ERROR, Profile, draw
 from tests.kit.sim.streams import Streams
 from tests.kit.sim.threads import SimThreads, slow_disk
@@ -77,6 +81,7 @@ class Cluster:
         self.world = World()
         self.root = Path()
         self.nodes: dict[NodeId, SimNode] = {}
+        self.copies: list[SimNode] = []
         self.founders = [f"n{number}" for number in range(1, self.profile.voters + 1)]
         self.invariants = Invariants(self.nodes)
         profile = self.profile
@@ -142,6 +147,11 @@ class Cluster:
     def members(self) -> list[NodeId]:
         return [member.id for member in self.invariants.newest_configuration.members]
 
+    def started(self, node: SimNode) -> None:
+        """Called for each new process."""
+        if self.profile.redis:
+            self.client_loop.create_task(ask_early(self, node))
+
     def node_stopped(self, node: SimNode, reason: str) -> None:
         """Called when a process stops because of an error."""
         self.world.fail(Violation(f"{node.id} stopped: {reason}"))
@@ -154,12 +164,17 @@ class Cluster:
 
     def run(self) -> Result:
         logging.disable(logging.CRITICAL)
+        gc.collect(1)  # the objects of the run before
+        gc.disable()  # nearly all objects live until the end of the run
         self.root = Path(tempfile.mkdtemp(prefix="elastickv-sim-", dir=MEMORY if MEMORY.is_dir() else None))
         try:
-            with slow_disk(), unhurried():
+            # Setting up the Redis commands at each start would be a quarter of a run in which no client sends any.
+            commands = nullcontext() if self.profile.redis else patch("elastickv.redis_api.server.COMMANDS", {})
+            with slow_disk(), unhurried(), commands:
                 return self._run()
         finally:
             self._clear_away()
+            gc.enable()
             logging.disable(logging.NOTSET)
 
     def _run(self) -> Result:
@@ -167,6 +182,8 @@ class Cluster:
             self.add_node(id).start()
         for client in self.clients:
             client.begin()
+        if self.profile.redis:
+            self.client_loop.create_task(renew_at_the_last_moment(self))
         self.fault_schedule.operator.begin()
         self.fault_schedule.begin()
         if self.upgrades is not None:
@@ -177,11 +194,12 @@ class Cluster:
         return self._result()
 
     def _clear_away(self) -> None:
-        for node in self.nodes.values():
+        for node in (*self.nodes.values(), *self.copies):
             node.crash()
         for threads in self.threads:
             threads.clear_away()
-        for process in self.processes:
+        self.client_loop.kill()
+        for process in (*self.processes, self.client_loop):
             process.clear_away()
         shutil.rmtree(self.root, ignore_errors=True)
 
@@ -199,8 +217,9 @@ class Cluster:
             node.threads.slow_until = 0.0
             node.disk_full = False
             node.scarce_since = 0.0
-        wanted = self.acknowledged + 10
         deadline = self.world.now + RECOVERY_SECONDS
+        self._repair_hanging_disks(deadline)
+        wanted = self.acknowledged + 10
         self._wait(lambda: bool(self.invariants.configurations), deadline, "there is no cluster")
         members = self.members()
         for number, client in enumerate(self.clients):
@@ -214,6 +233,17 @@ class Cluster:
             client.stopped = True
         self._wait(self._all_members_agree, deadline, "the nodes do not come to the same state")
         self._last_reads(deadline)
+
+    def _repair_hanging_disks(self, deadline: float) -> None:
+        """A leader whose syncs hang must first be replaced, if the other voters can do without it."""
+        leader = self.leader()
+        if leader is not None and leader.threads.hung and self.fault_schedule.operator.can_do_without_a_member():
+            writer = Client(self, "writer", leader.id, self.rng)
+            writer.stopped = True
+            writer.ask("set", "written", "once", leader.id)
+            self._wait(lambda: not leader.leading, deadline, f"{leader.id} leads although its syncs hang")
+        for node in self.nodes.values():
+            node.threads.hung = False
 
     def _last_reads(self, deadline: float) -> None:
         """Read all keys on every member as the last operations of the history. Refused reads are repeated, because

@@ -13,6 +13,8 @@ from typing import TYPE_CHECKING
 
 from elastickv.errors import KvError
 from elastickv.raft.types import NodeId
+from elastickv.transport.base import LOST_LOG, Refusal
+from tests.kit.sim.copies import Copy
 from tests.kit.sim.node import SimNode
 from tests.kit.sim.operator import Operator
 from tests.kit.sim.profile import PACE_ERROR
@@ -52,6 +54,11 @@ class FaultSchedule:
             "lease_expiry": self._lease_expiry,
             "repeated_leader_loss": self._repeated_leader_loss,
             "paused_leader": self._paused_leader,
+            "paused_machine": self._paused_machine,
+            "hanging_sync": self._hanging_sync,
+            "copy": self._copy,
+            "false_blame": self._false_blame,
+            "move": self.operator.move,
         }
 
     def begin(self) -> None:
@@ -96,10 +103,54 @@ class FaultSchedule:
 
         self._cluster.world.after(delay, start)
 
-    def _pause(self, node: SimNode) -> None:
-        node.pause()
+    def _pause(self, node: SimNode, *, with_clock: bool = False) -> None:
+        node.pause(with_clock=with_clock)
         life = node.life
         self._cluster.world.after(self._while(1.2), lambda: node.resume(life))
+
+    def _paused_machine(self) -> None:
+        """Pause a virtual machine together with its clock, if the cluster is set up for that."""
+        cluster = self._cluster
+        with_clock, leader = not cluster.profile.lease_reads, cluster.leader()
+        if self._rng.random() < 0.5:
+            self._paused_leader(with_clock=with_clock)
+        else:
+            self._pause(leader if leader and self._rng.random() < 0.5 else self._any(), with_clock=with_clock)
+
+    def _hanging_sync(self) -> None:
+        """Let no write of a node reach its disk for some time, or until the cluster has recovered without it."""
+        cluster = self._cluster
+        leader = cluster.leader()
+        if leader is None or any(node.running and node.threads.hung for node in cluster.nodes.values()):
+            return
+        threads = (leader if self._rng.random() < 0.6 else self._any()).threads
+        threads.hung = True
+
+        def repair() -> None:
+            if not self.over:
+                threads.hung = False
+
+        cluster.world.after(self._while(5.0), repair)
+
+    def _copy(self) -> None:
+        """Copy the disks of one node or of all, and later run the copies at other addresses for a while."""
+        cluster, rng = self._cluster, self._rng
+        if len(cluster.copies) > 3:
+            return
+        for node in list(cluster.nodes.values()) if rng.random() < 0.2 else [self._any()]:
+            if node.group.replica.fresh:
+                continue  # it has nothing of a member
+            copy = Copy(node, len(cluster.copies))
+            cluster.copies.append(copy)
+            delay = self._while(1.0)
+            self._restart(copy, delay)
+            cluster.world.after(delay + 0.2 + self._while(1.0), copy.crash)
+
+    def _false_blame(self) -> None:
+        """Tell a node that it has lost log entries, as a node does that has mistaken another machine for it."""
+        node, other = self._any(), self._any()
+        if node.running:
+            node.loop.call_soon(node.group.peer_refused_us, other.id, Refusal(LOST_LOG, "a false claim"))
 
     def _slow_disk(self) -> None:
         self._any().threads.slow_until = self._cluster.world.now + self._while(3.0)
@@ -280,7 +331,7 @@ class FaultSchedule:
         cluster.world.after(isolate_after - pause_seconds, pause_others)
         cluster.world.after(isolate_after, resume_and_isolate)
 
-    def _paused_leader(self) -> None:
+    def _paused_leader(self, *, with_clock: bool = False) -> None:
         """Pause a leader while responses to its heartbeats arrive, and cut its network before it is resumed."""
         leader = self._cluster.leader()
         if leader is None:
@@ -288,9 +339,9 @@ class FaultSchedule:
         others = [node for node in self._cluster.nodes if node != leader.id]
         links = [*product([leader.id], others), *product(others, [leader.id])]
         life, rng = leader.life, self._rng
-        leader.pause()
+        leader.pause(with_clock=with_clock)
         self._cluster.world.after(0.1 * rng.random(), lambda: self._cut_for(links, 3.0))
-        self._cluster.world.after(0.2 + rng.random(), lambda: leader.resume(life))
+        self._cluster.world.after(0.2 + rng.random() * (2.5 if with_clock else 1), lambda: leader.resume(life))
 
     def _repeated_leader_loss(self) -> None:
         """For some time, stop or disconnect each new leader while it sends its first entries. This results in logs as

@@ -1,6 +1,6 @@
-"""Runs the production Redis server on a simulated node, with a client.
+"""A Redis client of the simulated nodes.
 
-The client sends single commands, MULTI and scripts to any node, and uses keys that expire. Followers forward the
+It sends single commands, MULTI and scripts to any node, and uses keys that expire. Followers forward the
 requests.
 """
 
@@ -16,19 +16,13 @@ from unittest.mock import patch
 
 import hiredis
 
-from elastickv.config import Address, RedisSettings
 from elastickv.drill.clients import certainly_had_no_effect
 from elastickv.drill.history import Pending, Value
-from elastickv.errors import KvError
 from elastickv.raft.types import NodeId
 from elastickv.redis_api.codecs.resp import encode_command
-from elastickv.redis_api.execution.state import NodeFacts
-from elastickv.redis_api.server import RedisServer
-from elastickv.redis_api.values.databases import Databases
 
 if TYPE_CHECKING:
     from tests.kit.sim.cluster import Cluster
-    from tests.kit.sim.node import SimNode
 
 COMPARE_AND_SET = (
     "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('SET', KEYS[1], ARGV[2]) return 1 end return 0"
@@ -56,41 +50,6 @@ def unhurried() -> Iterator[None]:
         for name in names:
             stack.enter_context(patch(f"elastickv.redis_api.{name}", 60_000_000_000))
         yield
-
-
-class FrontEnd:
-    """The Redis server of a node. It must be created in the node's loop."""
-
-    def __init__(self, node: SimNode, rng: Random) -> None:
-        group, self._store = node.group, node.store
-        self._databases = Databases(group.replica.view, 16, Random(rng.getrandbits(64)))
-        facts = NodeFacts(
-            id=node.id,
-            raft_address=node.address,
-            redis_map={f"{one}:1": f"127.0.0.1:{port_of(one)}" for one in (f"n{number}" for number in range(1, 8))},
-            request_timeout=group.replica.settings.request_timeout,
-            version="simulated",
-            node_secret=lambda: group.replica.data_dir.cluster_secret,
-        )
-        settings = RedisSettings(address=Address("127.0.0.1", port_of(node.id)))
-        self.redis = RedisServer(settings, facts, node.store, node.control, self._databases, group.replica.clock)
-        group.executor.on_serving.append(self.redis.on_serving)
-        group.executor.on_not_serving.append(self.redis.on_not_serving)
-        group.flushing.on_full.append(self.redis.update_growth_refusal)
-        group.executor.on_overload.append(self.redis.on_overload)
-        group.executor.before_proposal.append(self._databases.save_sizes)
-        group.executor.before_proposal.append(self.redis.state.memory.before_proposal)
-
-    async def run(self) -> None:
-        await self.redis.start()
-        while True:
-            await asyncio.sleep(0.5)
-            if self._store.serving:
-                try:
-                    await self.redis.expire(200)
-                    await self._store.execute(lambda view: self._databases.clearing.purge(1000))
-                except KvError:
-                    continue
 
 
 class RedisClient(asyncio.Protocol):

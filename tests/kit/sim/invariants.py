@@ -209,6 +209,7 @@ class Invariants:
 
     def sent(self, node: SimNode, message: Message) -> None:
         """Check a message that is sent. Everything that it acknowledges must already be on disk."""
+        self.keeps_to_itself(node)
         kind = message.kind
         if kind is Kind.VOTE:
             self._voted(node, message.term, node.id)
@@ -222,6 +223,14 @@ class Invariants:
                 raise Violation(f"{node.id} acknowledged entry {message.index}, its disk ends at {log.last_index()}")
             if hard_state.term < message.term:
                 raise Violation(f"{node.id} acknowledged in term {message.term}, on its disk is {hard_state}")
+
+    def keeps_to_itself(self, node: SimNode) -> None:
+        """Check that only a serving leader has writes that are not committed, and that intact nodes record no loss."""
+        replica = node.group.replica
+        if not node.group.executor.serving and (replica.view.forming or replica.view.inflight):
+            raise Violation(f"{node.id} does not serve, but has written {list(replica.view.forming.puts)}")
+        if replica.data_dir.lost and not node.lost_data:
+            raise Violation(f"{node.id} has all its data, but has recorded a loss: {replica.data_dir.lost}")
 
     def _voted(self, node: SimNode, term: int, candidate: NodeId) -> None:
         other = self._votes.setdefault((node.id, node.group.replica.data_dir.instance, term), candidate)

@@ -66,9 +66,10 @@ class NodeClock:
         self._shown = zero
         self._pace = pace
         self.wall = wall
+        self.stopped = False
 
     def monotonic(self) -> float:
-        return self._shown + (self._world.now - self._at) * self._pace
+        return self._shown if self.stopped else self._shown + (self._world.now - self._at) * self._pace
 
     def wall_us(self) -> int:
         return 1_700_000_000_000_000 + int((self._world.now + self.wall) * 1_000_000)
@@ -79,6 +80,14 @@ class NodeClock:
     def set_pace(self, pace: float) -> None:
         """Change the speed. The monotonic clock never goes back."""
         self._shown, self._at, self._pace = self.monotonic(), self._world.now, pace
+
+    def stop(self) -> None:
+        """Let the monotonic clock stand still. The wall clock continues, as if it were set after the pause."""
+        self._shown, self.stopped = self.monotonic(), True
+
+    def go_on(self) -> None:
+        if self.stopped:
+            self._at, self.stopped = self._world.now, False
 
     def real(self, seconds: float) -> float:
         """Convert seconds of this clock to virtual time."""
@@ -96,7 +105,7 @@ class NodeLoop(asyncio.AbstractEventLoop):
         self._streams = streams
         self._clock = clock
         self._rng = rng
-        self._threads = threads
+        self.threads = threads
         self._ready: deque[asyncio.Handle] = deque()
         self._turn_due = False
         self._dead = False
@@ -190,7 +199,10 @@ class NodeLoop(asyncio.AbstractEventLoop):
         def due() -> None:
             if handle.cancelled() or self._dead:
                 return
-            if self._paused:
+            left = handle.when() - self.time()
+            if left > 0.001:  # the clock has stood still, or has become slower
+                self._world.after(max(self._clock.real(left), 0.02 * self._clock.stopped), due)
+            elif self._paused:
                 self._overdue.append(handle)
             else:
                 self._ready.append(handle)
@@ -243,7 +255,7 @@ class NodeLoop(asyncio.AbstractEventLoop):
             else:
                 self.call_soon(finish, result, None)
 
-        self._threads.start("executor", run)
+        self.threads.start("executor", run)
         return future
 
     # -- connections --------------------------------------------------------------------------------------------------

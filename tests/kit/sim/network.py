@@ -121,8 +121,11 @@ class SimTransport(InMemoryTransport):
     async def start(self, inbox: Inbox) -> None:
         await super().start(_Mailbox(self.node, inbox))
 
+    def accept(self) -> None:
+        raise AssertionError("simulated nodes have no sockets")
+
     def post(self, message: Message) -> None:
-        self.node.cluster.invariants.sent(self.node, message)
+        self.node.invariants.sent(self.node, message)
         super().post(message)
 
     def send_snapshot(

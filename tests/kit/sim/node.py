@@ -1,4 +1,4 @@
-"""Simulates one machine with a production `Group`, a disk in memory and faults."""
+"""Simulates one machine with a production `Node`, a disk in memory and faults."""
 
 from __future__ import annotations
 
@@ -6,14 +6,27 @@ import errno
 import math
 import shutil
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING, TypeVar
 
+from elastickv.app import Node
+from elastickv.config.kinds import Address, Member, parse_address
+from elastickv.config.settings import (
+    DynamoSettings,
+    GrpcSettings,
+    MetricsSettings,
+    NodeSettings,
+    RaftSettings,
+    RedisSettings,
+    Settings,
+    StorageSettings,
+)
 from elastickv.errors import KvError
 from elastickv.formats import SUPPORTED
 from elastickv.raft.ready import Ready
-from elastickv.raft.types import Entry, Member, NodeId, Role
+from elastickv.raft.types import Entry, NodeId, Role
 from elastickv.runtime.control import GroupControl
 from elastickv.runtime.group import Group
 from elastickv.runtime.replica import Replica
@@ -25,7 +38,7 @@ from elastickv.storage.durable import disk_error
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.lmdb_env import LmdbEnvironment, WriteTransaction
 from elastickv.storage.log_segment import Record
-from tests.kit.sim.front_end import FrontEnd
+from tests.kit.sim.front_end import port_of
 from tests.kit.sim.loop import NodeClock, NodeLoop
 from tests.kit.sim.network import SimTransport
 from tests.kit.sim.profile import (
@@ -44,6 +57,9 @@ T = TypeVar("T")
 
 DISK_BYTES = 1 << 30
 RESERVE_BYTES = 16 << 20
+PORTS = range(1, 10)
+"""The Raft address of a node is its ID with one of these ports. It begins with the first, and moves to the next."""
+REDIS_MAP = {f"n{number}:{port}": f"127.0.0.1:{port_of(f'n{number}')}" for number in range(1, 8) for port in PORTS}
 
 
 class SimDirectory(DataDirectory):
@@ -79,21 +95,56 @@ class SimGroup(Group):
         super().__init__(replica, node.transport, node.threads)
 
     def _handle(self, ready: Ready) -> None:
-        self.node_of.cluster.invariants.handed_out(self.node_of, ready)
+        self.node_of.invariants.handed_out(self.node_of, ready)
         super()._handle(ready)
 
     def handle_rest(self, ready: Ready) -> None:
         if ready.snapshot is not None:
-            self.node_of.cluster.invariants.installed(self.node_of)
+            self.node_of.invariants.installed(self.node_of)
         super().handle_rest(ready)
 
     def _apply(self, entries: tuple[Entry, ...]) -> None:
-        self.node_of.cluster.invariants.applies(self.node_of, entries)
+        self.node_of.invariants.applies(self.node_of, entries)
         super()._apply(entries)
 
     def _apply_config(self, entry: Entry) -> None:
         super()._apply_config(entry)
-        self.node_of.cluster.invariants.configured(self.node_of, entry.index, self.replica.conf_state)
+        self.node_of.invariants.configured(self.node_of, entry.index, self.replica.conf_state)
+
+
+class SimProcess(Node):
+    """The production node with the disk, clock, threads and network of a simulated machine. Only its gRPC listener is
+    not started, because gRPC has its own threads and sockets."""
+
+    def __init__(self, machine: SimNode, rng: Random) -> None:
+        self._machine = machine
+        super().__init__(machine.settings(), machine.loop, rng)
+
+    def _open_group(self, settings: GroupSettings, loop: NodeLoop, rng: Random) -> SimGroup:
+        machine, profile = self._machine, self._machine.cluster.profile
+        # These have no flags.
+        settings = replace(
+            settings,
+            version=f"0.{machine.formats.newest}.0",
+            formats=machine.formats,
+            ticks_per_heartbeat=TICKS_PER_HEARTBEAT,
+            lease_window=LEASE_WINDOW_SECONDS,
+            clock_drift=CLOCK_DRIFT,
+            flush_chunk_keys=profile.flush_chunk_keys,
+            log_cache_bytes=profile.log_cache_bytes,
+            log_segment_bytes=4 << 10,
+        )
+        directory = SimDirectory.open(machine.directory, machine.id, machine.formats)
+        directory.node = machine
+        network = machine.cluster.network
+        self.transport = machine.transport = SimTransport(machine, network, machine.address, directory.incoming_dir)
+        return SimGroup(machine, SimReplica(machine, settings, directory, rng))
+
+    async def _listen_for_grpc(self) -> None:
+        pass
+
+    def _on_fatal(self, reason: str) -> None:
+        self._machine.cluster.node_stopped(self._machine, reason)
 
 
 class SimNode:
@@ -102,7 +153,11 @@ class SimNode:
     def __init__(self, cluster: Cluster, id: NodeId, clock: NodeClock) -> None:
         self.cluster = cluster
         self.id = id
-        self.address = f"{id}:1"
+        self.address = f"{id}:{PORTS[0]}"
+        self.redis_port = port_of(id)
+        self.invariants = cluster.invariants
+        self.lost_data = False
+        """Whether a fault has ever removed a part of its data directory."""
         self.clock = clock
         self.running = False
         self.paused = False
@@ -147,46 +202,41 @@ class SimNode:
         self.loop = NodeLoop(self.id, cluster.world, self.clock, rng, self.threads, cluster.streams)  # type: ignore[abstract]  # see there
         cluster.processes.append(self.loop)
         cluster.threads.append(self.threads)
-        settings = GroupSettings(
-            node_id=self.id,
-            address=self.address,
-            version=f"0.{self.formats.newest}.0",
-            formats=self.formats,
-            heartbeat_interval=HEARTBEAT_SECONDS,
-            election_timeout=ELECTION_SECONDS,
-            ticks_per_heartbeat=TICKS_PER_HEARTBEAT,
-            lease_window=LEASE_WINDOW_SECONDS,
-            clock_drift=CLOCK_DRIFT,
-            request_timeout=profile.request_seconds,
-            max_append_bytes=profile.max_append_bytes,
-            snapshot_entries=profile.snapshot_entries,
-            log_retain=profile.log_retain,
-            flush_interval=profile.flush_seconds,
-            flush_chunk_keys=profile.flush_chunk_keys,
-            log_cache_bytes=profile.log_cache_bytes,
-            log_segment_bytes=4 << 10,
-            disk_reserve_bytes=RESERVE_BYTES,
-            map_bytes=64 << 20,
-            max_entry_bytes=16 << 10,
-            max_inflight_bytes=1 << 10,
-        )
         with self.loop.inside():
-            directory = SimDirectory.open(self.directory, self.id, self.formats)
-            assert isinstance(directory, SimDirectory)
-            directory.node = self
-            self.transport = SimTransport(self, cluster.network, self.address, directory.incoming_dir)
-            self.group = SimGroup(self, SimReplica(self, settings, directory, rng))
-            self.group.replica.on_fatal = self._fatal
-            self.store = GroupStore(self.group)
-            self.control = GroupControl(self.group, lambda: None)
-            cluster.invariants.started(self)
-            if profile.redis:
-                self.loop.create_task(FrontEnd(self, rng).run())
-            members = tuple(Member(one, f"{one}:1") for one in cluster.founders)
-            self.loop.create_task(self.group.start(bootstrap=self.id == cluster.founders[0], members=members))
+            process = SimProcess(self, rng)
+            self.group, self.store, self.control = process.group, process.store, process.control
+            self.invariants.started(self)
+            self.loop.create_task(process.start())
+        cluster.started(self)
 
-    def _fatal(self, reason: str) -> None:
-        self.cluster.node_stopped(self, reason)
+    def settings(self) -> Settings:
+        """Return what the flags of this node would be."""
+        cluster, profile = self.cluster, self.cluster.profile
+        return Settings(
+            raft=RaftSettings(
+                id=self.id,
+                data_dir=self.directory,
+                bootstrap=self.id == cluster.founders[0],
+                bootstrap_members=tuple(Member(one, Address(one, 1)) for one in cluster.founders),
+                redis_map=REDIS_MAP if profile.redis else {},  # without it, the Redis servers do not connect
+                heartbeat_interval=HEARTBEAT_SECONDS,
+                election_timeout=ELECTION_SECONDS,
+                lease_reads=profile.lease_reads,
+                max_append_bytes=profile.max_append_bytes,
+                max_entry_bytes=16 << 10,
+                max_inflight_bytes=1 << 10,
+                snapshot_entries=profile.snapshot_entries,
+                log_retain=profile.log_retain,
+            ),
+            grpc=GrpcSettings(address=parse_address(self.address)),
+            redis=RedisSettings(address=Address("127.0.0.1", self.redis_port)),
+            dynamo=DynamoSettings(address=Address("127.0.0.1", self.redis_port + 1000)),
+            metrics=MetricsSettings(address=None, console=False),
+            storage=StorageSettings(
+                flush_interval=profile.flush_seconds, map_bytes=64 << 20, reserve_bytes=RESERVE_BYTES
+            ),
+            node=NodeSettings(request_timeout=profile.request_seconds),
+        )
 
     def crash(self) -> None:
         """Kill the process, as with kill -9. The disk keeps its state."""
@@ -195,6 +245,7 @@ class SimNode:
         self.cluster.note(self.id, "crash", self.life)
         self.cluster.count(self)
         self.running = self.paused = False
+        self.clock.go_on()
         self.loop.kill()
         self.threads.kill()
         self.transport.kill()
@@ -203,10 +254,12 @@ class SimNode:
         self.group.replica.log.close()
         self.group.replica.data_dir.close()
 
-    def pause(self) -> None:
-        """Pause the process, as with SIGSTOP. Its clock continues."""
+    def pause(self, *, with_clock: bool = False) -> None:
+        """Pause the process, as with SIGSTOP, or `with_clock` as a hypervisor does."""
         if self.up:
-            self.cluster.note(self.id, "pause", self.life)
+            self.cluster.note(self.id, "pause with clock" if with_clock else "pause", self.life)
+            if with_clock:
+                self.clock.stop()
             self.paused = True
             self.loop.pause()
             self.threads.pause()
@@ -215,8 +268,14 @@ class SimNode:
         if self.paused and life == self.life:
             self.cluster.note(self.id, "resume", self.life)
             self.paused = False
+            self.clock.go_on()
             self.threads.resume()
             self.loop.resume()
+
+    def move(self) -> None:
+        """Give a stopped process another address."""
+        port = parse_address(self.address).port
+        self.address = f"{self.id}:{PORTS[port % len(PORTS)]}"
 
     def transfer(self, target: NodeId) -> None:
         """Request a leadership transfer, as an operator does."""
@@ -246,6 +305,7 @@ class SimNode:
             if self.disk_full and self.running:
                 self.refused_at = self.cluster.world.now
                 raise disk_error("a write", errno.ENOSPC)
+            self.threads.wait_while_hung()
             return transact(body)
 
         environment.transact = limited  # type: ignore[method-assign]
@@ -264,4 +324,5 @@ class SimNode:
 
     def lose(self, part: str) -> None:
         """Remove a subdirectory of the data directory."""
+        self.lost_data = True
         shutil.rmtree(self.directory / part, ignore_errors=True)

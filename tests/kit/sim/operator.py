@@ -29,7 +29,7 @@ class Operator:
         self._cluster = cluster
         self._rng = rng
         self._amnesiac: list[NodeId] = []
-        """Members that restarted without their data and must be replaced."""
+        """Members that restarted without their data, or at another address, and must be replaced."""
         self._to_promote: list[NodeId] = []
         self._busy: tuple[SimNode, int] | None = None
         """The node that executes the current request, and the number of its process."""
@@ -60,10 +60,10 @@ class Operator:
             if id not in members:
                 self._ask(leader, "add", leader.control.add_learner(id, node.address, 0))
                 return
-            if members[id].instance == node.group.replica.data_dir.instance:
+            if (members[id].instance, members[id].address) == (node.group.replica.data_dir.instance, node.address):
                 self._amnesiac.remove(id)
                 self._to_promote.append(id)
-            elif members[id].instance:
+            elif members[id].instance or members[id].address != node.address:
                 self._ask(leader, "remove", leader.control.remove_member(id, 0))
                 return
         for id in list(self._to_promote):
@@ -106,18 +106,10 @@ class Operator:
     def lose(self, part: str = "") -> None:
         """Remove the data of a member, or a part of it, and restart it with the same ID. Only one member loses its data
         at a time, because a cluster of three cannot survive the loss of two disks."""
-        cluster = self._cluster
-        leader = cluster.leader()
-        if not self.done or leader is None or cluster.change_in_flight():
+        node = self._dispensable_member()
+        if node is None:
             return
-        state = cluster.invariants.newest_configuration
-        if len(state.voters) < 3 or not self._can_lose_another_disk(leader, state):
-            return
-        member = self._rng.choice(state.members)
-        node = cluster.nodes[member.id]
-        if member.instance != node.group.replica.data_dir.instance:
-            return  # the other nodes could not distinguish it from the previous one
-        cluster.note(node.id, "loses", part or "everything")
+        self._cluster.note(node.id, "loses", part or "everything")
         node.crash()
         if part:
             node.lose(part)
@@ -125,6 +117,32 @@ class Operator:
             node.new_disk()
         node.start()
         self._amnesiac.append(node.id)
+
+    def move(self) -> None:
+        """Restart a member at another address. It is removed and added again, as `elastickv member add` does it."""
+        node = self._dispensable_member()
+        if node is not None:
+            node.crash()
+            node.move()
+            self._cluster.note(node.id, "moves", node.address)
+            node.start()
+            self._amnesiac.append(node.id)
+
+    def can_do_without_a_member(self) -> bool:
+        cluster = self._cluster
+        leader = cluster.leader()
+        if not self.done or leader is None or cluster.change_in_flight():
+            return False
+        state = cluster.invariants.newest_configuration
+        return len(state.voters) >= 3 and self._can_lose_another_disk(leader, state)
+
+    def _dispensable_member(self) -> SimNode | None:
+        if not self.can_do_without_a_member():
+            return None
+        member = self._rng.choice(self._cluster.invariants.newest_configuration.members)
+        node = self._cluster.nodes[member.id]
+        # With another disk, the other nodes could not distinguish it from the previous one.
+        return node if member.instance == node.group.replica.data_dir.instance else None
 
     def _can_lose_another_disk(self, leader: SimNode, state: ConfState) -> bool:
         """Whether a majority of the voters would still have the applied entries of the leader after the loss of another

@@ -49,6 +49,8 @@ class Profile:
     keys: int
     redis: bool
     """Whether the clients use the Redis server, which is slower. Otherwise, they call the stores of the nodes."""
+    lease_reads: bool = True
+    """--raftLeaseReads. Only without them, pauses may stop the clocks."""
     upgrades: bool = False
     """Whether nodes change their release (`tests.kit.sim.upgrades`)."""
 
@@ -78,6 +80,11 @@ FAULTS = (
     "pace",
     "packet_loss",
     "reset",
+    "paused_machine",
+    "hanging_sync",
+    "copy",
+    "false_blame",
+    "move",
 )
 
 
@@ -107,4 +114,5 @@ def draw(rng: random.Random, voters: int, seconds: float) -> Profile:
         reads=rng.choice([0.45, 0.45, 0.92]),
         keys=rng.choice([1, 3, 5]),
         redis=rng.random() < 0.2,
+        lease_reads=rng.random() < 0.75,
     )

@@ -9,6 +9,7 @@ while it waits. Then the disk contains what the job has written so far, but its 
 
 from __future__ import annotations
 
+import asyncio
 import os
 from collections import deque
 from collections.abc import Callable, Iterator
@@ -57,7 +58,7 @@ class SimThreads:
         self.slow_until = 0.0
         """Until this time, each disk operation takes up to a second."""
         self.hung = False
-        """Whether disk operations do not end."""
+        """Whether syncs do not end."""
         self.woken: SimThread | None = None
         """The thread that has waited for the item which was put last."""
         self._hurried = False
@@ -143,7 +144,9 @@ class SimThreads:
         if self._world.now < self.slow_until:
             delay += self._rng.random()
         self.sleep(delay)
-        while self.hung:
+
+    def wait_while_hung(self) -> None:
+        while self.hung and isinstance(getcurrent(), SimThread):
             self.sleep(0.25)
 
     def run_at_once(self, seconds: float) -> None:
@@ -229,7 +232,14 @@ def slow_disk() -> Iterator[None]:
         thread = getcurrent()
         if isinstance(thread, SimThread):
             thread.owner.disk()
+            thread.owner.wait_while_hung()
             thread.owner.unsynced = None
+
+    def sync_data(descriptor: int) -> None:
+        threads = getattr(asyncio._get_running_loop(), "threads", None)
+        if not isinstance(getcurrent(), SimThread) and threads is not None and threads.hung:
+            raise AssertionError("the event loop waits for a sync that hangs")
+        sync(descriptor)
 
     def pwrite(descriptor: int, data: bytes | bytearray | memoryview, offset: int) -> int:
         thread = getcurrent()
@@ -238,7 +248,7 @@ def slow_disk() -> Iterator[None]:
             thread.owner.unsynced = descriptor, offset, os.pread(descriptor, size, offset).ljust(size, b"\0")
         return real[2](descriptor, data, offset)
 
-    os.fsync = os.fdatasync = sync  # type: ignore[assignment]
+    os.fsync, os.fdatasync = sync, sync_data
     os.pwrite = pwrite  # type: ignore[assignment]
     try:
         yield
