@@ -215,7 +215,8 @@ def problems(
                 found.append(f"{address} is {report['node_id']}, not {node_id}")
             if report["problem"]:
                 found.append(f"{node_id} reports: {report['problem']}")
-            if node_id in stuck:
+            # A node that is excluded does not answer the leader, and its own problem says why.
+            if node_id in stuck and not (report["problem"] and stuck[node_id].startswith("it has not answered")):
                 found.append(f"{node_id} cannot catch up: {stuck[node_id]}")
             if not report["cluster_id"]:
                 found.append(f"{node_id} does not belong to a cluster yet")

@@ -46,6 +46,12 @@ def test_a_member_that_cannot_catch_up(reason: str, remedy: str) -> None:
     assert table(facts)[3].endswith("cannot catch up")
 
 
+def test_an_excluded_node_has_one_remedy() -> None:
+    leader = report("n1", cannot_catch_up={"n3": "it has not answered the leader for 12 s"})
+    ((text, _),) = texts(n1=leader, n3=report("n3", problem="amnesiac: its disk is new"))
+    assert text.startswith("n3 reports: amnesiac")
+
+
 def test_a_dead_node() -> None:
     (found,) = notices(three(n3=silent("n3")), problems(three(n3=silent("n3"))), NOW)
     assert found.level == PROBLEM
