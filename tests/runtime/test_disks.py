@@ -243,6 +243,7 @@ async def test_a_member_without_space_for_the_snapshot_is_reported_and_does_not_
     three: GroupCluster, disks: ExitStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(snapshots, "_KEEP_SECONDS", 0.7)
+    monkeypatch.setattr(snapshots, "_LONGEST_SEND_PAUSE_SECONDS", 0.05)
     disk = disks.enter_context(mounted(three.root / "n3", 32))
     leader = await left_behind(three, 6)
     disk.fill(leave_bytes=5 * MIB)
