@@ -11,6 +11,7 @@ import argparse
 import subprocess
 import tempfile
 from pathlib import Path
+from statistics import median
 
 from tests.kit.local_cluster import REPOSITORY, LocalCluster
 
@@ -18,7 +19,7 @@ PROGRAM = Path(__file__).parent / "redisson"
 COPY = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies"
 
 
-def measure(cluster: LocalCluster, libraries: Path, seconds: float) -> None:
+def measure(cluster: LocalCluster, libraries: Path, seconds: float, rounds: int) -> None:
     addresses = [node.redis_address for node in cluster.nodes]
     command = ["java", "-cp", f"{libraries}/*", str(PROGRAM / "Locks.java"), str(seconds), *addresses]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as java:
@@ -29,19 +30,28 @@ def measure(cluster: LocalCluster, libraries: Path, seconds: float) -> None:
             print(file=java.stdin, flush=True)
             return float(java.stdout.readline())
 
-        follower = cluster.followers()[0]
+        found: dict[str, list[float]] = {"healthy": [], "a follower hangs": [], "a follower is dead": []}
         cycles()  # the JVM compiles the code meanwhile
-        healthy = cycles()
-        print(f"healthy: {healthy:.0f} per second")
-        for name, step in (("hangs", follower.pause), ("is back", follower.resume), ("is dead", follower.kill)):
-            step()
-            found = cycles()
-            print(f"a follower {name}: {found:.0f} per second, {found / healthy:.2f} of the healthy cluster")
+        for _ in range(rounds):
+            follower = cluster.followers()[0]
+            found["healthy"].append(cycles())
+            follower.kill()
+            found["a follower is dead"].append(cycles())
+            follower.start()
+            cluster.wait_until_ready()
+            follower.pause()
+            found["a follower hangs"].append(cycles())
+            follower.resume()
+            cluster.wait_until_ready()
+    for name, rates in found.items():
+        share = median(rates) / median(found["healthy"])
+        print(f"{name}: {median(rates):.0f} per second, {share:.2f} of healthy; rounds:", *map(round, rates))
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--seconds", type=float, default=10.0, help="how long each state is measured")
+    parser.add_argument("--seconds", type=float, default=4.0, help="how long each state is measured in a round")
+    parser.add_argument("--rounds", type=int, default=7, help="the states alternate, and the median counts")
     parser.add_argument("--release", type=Path, default=REPOSITORY, help="the directory with the package `elastickv`")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as scratch:
@@ -52,7 +62,7 @@ def main() -> None:
             node.release = options.release
         with cluster:
             cluster.wait_until_ready()
-            measure(cluster, libraries, options.seconds)
+            measure(cluster, libraries, options.seconds, options.rounds)
 
 
 if __name__ == "__main__":
