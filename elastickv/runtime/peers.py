@@ -136,16 +136,16 @@ class Peers:
         """Why this node cannot take part in its cluster; empty when it can."""
         if self.lost and self.voters == {self._node_id}:
             return f"{AMNESIAC}: {self.lost}; {ACCEPT}"
-        if self.exclusion is not None:
-            return f"{self.exclusion.code}: {self.exclusion.reason}"
         foreign = [
-            f"{refusal.code}: {refusal.reason}"
+            refusal
             for node_id, refusal in self.refused.items()
             if refusal.code in (WRONG_CLUSTER, WRONG_VERSION) and node_id in self.voters
         ]
         # A single node of another cluster or release at a member's address has the problem itself. When it is a
-        # majority of the other voters, this node does.
-        return foreign[0] if foreign and len(foreign) > (len(self.voters) - 1) // 2 else ""
+        # majority of the other voters, this node does. The data directory of another cluster is displaced, too.
+        misplaced = foreign[0] if foreign and len(foreign) > (len(self.voters) - 1) // 2 else None
+        found = self._exclusion or misplaced or self.addresses.displaced
+        return f"{found.code}: {found.reason}" if found is not None else ""
 
     def check(self, peer: Hello, *, calling: bool = False) -> Refusal | None:
         """Decide whether to accept a connection with this peer, which this node has opened if it is `calling`. Return
