@@ -8,8 +8,10 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable
+from pathlib import Path
 from typing import Final
 
+from elastickv.kv.executor import SLOW_BYTES_PER_SECOND
 from elastickv.runtime.flushing import Flushing
 from elastickv.runtime.replica import Replica
 from elastickv.storage.log_writer import LogWriter
@@ -18,6 +20,8 @@ _log = logging.getLogger(__name__)
 
 _FULL_SECONDS: Final = 30.0
 """A leader with a full disk transfers its leadership at most this often."""
+_STATE_FACTOR: Final = 6
+"""A commit of the state may take this many times as long as a write to the log, because it reads thousands of pages."""
 
 
 class DiskFaults:
@@ -29,7 +33,7 @@ class DiskFaults:
         self._flushing = flushing
         self._process_soon = process_soon
         self._limit = max(replica.settings.request_timeout, replica.settings.election_timeout)
-        """A write that takes longer than this has stalled."""
+        """A small write to the log that takes longer than this has stalled."""
         self.stalled = ""
         """Which write has stalled; empty when none has."""
         self._log_stalled = False
@@ -51,11 +55,12 @@ class DiskFaults:
             self._yield_leadership(now)
 
     def _check_writes(self, now: float) -> None:
-        self._log_stalled = self._is_overdue(self._writer.writing_since, now)
-        stalled = ""
-        if self._log_stalled or self._is_overdue(self._flushing.writing_since, now):
-            directory = self._replica.data_dir.log_dir if self._log_stalled else self._replica.data_dir.state_dir
-            stalled = f"disk stalled: a write to {directory} has not ended within {self._limit:g} s"
+        data_dir, writer = self._replica.data_dir, self._writer
+        log_limit = self._limit + writer.writing_bytes // SLOW_BYTES_PER_SECOND
+        stalled = self._overdue(data_dir.log_dir, writer.writing_since, log_limit, now)
+        self._log_stalled = bool(stalled)
+        state_limit = _STATE_FACTOR * self._limit
+        stalled = stalled or self._overdue(data_dir.state_dir, self._flushing.writing_since, state_limit, now)
         if stalled and not self.stalled:
             _log.error("%s", stalled)
         elif self.stalled and not stalled:
@@ -64,8 +69,10 @@ class DiskFaults:
             self.stalled = stalled
             self._replica.notify()
 
-    def _is_overdue(self, since: float | None, now: float) -> bool:
-        return since is not None and now - max(since, self._running_since) > self._limit
+    def _overdue(self, directory: Path, since: float | None, limit: float, now: float) -> str:
+        if since is None or now - max(since, self._running_since) <= limit:
+            return ""
+        return f"disk stalled: a write to {directory} has not ended within {limit:g} s"
 
     def _yield_leadership(self, now: float) -> None:
         """Transfer the leadership to the most up-to-date voter.

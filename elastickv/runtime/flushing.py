@@ -11,9 +11,9 @@ A change is written to the state only after the local log has it on disk, and th
 applied index of the state. So after a crash at any time, the node applies the rest of the log again.
 
 When the free space (`disk_space`) falls below the reserve, the node reports a problem. A leader then refuses requests
-that add data, and transfers its leadership (`Group`). Reads, requests that remove data and flushes continue. A follower
-continues to write its log. Only when no space at all is left, the log writer waits (`log_disk_full`), and the node
-acknowledges no further entries.
+that add data, and transfers its leadership (`disk_faults`). Reads, requests that remove data and flushes continue. A
+follower continues to write its log. Only when no space at all is left, the log writer waits (`log_disk_full`),
+and the node acknowledges no further entries.
 """
 
 from __future__ import annotations
@@ -207,6 +207,7 @@ class Flushing:
             # readers switch to a newer one.
             await run(lambda: engine.write(WriteBatch(mark)))
             engine.refresh()
+            self.writing_since = None  # compacting a large state takes long
             await self._compact()
 
     async def _compact(self) -> None:

@@ -127,6 +127,8 @@ class LogWriter:
         """The event loop's thread waits for `_done`, so it need not be woken."""
         self.writing_since: float | None = None
         """When (monotonic) the thread began the write that is in progress."""
+        self.writing_bytes = 0
+        """The size of that write."""
         self._stopping = threads.event()
         self._failed: Exception | None = None
         self.durations = Durations()
@@ -272,6 +274,7 @@ class LogWriter:
     def _persist(self, batch: _Batch) -> None:
         """Write a batch, and repeat this until the disk is no longer full."""
         pause = FIRST_PAUSE_SECONDS
+        self.writing_bytes = batch.size_bytes
         while True:
             last_chance = self._stopping.is_set()
             began = self.writing_since = self._monotonic()

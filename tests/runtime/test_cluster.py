@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import threading
 import time
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
@@ -315,6 +316,26 @@ async def test_nodes_of_two_clusters_refuse_each_other(tmp_path: Path) -> None:
         await other.stop("n1", "n2")
         await eventually(lambda: stranger.control.status().problem.startswith("wrong_cluster"))
         assert stranger.group.replica.view.get(b"k") != b"one"
+
+
+async def test_a_leader_that_cannot_write_its_state_transfers_its_leadership(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(disk_faults, "_STATE_FACTOR", 0.25)
+    async with cluster(tmp_path, flush_interval=0.05) as nodes:
+        await nodes.start()
+        await nodes.put(b"k", b"v")
+        leader, repaired = await nodes.leader(), threading.Event()
+        environment = leader.group.replica.engine._environment
+        transact = environment.transact
+        monkeypatch.setattr(environment, "transact", lambda body: repaired.wait() and transact(body))
+        try:
+            await nodes.put(b"k", b"to flush")
+            await eventually(lambda: not leader.store.serving and "state has not ended" in leader.control.problem())
+        finally:
+            repaired.set()
+        await nodes.put(b"k", b"after")
+        await eventually(lambda: not leader.control.problem())
 
 
 async def test_members_may_be_known_by_other_names_than_their_own_addresses(tmp_path: Path) -> None:
