@@ -118,7 +118,7 @@ def the_term_is_not_synced(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(DiskLog, "persist", persist)
 
 
-@inject(24)
+@inject(0)
 def the_log_is_not_synced(monkeypatch: pytest.MonkeyPatch) -> None:
     class WithoutSync:
         def __getattr__(self, name: str) -> object:
@@ -130,7 +130,7 @@ def the_log_is_not_synced(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(log_segment, "os", WithoutSync())
 
 
-@inject(0)
+@inject(2)
 def writes_are_reported_before_they_are_durable(monkeypatch: pytest.MonkeyPatch) -> None:
     original = LogWriter.append
 
@@ -142,7 +142,7 @@ def writes_are_reported_before_they_are_durable(monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setattr(LogWriter, "append", append)
 
 
-@inject(72, "lease_expiry", delay_seconds=0.002, disk_seconds=0.0001)
+@inject(270, "lease_expiry", delay_seconds=0.002, disk_seconds=0.0001)
 def missed_ticks_are_executed_after_a_pause(monkeypatch: pytest.MonkeyPatch) -> None:
     """After a pause, a voter first answers the heartbeats in its buffers. Then the missed ticks make it believe that it
     has not heard from the leader for a long time."""
@@ -158,7 +158,7 @@ def missed_ticks_are_executed_after_a_pause(monkeypatch: pytest.MonkeyPatch) -> 
     monkeypatch.setattr(Group, "_tick", tick)
 
 
-@inject(0, "crash", "repeated_leader_loss", redis=True, keys=1, think_seconds=0.03, delay_seconds=0.04)
+@inject(11, "crash", "repeated_leader_loss", redis=True, keys=1, think_seconds=0.03, delay_seconds=0.04)
 def the_leader_serves_before_its_no_op_is_applied(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Lease, "granted", property(lambda lease: lease.until, lambda lease, value: None))
     original = Group._role_changed
@@ -171,7 +171,7 @@ def the_leader_serves_before_its_no_op_is_applied(monkeypatch: pytest.MonkeyPatc
     monkeypatch.setattr(Group, "_role_changed", role_changed)
 
 
-@inject(6, "lose_disk", "partition", "crash")
+@inject(7, "lose_disk", "partition", "crash")
 def a_member_with_a_new_disk_is_accepted(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Peers._reason_to_refuse
 
@@ -182,7 +182,7 @@ def a_member_with_a_new_disk_is_accepted(monkeypatch: pytest.MonkeyPatch) -> Non
     monkeypatch.setattr(Peers, "_reason_to_refuse", reason_to_refuse)
 
 
-@inject(17, "lease_expiry", "pace", delay_seconds=0.002, disk_seconds=0.0001)
+@inject(44, "lease_expiry", "pace", delay_seconds=0.002, disk_seconds=0.0001)
 def clock_speeds_differ_more_than_the_lease_allows(monkeypatch: pytest.MonkeyPatch) -> None:
     original = NodeClock.set_pace
     monkeypatch.setattr(NodeClock, "set_pace", lambda clock, pace: original(clock, 1.0 + 15 * (pace - 1.0)))
@@ -194,7 +194,7 @@ def a_lost_log_is_not_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(replica_module, "lost_part", lambda *_: "")
 
 
-@inject(2, "wall_clock", redis=True)
+@inject(17, "wall_clock", redis=True)
 def keys_expire_by_the_wall_clock_of_the_leader(monkeypatch: pytest.MonkeyPatch) -> None:
     original = ClusterClock._set
 
@@ -205,7 +205,7 @@ def keys_expire_by_the_wall_clock_of_the_leader(monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setattr(ClusterClock, "_set", set_)
 
 
-@inject(10, "scarce_disk")
+@inject(8, "scarce_disk")
 def a_full_disk_refuses_deletions(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Flushing._set_reason
 
@@ -274,7 +274,7 @@ def a_follower_syncs_on_its_event_loop(monkeypatch: pytest.MonkeyPatch) -> None:
 # -- replies that are sent too early ----------------------------------------------------------------------------------
 
 
-@inject(35)
+@inject(3)
 def a_lease_read_does_not_wait_for_the_write_that_it_saw(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Executor.settle
 
@@ -288,7 +288,7 @@ def a_lease_read_does_not_wait_for_the_write_that_it_saw(monkeypatch: pytest.Mon
     monkeypatch.setattr(Executor, "settle", settle)
 
 
-@inject(8)
+@inject(2)
 def a_former_leader_reports_logged_writes_as_not_executed(monkeypatch: pytest.MonkeyPatch) -> None:
     """The next leader may still commit these writes."""
     original = Executor.end
@@ -305,7 +305,7 @@ def a_former_leader_reports_logged_writes_as_not_executed(monkeypatch: pytest.Mo
 # -- missing rules of Raft --------------------------------------------------------------------------------------------
 
 
-@inject(2)
+@inject(10)
 def entries_of_older_terms_are_committed_by_counting(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thesis 3.6.2, figure 3.7."""
 
@@ -318,7 +318,7 @@ def entries_of_older_terms_are_committed_by_counting(monkeypatch: pytest.MonkeyP
     monkeypatch.setattr(RaftLog, "maybe_commit", maybe_commit)
 
 
-@inject(12)
+@inject(2)
 def conflicting_entries_are_not_removed(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thesis 3.5: existing entries stay, whatever their term."""
 
@@ -328,7 +328,7 @@ def conflicting_entries_are_not_removed(monkeypatch: pytest.MonkeyPatch) -> None
     monkeypatch.setattr(RaftLog, "find_conflict", find_conflict)
 
 
-@inject(74)
+@inject(7)
 def the_previous_entry_is_not_compared(monkeypatch: pytest.MonkeyPatch) -> None:
     original = RaftLog.maybe_append
 
@@ -342,13 +342,13 @@ def the_previous_entry_is_not_compared(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(RaftLog, "maybe_append", maybe_append)
 
 
-@inject(5)
+@inject(23)
 def a_voter_does_not_compare_logs(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thesis 3.6.1."""
     monkeypatch.setattr(RaftLog, "is_up_to_date", lambda log, index, term: True)
 
 
-@inject(30, "isolate_leader", "repeated_leader_loss", reads=0.3, fault_seconds=0.6)
+@inject(6, "isolate_leader", "repeated_leader_loss", reads=0.3, fault_seconds=0.6)
 def a_heartbeat_commits_entries_that_may_differ(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Core.send
 
@@ -372,18 +372,18 @@ def the_leader_counts_itself_before_its_write_is_durable(monkeypatch: pytest.Mon
     monkeypatch.setattr(Core, "append", append)
 
 
-@inject(38, "lease_expiry")
+@inject(33, "lease_expiry")
 def the_lease_is_used_after_a_leadership_transfer(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Lease, "void", lambda lease: None)
 
 
-@inject(7, "lease_expiry")
+@inject(6, "lease_expiry")
 def voters_do_not_respect_the_lease(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thesis 4.2.3 and 6.4.1."""
     monkeypatch.setattr(voter, "must_ignore", lambda core, message: False)
 
 
-@inject(39, "lease_expiry")
+@inject(3, "lease_expiry")
 def a_voter_ignores_the_lease_after_a_restart(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Core.__init__
 
@@ -407,7 +407,7 @@ def a_voter_ignores_the_lease_after_the_leader_has_disconnected(monkeypatch: pyt
     monkeypatch.setattr(candidate, "leader_disconnected", leader_disconnected)
 
 
-@inject(13, "paused_leader")
+@inject(11, "paused_leader")
 def the_lease_begins_when_the_reply_arrives(monkeypatch: pytest.MonkeyPatch) -> None:
     original = replication.acknowledge_round
 
@@ -419,7 +419,7 @@ def the_lease_begins_when_the_reply_arrives(monkeypatch: pytest.MonkeyPatch) -> 
     monkeypatch.setattr(replication, "acknowledge_round", acknowledge_round)
 
 
-@inject(83, "isolate_leader")
+@inject(3, "isolate_leader")
 def a_read_index_is_given_without_asking_a_majority(monkeypatch: pytest.MonkeyPatch) -> None:
     def add_read(core: Core, requester: NodeId, context: bytes) -> None:
         if core.leader_ready:
@@ -430,7 +430,7 @@ def a_read_index_is_given_without_asking_a_majority(monkeypatch: pytest.MonkeyPa
     monkeypatch.setattr(leader, "add_read", add_read)
 
 
-@inject(23, "crash", "repeated_leader_loss", reads=0.5, think_seconds=0.03, delay_seconds=0.04, flush_seconds=4.0)
+@inject(2, "crash", "repeated_leader_loss", reads=0.5, think_seconds=0.03, delay_seconds=0.04, flush_seconds=4.0)
 def a_read_index_is_given_before_the_no_op_is_committed(monkeypatch: pytest.MonkeyPatch) -> None:
     def add_read(core: Core, requester: NodeId, context: bytes) -> None:
         core.reads.add(requester, context, core.log.committed)
@@ -449,7 +449,7 @@ def two_changes_of_membership_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(leader, "propose_config", propose_config)
 
 
-@inject(48, "member", "partition")
+@inject(22, "member", "partition")
 def a_joint_configuration_needs_only_one_majority(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thesis 4.3."""
     monkeypatch.setattr(
@@ -458,7 +458,7 @@ def a_joint_configuration_needs_only_one_majority(monkeypatch: pytest.MonkeyPatc
     monkeypatch.setattr(quorum, "joint_vote", lambda incoming, outgoing, votes: quorum.majority_vote(incoming, votes))
 
 
-@inject(6)
+@inject(8)
 def a_snapshot_does_not_change_the_configuration(monkeypatch: pytest.MonkeyPatch) -> None:
     original = follower._restore
 
@@ -473,7 +473,7 @@ def a_snapshot_does_not_change_the_configuration(monkeypatch: pytest.MonkeyPatch
     monkeypatch.setattr(follower, "_restore", restore)
 
 
-@inject(40)
+@inject(17)
 def a_change_of_membership_is_applied_twice(monkeypatch: pytest.MonkeyPatch) -> None:
     """The second time, this leaves a joint configuration too early."""
     original = membership.apply
@@ -489,7 +489,7 @@ def a_change_of_membership_is_applied_twice(monkeypatch: pytest.MonkeyPatch) -> 
     monkeypatch.setattr(membership, "apply", apply)
 
 
-@inject(4)
+@inject(8)
 def some_entries_are_applied_twice(monkeypatch: pytest.MonkeyPatch) -> None:
     original = RaftLog.take_committed
 
@@ -510,7 +510,7 @@ def an_upgrade_is_finalised_while_members_run_the_old_release(monkeypatch: pytes
     monkeypatch.setattr(control, "next_upgrade", lambda *facts: replace(next_upgrade(*facts), obstacle=""))
 
 
-@inject(0, upgrades=True)
+@inject(1, upgrades=True)
 def a_digest_lacks_the_first_entry_after_the_flushed_state(monkeypatch: pytest.MonkeyPatch) -> None:
     original = past_state._changes
     monkeypatch.setattr(past_state, "_changes", lambda log, first, *rest: original(log, first + 1, *rest))
