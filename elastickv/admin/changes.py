@@ -11,7 +11,16 @@ from collections.abc import Collection, Sequence
 from typing import Any, Literal, TypedDict
 
 from elastickv.admin.client import AdminClient, AdminError, Member, NoAnswer, Report
-from elastickv.admin.cluster import POLL_SECONDS, ask, ask_members, quorum_of, stuck_members, summary, upgrade_of
+from elastickv.admin.cluster import (
+    POLL_SECONDS,
+    ask,
+    ask_members,
+    has_moved,
+    quorum_of,
+    stuck_members,
+    summary,
+    upgrade_of,
+)
 from elastickv.pb import raftadmin_pb2 as pb
 
 Wanted = Literal["voter", "learner", "absent"]
@@ -60,6 +69,8 @@ def change_member(
         known = ", ".join(member["id"] for member in facts["members"])
         raise AdminError(f"{member_id} is not a member; the members are {known}")
     steps = plan(before, wanted, address)
+    if before and before["address"] != address:
+        _refuse_copy(member_id, before["address"], address)
     working = set(facts["answering"]) - stuck_members(facts["nodes"]).keys()
     refusal = why_not(member_id, steps, facts["members"], working)
     if refusal:
@@ -75,6 +86,13 @@ def change_member(
         with AdminClient(at, max(deadline - time.monotonic(), QUERY_SECONDS), secret) as client:
             client.change(request)
     return {"changed": bool(steps), "before": before, "after": after}
+
+
+def _refuse_copy(member_id: str, former: str, address: str) -> None:
+    """Raise AdminError if the member has not moved to the address, but still runs beside a copy of it there."""
+    old, new = ask({"old": former, "new": address}, QUERY_SECONDS)
+    if has_moved(new) and old.get("instance") == new["instance"] and not has_moved(old):
+        raise AdminError(f"{member_id} still runs at {former}, so the node at {address} is a copy; stop one of them")
 
 
 def plan(member: Member | None, wanted: Wanted, address: str) -> list[str]:

@@ -96,6 +96,13 @@ REMEDIES: Final = (
         "Check the disk and the kernel's log. The node recovers by itself when the write ends.",
         "",
     ),
+    (r"\S+ reports: moved: ", "docs/members.md describes these cases under 'Move a node to another address'.", ""),
+    (
+        r"\S+ reports: diverged: ",
+        "Copy its data directory, because it may have writes that the other nodes have lost. Then replace the node, "
+        "or recover the cluster from it.",
+        "",
+    ),
     (r"\S+ reports: waiting for a majority of the ", "Start the other nodes of the new cluster.", _START),
     (r"(?P<node>\S+) reports: removed: ", "Stop the node, or add it again.", f"{PLAYBOOK}scale.yml"),
     (

@@ -81,6 +81,9 @@ class Core:
         self.acknowledged: Mapping[NodeId, int] = {}
         """The index up to which each node has acknowledged committed entries, as far as the caller knows. A voter with
         a shorter log has lost entries (see `Tracker.record_vote`)."""
+        self.diverged = False
+        """A leader has replaced entries that this node has committed. This is only possible after others have lost
+        them, so the caller must not use the state any more."""
         self.expected_entry = (0, 0)
         """Index and term (or 0) of an entry that this node has acknowledged, according to a leader that misses it."""
         self.declined: dict[NodeId, str] = {}

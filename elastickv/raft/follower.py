@@ -11,6 +11,10 @@ def on_append(core: Core, message: Message) -> None:
     core.follow(message.sender)
     log = core.log
     if message.index < log.committed:
+        last = min(len(message.entries), log.committed - message.index)
+        if (message.entries[last - 1].term if last else message.log_term) > log.term_or_zero(log.committed):
+            core.diverged = True  # terms never decrease within a log, so these are not its committed entries
+            return
         # A delayed message: these entries are committed already.
         _acknowledge(core, message.sender, log.committed, message.round)
         return

@@ -92,6 +92,11 @@ class RawNode:
         index, term = self._core.expected_entry
         return index > log.committed and not (log.has(index, term) if term else index <= log.last_index)
 
+    @property
+    def diverged(self) -> bool:
+        """Whether a leader has other entries in place of those that this node has committed."""
+        return self._core.diverged
+
     def take_declined(self) -> dict[NodeId, str]:
         """Return why this node has not voted for candidates since the last call. The reason under its own ID is why it
         has not started an election."""

@@ -35,8 +35,8 @@ class Addresses:
         self._members: Mapping[NodeId, Member] = {}
         self._announced: dict[str, str] = {}
         """For an address in the configuration, the address that the member which answered there has announced."""
-        self._strays: dict[NodeId, tuple[str, float]] = {}
-        """For a member, the reason to refuse a node with its ID at another address, and when that was last done."""
+        self._strays: dict[NodeId, tuple[Hello, float]] = {}
+        """For a member, the last node with its ID that was refused for its address, and when that was."""
 
     def configure(self, members: Mapping[NodeId, Member], own: Hello) -> None:
         """Adopt a new configuration. The only member of a cluster is never displaced, because it can harm no other."""
@@ -51,7 +51,7 @@ class Addresses:
     def called(self) -> None:
         """Note that a member has connected to this node."""
         if self.displaced is not None:
-            _log.info("the cluster reaches this node at its address, so the node takes part in it")
+            _log.warning("the cluster reaches this node at its address, so the node takes part in it")
         self._called, self.displaced = True, None
 
     def answered(self, peer: Hello) -> None:
@@ -66,19 +66,20 @@ class Addresses:
             return None
         return _moved(member, peer)
 
-    def refused(self, node_id: NodeId, refusal: Refusal, now: float) -> None:
+    def refused(self, peer: Hello, refusal: Refusal, now: float) -> None:
         """Note that a displaced node was refused. This says nothing about the member with its ID."""
         if refusal.reason not in self.warnings(now):
-            _log.error("peer refused: %s", refusal.reason, extra={"peer": node_id, "code": MOVED})
-        self._strays[node_id] = refusal.reason, now
+            _log.error("peer refused: %s", refusal.reason, extra={"peer": peer.node_id, "code": MOVED})
+        self._strays[peer.node_id] = peer, now
 
     def warnings(self, now: float) -> list[str]:
         """Describe the displaced nodes that try to connect to this one."""
-        return [
-            reason
-            for node_id, (reason, at) in self._strays.items()
+        refusals = [
+            self.check(self._members[node_id], peer)  # its move may have been confirmed since
+            for node_id, (peer, at) in self._strays.items()
             if now - at < _REPORT_SECONDS and node_id in self._members
         ]
+        return [refusal.reason for refusal in refusals if refusal is not None]
 
 
 def same_address(one: str, other: str) -> bool:

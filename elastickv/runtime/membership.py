@@ -18,7 +18,7 @@ from elastickv.raft.node import ProposalDropped
 from elastickv.raft.types import ConfChange, NodeId, Role
 from elastickv.runtime.replica import Replica
 from elastickv.storage.codec import encode_conf_change
-from elastickv.transport.base import LOST_LOG, Hello, PeerTransport, Refusal
+from elastickv.transport.base import DIVERGED, LOST_LOG, Hello, PeerTransport, Refusal
 
 _log = logging.getLogger(__name__)
 
@@ -47,6 +47,13 @@ class Membership:
     def tick(self, now: float) -> None:
         replica = self._replica
         peers = replica.peers
+        if replica.node.diverged and peers.diverged is None:
+            peers.diverged = Refusal(
+                DIVERGED,
+                f"the leader {replica.node.leader} lacks entries that this node has committed, up to index "
+                f"{replica.node.commit}; was an old copy of another member's data directory restored?",
+            )
+            _log.critical("this node is excluded from its cluster: %s", peers.diverged.reason, extra={"code": DIVERGED})
         if self._excluded != (peers.exclusion is not None, peers.refused_by_peers):
             self._follow_exclusion()
         for node_id in replica.node.lost_peers if replica.node.role is Role.LEADER else ():

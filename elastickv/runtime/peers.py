@@ -65,6 +65,8 @@ class Peers:
         self.last_message_at: dict[NodeId, float] = {}
         """Monotonic time of the last message from each peer."""
         self._exclusion: Refusal | None = None
+        self.diverged: Refusal | None = None
+        """Set when the leader lacks entries that this node has committed. Peers cannot override this."""
         self.refused_by_peers = False
         """Peers have refused this node, so it does not connect to them. They connect to it when it is a member again.
         A leader that has applied its own removal still connects, because the others may not know of the commit yet."""
@@ -82,7 +84,7 @@ class Peers:
     def exclusion(self) -> Refusal | None:
         """Why this node is excluded from its cluster, even if it is a member in its own configuration. None when it is
         not excluded, as far as it knows."""
-        return self._exclusion or self.addresses.displaced
+        return self.diverged or self._exclusion or self.addresses.displaced
 
     def configure(self, conf_state: ConfState) -> None:
         """Adopt a new configuration."""
@@ -143,8 +145,9 @@ class Peers:
         ]
         # A single node of another cluster or release at a member's address has the problem itself. When it is a
         # majority of the other voters, this node does. The data directory of another cluster is displaced, too.
-        misplaced = foreign[0] if foreign and len(foreign) > (len(self.voters) - 1) // 2 else None
-        found = self._exclusion or misplaced or self.addresses.displaced
+        displaced = self.addresses.displaced
+        misplaced = foreign[0] if foreign and (displaced or len(foreign) > (len(self.voters) - 1) // 2) else None
+        found = self.diverged or self._exclusion or misplaced or displaced
         return f"{found.code}: {found.reason}" if found is not None else ""
 
     def check(self, peer: Hello, *, calling: bool = False) -> Refusal | None:
@@ -161,7 +164,7 @@ class Peers:
             self._new_disks.pop(peer.node_id, None)
             self._set_exclusion(peer.configuration_index, None)
         elif refusal.code == MOVED:
-            self.addresses.refused(peer.node_id, refusal, self._monotonic())
+            self.addresses.refused(peer, refusal, self._monotonic())
         elif peer.node_id in self.members and refusal.code != NEW_DISK:
             known = self.refused.get(peer.node_id)
             self.refused[peer.node_id] = refusal

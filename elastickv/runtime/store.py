@@ -157,7 +157,7 @@ class GroupStore:
                 executor.read_locally(lambda: read(True))
 
         ticket.add_done_callback(finish)
-        if executor.serving or self._replica.paused or not rounds.start(ticket):
+        if executor.serving or self._replica.paused or self._replica.node.diverged or not rounds.start(ticket):
             ticket.cancel()
 
     async def read_barrier(self, *, timeout: float | None = None) -> None:

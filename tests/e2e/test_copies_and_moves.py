@@ -55,6 +55,8 @@ def test_clones_of_all_machines_are_refused_and_harm_nothing(make_cluster: Clust
         assert (asked.returncode, f"{clone.id}-copy reports: moved: {both}" in asked.stdout) == (1, True), asked.stdout
         asked = elastickv("status", "--address", leader.address, "--timeout", "30s")
         assert (asked.returncode, both in asked.stdout) == (0, True), asked.stdout
+        added = elastickv("member", "add", clone.id, clone.address, "--address", leader.address)
+        assert (added.returncode, "is a copy; stop one of them" in added.stderr) == (1, True), added.stderr
         clones.kill()
         assert client.publish("news", "still here") == 1
         assert other.set("after", 1)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import shutil
 import threading
 import time
 from collections.abc import AsyncIterator
@@ -336,6 +337,32 @@ async def test_a_leader_that_cannot_write_its_state_transfers_its_leadership(
             repaired.set()
         await nodes.put(b"k", b"after")
         await eventually(lambda: not leader.control.problem())
+
+
+async def test_a_node_whose_committed_entries_the_others_have_lost_says_so_and_answers_no_reads(tmp_path: Path) -> None:
+    async with cluster(tmp_path / "now") as nodes:
+        await nodes.start()
+        await nodes.put(b"k", b"old")
+        await nodes.converged()
+        await nodes.stop()
+        shutil.copytree(tmp_path / "now" / "n2", tmp_path / "copy")
+        await nodes.start("n1", "n2")
+        for _ in range(20):
+            await nodes.put(b"k", b"acknowledged")
+        await nodes.converged()
+        await nodes.stop()
+        nodes.wipe("n2")
+        shutil.copytree(tmp_path / "copy", tmp_path / "now" / "n2")
+        await nodes.start("n2", "n3")
+        core = (await nodes.leader()).group.replica.node._core
+        core.become_follower(core.term + 20, "")  # a term that n1 has not seen
+        await nodes.put(b"k", b"another history")
+        await nodes.start("n1")
+        node = nodes.running["n1"]
+        await eventually(lambda: node.control.problem().startswith("diverged: the leader"))
+        confirmed = asyncio.get_running_loop().create_future()
+        node.store.read_locally(confirmed.set_result)
+        assert (await confirmed, node.store.leader()) == (False, None)
 
 
 async def test_members_may_be_known_by_other_names_than_their_own_addresses(tmp_path: Path) -> None:

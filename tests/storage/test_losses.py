@@ -20,6 +20,7 @@ from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
 from tests.kit.eventually import eventually
 from tests.kit.group_cluster import GroupCluster, RunningNode
+from tests.kit.ports import free_port
 
 
 @asynccontextmanager
@@ -253,8 +254,9 @@ async def test_a_node_with_an_old_disk_does_not_elect_a_leader_without_acknowled
         assert await nodes.get(b"k") == b"acknowledged"
 
 
-async def _restarted(path: Path) -> RunningNode:
+async def _restarted(path: Path, *members: Member) -> RunningNode:
     nodes = GroupCluster(path, 1)
+    nodes.members |= {member.id: member for member in members}
     await nodes.start()
     try:
         return nodes.running["n1"]
@@ -300,11 +302,11 @@ async def test_a_node_that_crashed_before_it_knew_of_its_replacement_takes_part(
     log = DiskLog(directory.log_dir)
     log.begin()
     log.close()
-    members = (Member("n1", "127.0.0.1:1", directory.instance), Member("n2", "127.0.0.1:2", "i2"))
+    members = (Member("n1", f"127.0.0.1:{free_port()}", directory.instance), Member("n2", "127.0.0.1:2", "i2"))
     engine = LmdbEngine(directory.state_dir)
     state = ConfState(voters=("n2",), learners=("n1",), members=members)
     engine.write(WriteBatch(Applied(50, 2, state, 40, writer="i2")))
     engine.close()
     directory.close()
-    group = (await _restarted(tmp_path)).group
+    group = (await _restarted(tmp_path, members[0])).group
     assert (group.replica.data_dir.lost, group.replica.peers.problem, group.replica.node.abstaining) == ("", "", False)

@@ -25,7 +25,7 @@ MAX_QUOTED: Final = 1 << 16
 """The largest number of characters that a message quotes from a value."""
 MAX_ARN: Final = 1024
 MAX_LONG: Final = (1 << 63) - 1
-MAX_LEVELS: Final = 100
+MAX_LEVELS: Final = 110
 """Values with more levels are refused before all other checks, because they are too deep for recursive functions. The
 limit for items is lower, and is checked in the same order as by AWS."""
 NAME_PATTERN: Final = "[a-zA-Z0-9_.-]+"
