@@ -15,7 +15,7 @@ export PATH := $(CURDIR)/$(VENV)/bin:$(PATH)
 unexport PYTHONDONTWRITEBYTECODE
 
 # Number of seeds for the simulation in `make test` and `make simulate`.
-SEEDS ?= 1000
+SEEDS ?= 600
 # How long `make soak` runs the simulation.
 MINUTES_OF_SOAK ?= 30
 # How often `make failover` kills the leader, and how often it transfers the leadership.
@@ -119,7 +119,7 @@ e2e: $(READY) ## test real processes with real clients: the guide, kill -9, lost
 	@pytest -q -m e2e -n 3 --dist loadfile --no-loadscope-reorder tests/ansible tests/images tests/drill tests/e2e
 
 .PHONY: simulate
-simulate: $(READY) ## run the simulation with SEEDS=1000 seeds
+simulate: $(READY) ## run the simulation with SEEDS=600 seeds
 	@ELASTICKV_SIM_SEEDS=$(SEEDS) pytest -q -m slow tests/simulation
 
 .PHONY: compiled

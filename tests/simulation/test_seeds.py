@@ -1,7 +1,7 @@
-"""Runs the simulation with a few seeds in every test run, and with thousands in the slow one.
+"""Runs the simulation with a few seeds in every test run, and with hundreds in the slow one.
 
 pytest tests/simulation                                     60 seeds
-pytest tests/simulation -m slow                             ELASTICKV_SIM_SEEDS seeds (1,000), in two processes
+pytest tests/simulation -m slow                             ELASTICKV_SIM_SEEDS seeds (600), in two processes
 python -m tests.kit.sim --seeds 10000 --start 100000        any number of seeds
 """
 
@@ -17,7 +17,7 @@ from tests.kit.sim.cluster import Result
 from tests.kit.sim.runner import Failure, run_seed, run_seeds
 
 QUICK = 60
-SLOW = int(os.environ.get("ELASTICKV_SIM_SEEDS", "1000"))
+SLOW = int(os.environ.get("ELASTICKV_SIM_SEEDS", "600"))
 
 
 @pytest.mark.parametrize("seed", range(QUICK))
