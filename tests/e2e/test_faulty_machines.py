@@ -66,10 +66,12 @@ def test_without_lease_reads_a_leader_whose_clock_was_paused_returns_no_old_valu
         assert client.get("k") == b"old"
         leader.pause()
         paused_at = time.monotonic()
+        # The node reads its connections in the order in which data has arrived, so it reads this before the new term.
+        client.connection.send_packed_command([b"*2\r\n$3\r\nGET\r\n"])
         cluster.wait_until(lambda: any(node.leads() for node in cluster.nodes if node is not leader), "an election")
         with other.redis() as writer:
             writer.set("k", "new")
-        client.connection.send_command("GET", "k")
+        client.connection.send_packed_command([b"$1\r\nk\r\n"], check_health=False)
         (tmp_path / f"{leader.pid}.paused").write_text(str(time.monotonic() - paused_at))
         leader.resume()
         assert client.connection.read_response() == b"new"
