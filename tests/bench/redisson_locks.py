@@ -1,6 +1,7 @@
 """Lock cycles per second of Redisson in Sentinel mode, with 16 threads, while a follower is healthy, hangs or is dead.
 
-After each lock, Redisson waits for as many replicas as INFO shows. This needs `java` and `mvn`.
+After each lock, Redisson waits for as many replicas as INFO shows. "A follower dies" is measured from the moment of
+its death, and "it is dead" after that. This needs `java` and `mvn`.
 
     python -m tests.bench.redisson_locks
 """
@@ -30,13 +31,14 @@ def measure(cluster: LocalCluster, libraries: Path, seconds: float, rounds: int)
             print(file=java.stdin, flush=True)
             return float(java.stdout.readline())
 
-        found: dict[str, list[float]] = {"healthy": [], "a follower hangs": [], "a follower is dead": []}
+        found: dict[str, list[float]] = {"healthy": [], "a follower hangs": [], "a follower dies": [], "it is dead": []}
         cycles()  # the JVM compiles the code meanwhile
         for _ in range(rounds):
             follower = cluster.followers()[0]
             found["healthy"].append(cycles())
             follower.kill()
-            found["a follower is dead"].append(cycles())
+            found["a follower dies"].append(cycles())
+            found["it is dead"].append(cycles())
             follower.start()
             cluster.wait_until_ready()
             follower.pause()
