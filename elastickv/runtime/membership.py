@@ -123,6 +123,7 @@ class Membership:
         replica.peers.configure(replica.conf_state)
         if replica.data_dir.lost and replica.peers.own_instance_recorded:
             _log.warning("this node has been replaced and takes part in the cluster again")
+            replica.replaced_at = replica.conf_index
             replica.data_dir.clear_lost()
             self._set_abstaining()
 

@@ -44,7 +44,10 @@ class PastState:
 
     def __init__(self, replica: Replica, flushing: Flushing, index: int) -> None:
         """Raises KvError(COMPACTED) when the state on disk is newer. Call this on the event loop's thread."""
-        if replica.paused or index < flushing.written_index:
+        if replica.data_dir.lost:
+            # The lost entries may have been needed to complete a flush.
+            raise KvError(Fault.COMPACTED, "this node has lost data, so its state may not be that of any index")
+        if replica.paused or index < max(flushing.written_index, replica.replaced_at):
             raise KvError(
                 Fault.COMPACTED,
                 f"this node no longer has the state at index {index}: repeat the request with a newer index",

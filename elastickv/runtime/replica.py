@@ -61,6 +61,8 @@ class Replica:
         self.view.format_version = settings.formats.oldest
         self.machine = StateMachine(self.view, applied.index, applied.term)
         self.node = self._new_node()
+        self.replaced_at = 0
+        """The index at which this node was replaced after a loss of data. From there on, its state is whole again."""
         self.stopping = False
         self.paused = False
         """Whether a snapshot is being installed. Then the core only answers heartbeats; its other work waits."""

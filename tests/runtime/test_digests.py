@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import shutil
 from pathlib import Path
 
 import pytest
@@ -91,5 +92,31 @@ async def test_a_state_that_is_gone_is_refused(tmp_path: Path) -> None:
         with pytest.raises(KvError, match=f"no longer has the state at index {before.index}"):
             await node.control.digest(before.index)
         assert (await node.control.digest()).value != before.value
+    finally:
+        await nodes.stop()
+
+
+async def test_a_node_that_has_lost_its_log_has_no_digest_until_it_is_replaced(tmp_path: Path) -> None:
+    """Its state may contain a part of a flush, and the entries that would complete it are gone."""
+    nodes = GroupCluster(tmp_path)
+    await nodes.start()
+    try:
+        await nodes.put(b"k", b"v")
+        await nodes.converged()
+        await nodes.stop("n3")
+        shutil.rmtree(tmp_path / "n3" / "log")
+        await nodes.start("n3")
+        node = nodes.running["n3"]
+        before = node.group.replica.machine.index
+        with pytest.raises(KvError, match="has lost data"):
+            await node.control.digest()
+        leader = await nodes.leader()
+        await leader.control.remove_member("n3", 0)
+        await leader.control.add_voter("n3", nodes.members["n3"].address, 0, timeout=60)
+        await nodes.converged()
+        with pytest.raises(KvError, match="newer index"):
+            await node.control.digest(before)
+        own = await node.control.digest()
+        assert own == await leader.control.digest(own.index)
     finally:
         await nodes.stop()
