@@ -222,8 +222,12 @@ class Cluster:
         wanted = self.acknowledged + 10
         self._wait(lambda: bool(self.invariants.configurations), deadline, "there is no cluster")
         members = self.members()
+        # Redis clients keep their connections, and removed nodes refuse them for ever.
+        stranded = self.profile.redis and all(client.home not in members for client in self.clients)
         for number, client in enumerate(self.clients):
             client.home = members[number % len(members)]
+            if stranded:
+                client.disconnect()
 
         def recovered() -> bool:
             return self.acknowledged >= wanted and self.fault_schedule.operator.done

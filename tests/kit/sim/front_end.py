@@ -170,7 +170,11 @@ class RedisClient(asyncio.Protocol):
         self._cluster.world.after(patience, partial(self._give_up, pending))
 
     def _give_up(self, pending: Pending) -> None:
-        if pending is self._pending and self._transport is not None:
+        if pending is self._pending:
+            self.disconnect()
+
+    def disconnect(self) -> None:
+        if self._transport is not None:
             self._transport.abort()
             self._end("unknown")
 
