@@ -25,6 +25,9 @@ build_ignore:
   - images
   - molecule
   - nodes
+  - playbooks/filter_plugins
+  - playbooks/library
+  - playbooks/roles
   - proto
   - pyproject.toml
   - setup.py

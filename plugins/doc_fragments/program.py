@@ -12,9 +12,9 @@ options:
     description:
       - Command that runs the program elastickv on this host, as a list of words.
       - In the container of a node it is C([docker, exec, elastickv, /app]).
+      - By default, it is the package elastickv of the Python that runs the module.
     type: list
     elements: str
-    required: true
   nodes:
     description: Raft address of each node, by node ID.
     type: dict

@@ -105,8 +105,9 @@ def bracketed(address: str) -> str:
     return f"[{address}]" if ":" in address else address
 
 
-def raft_map(nodes: Iterable[Node], api: str) -> str:
-    return ",".join(f"{node['raft']}={node[api]}" for node in nodes)
+def raft_map(nodes: Iterable[Node], api: str = "", door: str = "") -> str:
+    """Return the value of --raftRedisMap or --raftDynamoMap. `door` is the old name of `api`."""
+    return ",".join(f"{node['raft']}={node[api or door]}" for node in nodes)
 
 
 def member_list(nodes: Iterable[Node]) -> str:
@@ -204,6 +205,13 @@ _SET_BY_ROLE = (
     "dynamoCredentialsFile", "metricsTokenFile", "metricsToken", "grpcTokensFile",
     "tls", "tlsCertFile", "tlsKeyFile", "tlsCaFile",
 )  # fmt: skip
+_OLD_WAYS = {
+    "metricsToken": "elastickv_metrics_token",
+    "metricsTokenFile": "elastickv_metrics_token",
+    "ELASTICKV_METRICS_TOKEN": "elastickv_metrics_token",
+    "dynamoCredentialsFile": "elastickv_dynamo_credentials",
+}
+"""Extra flags and environment variables in inventories of earlier releases, and the variables that replace them."""
 
 
 def static_problems(
@@ -237,8 +245,22 @@ def static_problems(
     return list(dict.fromkeys(found))
 
 
-def static_warnings(hosts: Sequence[str]) -> list[str]:
-    count = len(hosts)
+def static_warnings(hosts: Sequence[str], hostvars: Mapping[str, Any] | None = None) -> list[str]:
+    old = {text for host in hosts if hostvars for text in _old_ways(hostvars[host]).values()}
+    return [*_tolerance(len(hosts)), *sorted(old)]
+
+
+def _old_ways(own: Mapping[str, Any]) -> dict[str, str]:
+    """Return the warning for each old way that a host uses. Together with the new way, it is a mistake instead."""
+    return {
+        name: f"{name} in {place} is an old way, and `docker inspect` shows its value; use {new}"
+        for place in ("elastickv_extra_flags", "elastickv_node_environment")
+        for name, new in _OLD_WAYS.items()
+        if name in (own.get(place) or {}) and not own.get(new)
+    }
+
+
+def _tolerance(count: int) -> list[str]:
     if not count:
         return []
     tolerated = count - quorum(count)
@@ -386,7 +408,7 @@ def _extra(host: str, own: Mapping[str, Any]) -> list[str]:
     return [
         f"{host}: elastickv_extra_flags contains {name}, which the roles set themselves; remove it"
         for name in sorted(map(str, own.get("elastickv_extra_flags") or {}))
-        if name.lstrip("-") in _SET_BY_ROLE
+        if name.lstrip("-") in _SET_BY_ROLE and name not in _old_ways(own)
     ]
 
 
@@ -398,7 +420,7 @@ def _secrets(host: str, own: Mapping[str, Any]) -> list[str]:
             ("ELASTICKV_REDIS_REQUIRE_PASS", "elastickv_redis_password"),
             ("ELASTICKV_METRICS_TOKEN", "elastickv_metrics_token"),
         )
-        if name in (own.get("elastickv_node_environment") or {})
+        if name in (own.get("elastickv_node_environment") or {}) and name not in _old_ways(own)
     ]
     passwords = [own.get("elastickv_redis_password") or "", *(own.get("elastickv_redis_previous_passwords") or [])]
     if any(passwords) and any(str(one).splitlines() != [str(one).strip()] for one in passwords):

@@ -5,10 +5,15 @@
 from __future__ import annotations
 
 import json
+import sys
 from collections.abc import Mapping
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
+
+
+def program(module: AnsibleModule) -> list[str]:
+    return list(module.params["program"] or [sys.executable, "-m", "elastickv"])
 
 
 def change(module: AnsibleModule, words: list[str], nodes: Mapping[str, str], secret: str = "") -> dict[str, Any]:
@@ -22,13 +27,13 @@ def query(module: AnsibleModule, words: list[str], secret: str = "") -> dict[str
     """Run a subcommand, and return its result. If there is none, end the module with the error of the program."""
     code, result, error = run(module, words, secret)
     if not result:
-        module.fail_json(msg=error, cmd=[*module.params["program"], *words], rc=code)
+        module.fail_json(msg=error, cmd=[*program(module), *words], rc=code)
     return result
 
 
 def run(module: AnsibleModule, words: list[str], secret: str = "") -> tuple[int, dict[str, Any], str]:
     """Run a subcommand, and return its exit code, its result and its error."""
-    code, output, error = module.run_command([*module.params["program"], *words, "--json"], data=secret or None)
+    code, output, error = module.run_command([*program(module), *words, "--json"], data=secret or None)
     try:
         return code, json.loads(output), ""
     except ValueError:

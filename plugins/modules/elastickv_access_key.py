@@ -111,7 +111,7 @@ def words(p: dict[str, Any]) -> list[str]:
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            "program": {"type": "list", "elements": "str", "required": True},
+            "program": {"type": "list", "elements": "str"},
             "nodes": {"type": "dict", "required": True},
             "id": {"type": "str", "required": True},
             "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},

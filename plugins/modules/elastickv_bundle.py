@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import io
 import os
+import re
 import subprocess
 import tarfile
 import time
@@ -61,6 +62,9 @@ failed_commands: {description: Names of the files whose commands have failed., t
 ROLES = {b"read", b"write", b"admin"}
 """Words in the file with the tokens for gRPC that are not secret."""
 
+TOKEN_IN_SETTINGS = re.compile(rb'(--metricsToken=|ELASTICKV_METRICS_TOKEN=)(?:\\.|[^"\s])+')
+"""Inventories of earlier releases give this token to the container as a flag or in its environment."""
+
 
 def secrets_in(directory: str) -> list[bytes]:
     """Return all secrets, the longest first, because one may contain another."""
@@ -103,6 +107,7 @@ def main() -> None:
             content, succeeded = output_of([str(word) for word in command], p["timeout"])
             for secret in secrets:
                 content = content.replace(secret, b"********")
+            content = TOKEN_IN_SETTINGS.sub(rb"\1********", content)
             if not succeeded:
                 failed.append(name)
             entry = tarfile.TarInfo(f"{p['directory']}/{name}")

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import time
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
@@ -38,6 +39,10 @@ options:
     type: list
     elements: str
     default: []
+  tolerate_silent:
+    description: How many nodes may not answer during O(wait). This option is old; name the nodes in O(absent).
+    type: int
+    default: 0
 extends_documentation_fragment: [elastickv.cluster.program]
 author: The Elastickv authors
 """
@@ -98,26 +103,57 @@ def ask_older_version(module: AnsibleModule, nodes: dict[str, str]) -> dict[str,
     return {}
 
 
+def ask(module: AnsibleModule, absent: list[str], wait: float) -> tuple[int, dict[str, Any], str]:
+    p = module.params | {"wait": wait}
+    words = [
+        "status",
+        "--nodes=" + ",".join(f"{node_id}={address}" for node_id, address in p["nodes"].items()),
+        "--absent=" + ",".join(absent),
+        *(f"--{name}={p[name]:f}s" for name in ("timeout", "wait", "stable")),
+    ]
+    code, result, error = run(module, words)
+    # The program repeats a part of `nodes` here. Playbooks compare the members, so they must be the same each time.
+    for member in result.get("members", ()):
+        for key in set(member) - {"id", "address", "suffrage"}:
+            del member[key]
+    return code, result, error
+
+
+def wait_despite_silent_nodes(module: AnsibleModule) -> tuple[int, dict[str, Any], str]:
+    """Wait in several attempts, because other nodes may be silent in each."""
+    p = module.params
+    end = time.monotonic() + p["wait"]
+    code, result, error = ask(module, p["absent"], 0)
+    while result:
+        silent = [node_id for node_id in result["silent"] if node_id not in p["absent"]]
+        excused = silent if len(silent) <= p["tolerate_silent"] else []
+        seconds = min(p["stable"] + 2 * p["timeout"], max(end - time.monotonic(), p["stable"] + 1))
+        code, result, error = ask(module, p["absent"] + excused, seconds)
+        if not code or time.monotonic() >= end:
+            break
+    return code, result, error
+
+
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            "program": {"type": "list", "elements": "str", "required": True},
+            "program": {"type": "list", "elements": "str"},
             "nodes": {"type": "dict", "required": True},
             "timeout": {"type": "float", "default": 5},
             "wait": {"type": "float", "default": 0},
             "stable": {"type": "float", "default": 2},
             "absent": {"type": "list", "elements": "str", "default": []},
+            "tolerate_silent": {"type": "int", "default": 0},
         },
         supports_check_mode=True,
     )
     p = module.params
-    words = [
-        "status",
-        "--nodes=" + ",".join(f"{node_id}={address}" for node_id, address in p["nodes"].items()),
-        "--absent=" + ",".join(p["absent"]),
-        *(f"--{name}={p[name]:f}s" for name in ("timeout", "wait", "stable")),
-    ]
-    code, result, error = run(module, words)
+    if p["tolerate_silent"]:
+        module.warn("tolerate_silent is an old name; name the nodes in the option absent")
+    if p["tolerate_silent"] and p["wait"] > 0:
+        code, result, error = wait_despite_silent_nodes(module)
+    else:
+        code, result, error = ask(module, p["absent"], p["wait"])
     if code == USAGE_ERROR and "--nodes" in error and not p["wait"]:
         result = ask_older_version(module, p["nodes"])
     if not result:

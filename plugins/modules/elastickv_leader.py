@@ -58,7 +58,7 @@ previous: {description: ID of the previous leader., type: str, returned: success
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            "program": {"type": "list", "elements": "str", "required": True},
+            "program": {"type": "list", "elements": "str"},
             "nodes": {"type": "dict", "required": True},
             "target": {"type": "str"},
             "away_from": {"type": "str"},

@@ -60,15 +60,18 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
-before: {description: "The member before the change; null when it was not a member.", type: dict, returned: success}
-after: {description: "The member after the change; null when it was removed.", type: dict, returned: success}
+before:
+  description: The member before the change. When it was not a member, this is null, or empty without O(program).
+  type: dict
+  returned: success
+after: {description: "The member after the change, in the same way.", type: dict, returned: success}
 """
 
 
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            "program": {"type": "list", "elements": "str", "required": True},
+            "program": {"type": "list", "elements": "str"},
             "nodes": {"type": "dict", "required": True},
             "id": {"type": "str", "required": True},
             "address": {"type": "str"},
@@ -84,7 +87,9 @@ def main() -> None:
     else:
         words = ["member", "add", p["id"], p["address"], f"--learner={str(p['state'] == 'learner').lower()}"]
     result = change(module, [*words, f"--timeout={p['timeout']:f}s"], p["nodes"])
-    module.exit_json(diff={"before": result["before"] or {}, "after": result["after"] or {}}, **result)
+    diff = {"before": result["before"] or {}, "after": result["after"] or {}}
+    # Tasks that were written before the option existed expect empty dictionaries.
+    module.exit_json(diff=diff, **(result if p["program"] else result | diff))
 
 
 if __name__ == "__main__":

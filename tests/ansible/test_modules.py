@@ -304,6 +304,7 @@ def test_a_bundle_has_the_output_of_commands_without_secrets(tmp_path: Path) -> 
     (secrets / "grpc-tokens").write_text("planted-token admin\n")
     commands = {
         "log.txt": ["echo", "admin uses planted-token, planted-too, planted"],
+        "inspect.txt": ["echo", '["--metricsToken=planted=as-a-flag", "ELASTICKV_METRICS_TOKEN=in-the-environment"]'],
         "missing.txt": ["/no/such/program"],
         "slow.txt": ["sh", "-c", "echo begun; sleep 60"],
         "failed.txt": ["sh", "-c", "echo reason >&2; exit 3"],
@@ -323,6 +324,7 @@ def test_a_bundle_has_the_output_of_commands_without_secrets(tmp_path: Path) -> 
     subprocess.run(["tar", "-xf", "n1.tar.gz"], cwd=tmp_path, check=True)
     found = {name: (tmp_path / "n1" / name).read_text() for name in commands}
     assert found["log.txt"] == "admin uses ********, ********, ********\n"
+    assert found["inspect.txt"] == '["--metricsToken=********", "ELASTICKV_METRICS_TOKEN=********"]\n'
     assert "No such file" in found["missing.txt"]
     assert found["slow.txt"] == "begun\n\nThe command did not end within 1 s.\n"
     assert found["failed.txt"] == "reason\n"

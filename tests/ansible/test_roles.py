@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+import jinja2
 import pytest
 import yaml
 
@@ -34,8 +36,11 @@ def test_defaults_and_specs_agree(role: Path) -> None:
     for name, option in options.items():
         assert option.get("description"), name
         assert option.get("type"), name
-        if "default" in option:
-            assert option["default"] == defaults[name], name
+        if "default" in option and option["default"] != defaults[name]:
+            # The default may read the old name of the variable.
+            without_old_names = jinja2.Template(json.dumps(defaults[name])).render()
+            assert "| default(" in str(defaults[name]), name
+            assert without_old_names.strip('"') == json.dumps(option["default"]), name
 
 
 @pytest.mark.parametrize("role", ROLES, ids=names(ROLES))

@@ -143,7 +143,8 @@ BAD = {
     "a flag that the inventory decides": (
         {"n3": {"elastickv_extra_flags": {"raftBootstrap": True}}}, "n3", "raftBootstrap", "remove it"),
     "a secret in the settings of the container": (
-        {"n3": {"elastickv_node_environment": {"ELASTICKV_METRICS_TOKEN": "x"}}}, "n3", "`docker inspect` shows",
+        {"n3": {"elastickv_node_environment": {"ELASTICKV_METRICS_TOKEN": "x"}, "elastickv_metrics_token": "y"}},
+        "n3", "`docker inspect` shows",
         "use elastickv_metrics_token"),
     "only previous passwords": (
         {"n3": {"elastickv_redis_previous_passwords": ["x"]}}, "n3", "elastickv_redis_password or one", "correct it"),

@@ -30,4 +30,6 @@ elastickv_remove: []
 elastickv_rejoin_host: ""
 elastickv_proof: false
 elastickv_node_log_driver: local
-elastickv_node_log_options: {max-size: 10m, max-file: "5"}
+elastickv_node_log_options:
+  max-size: "{{ elastickv_node_log_max_size | default('10m') }}"
+  max-file: "{{ elastickv_node_log_max_file | default(5) | string }}"

@@ -44,3 +44,11 @@ _elastickv_restic:
   - --collect
   - "--property=EnvironmentFile={{ _elastickv_restic_file }}"
   - /usr/bin/restic
+# Variables of earlier releases (docs/compatibility.md). The default of the new variable reads the old one.
+_elastickv_old_variables:
+  elastickv_rejoin_seconds: use elastickv_members_join_seconds
+  elastickv_node_log_max_size: use max-size in elastickv_node_log_options
+  elastickv_node_log_max_file: use max-file in elastickv_node_log_options
+  elastickv_drill_program: use elastickv_proof_program
+  elastickv_drill_key: it has no effect, because the clients of a drill choose their keys and delete them
+  elastickv_drill_redis_cli: it has no effect, because a drill does not run redis-cli

@@ -1,2 +1,2 @@
 ---
-elastickv_members_join_seconds: 300
+elastickv_members_join_seconds: "{{ elastickv_rejoin_seconds | default(300) }}"

@@ -12,8 +12,8 @@
   ansible.builtin.set_fact:
     _elastickv_preflight_static: >-
       {{ groups['elastickv']
-      | elastickv.cluster.elastickv_static_problems(hostvars, role_path | dirname | elastickv.cluster.elastickv_known) }}
-    _elastickv_preflight_warnings: "{{ groups['elastickv'] | elastickv.cluster.elastickv_static_warnings }}"
+      | elastickv.cluster.elastickv_static_problems(hostvars, role_path | dirname | elastickv.cluster.elastickv_known + _elastickv_old_variables | list) }}
+    _elastickv_preflight_warnings: "{{ groups['elastickv'] | elastickv.cluster.elastickv_static_warnings(hostvars) }}"
   run_once: true
 
 - name: Show warnings

@@ -9,10 +9,9 @@ argument_specs:
     options:
       elastickv_verify_host:
         type: str
-        default: ""
         description: >-
           Host on which the two programs are executed, such as C(localhost) for the controller. When it is empty, they run in the
-          containers of the nodes.
+          containers of the nodes. That is the default, unless one of their paths names a file on the controller.
       elastickv_verify_grpcurl:
         type: str
         default: grpcurl

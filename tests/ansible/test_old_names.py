@@ -1,0 +1,131 @@
+"""Inventories and playbooks that were written for earlier releases keep their effect (docs/compatibility.md)."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+from tests.ansible.plugins import PROJECT, filters, this_collection
+from tests.kit.local_cluster import LocalCluster
+
+OLD_VARIABLES = {
+    "elastickv_rejoin_seconds": 123,
+    "elastickv_node_log_max_size": "7m",
+    "elastickv_node_log_max_file": 3,
+    "elastickv_drill_program": "/opt/elastickv",
+    "elastickv_drill_key": "survivor",
+    "elastickv_drill_redis_cli": "valkey-cli",
+}
+
+VARIABLES = """
+- hosts: elastickv
+  gather_facts: false
+  roles:
+    - {role: elastickv_preflight, elastickv_preflight_hosts: false}
+    - {role: elastickv_members, tags: [never]}
+    - {role: elastickv_proof, tags: [never]}
+    - {role: elastickv_verify, tags: [never]}
+  tasks:
+    - copy:
+        dest: "{{ playbook_dir }}/result.json"
+        content: >-
+          {{ [elastickv_node_log_options, elastickv_members_join_seconds | int, elastickv_proof_program,
+          elastickv_verify_host, _elastickv_nodes | elastickv_raft_map(door='redis')] | to_json }}
+    - include_role: {name: elastickv_rejoin}
+"""
+
+MODULES = """
+- hosts: elastickv
+  gather_facts: false
+  tasks:
+    - elastickv_info: {nodes: "{{ nodes }}", wait: 60, stable: 0.2, tolerate_silent: 1}
+      register: info
+    - elastickv_info: {nodes: "{{ nodes | combine({'n4': '127.0.0.1:1'}) }}", wait: 0.1, stable: 0, tolerate_silent: 1}
+      register: too_many
+      ignore_errors: true
+    - elastickv_member: {nodes: "{{ nodes }}", id: n3, state: absent}
+      register: removed
+    - elastickv_leader: {nodes: "{{ nodes }}", target: n2}
+    - copy:
+        dest: "{{ playbook_dir }}/result.json"
+        content: "{{ [info, too_many, removed, info | elastickv_status_table({'n3': 'stopped'})] | to_json }}"
+"""
+
+
+def play(tmp_path: Path, playbook: str, variables: dict[str, Any]) -> tuple[str, Any]:
+    """Run a playbook from the project's directory with the short output. Return the output and result.json."""
+    host = {"ansible_host": "127.0.88.1", "ansible_connection": "local", "ansible_python_interpreter": sys.executable}
+    (tmp_path / "hosts.yml").write_text(yaml.safe_dump({"elastickv": {"hosts": {"n1": host | variables}}}))
+    (tmp_path / "play.yml").write_text(playbook)
+    environment = {name: value for name, value in os.environ.items() if not name.startswith("ANSIBLE_")} | {
+        "ANSIBLE_COLLECTIONS_PATH": str(this_collection(tmp_path)),
+        "ANSIBLE_STDOUT_CALLBACK": "elastickv.cluster.elastickv_progress",
+        "NO_COLOR": "1",
+    }
+    command = [Path(sys.executable).with_name("ansible-playbook"), "-i", tmp_path / "hosts.yml", tmp_path / "play.yml"]
+    done = subprocess.run(command, cwd=PROJECT, env=environment, capture_output=True, text=True, timeout=240)
+    output = re.sub(r"\s+", " ", done.stdout + done.stderr)
+    assert (tmp_path / "result.json").exists(), output
+    return output, json.loads((tmp_path / "result.json").read_text())
+
+
+@pytest.mark.e2e
+def test_old_variables_have_their_effect_and_name_the_new_ones(tmp_path: Path) -> None:
+    more = {"elastickv_verify_grpcurl": sys.executable, "elastickv_rejoin_host": "n9"}
+    output, result = play(tmp_path, VARIABLES, OLD_VARIABLES | more)
+    logs = {"max-size": "7m", "max-file": "3"}
+    assert result == [logs, 123, "/opt/elastickv", "localhost", "127.0.88.1:50051=127.0.88.1:6379"]
+    advice = yaml.safe_load((PROJECT / "roles" / "elastickv" / "vars" / "main.yml").read_text())
+    assert set(advice["_elastickv_old_variables"]) == set(OLD_VARIABLES)
+    for name, text in advice["_elastickv_old_variables"].items():
+        assert output.count(f"[WARNING]: {name} is an old name; {text}") == 1
+    assert "[WARNING]: elastickv_rejoin is an old name; use playbooks/scale.yml" in output
+    assert 'Nothing was changed. elastickv_rejoin_host is "n9"; use one of n1' in output
+
+
+@pytest.mark.e2e
+def test_modules_work_without_a_program_and_with_their_short_names(tmp_path: Path) -> None:
+    with LocalCluster(tmp_path / "nodes", base="127.79.1.1", nodes=3) as cluster:
+        cluster.wait_until_ready()
+        cluster["n3"].stop()
+        nodes = {node.id: node.address for node in cluster.nodes}
+        output, (info, too_many, removed, table) = play(tmp_path, MODULES, {"nodes": nodes})
+        assert cluster["n2"].leads()
+    assert (info["silent"], info["problems"]) == (["n3"], [])
+    assert info["members"] == [{"id": id, "address": address, "suffrage": "voter"} for id, address in nodes.items()]
+    assert too_many["failed"]
+    assert f"n3 at {nodes['n3']} does not answer" in too_many["msg"]
+    assert (removed["before"]["id"], removed["after"]) == ("n3", {})
+    assert table[3].split()[:3] == ["n3", nodes["n3"], "stopped"]
+    assert table[4] == f"{info['leader']} leads in term {info['term']}; 2 of 3 nodes answer; 0 more may fail"
+    assert "tolerate_silent is an old name" in output
+    assert "elastickv_status_table is an old name" in output
+
+
+@pytest.mark.parametrize(
+    ("place", "name", "new", "value"),
+    [
+        ("elastickv_extra_flags", "metricsToken", "elastickv_metrics_token", "t"),
+        ("elastickv_extra_flags", "metricsTokenFile", "elastickv_metrics_token", "t"),
+        ("elastickv_extra_flags", "dynamoCredentialsFile", "elastickv_dynamo_credentials", {"key": "secret"}),
+        ("elastickv_node_environment", "ELASTICKV_METRICS_TOKEN", "elastickv_metrics_token", "t"),
+    ],
+)
+def test_an_old_way_to_a_secret_is_only_refused_beside_the_new_one(place: str, name: str, new: str, value: Any) -> None:
+    topology = filters("elastickv_topology")
+    own = {"ansible_host": "10.0.0.1", place: {name: "planted"}}
+    assert topology.static_problems(["n1"], {"n1": own}, [place]) == []
+    warning = topology.static_warnings(["n1"], {"n1": own})[-1]
+    assert warning.startswith(name)
+    assert warning.endswith(f"use {new}")
+    [problem] = topology.static_problems(["n1"], {"n1": own | {new: value}}, [place, new])
+    assert name in problem
+    assert "planted" not in warning + problem
