@@ -6,6 +6,9 @@ from dataclasses import dataclass
 
 from elastickv.raft.types import NodeId
 
+_NOT_GIVEN = -1
+_LEASE_TICKS, _LEASE_SECONDS = 16, 0.27
+
 
 @dataclass(frozen=True, slots=True)
 class RaftConfig:
@@ -14,10 +17,11 @@ class RaftConfig:
     election_ticks: int = 50
     """A follower starts an election after a random time without a message from a leader: between election_ticks and
     2 * election_ticks - 1. After the leader has closed its connections, it starts one earlier."""
-    lease_ticks: int = 16
+    lease_ticks: int = _NOT_GIVEN
     """How long a voter refuses to vote for others after a message from a leader, even if its connection with the leader
-    was closed since. All members must wait for the same time."""
-    lease_seconds: float = 0.27
+    was closed since. All members must wait for the same time. The default is 16, but election_ticks if that is less or
+    if lease_seconds is longer than its default."""
+    lease_seconds: float = _LEASE_SECONDS
     """How long the leader may answer reads alone after it sent a message that a quorum has acknowledged. This must be
     shorter than lease_ticks, because the clocks of the nodes run at different speeds. -inf is never."""
     max_append_bytes: int = 1 << 20
@@ -30,6 +34,12 @@ class RaftConfig:
     """Proposals are dropped while more than this is not committed; 0 is no limit."""
     max_committed_bytes_per_ready: int = 16 << 20
     """Limit for the committed entries in one Ready, so that applying them does not block the event loop for long."""
+
+    def __post_init__(self) -> None:
+        if self.lease_ticks == _NOT_GIVEN:
+            # Programs that are older than this setting have chosen a lease that is only safe with election_ticks.
+            most = _LEASE_TICKS if self.lease_seconds <= _LEASE_SECONDS else self.election_ticks
+            object.__setattr__(self, "lease_ticks", min(most, self.election_ticks))
 
     def check(self) -> None:
         """Raise ValueError on settings that cannot work."""

@@ -151,6 +151,12 @@ class RawNode:
         """Transfer the leadership (thesis 3.10). Raises ValueError for an unsuitable target, or ProposalDropped."""
         leader.transfer(self._core, to)
 
+    def step_down(self) -> None:
+        """Stop being the leader, without a successor. On other nodes, this does nothing."""
+        core = self._core
+        if core.role is Role.LEADER:
+            core.become_follower(core.term, NO_NODE)
+
     def campaign(self) -> None:
         """Start an election before the timeout. This has no effect while a leader may have a lease (see `lease`),
         unless this node is the only voter."""

@@ -21,6 +21,8 @@ class PeerProgress:
     """Appends that are not acknowledged yet."""
     lost: bool = False
     """The member has lost acknowledged entries and does not count towards a majority until it is replaced."""
+    recent_active: bool = False
+    """The member has answered since the leader last checked its quorum."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,6 +60,7 @@ def status_of(core: Core) -> Status:
                 learner=known.learner,
                 inflight=len(known.inflights),
                 lost=known.lost,
+                recent_active=known.recent_active or node == core.id,
             )
             for node, known in core.tracker.progress.items()
         }

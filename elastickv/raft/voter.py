@@ -82,7 +82,7 @@ def _give_way(core: Core, candidate: NodeId) -> None:
         core.campaign_after(max(ticks, core.election_timeout - core.election_elapsed))
 
 
-def refuse(core: Core, message: Message, reason: str) -> None:
+def refuse(core: Core, message: Message, reason: str = "no reason was given") -> None:
     """Refuse the vote. The reply contains the term and the commit index of this node (see `candidate.learn_commit`)."""
     note_declined(core, message, "refused", reason)
     core.send_after_append(

@@ -10,10 +10,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from elastickv.raft.memory_storage import MemoryStorage
 from elastickv.raft.storage import Compacted, LogStorage, SnapshotPending, Unavailable
 from elastickv.raft.types import ConfState, Entry, EntryKind, HardState, SnapshotMeta
 from elastickv.storage.disk_log import DiskLog
-from tests.kit.memory_storage import MemoryStorage
 
 Log: TypeAlias = MemoryStorage | DiskLog
 Open = Callable[[Path], Log]

@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field, replace
 
 from elastickv.raft.config import RaftConfig
+from elastickv.raft.memory_storage import MemoryStorage
 from elastickv.raft.node import RawNode
 from elastickv.raft.ready import Ready
 from elastickv.raft.types import (
@@ -32,7 +33,6 @@ from elastickv.raft.types import (
     SnapshotMeta,
     Transition,
 )
-from tests.kit.memory_storage import MemoryStorage
 
 TICK_SECONDS = 0.02
 

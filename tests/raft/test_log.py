@@ -7,9 +7,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from elastickv.raft.log import InvariantViolated, RaftLog
+from elastickv.raft.memory_storage import MemoryStorage
 from elastickv.raft.storage import Compacted, StorageError, Unavailable
 from elastickv.raft.types import ConfState, Entry, EntryKind, SnapshotMeta
-from tests.kit.memory_storage import MemoryStorage
 
 BIG = 1 << 30
 

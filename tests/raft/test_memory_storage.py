@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from elastickv.raft.memory_storage import MemoryStorage
 from elastickv.raft.storage import Compacted, SnapshotPending, Unavailable
 from elastickv.raft.types import ConfState, Entry, HardState, SnapshotMeta
-from tests.kit.memory_storage import MemoryStorage
 
 
 def filled() -> MemoryStorage:

@@ -10,9 +10,9 @@ import pytest
 
 from elastickv.raft.config import RaftConfig
 from elastickv.raft.log import InvariantViolated
+from elastickv.raft.memory_storage import MemoryStorage
 from elastickv.raft.node import DropReason, ProposalDropped, RawNode
 from elastickv.raft.types import Entry, EntryKind, HardState, Kind, Message, Role, SnapshotMeta
-from tests.kit.memory_storage import MemoryStorage
 from tests.kit.raft_cluster import Cluster, conf_state, parse_change, storage_with
 
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from elastickv.raft.memory_storage import MemoryStorage
 from elastickv.raft.types import Member, Role
-from tests.kit.memory_storage import MemoryStorage
 from tests.kit.raft_cluster import Cluster, conf_state
 
 

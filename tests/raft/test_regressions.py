@@ -5,6 +5,7 @@ from __future__ import annotations
 import random
 
 from elastickv.raft.config import RaftConfig
+from elastickv.raft.memory_storage import MemoryStorage
 from elastickv.raft.node import RawNode
 from elastickv.raft.ready import Ready
 from elastickv.raft.types import (
@@ -20,7 +21,6 @@ from elastickv.raft.types import (
     Message,
     SnapshotMeta,
 )
-from tests.kit.memory_storage import MemoryStorage
 from tests.kit.raft_cluster import Cluster
 
 

@@ -1,4 +1,4 @@
-"""An in-memory LogStorage for tests. It is also the simplest example of an implementation.
+"""An in-memory LogStorage, for tests of programs that use the core. It is also the simplest implementation.
 
 The methods that write correspond to a `Ready`: `persist` writes its snapshot, entries and hard state together.
 """
