@@ -557,15 +557,15 @@ async def _serve(settings: Settings, load: Callable[[], Settings]) -> int:
     return 0
 
 
-def run(settings: Settings, load: Callable[[], Settings]) -> int:
-    """Run a node until it is asked to stop, and return the exit code. `load` loads the settings again."""
+def run(settings: Settings, load: Callable[[], Settings] | None = None) -> int:
+    """Run a node until it is asked to stop, and return the exit code. `load` loads the settings again, for SIGHUP."""
     allocator.configure()
     descriptors.raise_limit()
     # The event loop resolves host names on these threads. With the default of 4, some names that get no answer would
     # block the connections to all other members.
     os.environ.setdefault("UV_THREADPOOL_SIZE", "16")
     try:
-        return uvloop.run(_serve(settings, load))
+        return uvloop.run(_serve(settings, load or (lambda: settings)))
     except (StartError, DataDirectoryError, CredentialsError, TlsError) as error:
         _log.error("%s", error)
         return 1

@@ -35,6 +35,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     command = arguments.pop(0) if arguments and not arguments[0].startswith("-") else "serve"
     try:
         match command:
+            case "status" if arguments in (["--version"], ["-version"]):
+                return _version()
             case "serve":
                 return _serve(arguments, os.environ)
             case "status" | "member" | "leader" | "finalize":

@@ -44,12 +44,15 @@ class Report(TypedDict, total=False):
     """What the node says. `id` is what the caller expects."""
     state: str
     leader_id: str
+    leader_address: str
     term: int
     commit_index: int
     applied_index: int
     lag: int | None
     """How many committed entries the node has not applied yet. None when there is no leader."""
     last_log_index: int
+    last_snapshot_index: int
+    pending_entries: int
     last_contact_seconds: float | None
     """None when the node has never heard from a leader."""
     configuration_index: int
@@ -186,10 +189,13 @@ def report_of(
         "node_id": stats["node_id"],
         "state": pb.RaftAdminState.Name(status.state).removeprefix("RAFT_ADMIN_STATE_").lower(),
         "leader_id": status.leader_id,
+        "leader_address": status.leader_address,
         "term": status.term,
         "commit_index": status.commit_index,
         "applied_index": status.applied_index,
         "last_log_index": status.last_log_index,
+        "last_snapshot_index": status.last_snapshot_index,
+        "pending_entries": status.fsm_pending,
         "last_contact_seconds": None if status.last_contact_nanos < 0 else status.last_contact_nanos / 1e9,
         "configuration_index": status.configuration_index,
         "change_pending": status.pending_conf_change,

@@ -196,7 +196,7 @@ def _status(settings: StatusSettings, secret: str, show: Show) -> int:
     found = notices(reports, wrong, time.time())
     facts["notices"] = [dataclasses.asdict(each) for each in found]
     if settings.as_json:
-        show(json.dumps(facts, indent=2))
+        show(json.dumps(facts | {"members": [_with_status(each, reports) for each in facts["members"]]}, indent=2))
     else:
         cluster = f"cluster {' and '.join(facts['cluster_ids']) or 'not created'}"
         formats = f"format version {facts['format_version']}" + (f"; {facts['upgrade']}" if facts["upgrade"] else "")
@@ -205,6 +205,21 @@ def _status(settings: StatusSettings, secret: str, show: Show) -> int:
         lines = [*table(facts), formats, cluster, compared, *notice_lines(others)]
         show("\n".join(filter(None, lines)))
     return FAILED if wrong else OK
+
+
+_STATUS_OF_MEMBERS = (
+    "error", "state", "term", "leader_id", "leader_address", "commit_index", "applied_index", "last_log_index",
+    "last_snapshot_index", "pending_entries", "last_contact_seconds", "configuration_index",
+)  # fmt: skip
+"""Keys of `nodes` that programs for earlier releases read from `members` (docs/compatibility.md)."""
+
+
+def _with_status(member: Mapping[str, str], reports: Sequence[Mapping[str, object]]) -> dict[str, object]:
+    report = next((report for report in reports if report["id"] == member["id"]), {})
+    found = {**member, **{key: report[key] for key in _STATUS_OF_MEMBERS if key in report}}
+    if "change_pending" in report:
+        found["configuration_change_pending"] = report["change_pending"]
+    return found
 
 
 # ---- member ---------------------------------------------------------------------------------------------------------

@@ -85,6 +85,9 @@ def load(texts: Mapping[str, str], environment: Mapping[str, str]) -> Settings:
     _check_tls(settings, merged)
     _check_proportions(settings, merged)
     warnings.extend(_probable_mistakes(settings))
+    if settings.raft.election_timeout < 0.3:
+        warnings.append("--electionTimeout counts as 300ms, because no election starts during the leader's lease")
+        settings = dataclasses.replace(settings, raft=dataclasses.replace(settings.raft, election_timeout=0.3))
     return dataclasses.replace(settings, warnings=tuple(warnings))
 
 

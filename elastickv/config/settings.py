@@ -85,10 +85,11 @@ class RaftSettings:
     )
     election_timeout: float = flag(
         "electionTimeout",
-        duration(least=0.3, most=600),
+        duration(least=0.05, most=600),
         "1s",
         "a follower starts an election when it has received nothing from a leader for one to two times this duration; "
-        "at least 3 times --heartbeatInterval. If the process of the leader has ended, it starts one after 0.3 s",
+        "at least 3 times --heartbeatInterval, and less than 300ms counts as 300ms. If the process of the leader has "
+        "ended, it starts one after 0.3 s",
     )
     lease_reads: bool = flag(
         "raftLeaseReads",

@@ -137,9 +137,13 @@ def _traffic(operations: Sequence[Operation], begin: float, end: float) -> dict[
     done = [each for each in counted if each.outcome is Outcome.OK]
     took = sorted(each.returned_at - each.invoked_at for each in done)
     answered = sorted(each.returned_at for each in operations if each.outcome is Outcome.OK)
+    failed = sum(each.outcome is Outcome.FAIL for each in counted)
     return {
         "acknowledged": len(done),
-        "failed": sum(each.outcome is Outcome.FAIL for each in counted),
+        "failed": failed,
+        # Old names (docs/compatibility.md). A conditional write that another client prevents is not in the history.
+        "refused": failed,
+        "not_applied": 0,
         "unknown": sum(each.outcome is Outcome.UNKNOWN for each in counted),
         "per_second": round(len(done) / (end - begin), 1) if end > begin else 0.0,
         "p50": _quantile(took, 0.5),
@@ -207,6 +211,7 @@ def _timeline(reads: Sequence[Operation], writes: Sequence[Operation], seconds: 
         return {
             "acknowledged": [len(times) for times in took],
             "failed": failed,
+            "refused": failed,
             "unknown": unknown,
             "p50": [_quantile(times, 0.5) for times in took],
             "p99": [_quantile(times, 0.99) for times in took],

@@ -1,0 +1,54 @@
+"""Command lines and programs that were written for earlier releases keep their effect (docs/compatibility.md)."""
+
+from __future__ import annotations
+
+import json
+import signal
+import sys
+from pathlib import Path
+
+import pytest
+
+from elastickv import __version__, cli
+from elastickv.config import load
+from elastickv.runtime.settings import GroupSettings
+from tests.kit.eventually import wait_until
+from tests.kit.local_cluster import LocalCluster
+
+RUN_WITHOUT_LOAD = """
+import logging, sys
+from elastickv import app, config
+logging.basicConfig(level=logging.INFO)
+sys.exit(app.run(config.load(config.read_command_line(sys.argv[1:], config.FLAGS.values()).texts, {})))
+"""
+
+
+def test_a_short_election_timeout_is_accepted_and_outlasts_the_lease() -> None:
+    settings = load({"heartbeatInterval": "20ms", "electionTimeout": "100ms"}, {})
+    assert [text for text in settings.warnings if text.startswith("--electionTimeout counts as 300ms")]
+    assert settings.raft.election_timeout == GroupSettings("n1", "a:1", "").lease_window
+
+
+def test_status_shows_the_version(capsys: pytest.CaptureFixture[str]) -> None:
+    assert cli.main(["status", "--version"]) == 0
+    assert capsys.readouterr().out.startswith(f"elastickv {__version__} ")
+
+
+def test_a_node_runs_without_a_way_to_load_its_settings_and_members_have_their_status(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    program = (sys.executable, "-c", RUN_WITHOUT_LOAD)
+    with LocalCluster(tmp_path, nodes=1, base="127.79.2.1", executable=program) as cluster:
+        node = cluster.wait_for_leader()
+        wait_until(node.ready)
+        assert node.process is not None
+        node.process.send_signal(signal.SIGHUP)
+        wait_until(lambda: "SIGHUP" in node.log_text())
+        assert cli.main(["status", "--json", "--address", node.address]) == 0
+        assert node.stop() == 0
+    assert "Traceback" not in node.log_text()
+    status = json.loads(capsys.readouterr().out)
+    [member], [report] = status["members"], status["nodes"]
+    assert (member["state"], member["suffrage"], member["leader_address"]) == ("leader", "voter", node.address)
+    assert member["commit_index"] == report["commit_index"] > 0
+    assert member["configuration_change_pending"] is False
