@@ -23,7 +23,7 @@ from typing import Any
 
 import uvloop
 
-from elastickv import __version__, allocator
+from elastickv import __version__, allocator, format_0
 from elastickv.clock import SystemClock
 from elastickv.config import WITHOUT_TLS, Address, Settings, TlsSettings, UsageError
 from elastickv.console.cluster import Cluster
@@ -91,7 +91,7 @@ class Node:
         self.port = SharedPort(self.transport.accept, self.tls)
         clock = self.replica.clock
         self.store = GroupStore(self.group)
-        self._warnings = list(settings.warnings)
+        self._warnings = [*settings.warnings, *format_0.warnings(self.data_dir)]
         self.control = GroupControl(self.group, self.request_stop, self._warnings, self._facts)
         self.grpc_counts = GrpcCounts()
         self._contact_limit = 3 * raft.election_timeout
@@ -155,6 +155,7 @@ class Node:
 
     def _open_group(self, settings: GroupSettings, loop: asyncio.AbstractEventLoop, rng: random.Random) -> Group:
         """Create the group with this machine's disk, clock and network. The simulation uses its own instead."""
+        format_0.migrate(self.settings.raft.data_dir, settings.node_id, self.settings.redis.require_pass)
         data_dir = DataDirectory.open(self.settings.raft.data_dir, settings.node_id)
         reserve = snapshot_reserve(data_dir, settings.disk_reserve_bytes)
         self.transport = TcpTransport(

@@ -11,6 +11,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
+from elastickv import __version__
+
 
 class Format(NamedTuple):
     release: str
@@ -19,14 +21,19 @@ class Format(NamedTuple):
 
 
 FORMATS: Final = {
-    1: Format("0.1.0", "The first version. Older builds that do not tell their versions use it, too."),
+    1: Format("0.1.0", "The Raft log in segment files, a cluster secret, backups and archives."),
+    2: Format(
+        "0.2.0",
+        "Heartbeats name the last entry that a follower has acknowledged, and peers refuse copies of members. "
+        "Snapshots may lie inside of state/. Data directories that were migrated from format 0.",
+    ),
 }
-"""What each version means."""
+"""What each version means. The format before them has no number in its files; `format_0` describes and migrates it."""
 
 
 @dataclass(frozen=True, slots=True)
 class FormatRange:
-    """The versions that a release can read and write."""
+    """The versions that a release can write, and so use in a cluster. It can open the data of all older ones, too."""
 
     oldest: int
     newest: int
@@ -39,5 +46,13 @@ class FormatRange:
 
 
 SUPPORTED: Final = FormatRange(oldest=1, newest=max(FORMATS))
-"""The versions of this release. `oldest` is the newest version of the release before, so that both can be in one
-cluster."""
+"""The versions of this release. `oldest` is the newest version of the release before, or an older one, so that both
+can be in one cluster."""
+
+
+def newer(what: str, version: int, release: object, known: int = SUPPORTED.newest) -> str:
+    """Return the message for data of a newer format than this release knows. `release` has written them, if known."""
+    return (
+        f"{what} is newer than this program: it has the format version {version}, and release {__version__} knows "
+        f"versions up to {known}; use {f'release {release} or a later one' if release else 'a later release'}"
+    )

@@ -119,6 +119,11 @@ REMEDIES: Final = (
         "without -e.",
         f"{SITE} -e elastickv_tls_required=false",
     ),
+    (
+        r"the cluster secret can be calculated ",
+        "Stop all nodes, write the same random text to the file cluster-secret in each data directory, and start them.",
+        "openssl rand -hex 32",
+    ),
 )
 """What to do about a problem or warning whose text begins like this."""
 

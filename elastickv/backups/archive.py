@@ -17,7 +17,7 @@ import os
 import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, fields, replace
 from datetime import UTC, datetime
 from itertools import pairwise
 from pathlib import Path
@@ -98,9 +98,10 @@ class Archive:
 
     def status(self) -> Status:
         try:
-            return Status(**orjson.loads((self.directory / STATUS).read_bytes()))
+            record = orjson.loads((self.directory / STATUS).read_bytes())
         except FileNotFoundError:
             return Status()
+        return Status(**{field.name: record[field.name] for field in fields(Status) if field.name in record})
 
     def last_index(self) -> int:
         """Return the last log entry in the files; 0 when there is none."""

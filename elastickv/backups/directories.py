@@ -18,6 +18,7 @@ from typing import Final
 
 import orjson
 
+from elastickv.formats import SUPPORTED, newer
 from elastickv.kv.effects import decode
 from elastickv.kv.hybrid_clock import milliseconds
 from elastickv.kv.keyspace import read_u64, u64
@@ -27,7 +28,7 @@ from elastickv.raft.confchange import changed, from_conf_state, to_conf_state
 from elastickv.raft.types import ConfChange, ConfState, Entry, EntryKind, HardState, Member, SnapshotMeta
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.codec import decode_conf_change
-from elastickv.storage.data_dir import DataDirectory, DataDirectoryError, has_data
+from elastickv.storage.data_dir import IDENTITY, DataDirectory, DataDirectoryError, has_data
 from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.durable import make_directory, remove_tree, rename
 from elastickv.storage.engine import Applied, Engine, WriteBatch
@@ -38,7 +39,6 @@ _BYTES_PER_COMMIT: Final = 16 << 20
 _PAIR_OVERHEAD_BYTES: Final = 100
 _DRAFT: Final = "restored.draft"
 _PLACES: Final = ("log", "state")
-_IDENTITY: Final = "identity.json"
 _INTERRUPTED: Final = "`elastickv recover` was interrupted: run it again"
 
 
@@ -104,7 +104,7 @@ def restore(
                     engine.write(WriteBatch(mark, {TIMESTAMP_KEY: u64(newest_timestamp)}))
                 _begin_cluster(directory, engine, mark, address)
         # Without the identity, a node refuses the directory. So it comes last.
-        for child in sorted(draft.iterdir(), key=lambda child: child.name == _IDENTITY):
+        for child in sorted(draft.iterdir(), key=lambda child: child.name == IDENTITY):
             if child.is_symlink():
                 for file in filter(Path.is_file, sorted(child.iterdir())):
                     rename(file, path / child.name / file.name)
@@ -142,6 +142,8 @@ def _require_empty(path: Path) -> None:
 def _begin_cluster(directory: DataDirectory, engine: Engine, mark: Applied, address: str) -> None:
     """Make this node the only voter of a new cluster, whose data is in the engine."""
     index, term, format_version = mark.index, mark.term, mark.conf_state.format_version
+    if format_version > SUPPORTED.newest:
+        raise DataDirectoryError(newer("the log", format_version, None))
     member = Member(directory.node_id, address, directory.instance)
     state = ConfState(voters=(member.id,), members=(member,), format_version=format_version)
     engine.write(WriteBatch(Applied(index, term, state, index, directory.instance)))
@@ -161,9 +163,9 @@ def _begin_cluster(directory: DataDirectory, engine: Engine, mark: Applied, addr
 def _opened(path: Path) -> Iterator[tuple[DataDirectory, LmdbEngine, DiskLog]]:
     """Open the data directory of a node that does not run."""
     try:
-        node_id = str(orjson.loads((path / _IDENTITY).read_bytes())["node_id"])
+        node_id = str(orjson.loads((path / IDENTITY).read_bytes())["node_id"])
     except (OSError, ValueError, KeyError, TypeError):
-        raise DataDirectoryError(f"{path} is not the data directory of a node: {_IDENTITY} cannot be read") from None
+        raise DataDirectoryError(f"{path} is not the data directory of a node: {IDENTITY} cannot be read") from None
     with (
         closing(DataDirectory.open(path, node_id)) as directory,
         closing(LmdbEngine(directory.state_dir)) as engine,

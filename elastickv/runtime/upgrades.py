@@ -25,7 +25,7 @@ def conflict(one: Hello, other: Hello) -> str:
             return (
                 f"node {node.node_id} runs release {node.version}, which knows the format version {node.formats}, but "
                 f"the cluster of node {peer.node_id} uses {version}: start it with release {peer.version}"
-                + ("; an upgrade cannot skip a release" if version < node.formats.oldest else "")
+                + ("; to skip releases, stop all nodes first" if version < node.formats.oldest else "")
             )
     return ""
 

@@ -22,7 +22,6 @@ from typing import Final, Protocol
 import orjson
 import xxhash
 
-from elastickv.formats import FORMATS, SUPPORTED
 from elastickv.storage.codec import Corruption, load_object
 
 MAGIC: Final = b"elastickv backup\n"
@@ -110,9 +109,6 @@ class BackupReader:
             )
         except (KeyError, TypeError, ValueError) as error:
             raise Corruption(f"{name} is damaged: {error!r}") from error
-        if self.header.format_version < SUPPORTED.oldest:
-            release = FORMATS[self.header.format_version].release
-            raise Corruption(f"{name} is too old for this release: restore it with release {release}, and upgrade then")
         self.end: End | None = None
         """The number of keys and their digest, after all of them were read and are intact."""
 

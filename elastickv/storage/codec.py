@@ -13,7 +13,7 @@ from typing import Any
 import orjson
 
 from elastickv.errors import Fault, KvError
-from elastickv.formats import SUPPORTED
+from elastickv.formats import SUPPORTED, newer
 from elastickv.raft.types import (
     ConfChange,
     ConfChangeKind,
@@ -49,8 +49,10 @@ def load_object(data: bytes, what: str, newest: int = SUPPORTED.newest) -> dict[
     if not isinstance(record, dict):
         raise Corruption(f"{what} is damaged: not an object")
     version = record.get("version")
-    if not isinstance(version, int) or not 1 <= version <= newest:
-        raise Corruption(f"{what} has the format version {version!r}; this release knows versions up to {newest}")
+    if not isinstance(version, int) or version < 1:
+        raise Corruption(f"{what} is damaged: it has the format version {version!r}")
+    if version > newest:
+        raise Corruption(newer(what, version, record.get("release"), newest))
     return record
 
 

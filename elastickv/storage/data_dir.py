@@ -2,6 +2,7 @@
 
     LOCK             locked with flock by the process that uses the directory
     identity.json    node ID, instance ID, cluster ID and secret, format version; readable only for the node's user
+    cluster-secret   optional, from the operator: replaces the cluster secret at the next start, and is deleted then
     log/             the Raft log
     state/           the applied state (LMDB)
     snapshots/       the snapshots of this node
@@ -20,20 +21,26 @@ from __future__ import annotations
 import fcntl
 import logging
 import os
+import re
 import secrets
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 import orjson
 
 from elastickv import __version__
-from elastickv.formats import FORMATS, SUPPORTED, FormatRange
+from elastickv.formats import SUPPORTED, FormatRange, newer
 from elastickv.storage.durable import disk_faults, make_directory, remove_tree, size_of_tree, write_file
 from elastickv.storage.file_systems import same_mount, space
 from elastickv.storage.snapshot_file import DRAFT_PREFIX, repair_install
 
 logger = logging.getLogger(__name__)
+
+IDENTITY: Final = "identity.json"
+SECRET_FILE: Final = "cluster-secret"
+MIGRATING: Final = "migrating_from_format_0"
+"""The identity has this key while the migration is unfinished."""
 
 
 class DataDirectoryError(ValueError):
@@ -57,7 +64,7 @@ class DataDirectory:
         """Open and lock the directory, and create it if it does not exist.
 
         Raises DataDirectoryError when it is in use, damaged or belongs to another node, or when its format version is
-        not in `formats`, and KvError(DISK_FULL).
+        newer than `formats`, and KvError(DISK_FULL).
         """
         path = Path(path).absolute()
         if not node_id:
@@ -65,13 +72,14 @@ class DataDirectory:
         with disk_faults(f"to prepare {path}"):
             try:
                 make_directory(path)
-                lock = _take_lock(path)
+                lock = take_lock(path)
             except (PermissionError, NotADirectoryError) as error:
                 raise DataDirectoryError(f"data directory {path} cannot be used: {error.strerror}") from error
             try:
                 identity = _read_or_create_identity(path, node_id, formats)
                 directory = cls(path, lock, identity)
                 directory._prepare()
+                directory._use_secret_file()
             except BaseException:
                 os.close(lock)
                 raise
@@ -99,7 +107,7 @@ class DataDirectory:
         return str(self._identity["cluster_secret"]).encode()
 
     def set_cluster(self, cluster_id: str, secret: bytes) -> None:
-        """Record the cluster on disk. It never changes."""
+        """Record the cluster on disk. Its ID never changes."""
         if not cluster_id or not secret:
             raise ValueError("a cluster has an ID and a secret")
         if self.cluster_id == cluster_id:
@@ -113,6 +121,13 @@ class DataDirectory:
     def begin_cluster(self, cluster_id: str, secret: bytes) -> None:
         """Record on disk that this node begins a new cluster with the data of another one."""
         self._rewrite({"cluster_id": cluster_id, "cluster_secret": secret.decode()})
+
+    def _use_secret_file(self) -> None:
+        if self.cluster_id and (secret := read_secret_file(self.path)):
+            if secret != self._identity["cluster_secret"]:
+                self._rewrite({"cluster_secret": secret})
+                logger.warning("the cluster secret is now that of the file %s, which is deleted", SECRET_FILE)
+            remove_tree(self.path / SECRET_FILE)
 
     def set_format(self, version: int) -> None:
         """Record on disk that files of this format version may follow. It is never lowered."""
@@ -148,7 +163,7 @@ class DataDirectory:
     def _rewrite(self, changes: dict[str, Any]) -> None:
         identity = self._identity | changes
         with disk_faults(f"to write to {self.path}"):
-            _write_identity(self.path, identity)
+            write_identity(self.path, identity)
         self._identity = identity
 
     # -- structure ----------------------------------------------------------------------------------------------------
@@ -222,7 +237,34 @@ def has_data(place: Path) -> bool:
     )
 
 
-def _take_lock(path: Path) -> int:
+def read_secret_file(path: Path) -> str:
+    """Return the cluster secret that the operator has put into the directory; empty when there is none."""
+    file = path / SECRET_FILE
+    try:
+        secret = file.read_text(encoding="utf-8-sig", errors="replace").strip()
+    except FileNotFoundError:
+        return ""
+    except OSError as error:
+        raise DataDirectoryError(f"{file} cannot be read: {error.strerror}") from error
+    if not re.fullmatch("[!-~]{32,256}", secret):
+        raise DataDirectoryError(
+            f"{file} must contain one word of 32 to 256 ASCII characters, such as the output of `openssl rand -hex 32`"
+        )
+    return secret
+
+
+def needs_migration(identity: object) -> bool:
+    """Report whether the directory with this identity has format 0, entirely or in part."""
+    if not isinstance(identity, dict):
+        return False
+    if MIGRATING in identity:
+        return bool(identity.get("format") == 2)
+    # Format 0 calls itself 1.
+    return identity.keys() == {"format", "node_id", "instance", "cluster_id"} and identity["format"] == 1
+
+
+def take_lock(path: Path) -> int:
+    """Lock the directory until the returned descriptor is closed. Raises DataDirectoryError when it is in use."""
     descriptor = os.open(path / "LOCK", os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o644)
     try:
         fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
@@ -244,7 +286,7 @@ def _take_lock(path: Path) -> int:
 
 
 def _read_or_create_identity(path: Path, node_id: str, formats: FormatRange) -> dict[str, Any]:
-    file = path / "identity.json"
+    file = path / IDENTITY
     if not file.exists():
         for place in ("log", "state"):
             if has_data(path / place):
@@ -258,7 +300,7 @@ def _read_or_create_identity(path: Path, node_id: str, formats: FormatRange) -> 
             "cluster_id": "",
             "cluster_secret": "",
         }
-        _write_identity(path, identity)
+        write_identity(path, identity)
         return identity
     try:
         identity = orjson.loads(file.read_bytes())
@@ -266,24 +308,20 @@ def _read_or_create_identity(path: Path, node_id: str, formats: FormatRange) -> 
     except (ValueError, KeyError, TypeError) as error:
         raise DataDirectoryError(f"{file} is damaged: {error}") from error
     if version > formats.newest:
+        raise DataDirectoryError(newer(f"data directory {path}", version, identity.get("release"), formats.newest))
+    if identity.get("node_id", node_id) != node_id:
         raise DataDirectoryError(
-            f"data directory {path} has the format version {version}, and release {__version__} knows only {formats}: "
-            f"use release {identity.get('release', '')} or the one after it"
+            f"data directory {path} belongs to node {identity['node_id']!r}, but this node is {node_id!r}"
         )
-    if version < formats.oldest:
+    if needs_migration(identity):
         raise DataDirectoryError(
-            f"data directory {path} has the format version {version}, and release {__version__} knows only {formats}: "
-            f"upgrade all nodes to release {FORMATS[formats.oldest].release} first, and finalise that upgrade"
+            f"data directory {path} has the format version 0: start its node once with this release, which migrates it"
         )
     for name in ("node_id", "instance", "cluster_id", "cluster_secret"):
         if not isinstance(identity.get(name), str):
             raise DataDirectoryError(f"{file} is damaged: {name} is missing")
-    if identity["node_id"] != node_id:
-        raise DataDirectoryError(
-            f"data directory {path} belongs to node {identity['node_id']!r}, but this node is {node_id!r}"
-        )
     return dict(identity)
 
 
-def _write_identity(path: Path, identity: dict[str, Any]) -> None:
-    write_file(path / "identity.json", orjson.dumps(identity, option=orjson.OPT_INDENT_2) + b"\n", mode=0o600)
+def write_identity(path: Path, identity: dict[str, Any]) -> None:
+    write_file(path / IDENTITY, orjson.dumps(identity, option=orjson.OPT_INDENT_2) + b"\n", mode=0o600)

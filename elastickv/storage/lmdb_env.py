@@ -87,8 +87,12 @@ class LmdbEnvironment:
             make_directory(directory)
             self._allocate_reader_table()
         self._environment, self._handles = self._open_largest(_whole_pages(first_map_bytes or map_limit_bytes))
-        with disk_faults("to create the database"):
-            sync_path(directory)
+        try:
+            with disk_faults("to create the database"):
+                sync_path(directory)
+        except BaseException:
+            self.close()
+            raise
 
     # -- transactions -------------------------------------------------------------------------------------------------
 

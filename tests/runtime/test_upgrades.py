@@ -31,7 +31,11 @@ def node(name: str, formats: FormatRange, *, uses: int = 1, index: int = 10) -> 
     [
         (node("n1", OLD), node("n2", OLD), ""),
         (node("n1", OLD), node("n2", NEW), ""),
-        (node("n1", NEW), node("n2", NEWEST, index=0), "start it with release 0.2.0; an upgrade cannot skip a release"),
+        (
+            node("n1", NEW),
+            node("n2", NEWEST, index=0),
+            "start it with release 0.2.0; to skip releases, stop all nodes first",
+        ),
         (node("n1", NEW, uses=2), node("n2", NEWEST, uses=2), ""),
         (node("n1", NEW, uses=2), node("n2", OLD, index=0), "start it with release 0.2.0"),
         # n1 was stopped while the cluster was upgraded, so it does not know that the version was raised.

@@ -10,7 +10,7 @@ import orjson
 import pytest
 
 from elastickv.errors import Fault, KvError
-from elastickv.formats import FORMATS, Format, FormatRange
+from elastickv.formats import FormatRange
 from elastickv.storage.data_dir import DataDirectory, DataDirectoryError
 from tests.kit.small_disk import SmallDisk
 
@@ -86,19 +86,17 @@ def test_a_release_that_does_not_know_the_format_is_refused(tmp_path: Path) -> N
     directory.close()
     file = tmp_path / "identity.json"
     file.write_bytes(orjson.dumps(orjson.loads(file.read_bytes()) | {"release": "7.7.0"}))
-    newer = "has the format version 2, and release .* knows only 1: use release 7.7.0 or the one after it"
+    newer = "is newer than this program: it has the format version 2, .* up to 1; use release 7.7.0 or a later one"
     with pytest.raises(DataDirectoryError, match=newer):
         DataDirectory.open(tmp_path, "n1", FormatRange(1, 1))
     DataDirectory.open(tmp_path, "n1", FormatRange(2, 3)).close()
 
 
-def test_a_directory_that_is_too_old_needs_the_releases_between(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    DataDirectory.open(tmp_path, "n1", FormatRange(1, 2)).close()
-    monkeypatch.setitem(FORMATS, 2, Format("8.8.0", ""))
-    with pytest.raises(DataDirectoryError, match="to release 8"):
-        DataDirectory.open(tmp_path, "n1", FormatRange(2, 3))
+def test_a_newer_directory_is_not_called_damaged_whatever_its_identity_contains(tmp_path):
+    (tmp_path / "identity.json").write_text('{"format": 99, "node": {"name": "n1"}}')
+    with pytest.raises(DataDirectoryError, match=r"is newer than this program: .* use a later release"):
+        DataDirectory.open(tmp_path, "n1")
+    assert sorted(file.name for file in tmp_path.iterdir()) == ["LOCK", "identity.json"]
 
 
 @pytest.mark.parametrize("content", [b"", b"{", b"[]", b'{"format": 1}', b'{"format": "x"}', b'{"node_id": "n1"}'])

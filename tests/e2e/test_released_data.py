@@ -1,0 +1,99 @@
+"""What the released commits have written opens, whole, with this release. `tests.formats.released` has the files."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import time
+from datetime import UTC, datetime, timedelta
+from unittest import mock
+
+import pytest
+import redis
+
+from elastickv import cli, format_0
+from elastickv.formats import SUPPORTED
+from tests.formats import contents, released
+from tests.kit.local_cluster import FAULTY_MACHINE, REPOSITORY
+
+
+@pytest.fixture
+def unpacked(version, tmp_path):
+    """The recorded answers. The files are in tmp_path."""
+    return released.unpack(version, tmp_path)
+
+
+@pytest.fixture
+def cluster(version, unpacked, tmp_path, logs):
+    """A cluster without data whose clocks show the time of the recording, because streams and old versions expire."""
+    ahead = int(unpacked["end at"] + 120 - time.time())
+    clock = {"PYTHONPATH": f"{FAULTY_MACHINE}:{REPOSITORY}", "WRONG_CLOCK": str(ahead)}
+    made = released.cluster_of(version, tmp_path, nodes=4, environment=clock)
+    logs.append(lambda: "\n".join(node.log_tail() for node in made.nodes))
+    with mock.patch("botocore.auth.get_current_datetime", lambda: datetime.now(UTC) + timedelta(seconds=ahead)):
+        yield made
+    made.kill()
+
+
+def start(cluster, data):
+    nodes = cluster.nodes[:3]
+    for node in nodes:
+        shutil.copytree(data / node.id, node.data_dir, dirs_exist_ok=True)
+        node.start()
+    return nodes
+
+
+def run(capsys, node, *words):
+    code = cli.main([*words, "--address", node.address])
+    written = capsys.readouterr()
+    assert code == 0, written.out + written.err
+    return written.out
+
+
+@pytest.mark.parametrize("ended", ["stopped", "killed"])
+@pytest.mark.parametrize("version", released.COMMITS)
+def test_all_nodes_give_the_answers_of_the_release(version, ended, unpacked, cluster, tmp_path, capsys):
+    n1, n2, n3 = start(cluster, tmp_path / ended)
+    status = run(capsys, n1, "status", "--wait=90s")
+    assert "3 of 3 nodes answer" in status
+    assert (format_0.PUBLIC_SECRET in status) == (version == 0)
+    for node in (n1, n2, n3):
+        assert contents.read(node) == unpacked["end"], node
+    with contents.connect(n2, contents.FLAG_PASSWORD, retry=None) as client, pytest.raises(redis.AuthenticationError):
+        client.ping()
+
+    assert f"changed from 1 to {SUPPORTED.newest}" in run(capsys, n1, "finalize")
+    with contents.connect(n3) as client:
+        members = client.execute_command("ZRANGE", "deep tree", 0, -1)
+        for member in members[:600:7]:
+            client.execute_command("ZINCRBY", "deep tree", 10_000, member)
+        moved = members[:600:7]
+        assert client.execute_command("ZRANGE", "deep tree", 0, -1) == [m for m in members if m not in moved] + moved
+    assert "n1, n2, n3 have the same" in run(capsys, n1, "status", "--digest")
+
+
+@pytest.mark.parametrize("version", [0])
+def test_a_migrated_cluster_gets_a_secret_and_a_new_member(unpacked, cluster, tmp_path, capsys):
+    secret = "0123456789abcdef" * 4
+    for name in ("n1", "n2", "n3"):
+        (tmp_path / "killed" / name / "cluster-secret").write_text(f"{secret}\r\n")
+    n1, _, _ = start(cluster, tmp_path / "killed")
+    n4 = cluster["n4"]
+    n4.start()
+    assert "warning: the cluster secret" not in run(capsys, n1, "status", "--wait=90s")
+    run(capsys, n1, "member", "add", "n4", n4.address)
+    run(capsys, n1, "leader", "--to=n4")
+    assert contents.read(n4) == unpacked["end"]
+    assert json.loads((n4.data_dir / "identity.json").read_text())["cluster_secret"] == secret
+    assert not (n1.data_dir / "cluster-secret").exists()
+
+
+@pytest.mark.parametrize(("source", "moment"), [("backup", "end"), ("archive", "end"), ("archive", "step 1")])
+@pytest.mark.parametrize("version", [version for version in released.COMMITS if version])
+def test_backups_and_archives_are_restored(source, moment, unpacked, cluster, tmp_path, capsys):
+    node = cluster["n2"]
+    until = [f"--until={datetime.fromtimestamp(unpacked['step 1 at'], UTC)}"] if moment != "end" else []
+    run(capsys, node, "restore", str(tmp_path / source), "--raftId=n2", f"--raftDataDir={node.data_dir}", *until)
+    node.start()
+    run(capsys, node, "status", "--wait=90s")
+    assert contents.read(node) == unpacked[moment]

@@ -1,0 +1,130 @@
+"""What the released commits have really written: data/format-N.tar.xz.
+
+python -m tests.formats.released 0 1     writes these files again; needs the history of the repository
+
+killed/n1 … n3    data directories after kill -9. Their states end at different entries, the rest is only in the
+                  logs, n3 lacks the last writes, and the last entry of the leader is on no other node
+stopped/n1 … n3   the same cluster, after it has run again and was stopped in order
+backup, archive   from format 1 on; format 0 has no such commands
+answers.json      what the released commit has answered about its data (`contents`), after step 1 and at the end
+"""
+
+from __future__ import annotations
+
+import json
+import shutil
+import subprocess
+import sys
+import tarfile
+import tempfile
+import time
+from contextlib import ExitStack, suppress
+from pathlib import Path
+
+import redis
+
+from tests.formats import contents
+from tests.kit.local_cluster import REPOSITORY, LocalCluster
+
+COMMITS = {0: "eccaadb3", 1: "9c6147a4"}
+"""The released commit of each format version."""
+
+
+def path_of(version):
+    return Path(__file__).with_name("data") / f"format-{version}.tar.xz"
+
+
+def unpack(version, directory):
+    """Unpack the files of a format version, and return answers.json."""
+    shutil.unpack_archive(
+        path_of(version), directory, **({"filter": "data"} if hasattr(tarfile, "data_filter") else {})
+    )
+    return json.loads((directory / "answers.json").read_text())
+
+
+def cluster_of(version, root, nodes=3, flags=(), **options):
+    """Return the cluster of a format version, which is not started. The addresses are in the data."""
+    flags = ["--redisRequirePass", contents.FLAG_PASSWORD, *flags]
+    return LocalCluster(root, nodes=nodes, base=f"127.61.{version}.11", extra_flags=flags, **options)
+
+
+def check_out(version, directory):
+    """Write the source of a released commit to a new directory."""
+    directory.mkdir()
+    source = subprocess.run(["git", "archive", COMMITS[version]], cwd=REPOSITORY, check=True, stdout=subprocess.PIPE)
+    subprocess.run(["tar", "-x", "-C", directory], input=source.stdout, check=True)
+    return directory
+
+
+def record(version, scratch):
+    source, out = check_out(version, scratch / "source"), scratch / "out"
+    out.mkdir()
+    cluster = cluster_of(version, scratch, flags=["--storageFlushInterval=1m"], environment={"PYTHONPATH": str(source)})
+    n1, n2, n3 = cluster.nodes
+    for node in cluster.nodes:
+        node.release = source
+
+    def program(*words):
+        return [sys.executable, "-m", "elastickv", *words, "--address", n1.address, "--raftDataDir", n1.data_dir]
+
+    def restart(*nodes):
+        for node in nodes:
+            node.restart()
+            cluster.wait_until_ready()
+
+    def copy(name):
+        for node in cluster.nodes:
+            shutil.copytree(node.data_dir, out / name / node.id)
+
+    with ExitStack() as stack:
+        stack.enter_context(cluster)
+        cluster.wait_until_ready()
+        released = {"cwd": source, "env": cluster.environment}
+        if version:
+            key = program("access-key", "set", contents.ACCESS_KEY, "--permission=admin", "--secretFile=/dev/stdin")
+            subprocess.run(key, input=contents.SECRET_KEY.encode(), check=True, **released)
+            archiver = stack.enter_context(subprocess.Popen(program("archive", out / "archive"), **released))
+            stack.callback(archiver.kill)
+            cluster.wait_until(lambda: list(out.glob("archive/*/*.backup")), "the first backup of the archive")
+        contents.write(n1, 1, version)
+        answers = {"step 1": contents.read(n1)}
+        time.sleep(2)
+        answers["step 1 at"] = int(time.time())
+        time.sleep(1)
+        restart(n1, n2, n3)  # writes their states
+        contents.write(n1, 2, version)
+        restart(n2)
+        contents.write(n1, 3, version)
+        n3.kill()
+        cluster.wait_until_ready()
+        with contents.connect(n1) as client:
+            client.execute_command("ZINCRBY", "deep tree", 1, "not on n3")
+        answers |= {"end": contents.read(n1), "end at": time.time()}
+        if version:
+            subprocess.run(program("backup", out / "backup"), check=True, **released)
+            (status,) = out.glob("archive/*/status.json")
+            cluster.wait_until(lambda: json.loads(status.read_text())["unix_ms"] > answers["end at"] * 1000, "archived")
+            archiver.kill()
+        leader = n1 if n1.status()["state"] == "leader" else n2
+        with contents.connect(leader, socket_timeout=0.3, retry=None) as client, suppress(redis.RedisError):
+            client.execute_command("PING")
+            (n2 if leader is n1 else n1).pause()
+            client.execute_command("SET", contents.UNCERTAIN, 1)
+        cluster.kill()
+        copy("killed")
+        cluster.start()
+        cluster.wait_until_ready()
+        assert contents.read(n3) == answers["end"]
+        cluster.stop()
+        copy("stopped")
+    (out / "answers.json").write_text(json.dumps(answers, indent=1))
+    with tarfile.open(path_of(version), "w:xz", preset=9) as archive:
+        for path in sorted(out.iterdir()):
+            archive.add(path, path.name)
+
+
+if __name__ == "__main__":
+    for each in map(int, sys.argv[1:]) if sys.argv[1:] else COMMITS:
+        with tempfile.TemporaryDirectory() as directory:
+            record(each, Path(directory))
+        sys.stdout.write(f"{path_of(each)}: {path_of(each).stat().st_size} bytes\n")
