@@ -11,9 +11,6 @@
   roles:
     - role: elastickv.cluster.elastickv
   tasks:
-    - name: Write values of every type
-      ansible.builtin.include_tasks: ../shared/tasks/write_data.yml
-
     - name: Remove a node
       ansible.builtin.include_tasks: ../shared/tasks/change.yml
       vars:

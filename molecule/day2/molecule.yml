@@ -12,8 +12,8 @@ scenario:
     - create
     - converge
     - idempotence
+    - side_effect upgrade.yml
     - side_effect members.yml
     - side_effect settings.yml
-    - side_effect upgrade.yml
     - verify
     - destroy

@@ -1,5 +1,6 @@
 ---
-# Upgrades two of five nodes, goes back, tries a release that does not start, upgrades all nodes, and finalises the upgrade.
+# The cluster runs the last release. Upgrades two of five nodes, goes back, tries a release that does not start,
+# upgrades all nodes, and finalises the upgrade.
 - name: Upgrade the cluster
   hosts: elastickv
   gather_facts: false
@@ -10,12 +11,15 @@
   roles:
     - role: elastickv.cluster.elastickv
   tasks:
+    - name: Write values of every type
+      ansible.builtin.include_tasks: ../shared/tasks/write_data.yml
+
     - name: Upgrade two nodes
       ansible.builtin.include_tasks: ../shared/tasks/change.yml
       vars:
         molecule_drill: upgrade-of-two-nodes
         molecule_change: n4 and n5 upgraded
-        molecule_arguments: [--limit, "n4,n5", -e, elastickv_image=molecule-elastickv:next, "{{ molecule_site }}"]
+        molecule_arguments: [--limit, "n4,n5", -e, elastickv_image=molecule-elastickv:built, "{{ molecule_site }}"]
 
     - name: Check that the upgrade cannot be finalised yet
       ansible.builtin.command:
@@ -42,12 +46,21 @@
         molecule_failure: ["has failed, or the node is not healthy after it; not changed: ", this release does not start, To go back]
         molecule_absent: "{{ molecule_down }}"
 
+    - name: Choose the new release in the inventory
+      ansible.builtin.copy:
+        content: ""
+        dest: "{{ molecule_build }}/upgraded"
+        mode: "0644"
+      delegate_to: localhost
+      become: false
+      run_once: true
+
     - name: Upgrade all nodes
       ansible.builtin.include_tasks: ../shared/tasks/change.yml
       vars:
         molecule_drill: upgrade
         molecule_change: all nodes upgraded
-        molecule_arguments: [-e, elastickv_image=molecule-elastickv:next, "{{ molecule_site }}"]
+        molecule_arguments: ["{{ molecule_site }}"]
 
     - name: Finalise the upgrade
       ansible.builtin.command:

@@ -1,8 +1,8 @@
 """Builds the images that the scenarios need: the one of the machines, and the node image with an archive.
 
-The archive also has the images `next` and `broken`, to which the scenario day2 upgrades a cluster.
+With --upgrades, the archive also has the images `released` and `broken`. This needs the history of the repository.
 
-    python molecule/node/make.py [--archive]
+    python molecule/node/make.py [--archive] [--upgrades]
 
 shared/create.yml runs this and reads the names of the images as JSON from standard output. An image is only built when
 its inputs have changed, so only the first scenario takes longer. The tag of the node image differs from the one of
@@ -32,8 +32,7 @@ import dockerd  # noqa: E402  images/dockerd.py
 
 MACHINE = "molecule-node:bookworm"
 NODE = "molecule-elastickv:built"
-RELEASES = {"next": "molecule-elastickv:next", "broken": "molecule-elastickv:broken"}
-"""Stages of releases.Dockerfile."""
+RELEASED_COMMIT = "9c6147a4"
 ARCHIVE = ROOT / "build" / "molecule" / "image"
 LOCK = ROOT / "build" / "molecule" / "lock"
 
@@ -52,20 +51,25 @@ def machine() -> None:
         build.docker_build(HERE / "Dockerfile", [MACHINE], Path(context), inputs, BASE=build.BASE)
 
 
-def releases() -> None:
+def release(stage: str) -> str:
+    """Build a stage of releases.Dockerfile, and return its tag."""
+    tag = f"molecule-elastickv:{stage}"
     base = build.run("docker", "image", "inspect", "--format", "{{.Id}}", NODE).strip()
     dockerfile = HERE / "releases.Dockerfile"
-    inputs = build.digest(base.encode(), dockerfile.read_bytes())
-    for stage, tag in RELEASES.items():
-        if build.inputs_of(tag).strip() != inputs:
-            build.say(f"building {tag}")
-            with tempfile.TemporaryDirectory(prefix="elastickv-release-") as empty:
-                build.docker_build(dockerfile, [tag], Path(empty), inputs, ["--target", stage], BASE=NODE)
+    inputs = build.digest(base.encode(), dockerfile.read_bytes(), RELEASED_COMMIT.encode())
+    if build.inputs_of(tag).strip() != inputs:
+        build.say(f"building {tag}")
+        with tempfile.TemporaryDirectory(prefix="elastickv-release-") as context:
+            if stage == "released":
+                source = f"{context}/source.tar"
+                build.run("git", "archive", "--output", source, RELEASED_COMMIT, "elastickv", "images")
+                build.run("tar", "-C", context, "-xf", source)
+            build.docker_build(dockerfile, [tag], Path(context), inputs, ["--target", stage], BASE=NODE)
+    return tag
 
 
-def archive() -> Path:
+def archive(tags: list[str]) -> Path:
     """Returns the archive of the node images, and writes it if one of them has changed."""
-    tags = [NODE, *RELEASES.values()]
     identity = build.run("docker", "image", "inspect", "--format", "{{.Id}}", *tags).strip()
     id_file = ARCHIVE / "ID"
     if id_file.exists() and id_file.read_text() == identity:
@@ -79,6 +83,7 @@ def archive() -> Path:
 def main() -> int:
     parser = argparse.ArgumentParser(prog="make.py", description=(__doc__ or "").partition("\n")[0])
     parser.add_argument("--archive", action="store_true", help="also write build/molecule/image")
+    parser.add_argument("--upgrades", action="store_true", help="also build the images for the scenario day2")
     arguments = parser.parse_args()
     LOCK.parent.mkdir(parents=True, exist_ok=True)
     lock = LOCK.open("w")  # held until the process ends, because scenarios may start at the same time
@@ -92,8 +97,8 @@ def main() -> int:
         machine()
         build.fetch_wheels()
         build.make_image([NODE], python_only=True)
-        releases()
-        made = {"machine": MACHINE, "node": NODE, "archive": str(archive()) if arguments.archive else ""}
+        tags = [NODE, *map(release, ("broken", "released") if arguments.upgrades else ())]
+        made = {"machine": MACHINE, "node": NODE, "archive": str(archive(tags)) if arguments.archive else ""}
     except (build.BuildError, dockerd.NoDocker, subprocess.TimeoutExpired) as error:
         build.say(str(error))
         return 1

@@ -3,7 +3,8 @@
 #   molecule_machines  their hosts
 - name: Build the images if their inputs have changed
   ansible.builtin.command:
-    argv: ["{{ ansible_playbook_python }}", "{{ molecule_project }}/molecule/node/make.py", --archive]
+    argv: >-
+      {{ [ansible_playbook_python, molecule_project ~ '/molecule/node/make.py', '--archive'] + (['--upgrades'] if molecule_scenario == 'day2' else []) }}
   register: molecule_images
   changed_when: true
 

@@ -3,10 +3,14 @@ molecule_scenario: day2
 # First three parts of the addresses: .1 is the controller, .2 the registry, and the nodes start at .11.
 molecule_net: 10.213.67
 molecule_base: five_nodes
-# The changes stop or replace each of the other nodes at least once. At the end, one node gets a release that does not start.
+# The changes stop or replace each of the other nodes at least once. In the upgrade, one node gets a release that does not start.
 molecule_witness: "{{ ['n3', 'n2'] | difference(molecule_down | default([])) | first }}"
 # In the order of molecule.yml. Each of them writes a result, and verify.yml fails if one is missing.
 molecule_drills:
+  - upgrade-of-two-nodes
+  - way-back
+  - release-that-does-not-start
+  - upgrade
   - five-to-four
   - four-to-five
   - leader-destroyed
@@ -18,7 +22,3 @@ molecule_drills:
   - new-password
   - old-password-removed
   - maintenance
-  - upgrade-of-two-nodes
-  - way-back
-  - release-that-does-not-start
-  - upgrade

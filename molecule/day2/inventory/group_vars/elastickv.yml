@@ -1,5 +1,6 @@
 ---
-elastickv_image: molecule-elastickv:built
+# upgrade.yml creates this file where an operator would edit the inventory.
+elastickv_image: "molecule-elastickv:{{ 'built' if (molecule_build ~ '/upgraded') is exists else 'released' }}"
 elastickv_image_source: archive
 elastickv_image_archive: "{{ query('ansible.builtin.fileglob', molecule_project ~ '/build/molecule/image/*.tar.gz') | first }}"
 
