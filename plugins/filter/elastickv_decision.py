@@ -32,15 +32,22 @@ FRESH, RUNNING, STOPPED, PARTIAL, INTERRUPTED, CONFLICT, UNKNOWN = (
 )  # fmt: skip
 
 Evidence = Mapping[str, Any]
-"""The state of one node: host, id, address, reachable; data {state, node_id, cluster_id}; marker {cluster_id, node_id};
-container {state: absent|running|stopped}; live {reachable, cluster_id, problem, configuration_index, members}."""
+"""The state of one node: host, id, address, reachable; data {state, node_id, cluster_id, format_0}; marker
+{cluster_id, node_id}; container {state: absent|running|stopped}; live {reachable, cluster_id, problem,
+configuration_index, members}."""
 
 
 def decide(evidence: Sequence[Evidence], *, scale: bool = False, replace: str | Sequence[str] = ()) -> dict[str, Any]:
-    """Return the verdict, and the hosts whose nodes to start, to add and to replace.
+    """Return the verdict, and the hosts whose nodes to start, to add, to replace and to migrate from format 0.
 
     `replace` has the hosts whose nodes have lost their data.
     """
+    decision = _decide(evidence, scale, replace)
+    old = [node["host"] for node in evidence if node["data"].get("format_0") and _data(node) == "member"]
+    return decision | {"migrate": [host for host in old if host in decision["start"]]}
+
+
+def _decide(evidence: Sequence[Evidence], scale: bool, replace: str | Sequence[str]) -> dict[str, Any]:
     replaced = names(replace)
     seen = [node for node in evidence if node["reachable"]]
     unreachable = [node for node in evidence if not node["reachable"]]
@@ -54,6 +61,14 @@ def decide(evidence: Sequence[Evidence], *, scale: bool = False, replace: str | 
 
     if conflicts:
         return _decision(CONFLICT, cluster_id, refusals=conflicts)
+
+    if old := [node["host"] for node in running if node["data"].get("format_0")]:
+        refusal = (
+            f"{', '.join(old)}: run a release with data of format 0, which cannot be in one cluster with newer "
+            "releases. The whole cluster has to stop once: ansible-playbook playbooks/stop.yml. Then site.yml migrates "
+            "the data and starts it (docs/upgrades.md)"
+        )
+        return _decision(PARTIAL if missing else RUNNING, cluster_id, refusals=[refusal])
 
     if not cluster_id:
         # There is no cluster on the reachable hosts, but there may be one on the others.

@@ -70,6 +70,7 @@ data:
   description:
     - State of the data directory (absent, empty, fresh, member, foreign).
     - From its identity the node_id, instance and cluster_id.
+    - format_0 is true for data that the node still has to migrate. secret_file is the file with the cluster secret.
   type: dict
   returned: always
 marker: {description: Content of the marker; empty when there is none., type: dict, returned: always}
@@ -110,9 +111,13 @@ def data_state(path: str) -> dict[str, object]:
     try:
         with open(os.path.join(path, "identity.json"), encoding="utf-8") as file:
             identity = json.load(file)
-        found = {key: str(identity.get(key) or "") for key in ("node_id", "instance", "cluster_id")}
+        found: dict[str, object] = {key: str(identity.get(key) or "") for key in ("node_id", "instance", "cluster_id")}
     except (OSError, ValueError, AttributeError) as error:
         return {"state": "foreign", "why": f"identity.json cannot be read: {error}"}
+    if identity.keys() == {"format", *found} and identity["format"] == 1:
+        found["format_0"] = True
+    if "cluster-secret" in names or identity.get("cluster_secret"):
+        found["secret_file"] = os.path.join(path, "cluster-secret" if "cluster-secret" in names else "identity.json")
     return {"state": "member" if found["cluster_id"] else "fresh", **found}
 
 

@@ -92,15 +92,34 @@ nodes:
 USAGE_ERROR = 2
 
 
-def ask_older_version(module: AnsibleModule, nodes: dict[str, str]) -> dict[str, Any]:
-    """Get the status from a node that does not know the flag --nodes, before it is upgraded."""
+def ask_format_0(module: AnsibleModule, nodes: dict[str, str]) -> dict[str, Any]:
+    """Get as much of the status from a release of format 0 as is needed to stop its nodes. It has no flag --nodes."""
     for address in nodes.values():
-        code, result, _ = run(module, ["status", "--address", address])
-        if result:
-            result["problems"] = ["the cluster is not healthy"] if code else []
-            result["intact"] = result["answering"]
-            return dict(result)
-    return {}
+        if members := run(module, ["status", "--address", address])[1].get("members"):
+            break
+    else:
+        return {}
+    answering = [member["id"] for member in members if "state" in member]
+    leader = max((one for one in members if one.get("state") == "leader"), key=lambda one: one["term"], default={})
+    voters = {member["id"] for member in members if member["suffrage"] == "voter"}
+    problem = "the nodes run a release of format 0; docs/upgrades.md says how to migrate them"
+    return {
+        "message": problem,
+        "problems": [problem],
+        "leader": leader.get("id", ""),
+        "leader_address": leader.get("address", ""),
+        "term": leader.get("term", 0),
+        "members": members,
+        "quorum": len(voters) // 2 + 1,
+        "can_lose": max(0, len(voters.intersection(answering)) - len(voters) // 2 - 1),
+        "answering": answering,
+        "intact": answering,
+        "silent": [node_id for node_id in nodes if node_id not in answering],
+        "silent_leader": "",
+        "cluster_id": "",
+        "cluster_ids": [],
+        "nodes": [],
+    }
 
 
 def ask(module: AnsibleModule, absent: list[str], wait: float) -> tuple[int, dict[str, Any], str]:
@@ -155,7 +174,7 @@ def main() -> None:
     else:
         code, result, error = ask(module, p["absent"], p["wait"])
     if code == USAGE_ERROR and "--nodes" in error and not p["wait"]:
-        result = ask_older_version(module, p["nodes"])
+        result = ask_format_0(module, p["nodes"])
     if not result:
         module.fail_json(msg=error, rc=code)
     if result["problems"] and p["wait"] > 0:

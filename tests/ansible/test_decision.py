@@ -351,3 +351,18 @@ def test_evidence_joins_hosts_and_nodes_and_does_not_guess_about_hosts_left_out(
     joined = decision.evidence_of(["n1", "n2"], hostvars, [{"id": "n1", "reachable": True, "cluster_id": ID}], ["n1"])
     assert joined[0]["live"]["cluster_id"] == ID
     assert (joined[1]["reachable"], joined[1]["live"]) == (False, {"reachable": False})
+
+
+def test_data_of_format_0_are_migrated_only_when_none_of_their_nodes_runs():
+    def cluster(*containers):
+        return [
+            node(name, member(name) | {"format_0": container != "new"}, container.replace("new", "running"), ID)
+            for name, container in zip(("n1", "n2", "n3"), containers, strict=True)
+        ]
+
+    found = decision.decide(cluster("stopped", "running", "stopped"))
+    assert (found["start"], found["migrate"]) == ([], [])
+    assert found["refusals"][0].startswith("n2: run a release with data of format 0")
+    assert "playbooks/stop.yml" in found["refusals"][0]
+    assert decision.decide(cluster("stopped", "stopped", "stopped"))["migrate"] == ["n1", "n2", "n3"]
+    assert decision.decide(cluster("new", "new", "stopped"))["migrate"] == ["n3"]

@@ -14,7 +14,10 @@ from unittest.mock import Mock, patch
 
 import pytest
 
+from elastickv import format_0
+from elastickv.storage.data_dir import DataDirectory
 from tests.ansible.plugins import PLUGINS, filters, load, module
+from tests.formats import released
 from tests.kit.eventually import eventually
 
 # ---- the modules that run the program -------------------------------------------------------------------------------
@@ -50,13 +53,19 @@ def test_the_status_comes_from_the_program() -> None:
     assert "there is no leader" in ansible.fail_json.call_args.kwargs["msg"]
 
 
-def test_the_status_of_a_cluster_before_an_upgrade() -> None:
+def test_the_status_of_a_cluster_of_format_0() -> None:
     """Its program does not know the flag --nodes."""
     ansible = Mock()
     ansible.params = {"program": ["old"]}
-    ansible.run_command.side_effect = [(1, "", "not reachable"), (0, '{"leader": "n2", "answering": ["n2"]}', "")]
-    result = module("elastickv_info").ask_older_version(ansible, NODES)
-    assert result == {"leader": "n2", "answering": ["n2"], "intact": ["n2"], "problems": []}
+    members = [
+        {"id": "n1", "address": "a:1", "suffrage": "voter", "error": "not reachable"},
+        {"id": "n2", "address": "b:1", "suffrage": "voter", "state": "leader", "term": 3},
+        {"id": "n3", "address": "c:1", "suffrage": "voter", "state": "follower", "term": 3},
+    ]
+    ansible.run_command.side_effect = [(1, "", "not reachable"), (1, json.dumps({"members": members}), "")]
+    result = module("elastickv_info").ask_format_0(ansible, NODES)
+    assert [result[name] for name in ("leader", "intact", "quorum", "can_lose")] == ["n2", ["n2", "n3"], 2, 0]
+    assert "format 0" in result["problems"][0]
     assert ansible.run_command.call_args.args[0] == ["old", "status", "--address", "b:1", "--json"]
 
 
@@ -124,6 +133,20 @@ def test_data_directories(tmp_path: Path) -> None:
     assert state(str(tmp_path))["state"] == "member"
     (tmp_path / "identity.json").write_text("{")
     assert state(str(tmp_path))["state"] == "foreign"
+
+
+def test_data_of_format_0_and_the_file_with_the_secret_are_found(tmp_path):
+    state = module("elastickv_host").data_state
+    released.unpack(0, tmp_path)
+    path = tmp_path / "stopped/n1"
+    assert state(str(path))["format_0"]
+    assert "secret_file" not in state(str(path))
+    (path / "cluster-secret").write_text("s" * 64)
+    assert state(str(path))["secret_file"] == str(path / "cluster-secret")
+    format_0.migrate(path, "n1", "")
+    DataDirectory.open(path, "n1").close()
+    assert "format_0" not in state(str(path))
+    assert state(str(path))["secret_file"] == str(path / "identity.json")
 
 
 def test_files_of_other_programs_are_foreign(tmp_path: Path) -> None:

@@ -5,6 +5,13 @@
 - name: Write the node's secrets
   ansible.builtin.include_tasks: configure.yml
 
+- name: Prepare data of format 0 for their migration
+  vars:
+    __elastickv_node_holders: >-
+      {{ ansible_play_hosts | map('extract', hostvars, '_elastickv_evidence') | selectattr('data.secret_file', 'defined') | list }}
+  ansible.builtin.include_tasks: format_0.yml
+  when: _elastickv_decision.migrate | length > 0
+
 - name: Start the missing nodes
   ansible.builtin.include_tasks: start.yml
 
