@@ -21,9 +21,9 @@ from elastickv.kv.keyspace import u64
 from elastickv.kv.layers import Layer
 from elastickv.kv.state_machine import TIMESTAMP_KEY
 from elastickv.pb import raftadmin_pb2 as pb
-from elastickv.raft.types import Entry
+from elastickv.raft.types import ConfChange, ConfChangeKind, ConfChangeStep, Entry, EntryKind
 from elastickv.storage.backup_file import End, Header, encode_end, encode_header
-from elastickv.storage.codec import Corruption
+from elastickv.storage.codec import Corruption, encode_conf_change
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.log_archive import encode_entries
@@ -183,3 +183,19 @@ def test_a_gap_is_recorded_and_needs_another_backup(archive: Archive, monkeypatc
     with pytest.raises(Corruption, match="lacks the log entries 6 to 20"):
         list(archive.entries_after(0))
     assert indexes(list(archive.entries_after(20))) == []
+
+
+@pytest.mark.parametrize("newer", ["backup", "entries"])
+def test_what_a_newer_release_has_written_is_refused_and_not_called_damaged(newer, archive, tmp_path, capsys):
+    header = Header(99 if newer == "backup" else 1, "9.0.0", "c", 1, 1, DAY_MS)
+    empty = End(0, xxhash.xxh3_128_hexdigest(b""))
+    archive.path(1, BACKUP).write_bytes(encode_header(header) + encode_end(header, empty))
+    change = ConfChange((ConfChangeStep(ConfChangeKind.ADD_VOTER, "n1", "a:1"),), format_version=99)
+    finalised = Entry(1, 2, encode_conf_change(change), EntryKind.CONFIG)
+    archive.path(1, ENTRIES).write_bytes(encode_entries(1, 1, [finalised]))
+    (archive.directory / "status.json").write_text('{"index": 2, "timeline": 3}')
+    assert restore([str(archive.directory), "--raftDataDir", str(tmp_path / "data")], {}, print) == 1
+    error = capsys.readouterr().err
+    assert "is newer than this program: it has the format version 99" in error
+    assert "damaged" not in error
+    assert not list(tmp_path.glob("data/*"))

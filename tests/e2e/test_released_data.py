@@ -30,7 +30,8 @@ def cluster(version, unpacked, tmp_path, logs):
     clock = {"PYTHONPATH": f"{FAULTY_MACHINE}:{REPOSITORY}", "WRONG_CLOCK": str(ahead)}
     made = released.cluster_of(version, tmp_path, nodes=4, environment=clock)
     logs.append(lambda: "\n".join(node.log_tail() for node in made.nodes))
-    with mock.patch("botocore.auth.get_current_datetime", lambda: datetime.now(UTC) + timedelta(seconds=ahead)):
+    # Signatures are valid for 15 minutes.
+    with mock.patch("botocore.auth.get_current_datetime", return_value=datetime.now(UTC) + timedelta(seconds=ahead)):
         yield made
     made.kill()
 
@@ -70,6 +71,21 @@ def test_all_nodes_give_the_answers_of_the_release(version, ended, unpacked, clu
         moved = members[:600:7]
         assert client.execute_command("ZRANGE", "deep tree", 0, -1) == [m for m in members if m not in moved] + moved
     assert "n1, n2, n3 have the same" in run(capsys, n1, "status", "--digest")
+
+
+@pytest.mark.parametrize("version", [1])
+def test_a_release_that_no_longer_writes_a_format_opens_it(unpacked, cluster, tmp_path, capsys):
+    """So releases can be skipped."""
+    later = tmp_path / "later"
+    shutil.copytree(REPOSITORY / "elastickv", later / "elastickv")
+    with (later / "elastickv/formats.py").open("a") as formats:
+        formats.write("SUPPORTED = FormatRange(8, 9)\n")
+    for node in cluster.nodes:
+        node.release = later
+    n1, _, n3 = start(cluster, tmp_path / "killed")
+    run(capsys, n1, "status", "--wait=90s")
+    assert contents.read(n3) == unpacked["end"]
+    assert json.loads((n3.data_dir / "identity.json").read_text())["format"] == 8
 
 
 @pytest.mark.parametrize("version", [0])

@@ -1,4 +1,4 @@
-"""The migration of directories that eccaadb has written. tests/e2e/test_released_data.py asks the nodes for the data."""
+"""Migrates directories that eccaadb has written. tests/e2e/test_released_data.py asks the nodes for the data."""
 
 from __future__ import annotations
 
