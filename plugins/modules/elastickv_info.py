@@ -100,7 +100,8 @@ def ask_format_0(module: AnsibleModule, nodes: dict[str, str]) -> dict[str, Any]
     else:
         return {}
     answering = [member["id"] for member in members if "state" in member]
-    leader = max((one for one in members if one.get("state") == "leader"), key=lambda one: one["term"], default={})
+    leaders = [member for member in members if member.get("state") == "leader"]
+    leader: dict[str, Any] = max(leaders, key=lambda member: member["term"], default={})
     voters = {member["id"] for member in members if member["suffrage"] == "voter"}
     problem = "the nodes run a release of format 0; docs/upgrades.md says how to migrate them"
     return {
