@@ -79,3 +79,14 @@ def test_a_cluster_of_processes(checkout: Checkout) -> None:
     [cluster_id] = re.findall(r"^ +cluster ([0-9a-f]{32})$", output, re.MULTILINE)
     checkout.make("cluster-remove", f"CLUSTER_ID={cluster_id}")
     assert not (checkout.root / "nodes").exists()
+
+
+def test_the_old_targets_start_new_nodes_each_time(checkout: Checkout) -> None:
+    arguments = ("--assume-old=.venv/.cluster", f"BASE={NETWORK}21")
+    try:
+        assert "make processes is an old name; use make cluster" in checkout.make("processes", *arguments)
+        redis_cli(f"{NETWORK}21", 6379, "SET", "kept", "yes")
+        checkout.make("processes", *arguments)
+        assert redis_cli(f"{NETWORK}23", 6379, "EXISTS", "kept") == "0"
+    finally:
+        assert "changed: n1, n2, n3" in checkout.make("processes-stop", *arguments)
