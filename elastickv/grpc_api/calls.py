@@ -112,13 +112,17 @@ def service(
 ) -> grpc.GenericRpcHandler[Any, Any]:
     """Create the handlers of a service. Raises ValueError unless `methods` has exactly the service's RPCs.
 
+    The services of gRPC itself are an exception, because their RPCs depend on the installed version of a library. Those
+    without a method answer UNIMPLEMENTED.
+
     `interrupted` is called instead of `performed` for a call that may or may not take effect."""
     difference = methods.keys() ^ set(descriptor.methods_by_name)
-    if difference:
+    if difference and not descriptor.full_name.startswith("grpc."):
         raise ValueError(f"{descriptor.full_name}: RPCs and methods differ in {sorted(difference)}")
     handlers = {
         name: _handler(descriptor.methods_by_name[name], run, limit, finished, authorize, performed, interrupted)
         for name, run in methods.items()
+        if name not in difference
     }
     return grpc.method_handlers_generic_handler(descriptor.full_name, handlers)
 

@@ -9,6 +9,9 @@ from typing import Any
 import grpc
 import grpc.aio
 import pytest
+from google.protobuf.descriptor_pb2 import FileDescriptorProto
+from google.protobuf.descriptor_pool import DescriptorPool
+from grpc_health.v1 import health_pb2
 
 from elastickv.grpc_api.calls import CallLimit, service
 from elastickv.kv.view import View
@@ -112,6 +115,25 @@ def test_a_service_needs_a_function_for_each_method() -> None:
     descriptor = rawkv_pb2.DESCRIPTOR.services_by_name["RawKV"]
     with pytest.raises(ValueError, match="RawDelete"):
         service(descriptor, {}, CallLimit(1))
+
+
+@pytest.mark.parametrize("rpcs", [["Check", "Watch"], ["Check", "List", "Watch", "OfTheFuture"]])
+async def test_the_server_works_with_a_health_library_that_has_other_rpcs(
+    rpcs: list[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    file = FileDescriptorProto.FromString(health_pb2.DESCRIPTOR.serialized_pb)
+    known = {method.name: method for method in file.service.pop().method}
+    methods = file.service.add(name="Health").method
+    for name in rpcs:
+        methods.append(known.get(name, known["Check"]))
+        methods[-1].name = name
+    monkeypatch.setattr(health_pb2, "DESCRIPTOR", DescriptorPool().AddSerializedFile(file.SerializeToString()))
+    async with grpc_node() as node:
+        assert (await node.call("grpc.health.v1.Health/Check")).status == health_pb2.HealthCheckResponse.SERVING
+        missing = "OfTheFuture" if "List" in rpcs else "List"
+        with pytest.raises(grpc.aio.AioRpcError) as caught:
+            await node.channel.unary_unary(f"/grpc.health.v1.Health/{missing}")(b"")
+        assert caught.value.code() == grpc.StatusCode.UNIMPLEMENTED
 
 
 async def test_the_purge_runs_with_the_server() -> None:
