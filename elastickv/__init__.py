@@ -1,3 +1,11 @@
 """Elastickv: a Raft-replicated key-value store that speaks Redis, DynamoDB and gRPC."""
 
-__version__ = "0.1.0"
+from importlib.util import find_spec
+
+__version__ = "0.2.0"
+
+
+def is_compiled() -> bool:
+    """Return whether the hot modules are compiled (setup.py)."""
+    module = find_spec("elastickv.kv.view")
+    return bool(module and module.origin and not module.origin.endswith(".py"))

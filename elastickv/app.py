@@ -23,7 +23,7 @@ from typing import Any
 
 import uvloop
 
-from elastickv import __version__, allocator, format_0
+from elastickv import __version__, allocator, format_0, is_compiled
 from elastickv.clock import SystemClock
 from elastickv.config import WITHOUT_TLS, Address, Settings, TlsSettings, UsageError
 from elastickv.console.cluster import Cluster
@@ -398,6 +398,12 @@ class Node:
                 "cluster": self.data_dir.cluster_id,
             },
         )
+        if not is_compiled():
+            _log.info(
+                "this node is not compiled, which costs a quarter to a half of its speed; use the image elastickv:%s "
+                "or the manylinux wheel, which `make release` builds (docs/install.md)",
+                __version__,
+            )
 
     async def _listen_for_grpc(self) -> None:
         address = self.settings.grpc.address

@@ -13,9 +13,8 @@ import signal
 import sys
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
-from importlib.util import find_spec
 
-from elastickv import __version__
+from elastickv import __version__, is_compiled
 from elastickv.config import (
     FLAGS,
     Settings,
@@ -108,8 +107,7 @@ def _print(text: str) -> int:
 
 
 def _version() -> int:
-    module = find_spec("elastickv.kv.view")
-    compiled = ", compiled" if module and module.origin and not module.origin.endswith(".py") else ""
+    compiled = ", compiled" if is_compiled() else ""
     return _print(f"elastickv {__version__} (Python {sys.version.split()[0]}{compiled})")
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import socket
 import subprocess
 import sys
@@ -60,6 +61,12 @@ def test_a_data_directory_belongs_to_one_node_and_one_process(make_cluster: Clus
     node.start()
     cluster.wait_for_leader()
     assert redis_cli(node.ip, 6379, "GET", "whose") == "n1's"
+
+
+def test_a_node_says_once_that_it_is_not_compiled(make_cluster: ClusterFactory) -> None:
+    node = make_cluster(1)["n1"]
+    assert node.stop() == 0
+    assert node.log_text().count("this node is not compiled") == (0 if os.environ.get("USE_MYPYC") == "1" else 1)
 
 
 @pytest.mark.parametrize("flag", LISTENERS)
