@@ -8,10 +8,28 @@ import io
 import os
 import sys
 import tomllib
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import redirect_stdout
 from pathlib import Path
+from typing import Any
 
 from setuptools import Extension, setup
+from setuptools.command.build_ext import build_ext
+
+
+class BuildOnAllCores(build_ext):
+    """setuptools only builds different extensions at the same time, but nearly all C files of mypyc belong to one."""
+
+    def build_extensions(self) -> None:
+        self.parallel = len(os.sched_getaffinity(0))
+        compile_in_order = self.compiler.compile
+        with ThreadPoolExecutor(self.parallel) as pool:
+
+            def compile_together(sources: list[str], **options: Any) -> list[str]:
+                return list(pool.map(lambda source: compile_in_order([source], **options)[0], sources))
+
+            self.compiler.compile = compile_together
+            super().build_extensions()
 
 
 def extensions() -> list[Extension]:
@@ -41,4 +59,4 @@ def extensions() -> list[Extension]:
     return found
 
 
-setup(ext_modules=extensions() if os.environ.get("USE_MYPYC") == "1" else [])
+setup(ext_modules=extensions() if os.environ.get("USE_MYPYC") == "1" else [], cmdclass={"build_ext": BuildOnAllCores})

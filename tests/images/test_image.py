@@ -18,6 +18,7 @@ from typing import Any
 
 import pytest
 
+from elastickv import __version__
 from tests.e2e import test_guide as guide
 from tests.kit.eventually import wait_until
 from tests.kit.tools import redis_cli, start_docker
@@ -204,7 +205,7 @@ def test_the_path_of_the_program_can_be_omitted(image: dict[str, Any], words: li
 
 def test_the_image_has_the_tools_of_the_guide(image: dict[str, Any]) -> None:
     assert inside("redis-cli", "--version").startswith("redis-cli ")
-    assert run("docker", "run", "--rm", IMAGE, "grpcurl", "--version").stderr.startswith("grpcurl ")
+    assert run("docker", "run", "--rm", IMAGE, "grpcurl", "--version").stderr == "grpcurl v1.9.3\n"
 
 
 def test_the_error_explains_how_to_change_the_owner_of_the_data_directory(
@@ -249,4 +250,5 @@ def test_an_archive_contains_the_image_that_was_built(image: dict[str, Any], tmp
     (archive,) = tmp_path.glob("elastickv-*.tar.gz")
     loaded = run("docker", "load", "-i", str(archive)).stdout
     assert "elastickv:latest" in loaded
+    assert f"localhost/elastickv:{__version__}" in loaded
     assert inspect(IMAGE, "image")["Id"] == identity

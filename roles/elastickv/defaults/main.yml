@@ -10,7 +10,7 @@ elastickv_machine: "{{ inventory_hostname }}"
 elastickv_container_name: elastickv
 elastickv_data_path: /var/lib/elastickv
 elastickv_config_path: /etc/elastickv
-elastickv_image: elastickv:latest
+elastickv_image: localhost/elastickv:0.2.0
 elastickv_redis_password: ""
 elastickv_redis_previous_passwords: []
 elastickv_dynamo_credentials: {}

@@ -10,7 +10,8 @@ argument_specs:
         choices: [registry, archive, build, present]
         default: registry
         description: >-
-          V(registry) pulls the image. V(archive) copies and loads a file that C(docker save) has written. V(build) builds the
+          V(registry) pulls the image, except the default one, which is in no registry.
+          V(archive) copies and loads a file that C(docker save) has written. V(build) builds the
           image on the controller with C(make image), if it does not exist, and copies it to the other machines. V(present)
           uses the existing image.
       elastickv_image_archive:

@@ -5,11 +5,13 @@ ansible_become: true
 # Notice within 15 seconds that a machine has died, also if Ansible still has a connection to it.
 ansible_ssh_extra_args: -o ConnectTimeout=10 -o ServerAliveInterval=5 -o ServerAliveCountMax=3
 
-# Use a version or, better, a digest, so that all machines always have the same image.
-# Without a registry, use elastickv_image_source: archive and elastickv_image_archive: /path/to/elastickv.tar.gz. The file SHA256SUMS must
-# be beside it (`make image ARCHIVE=directory` writes both).
-elastickv_image_source: registry
-elastickv_image: registry.example.com/elastickv:0.1.0
+# The playbooks copy the image to the machines. `make release` and `make image ARCHIVE=dist` write its archive, and the file
+# SHA256SUMS, which must be beside it.
+elastickv_image_source: archive
+elastickv_image_archive: /path/to/dist/elastickv-0.2.0-amd64.tar.gz
+# Or the machines pull it from your registry. Use a version or, better, a digest, so that all of them have the same image.
+# elastickv_image_source: registry
+# elastickv_image: registry.example.com/elastickv:0.2.0
 
 # Networks that may connect to the nodes, in addition to the members. For drills, the admin networks must contain the controller.
 elastickv_firewall_enabled: true
