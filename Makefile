@@ -28,8 +28,8 @@ SHORT ?=
 BENCHMARKS ?= bench_resp bench_redis_server bench_writes bench_commands bench_dynamodb_server
 # Directory to which `make image` writes an archive of the image. If empty, it writes none.
 ARCHIVE ?=
-# COMPILE=1 lets `make cluster` compile the hot modules, as `make image` always does.
-COMPILE ?=
+# COMPILE=1 lets `make cluster` compile the hot modules, as `make image` does. Only inventories/local does without them.
+COMPILE ?= $(if $(LOCAL),,1)
 # Scenarios that `make molecule` runs. If none is chosen, it also runs `make local-clusters`.
 SCENARIO ?= default refusals failover-5 failover-4 day2 disaster
 # Ansible inventory for `make cluster`, `make cluster-status` and so on.
@@ -56,10 +56,10 @@ help: ## list the targets
 .PHONY: setup
 setup: $(READY) ## create .venv from the lock file and install the programs that the tests need
 
-$(READY): requirements.lock pyproject.toml .ci/setup
+$(READY): requirements.lock pyproject.toml .ci/setup images/conda_forge.py
 	@.ci/setup $(VENV)
 
-$(CLUSTER_READY): requirements-cluster.lock pyproject.toml .ci/setup
+$(CLUSTER_READY): requirements-cluster.lock pyproject.toml .ci/setup images/conda_forge.py
 	@.ci/setup --cluster $(VENV)
 
 # ---- checks ---------------------------------------------------------------------------------------------------------
@@ -86,7 +86,7 @@ lint: $(READY) ## run ruff
 .PHONY: types
 types: $(READY) ## run mypy --strict
 	@mypy
-	@MYPYPATH=images mypy images/*.py molecule/node/make.py molecule/node/python/*.py molecule/shared/summary.py
+	@MYPYPATH=images:release mypy images/*.py release/*.py molecule/node/make.py molecule/node/python/*.py molecule/shared/summary.py
 
 .PHONY: imports
 imports: $(READY) ## check which packages import which
@@ -141,6 +141,11 @@ deployment: $(READY) ## run the Molecule scenario default, and check that it lea
 .PHONY: local-clusters
 local-clusters: $(READY) ## test `make cluster` with containers and with processes, and search all output for secrets
 	@pytest -q -m slow -n 2 --dist loadfile tests/ansible/test_local_cluster.py tests/ansible/test_processes.py
+
+.PHONY: installation
+installation: $(READY) ## make a release, install it in all documented ways, and deploy a cluster from dist/ alone
+	@$(MAKE) release
+	@pytest -q -m slow tests/release
 
 .PHONY: molecule
 molecule: $(READY) ## test the playbooks on containers that act as machines; SCENARIO="default day2 ..."
@@ -224,6 +229,10 @@ processes-stop: $(CLUSTER_READY) ## old name: stop these processes
 .PHONY: image
 image: $(CLUSTER_READY) ## build elastickv:<version> and elastickv:latest; ARCHIVE=dist also writes an archive and SHA256SUMS
 	@$(PYTHON) images/build.py $(if $(ARCHIVE),--archive $(ARCHIVE))
+
+.PHONY: release
+release: $(CLUSTER_READY) ## write the packages, the image, the collection, checksums and a bill of materials to dist/
+	@$(PYTHON) release/dist.py
 
 .PHONY: collection
 collection: $(CLUSTER_READY) ## write the Ansible collection elastickv.cluster to dist/

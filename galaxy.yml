@@ -1,7 +1,7 @@
 ---
 namespace: elastickv
 name: cluster
-version: 0.1.0
+version: 0.2.0
 readme: playbooks/README.md
 authors: [The Elastickv authors]
 description: Deploys, changes and tests fault-tolerant Elastickv clusters
@@ -19,7 +19,11 @@ build_ignore:
   - Makefile
   - ansible.cfg
   - build
+  - data
   - dist
+  - inventories/*/authority*
+  - inventories/*/vault.yml
+  - inventories/mine
   - performance*
   - elastickv
   - images
@@ -30,6 +34,7 @@ build_ignore:
   - playbooks/roles
   - proto
   - pyproject.toml
+  - release
   - setup.py
   - site.yml
   - tests
