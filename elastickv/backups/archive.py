@@ -27,8 +27,9 @@ import orjson
 
 from elastickv.admin.client import AdminClient, AdminError
 from elastickv.admin.cluster import ask_members, summary
-from elastickv.backups.client import STATUS_SECONDS, candidates, receive, writing
+from elastickv.backups.client import STATUS_SECONDS, candidates, receive
 from elastickv.errors import KvError
+from elastickv.files import writing
 from elastickv.kv.effects import decode
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.pb import raftadmin_pb2 as pb

@@ -3,11 +3,8 @@
 from __future__ import annotations
 
 import io
-import os
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
 from itertools import chain
-from pathlib import Path
 from typing import TYPE_CHECKING, BinaryIO
 
 from elastickv.admin.client import AdminClient, AdminError
@@ -21,21 +18,6 @@ if TYPE_CHECKING:
     from elastickv.admin.client import Report
 
 STATUS_SECONDS = 3.0
-
-
-@contextmanager
-def writing(path: Path) -> Iterator[BinaryIO]:
-    """Open a file that only gets its name when it is complete. Only its owner can read it."""
-    partial = path.with_name(f"{path.name}.partial")
-    partial.unlink(missing_ok=True)
-    try:
-        with open(os.open(partial, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as target:
-            yield target
-            target.flush()
-            os.fsync(target.fileno())
-        partial.replace(path)
-    finally:
-        partial.unlink(missing_ok=True)
 
 
 def receive(addresses: Sequence[str], target: BinaryIO, *, timeout: float, secret: str) -> tuple[str, BackupReader]:

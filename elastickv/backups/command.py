@@ -39,6 +39,7 @@ from elastickv.config import (
     settings_of,
 )
 from elastickv.config.kinds import OPTIONAL_PATH, OPTIONAL_TIME, PATH
+from elastickv.files import writing
 
 if TYPE_CHECKING:
     from elastickv.raft.types import Entry
@@ -101,8 +102,6 @@ def _to_stderr(text: str) -> None:
 @contextmanager
 def _target(file: str) -> Iterator[BinaryIO]:
     if file != "-":
-        from elastickv.backups.client import writing
-
         with writing(Path(file)) as target:
             yield target
         return

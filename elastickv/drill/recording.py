@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import Any
 
 from elastickv.drill.history import Operation, from_json
+from elastickv.files import writing
 
 RUN, HISTORY, SAMPLES, EVENTS = "run.json", "history.jsonl", "samples.jsonl", "events.jsonl"
 
@@ -102,9 +103,8 @@ def save_run(directory: Path, run: Run) -> None:
 
 def replace_file(path: Path, text: str) -> None:
     """Replace the file atomically, so that a reader never sees a part of it."""
-    partial = path.with_name(f".{path.name}")
-    partial.write_text(text, encoding="utf-8")
-    partial.replace(path)
+    with writing(path, 0o666) as file:
+        file.write(text.encode())
 
 
 def append_event(directory: Path, text: str, kind: str) -> None:

@@ -33,10 +33,11 @@ from pathlib import Path
 from typing import NamedTuple
 
 from elastickv.errors import KvError
+from elastickv.files import sync_path
 from elastickv.raft.storage import Compacted, SnapshotPending, Unavailable
 from elastickv.raft.types import NO_NODE, ConfState, Entry, HardState, SnapshotMeta
 from elastickv.storage.codec import Corruption
-from elastickv.storage.durable import disk_faults, make_directory, sync_path
+from elastickv.storage.durable import disk_faults, make_directory
 from elastickv.storage.log_segment import SUFFIX, Record, Segment, new_path
 
 logger = logging.getLogger(__name__)

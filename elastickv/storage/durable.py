@@ -18,6 +18,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from elastickv.errors import Fault, KvError
+from elastickv.files import sync_path, writing
 
 DISK_ERRORS = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EIO, errno.EFBIG, errno.EROFS})
 """LMDB reports EIO when the disk becomes full in the middle of a page. EFBIG is a limit for the size of files. EROFS
@@ -39,15 +40,6 @@ def disk_faults(what: str) -> Iterator[None]:
         raise
 
 
-def sync_path(path: Path) -> None:
-    """Sync a file or a directory."""
-    descriptor = os.open(path, os.O_RDONLY)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)
-
-
 def make_directory(path: Path) -> None:
     """Create a directory and its missing parents, and sync them."""
     missing = []
@@ -63,18 +55,8 @@ def make_directory(path: Path) -> None:
 
 def write_file(path: Path, data: bytes, mode: int = 0o644) -> None:
     """Create or replace a file atomically: after a crash it has either the old or the new content."""
-    draft = path.with_name(path.name + ".draft")
-    draft.unlink(missing_ok=True)  # it may have other permissions
-    descriptor = os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode)
-    try:
-        rest = memoryview(data)
-        while rest:
-            rest = rest[os.write(descriptor, rest) :]
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)
-    draft.replace(path)
-    sync_path(path.parent)
+    with writing(path, mode) as file:
+        file.write(data)
 
 
 def rename(source: Path, target: Path) -> None:

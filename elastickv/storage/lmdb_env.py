@@ -29,6 +29,7 @@ from typing import TypeAlias, TypeVar
 import lmdb
 
 from elastickv.errors import Fault, KvError
+from elastickv.files import sync_path
 from elastickv.storage.codec import Corruption
 from elastickv.storage.durable import (
     DISK_ERRORS,
@@ -37,7 +38,6 @@ from elastickv.storage.durable import (
     make_directory,
     remove_tree,
     rename,
-    sync_path,
 )
 from elastickv.storage.file_systems import release_deleted
 

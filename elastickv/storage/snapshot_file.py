@@ -19,6 +19,7 @@ from typing import Any
 import orjson
 import xxhash
 
+from elastickv.files import sync_path
 from elastickv.raft.types import SnapshotMeta
 from elastickv.storage.codec import (
     VERSION,
@@ -27,7 +28,7 @@ from elastickv.storage.codec import (
     snapshot_meta_from_dict,
     snapshot_meta_to_dict,
 )
-from elastickv.storage.durable import disk_faults, make_directory, remove_tree, rename, sync_path, sync_tree, write_file
+from elastickv.storage.durable import disk_faults, make_directory, remove_tree, rename, sync_tree, write_file
 from elastickv.storage.engine import Applied, Engine
 
 MANIFEST = "manifest.json"

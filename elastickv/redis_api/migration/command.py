@@ -28,6 +28,7 @@ from elastickv.config import (
     read_command_line,
     settings_of,
 )
+from elastickv.files import writing
 from elastickv.redis_api.migration.expiry import resume_expiry
 from elastickv.redis_api.migration.rdb_file import RdbReader, RdbWriter
 from elastickv.redis_api.migration.replication import Replication, ReplicationError
@@ -204,15 +205,9 @@ def export_(arguments: Sequence[str], environment: Mapping[str, str], show: Show
 
     def run() -> None:
         report = _Report(show)
-        partial = path.with_name(f"{path.name}.partial")
-        try:
-            partial.touch(mode=0o600)  # the file contains all data
-            with closing(_client(settings)) as client, partial.open("wb") as file:
-                for done in export(client, RdbWriter(file.write)):
-                    report(f"{done} keys written")
-            partial.replace(path)
-        finally:
-            partial.unlink(missing_ok=True)
+        with closing(_client(settings)) as client, writing(path) as file:
+            for done in export(client, RdbWriter(file.write)):
+                report(f"{done} keys written")
         show(f"{done} keys written to {path}")
 
     return _run(run)

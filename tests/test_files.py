@@ -1,0 +1,68 @@
+"""Files appear whole or not at all."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from elastickv.files import writing
+
+KILLED = """
+import os, pathlib, sys
+from elastickv.files import writing
+with writing(pathlib.Path(sys.argv[1])):
+    os._exit(9)
+"""
+
+
+def test_a_run_that_is_killed_does_not_harm_one_that_overlaps_it(tmp_path):
+    path = tmp_path / "daily [1].backup"
+    path.write_bytes(b"yesterday")
+    with writing(path) as first:
+        first.write(b"today")
+        assert subprocess.run([sys.executable, "-c", KILLED, path]).returncode == 9
+        assert path.read_bytes() == b"yesterday"
+    assert path.read_bytes() == b"today"
+    assert len(list(tmp_path.iterdir())) == 2
+    with writing(path) as file:
+        file.write(b"tomorrow")
+    assert list(tmp_path.iterdir()) == [path], "the draft of the killed run is deleted"
+    assert path.stat().st_mode & 0o777 == 0o600
+
+
+def test_an_error_leaves_the_former_file(tmp_path):
+    path = tmp_path / "file"
+    path.write_bytes(b"before")
+    with pytest.raises(ZeroDivisionError), writing(path) as file:
+        file.write(b"after" * (1 // 0))
+    assert [(each, each.read_bytes()) for each in tmp_path.iterdir()] == [(path, b"before")]
+
+
+def test_the_file_is_synced_before_it_gets_its_name_and_the_directory_after(tmp_path, monkeypatch):
+    path, seen = tmp_path / "file", []
+    monkeypatch.setattr(os, "fsync", lambda fd: seen.append((os.fstat(fd).st_ino, path.exists())))
+    with writing(path):
+        pass
+    assert seen == [(path.stat().st_ino, False), (tmp_path.stat().st_ino, True)]
+
+
+def test_links_and_pipes_stay(tmp_path):
+    link, pipe = tmp_path / "link", tmp_path / "pipe"
+    link.symlink_to("target")
+    os.mkfifo(pipe)
+    with ThreadPoolExecutor() as pool:
+        received = pool.submit(pipe.read_bytes)
+        for path in (link, pipe):
+            with writing(path) as file:
+                file.write(b"data")
+    assert (link.is_symlink(), pipe.is_fifo()) == (True, True)
+    assert (tmp_path / "target").read_bytes() == received.result() == b"data"
+
+
+def test_an_error_names_the_file_and_not_its_draft(tmp_path):
+    with pytest.raises(FileNotFoundError, match=r"missing/file'$"), writing(tmp_path / "missing/file"):
+        pass
