@@ -64,7 +64,7 @@ def contents(store: redis.Redis) -> dict[bytes, Any]:
 def test_from_redis_to_a_cluster_while_clients_write(make_cluster: ClusterFactory, tmp_path: Path) -> None:
     node = make_cluster(1).nodes[0]
     address = ("--redisAddress", node.redis_address)
-    with running_redis_server("--requirepass", "a:b") as server, node.redis() as new:
+    with running_redis_server("--requirepass", "a:b", "--repl-diskless-sync-delay", "0") as server, node.redis() as new:
         with (
             redis.Redis(server.host, server.port, password="a:b") as old,
             redis.Redis(server.host, server.port, db=3, password="a:b") as other,

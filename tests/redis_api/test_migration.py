@@ -1,23 +1,28 @@
-"""`elastickv import` and `elastickv export`, with a source that sends prepared data and a node with a manual clock."""
+"""`elastickv import` and `elastickv export`, with prepared data and a node with a manual clock."""
 
 from __future__ import annotations
 
 import asyncio
 import io
 import signal
-from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
-from types import SimpleNamespace
 from typing import Any
 
 import pytest
 import redis.asyncio
 
-from elastickv.redis_api.migration import command
+from elastickv.redis_api.codecs import rdb
+from elastickv.redis_api.commands import info
+from elastickv.redis_api.migration import command, databases, progress, to_file, writing
+from elastickv.redis_api.migration.comparison import difference
+from elastickv.redis_api.migration.errors import TransferError, key_text
 from elastickv.redis_api.migration.expiry import POSTPONED_MS, with_postponed_expiry
-from elastickv.redis_api.migration.rdb_file import Key, RdbReader
-from elastickv.redis_api.migration.replication import ReplicationError
+from elastickv.redis_api.migration.forwarding import Forwarding
+from elastickv.redis_api.migration.rdb_file import Key, RdbReader, RdbWriter
+from tests.kit.redis_cluster import RedisCluster
 from tests.kit.redis_node import RedisNode
+from tests.kit.redis_reference import RedisReference
 
 PAST, FUTURE = 1000, 4_000_000_000_123
 
@@ -37,21 +42,33 @@ async def run(node: RedisNode, subcommand: Any, *words: str) -> int:
     return int(await asyncio.to_thread(subcommand, [*words, "--redisAddress", f"127.0.0.1:{node.port}"], {}, print))
 
 
-def ending(items: list[Any], end: type[BaseException]) -> Iterator[Any]:
-    yield from items
-    raise end
+async def follow(node: RedisNode, keys: list[Key], changes: list[str]) -> str:
+    """Do what an import does with the data of a source. Return why a change has failed."""
+
+    def work() -> str:
+        with redis.Redis(port=node.port, protocol=2) as client:
+            list(writing.KeyWriter(client, replace=False, postpone_expiry=True).write(keys))
+            forwarding = Forwarding(client, 0, one_of_several=False)
+            forwarding.run((change.encode().split(), end) for end, change in enumerate(["SELECT 0", *changes]))
+            return forwarding.failure
+
+    return await asyncio.to_thread(work)
 
 
-def use_source(monkeypatch: pytest.MonkeyPatch, rdb: Any, changes: list[str], end: type[BaseException]) -> None:
-    commands = ending([(change.encode().split(), 1) for change in changes], end)
-    source = SimpleNamespace(rdb=rdb, commands=lambda: commands, offset=0, close=lambda: None)
-    monkeypatch.setattr(command, "Replication", lambda *_: source)
+def string(name: str, database: int = 0, expires_ms: int = 0, value: bytes = b"1") -> Key:
+    return Key(database, name.encode(), rdb.dump_string(value), expires_ms)
 
 
-@pytest.mark.parametrize("end", [KeyboardInterrupt, ReplicationError])
-async def test_keys_that_the_source_renews_are_not_lost(
-    node: RedisNode, monkeypatch: pytest.MonkeyPatch, end: type[BaseException]
-) -> None:
+def rdb_file(directory: Path, *keys: Key) -> str:
+    with (directory / "source.rdb").open("wb") as file:
+        writer = RdbWriter(file.write)
+        for key in keys:
+            writer.key(key)
+        writer.end()
+    return file.name
+
+
+async def test_keys_that_the_source_renews_are_not_lost(node: RedisNode) -> None:
     await ask(node, "HSET own user ann")
     await ask(node, f"PEXPIREAT own {FUTURE}")
     payload = await ask(node, "DUMP own")
@@ -66,12 +83,10 @@ async def test_keys_that_the_source_renews_are_not_lost(
         "RENAME counter renamed",
         f"PEXPIREAT renamed {FUTURE}",
     ]
-    use_source(monkeypatch, keys, changes, end)
-    assert await run(node, command.import_, "redis://old") == (0 if end is KeyboardInterrupt else 1)
-    if end is ReplicationError:
-        assert await ask(node, "EXISTS expired")
-        for _ in range(2):
-            assert await run(node, command.import_, "--finish") == 0
+    assert await follow(node, keys, changes) == ""
+    assert await ask(node, "EXISTS expired")
+    for _ in range(2):
+        assert await run(node, command.import_, "--finish") == 0
     assert await ask(node, "HLEN session") == 2
     times = [await ask(node, f"PEXPIRETIME {key}") for key in ("session", "expired", "lasting", "own")]
     assert times == [FUTURE, -2, -1, FUTURE]
@@ -94,16 +109,169 @@ def test_only_the_time_of_a_command_is_postponed(sent: str, forwarded: str) -> N
     assert with_postponed_expiry(sent.encode().split()) == forwarded.encode().split()
 
 
-async def test_an_interrupted_copy_fails(node: RedisNode, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    use_source(monkeypatch, ending([], KeyboardInterrupt), [], KeyboardInterrupt)
-    assert await run(node, command.import_, "redis://old") == 1
-    monkeypatch.setattr(command, "export", lambda *_: ending([], KeyboardInterrupt))
-    assert await run(node, command.export_, str(tmp_path / "dump.rdb")) == 1
+async def test_a_database_that_does_not_exist_changes_no_other(node: RedisNode) -> None:
+    for keys, changes in ([string("k", 20)], []), ([], ["SELECT 20", "SET k 1"]):
+        with pytest.raises(TransferError, match=r"database 20 .* --redisDatabases"):
+            await follow(node, keys, changes)
+        assert await ask(node, "DBSIZE") == 0
 
 
-async def test_all_databases_are_exported(node: RedisNode, tmp_path: Path) -> None:
-    await ask(node, "SET a 1")
-    await ask(node, "SET b 1", 3)
+async def test_the_last_change_is_checked_too(node: RedisNode) -> None:
+    assert 'LPUSH "größe" failed in the cluster: WRONGTYPE' in await follow(node, [string("größe")], ["LPUSH größe 1"])
+
+
+def test_keys_stay_text_in_messages() -> None:
+    assert key_text("größe\n".encode() + b"\xff") == '"größe\\n\\xff"'
+
+
+def test_the_slot_sizes_of_redis_7_4_are_skipped(tmp_path: Path) -> None:
+    data = Path(rdb_file(tmp_path, string("k"))).read_bytes()
+    data = b"REDIS0012" + data[9:11] + b"\xf4\x5d\xcd\x01\x00" + data[11:-8] + bytes(8)
+    assert [key[:2] for key in RdbReader(io.BytesIO(data))] == [(0, b"k")]
+
+
+@pytest.mark.parametrize(
+    ("commands", "change"),
+    [
+        (["SADD k b a 3 1"], "SREM k a"),
+        (["HSET k b 1 a 2"], "HSET k a 3"),
+        (["ZADD k 0.1 a inf b -0 c"], "ZINCRBY k 1e-12 a"),
+        (["RPUSH k 1 2 " + "x" * 9000], "LSET k 0 2"),
+        (["CONFIG SET hll-sparse-max-bytes 1", "PFADD k a b", "CONFIG SET hll-sparse-max-bytes 3000"], "PFADD k c"),
+        (["XADD k 1-1 a b", "XGROUP CREATE k g 0", "XREADGROUP GROUP g c STREAMS k >"], "XACK k g 1-1"),
+    ],
+)
+async def test_values_are_compared_whatever_their_encoding(
+    node: RedisNode, redis_reference: RedisReference, commands: list[str], change: str
+) -> None:
+    with redis_reference.client() as old:
+        old.delete("k")
+        for text in commands:
+            old.execute_command(*text.split())
+            if not text.startswith("CONFIG"):
+                await ask(node, text)
+        original = Key(0, b"k", old.dump("k"), 0)
+        old.delete("k")
+    assert difference(original, original._replace(payload=await ask(node, "DUMP k"))) == ""
+    await ask(node, change)
+    assert difference(original, original._replace(payload=await ask(node, "DUMP k"))) == "has another value"
+
+
+async def test_an_imported_file_is_compared(
+    node: RedisNode, tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(progress, "SECONDS_BETWEEN_REPORTS", 0)
+    await ask(node, "SET own 1", 3)
+    file = rdb_file(tmp_path, string("a"), string("expired", 0, PAST), string("b", 3, FUTURE))
+    assert await run(node, command.import_, file) == 0
+    assert capsys.readouterr().out.splitlines() == [
+        "2 keys copied",
+        "3 keys copied",
+        "database 0: 2 keys in the file, 1 in the cluster (1 have expired)",
+        "database 3: 1 keys in the file, 2 in the cluster (it also has other keys)",
+        "2 of 2 compared values are equal",
+        "3 keys copied",
+    ]
+
+
+FAULTS = [
+    (lambda key: None, "database 0: 2 keys in the {}, 1 in the {}"),
+    (lambda key: key._replace(payload=rdb.dump_string(b"2")), 'the key "b" has another value'),
+    (lambda key: key._replace(expires_ms=FUTURE + 1), 'the key "b" has another expiry time'),
+]
+
+
+@pytest.mark.parametrize(("fault", "message"), FAULTS)
+async def test_a_wrong_import_of_a_file_fails(
+    node: RedisNode, tmp_path: Path, capsys: Any, monkeypatch: pytest.MonkeyPatch, fault: Any, message: str
+) -> None:
+    restore = writing.KeyWriter._restore
+    monkeypatch.setattr(
+        writing.KeyWriter,
+        "_restore",
+        lambda self, at, keys: restore(self, at, [keys[0], *filter(None, [fault(keys[1])])]),
+    )
+    assert await run(node, command.import_, rdb_file(tmp_path, string("a"), string("b", 0, FUTURE))) == 1
+    assert message.format("file", "cluster") in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("fault", "message"), FAULTS)
+async def test_a_wrong_export_fails_and_keeps_the_former_file(
+    node: RedisNode, tmp_path: Path, capsys: Any, monkeypatch: pytest.MonkeyPatch, fault: Any, message: str
+) -> None:
+    await ask(node, "MSET a 1 b 1")
+    write = RdbWriter.key
+    monkeypatch.setattr(
+        RdbWriter, "key", lambda self, key: (key := fault(key) if key.name == b"b" else key) and write(self, key)
+    )
     file = tmp_path / "dump.rdb"
-    assert await run(node, command.export_, str(file)) == 0
-    assert [key[:2] for key in RdbReader(io.BytesIO(file.read_bytes()))] == [(0, b"a"), (3, b"b")]
+    file.write_text("former")
+    assert await run(node, command.export_, str(file)) == 1
+    assert message.format("cluster", "file") in capsys.readouterr().err
+    assert file.read_text() == "former"
+
+
+async def test_writes_during_an_export_are_no_difference(
+    cluster: RedisCluster, tmp_path: Path, capsys: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    node = cluster.nodes["n2"]
+    await ask(node, "MSET same 1 back 1 changed 1 deleted 1")
+
+    def scan(client: redis.Redis, database: int) -> Any:
+        with redis.Redis(port=node.port) as other:
+            other.delete("back")
+            yield from databases.scan(client, database)
+            other.mset({"back": 1, "changed": 2, "new": 1})
+            other.delete("deleted")
+        leader = cluster.nodes["n1"].control  # which has no log
+        status = replace(leader.status(), last_log_index=leader.status().last_log_index + 3)
+        monkeypatch.setattr(leader, "status", lambda: status)
+
+    monkeypatch.setattr(to_file, "scan", scan)
+    monkeypatch.setattr(progress, "SECONDS_BETWEEN_REPORTS", 0)
+    assert await run(node, command.export_, str(tmp_path / "dump.rdb")) == 0
+    shown = capsys.readouterr().out
+    assert "2 keys written, of about 4" in shown
+    assert "3 keys of the sample have changed during the export" in shown
+    assert "1 of 1 compared values are equal" in shown
+
+
+async def test_an_interrupted_export_fails(node: RedisNode, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    def interrupted(*_: object) -> None:
+        raise KeyboardInterrupt
+
+    await ask(node, "SET a 1")
+    monkeypatch.setattr(to_file, "read", interrupted)
+    assert await run(node, command.export_, str(tmp_path / "dump.rdb")) == 1
+    assert await asyncio.to_thread(lambda: list(tmp_path.iterdir())) == []
+
+
+async def test_a_node_with_fewer_databases_exports_nothing(cluster: RedisCluster, tmp_path: Path, capsys: Any) -> None:
+    await ask(cluster.nodes["n1"], "SET a 1", 9)
+    cluster.nodes["n2"].databases.numbered = cluster.nodes["n2"].databases.numbered[:4]
+    assert await run(cluster.nodes["n2"], command.export_, str(tmp_path / "dump.rdb")) == 1
+    assert "database 9 cannot be selected" in capsys.readouterr().err
+
+
+@pytest.fixture
+def behind(cluster: RedisCluster, monkeypatch: pytest.MonkeyPatch) -> RedisNode:
+    """A follower whose own state, which INFO shows, has no keys yet."""
+    counted = info.counted
+    monkeypatch.setattr(info, "counted", lambda call: counted(call) if call.state.store.serving else [])
+    return cluster.nodes["n2"]
+
+
+@pytest.mark.parametrize("rule", ["+@all", "-eval_ro -watch"])
+async def test_all_databases_are_exported_through_any_node(behind: RedisNode, tmp_path: Path, rule: str) -> None:
+    await ask(behind, f"ACL SETUSER default {rule}")
+    await ask(behind, "SET a 1")
+    await ask(behind, "SET b 1", 15)
+    file = tmp_path / "dump.rdb"
+    assert await run(behind, command.export_, str(file)) == 0
+    assert [key[:2] for key in RdbReader(io.BytesIO(file.read_bytes()))] == [(0, b"a"), (15, b"b")]
+
+
+async def test_all_databases_are_finished_through_any_node(behind: RedisNode) -> None:
+    await ask(behind, f"SET a 1 PXAT {FUTURE + POSTPONED_MS}", 5)
+    assert await run(behind, command.import_, "--finish") == 0
+    assert await ask(behind, "PEXPIRETIME a", 5) == FUTURE

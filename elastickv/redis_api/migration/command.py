@@ -4,10 +4,8 @@ from __future__ import annotations
 
 import signal
 import sys
-import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import closing, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
@@ -28,20 +26,17 @@ from elastickv.config import (
     read_command_line,
     settings_of,
 )
-from elastickv.files import writing
+from elastickv.redis_api.migration.errors import TransferError
 from elastickv.redis_api.migration.expiry import resume_expiry
-from elastickv.redis_api.migration.rdb_file import RdbReader, RdbWriter
-from elastickv.redis_api.migration.replication import Replication, ReplicationError
-from elastickv.redis_api.migration.transfer import Forwarding, TransferError, export, write_keys
-
-Show = Callable[[str], object]
+from elastickv.redis_api.migration.from_file import import_file
+from elastickv.redis_api.migration.from_server import import_server
+from elastickv.redis_api.migration.progress import Show
+from elastickv.redis_api.migration.source import Server
+from elastickv.redis_api.migration.to_file import export
 
 OK, FAILED = 0, 1
-_SECONDS_BETWEEN_REPORTS: Final = 5.0
-_NOT_EXPIRING: Final = (
-    "elastickv: the copied keys do not expire yet; repeat the import with --replace, or keep them as they are with "
-    "`elastickv import --finish`\n"
-)
+_SAME_SIGNAL_SECONDS: Final = 1.0
+"""Programs such as `timeout` send one signal to both the process and its group, so that it arrives twice."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,12 +75,13 @@ Usage: elastickv import SOURCE [flags]
        elastickv import --finish [flags]
 
 Copies all keys and functions of Redis or Valkey into a cluster. SOURCE is an RDB file, or the URL of a running server,
-such as redis://user:password@old.example.com:6379.
+such as redis://user:password@old.example.com:6379. With any node of a Redis Cluster, all shards are copied.
 
 From a running server, the command first copies all data, and then every change, until you stop it. To move an
-application, wait until the command says that it is up to date, and stop the application. When it says so again, stop
-the command, and start the application with the address of the cluster. Until you stop the command, keys expire only
-when the server deletes them. Then it gives them their real expiry times, so wait for it to end.
+application, wait until the command says that it is up to date, and stop the application. Then press Ctrl-C once: the
+command catches up with the server, compares the cluster with it, and gives the keys their real expiry times. Until
+then, keys expire only when the server deletes them. When the command has ended with exit code 0, start the application
+with the address of the cluster.
 
 """
 
@@ -94,7 +90,8 @@ Usage: elastickv export FILE [flags]
 
 Writes all Redis keys and functions of a cluster to an RDB file, which redis-server 7.0 and newer load when they start.
 Keys that change meanwhile have their old or their new value. For the data of one moment, export from a node that was
-started with a restored backup (elastickv restore).
+started with a restored backup (elastickv restore). The command compares the file with the cluster, and fails if they
+differ.
 
 """
 
@@ -107,91 +104,29 @@ def import_(arguments: Sequence[str], environment: Mapping[str, str], show: Show
         return OK
     settings = settings_of(ImportSettings, line.texts, environment)
 
-    def run() -> None:
-        report = _Report(show)
-        with closing(_client(settings)) as client:
+    def run(signals: _Signals) -> None:
+        with _client(settings) as cluster:
             if settings.finish:
-                _finish(client, show)
-                return
-            source = line.operands[0]
-            if "://" not in source:
-                with open(source, "rb") as file:
-                    for done in write_keys(client, RdbReader(file), replace=settings.replace):
-                        report(f"{done} keys copied")
-                show(f"{done} keys copied")
-                return
-            host, port, user, password = _server(source, settings.source_password_file)
-            primary = redis.Redis(host, port, username=user or None, password=password or None, socket_timeout=60)
-            replication = Replication(host, port, user, password)
-            try:
-                with closing(replication):
-                    for done in write_keys(client, replication.rdb, replace=settings.replace, postpone_expiry=True):
-                        report(f"{done} keys copied")
-                    with suppress(KeyboardInterrupt):  # this is how the operator ends the following
-                        show(f"{done} keys copied; now following the changes")
-                        _follow(client, replication, primary, show)
-                _finish(client, show)
-            except BaseException:
-                sys.stderr.write(_NOT_EXPIRING)
-                raise
+                resume_expiry(cluster, show)
+            elif "://" in line.operands[0]:
+                server = _server(line.operands[0], settings.source_password_file)
+                import_server(cluster, server, show, signals.expect_request, replace=settings.replace)
+            else:
+                import_file(cluster, Path(line.operands[0]), show, replace=settings.replace)
 
     return _run(run)
 
 
-def _finish(client: redis.Redis, show: Show) -> None:
-    report = _Report(show)
-    for done in resume_expiry(client):
-        report(f"setting the real expiry times: {done} keys examined")
-    show("all keys have their real expiry times")
-
-
-def _server(url: str, password_file: Path | None) -> tuple[str, int, str, str]:
-    """Return the host, port, user and password of a running server."""
+def _server(url: str, password_file: Path | None) -> Server:
     parts = urlsplit(url)
     if parts.scheme != "redis" or not parts.hostname:
         raise UsageError(f'"{url}" is not the URL of a server, such as redis://old.example.com:6379')
     password = _first_line(password_file) or unquote(parts.password or "")
-    return parts.hostname, parts.port or 6379, unquote(parts.username or ""), password
+    return Server(parts.hostname, parts.port or 6379, unquote(parts.username or ""), password)
 
 
 def _first_line(file: Path | None) -> str:
     return file.read_text(encoding="utf-8").partition("\n")[0] if file is not None else ""
-
-
-def _follow(client: redis.Redis, replication: Replication, primary: redis.Redis, show: Show) -> None:
-    """Copy all changes, and regularly show how much is missing."""
-    ended = threading.Event()
-    forwarding = Forwarding(client.connection_pool.get_connection(), replication.offset)
-
-    def watch() -> None:
-        while not ended.wait(_SECONDS_BETWEEN_REPORTS):
-            try:
-                behind = int(primary.info("replication")["master_repl_offset"]) - forwarding.offset
-                show(f"{behind} bytes of changes are missing" if behind > 0 else "up to date")
-            except redis.RedisError as error:
-                show(f"it is not known whether changes are missing, because INFO failed: {error}")
-
-    watching = threading.Thread(target=watch, name="progress", daemon=True)
-    watching.start()
-    try:
-        forwarding.run(replication.commands())
-    finally:
-        ended.set()
-        watching.join()
-        primary.close()
-
-
-class _Report:
-    """Shows the progress from time to time."""
-
-    def __init__(self, show: Show) -> None:
-        self._show = show
-        self._next = time.monotonic() + _SECONDS_BETWEEN_REPORTS
-
-    def __call__(self, text: str) -> None:
-        if time.monotonic() >= self._next:
-            self._next = time.monotonic() + _SECONDS_BETWEEN_REPORTS
-            self._show(text)
 
 
 def export_(arguments: Sequence[str], environment: Mapping[str, str], show: Show) -> int:
@@ -203,41 +138,55 @@ def export_(arguments: Sequence[str], environment: Mapping[str, str], show: Show
     settings = settings_of(ClientSettings, line.texts, environment)
     path = Path(line.operands[0])
 
-    def run() -> None:
-        report = _Report(show)
-        with closing(_client(settings)) as client, writing(path) as file:
-            for done in export(client, RdbWriter(file.write)):
-                report(f"{done} keys written")
-        show(f"{done} keys written to {path}")
+    def run(_: _Signals) -> None:
+        with _client(settings) as cluster:
+            export(cluster, path, show)
 
     return _run(run)
 
 
 def _client(settings: ClientSettings) -> redis.Redis:
-    # One connection, because the database is chosen for a connection.
     pool = redis.ConnectionPool(
         host=settings.address.host,
         port=settings.address.port,
         password=_first_line(settings.password_file) or None,
-        max_connections=2,
+        max_connections=1 << 16,  # two for each shard of a Redis Cluster
+        protocol=2,
         socket_timeout=60,
         connection_class=redis.SSLConnection if settings.for_redis_py else redis.Connection,
         **settings.for_redis_py,
     )
-    return redis.Redis(connection_pool=pool, single_connection_client=True)
+    return redis.Redis.from_pool(pool)
 
 
-def _run(command: Callable[[], None]) -> int:
-    def stop(*_: Any) -> None:
-        raise KeyboardInterrupt
+class _Signals:
+    """SIGINT and SIGTERM raise KeyboardInterrupt, except the first one after `expect_request`."""
 
-    signal.signal(signal.SIGTERM, stop)
+    def __init__(self) -> None:
+        self._expected = False
+        self._requested_at: float | None = None
+        for number in (signal.SIGINT, signal.SIGTERM):
+            signal.signal(number, self._handle)
+
+    def _handle(self, *_: Any) -> None:
+        if self._requested_at is None and self._expected:
+            self._requested_at = time.monotonic()
+        elif self._requested_at is None or time.monotonic() - self._requested_at > _SAME_SIGNAL_SECONDS:
+            raise KeyboardInterrupt
+
+    def expect_request(self) -> Callable[[], bool]:
+        """Return a function that reports whether the signal has come."""
+        self._expected = True
+        return lambda: self._requested_at is not None
+
+
+def _run(command: Callable[[_Signals], None]) -> int:
     try:
-        command()
+        command(_Signals())
     except KeyboardInterrupt:
         sys.stderr.write("elastickv: the command was interrupted before it was complete\n")
         return FAILED
-    except (redis.RedisError, ReplicationError, TransferError, OSError, ValueError) as error:
+    except (redis.RedisError, TransferError, OSError, ValueError) as error:
         sys.stderr.write(f"elastickv: {error}\n")
         return FAILED
     return OK

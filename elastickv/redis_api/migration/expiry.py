@@ -7,8 +7,13 @@ subtracts it at the end. The real time thus stays with its key, also after RENAM
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from typing import Any, Final
+from collections.abc import Sequence
+from typing import Final
+
+import redis
+
+from elastickv.redis_api.migration.databases import ask, census, scan
+from elastickv.redis_api.migration.progress import Progress, Show
 
 POSTPONED_MS: Final = 4_321 * 10**12
 """About 137,000 years. No application is likely to choose such a time, and twice as much is still exact in Lua."""
@@ -25,7 +30,6 @@ _MS_PER_UNIT: Final = {
 """The commands that have a time after their key. Redis 7 sends only the absolute ones to its replicas."""
 _MS_PER_UNIT_OF_SET: Final = {b"EX": 1000, b"EXAT": 1000, b"PX": 1, b"PXAT": 1}
 
-_KEYS_PER_SCRIPT: Final = 500
 _RESUME: Final = """
 local postponed = tonumber(ARGV[1])
 for _, key in ipairs(KEYS) do
@@ -56,17 +60,14 @@ def with_postponed_expiry(words: Sequence[bytes]) -> list[bytes]:
     return [*words[:at], b"%d" % postponed(int(words[at]), unit), *words[at + 1 :]] if unit else list(words)
 
 
-def resume_expiry(client: Any) -> Iterator[int]:
-    """Give all keys their real expiry times. Yield how many keys were examined, after each batch.
-
-    This can be repeated. `client` is a redis.Redis with a single connection. Raises redis.RedisError.
-    """
-    done = 0
-    for database, counts in client.info("keyspace").items():
-        client.select(database.removeprefix("db"))
-        cursor = -1 if counts["expires"] else 0
-        while cursor:
-            cursor, names = client.scan(max(cursor, 0), count=_KEYS_PER_SCRIPT)
-            client.eval(_RESUME, len(names), *names, POSTPONED_MS)
+def resume_expiry(cluster: redis.Redis, show: Show) -> None:
+    """Give all keys their real expiry times. This can be repeated. Raises TransferError and redis.RedisError."""
+    progress, done = Progress(show), 0
+    counts = {database: count.keys for database, count in census(cluster).counts.items() if count.expiring}
+    show("setting the real expiry times")
+    for database in counts:
+        for names in scan(cluster, database):
+            ask(cluster, database, [("EVAL", _RESUME, len(names), *names, POSTPONED_MS)])
             done += len(names)
-            yield done
+            progress(f"setting the real expiry times: {done} keys examined, of about {sum(counts.values())}")
+    show("all keys have their real expiry times")

@@ -13,6 +13,7 @@ from typing import Final, NamedTuple, Protocol
 
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.codecs.crc64 import crc64
+from elastickv.redis_api.migration.errors import key_text
 
 NEWEST_FILE: Final = 12
 """Redis 7.4 writes version 12. Its only new values, hashes whose fields expire, are refused."""
@@ -21,6 +22,7 @@ NEWEST_FILE: Final = 12
 class _Code(IntEnum):
     """Opcodes. Smaller numbers are types of values."""
 
+    SLOT_SIZES = 0xF4
     FUNCTION = 0xF5
     MODULE_AUX = 0xF7
     IDLE_TIME = 0xF8
@@ -58,6 +60,8 @@ class RdbReader:
         self._crc = 0
         self._value = bytearray()
         """The bytes that were read since the type of the present value."""
+        self.fields: dict[bytes, bytes] = {}
+        """The auxiliary fields that were read so far."""
         head = self._take(9)
         if head[:5] != b"REDIS" or not head[5:].isdigit():
             raise ValueError("this is not an RDB file")
@@ -90,7 +94,10 @@ class RdbReader:
                 case _Code.FREQUENCY:
                     self._take(1)
                 case _Code.AUX:
-                    self._strings(2)
+                    name = self._decoded()
+                    self.fields[name] = self._decoded()
+                case _Code.SLOT_SIZES:  # Redis 7.4 in cluster mode: the slot, its keys, and those that expire
+                    self._lengths(3)
                 case _Code.SIZES:
                     self._lengths(2)
                 case _Code.MODULE_AUX:
@@ -104,7 +111,7 @@ class RdbReader:
                     expires_ms = 0
                 case 6 | 7:
                     raise ValueError(
-                        f"the key {self._decoded()!r} has a type of a Redis module, which is not supported"
+                        f"the key {key_text(self._decoded())} has a type of a Redis module, which is not supported"
                     )
                 case _:
                     raise ValueError(f"the RDB file contains the unknown type {code}")
