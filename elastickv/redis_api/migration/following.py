@@ -50,6 +50,8 @@ class Follower:
                 # A replica passes on the stream of its primary, which does not begin with SELECT.
                 select = [b"SELECT", rdb.fields.get(b"repl-stream-db", b"0")]
                 self.forwarding.run(chain([(select, replication.offset)], replication.commands()))
+        except redis.RedisError as error:
+            self._error = TransferError(f"the cluster cannot be written to: {error}")
         except TimeoutError:
             self._error = TransferError("the source has sent nothing for a minute")
         except Exception as error:  # `check` raises it in the main thread
