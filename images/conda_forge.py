@@ -63,11 +63,11 @@ def program(name: str, machine: str = platform.machine(), prefixes: Path = PREFI
 
 
 def _with_micromamba(package: str, subdirectory: str, prefix: Path) -> None:
-    command = ["micromamba", "create", "--yes", "--quiet", "--prefix", str(prefix), "--platform", subdirectory]
+    command = ["micromamba", "create", "--yes", "--prefix", str(prefix), "--platform", subdirectory]
     command += ["--override-channels", "--channel", CHANNEL, package]
     done = subprocess.run(command, check=False, stdin=subprocess.DEVNULL, capture_output=True, text=True)
     if done.returncode:
-        raise NotInstalled((done.stdout + done.stderr).strip()[-2000:])
+        raise NotInstalled((done.stderr or done.stdout).strip()[-2000:])
 
 
 async def _with_rattler(package: str, subdirectory: str, prefix: Path) -> None:

@@ -63,10 +63,10 @@ def run(tmp_path, monkeypatch):
 
 
 @pytest.fixture(scope="module")
-def pythons(tmp_path_factory):
-    prefixes = tmp_path_factory.mktemp("pythons")
-    packages = {"oldest": "python=3.11", "newest": "python"}
-    return {age: conda_forge.install(each, prefixes=prefixes) / "bin" / "python" for age, each in packages.items()}
+def pythons():
+    """The newest Python is the last one for which all dependencies have wheels."""
+    packages = {"oldest": "python=3.11", "newest": "python=3.14"}
+    return {age: conda_forge.install(each) / "bin" / "python" for age, each in packages.items()}
 
 
 def does_its_job(executable, directory, nodes=1):
@@ -127,7 +127,7 @@ def test_the_installed_program_does_its_job(installer, source, age, pythons, run
     executable = tmp_path / "bin" / "elastickv"
     told = re.fullmatch(r"elastickv (\S+) \(Python 3\.(\d+)\S*?(, compiled)?\)\n", run(executable, "version"))
     assert told[1] == __version__
-    assert int(told[2]) == 11 if age == "oldest" else int(told[2]) >= 14
+    assert told[2] == {"oldest": "11", "newest": "14"}[age]
     assert bool(told[3]) == (source == "compiled")
     assert does_its_job(executable, tmp_path).count("is not compiled") == (source != "compiled")
 
@@ -156,12 +156,15 @@ def test_the_bill_of_materials_has_what_the_image_contains():
 
 
 @pytest.mark.parametrize("with_micromamba", [False, True])
-def test_grpcurl_is_installed_with_and_without_micromamba(with_micromamba, run, tmp_path):
+def test_grpcurl_is_installed_with_and_without_micromamba(with_micromamba, run, tmp_path, monkeypatch):
     path = conda_forge.install("micromamba", prefixes=tmp_path) / "bin" if with_micromamba else tmp_path / "nothing"
     run("env", f"PATH={path}", sys.executable, PROJECT / "images" / "conda_forge.py", tmp_path, "grpcurl")
     assert run("sh", "-c", "bin/grpcurl -version 2>&1") == "grpcurl v1.9.3\n"
     (history,) = tmp_path.glob("conda-forge/*/grpcurl*/conda-meta/history")
     assert ("micromamba create" in history.read_text()) == with_micromamba
+    monkeypatch.setenv("PATH", str(path))
+    with pytest.raises(conda_forge.NotInstalled, match=r"does not exist|No candidates were found"):
+        conda_forge.install("grpcurl=0.0.0", prefixes=tmp_path)
 
 
 @pytest.fixture(scope="module")
