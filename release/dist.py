@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import argparse
 import hashlib
+import json
 import os
 import shutil
 import subprocess
@@ -83,6 +84,20 @@ def bill_of_materials(name: str) -> None:
             *("--source-name", build.NAME, "--source-version", build.version(), "--output", f"cyclonedx-json={target}"),
             environment={"SYFT_CHECK_FOR_APP_UPDATE": "false", "SYFT_FILE_METADATA_SELECTION": "none"},
         )
+    # syft does not recognise grpcurl, because conda-forge's build has no list of its Go modules that Go could read.
+    prefix = conda_forge.install(conda_forge.PACKAGES["grpcurl"], build.MACHINES[build.architecture()])
+    record = json.loads(next(prefix.glob("conda-meta/grpcurl-*.json")).read_bytes())
+    document = json.loads(target.read_bytes())
+    document["components"].append(
+        {
+            "type": "application",
+            "name": record["name"],
+            "version": record["version"],
+            "licenses": [{"expression": record["license"]}],
+            "purl": "pkg:conda/{name}@{version}?build={build}&channel=conda-forge&subdir={subdir}".format_map(record),
+        }
+    )
+    target.write_text(json.dumps(document), encoding="utf-8")
 
 
 def checksums() -> None:

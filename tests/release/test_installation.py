@@ -150,9 +150,9 @@ def test_the_bill_of_materials_has_what_the_image_contains():
     components = json.loads(released("materials").read_text())["components"]
     found = {canonicalize_name(each["name"]): each.get("version") for each in components}
     wanted = {name: version for name, (version, _) in pins(PROJECT / "images" / "requirements.lock").items()}
-    wanted["elastickv"] = __version__
+    wanted |= {"elastickv": __version__, "grpcurl": "1.9.3"}
     assert {name: found.get(name) for name in wanted} == wanted
-    assert {"libc6", "redis-tools", "github-com/fullstorydev/grpcurl"} <= found.keys()
+    assert {"libc6", "redis-tools"} <= found.keys()
 
 
 @pytest.mark.parametrize("with_micromamba", [False, True])
