@@ -36,6 +36,7 @@ from elastickv.dynamodb_api.server import DynamoServer
 from elastickv.errors import KvError
 from elastickv.grpc_api.access import RAW
 from elastickv.grpc_api.server import GrpcServer
+from elastickv.kv.events import EVENTS_KEY, EventLog
 from elastickv.kv.keyspace import BACKUP_KEY, read_u64
 from elastickv.kv.reports import REPORTS_KEY
 from elastickv.network import descriptors
@@ -143,6 +144,7 @@ class Node:
         self.metrics = Metrics(raft.id, str(settings.grpc.address))
         self._backup_ms = 0
         self.store.observe(BACKUP_KEY, self._note_backup)
+        self.store.observe(EVENTS_KEY, EventLog().use)
         self._register_metrics()
         self.recorder = Recorder(self.control, self._loads())
         self.node_figures = NodeFigures(self.recorder, self.redis.state, self._console_facts)
@@ -249,7 +251,12 @@ class Node:
     def _facts(self) -> dict[str, str]:
         """Facts that `elastickv status` and the consoles of all nodes use."""
         expires = self.tls.expires if self.tls is not None else 0
-        return {"certificate_expires": str(expires), "backup_verified": str(self._backup_ms / 1000)}
+        archived_ms = self.replica.archives.restorable_ms
+        return {
+            "certificate_expires": str(expires),
+            "backup_verified": str(self._backup_ms / 1000),
+            "archive_restorable": "" if archived_ms is None else str(archived_ms / 1000),
+        }
 
     async def _figures(self, request: ObserveRequest) -> bytes:
         """Answer the console of another node. The gRPC server is created before the Redis server."""
@@ -342,6 +349,7 @@ class Node:
         metrics.register_value(m.CLOCK_DIFFERENCE, lambda: group.replica.clock.difference)
         metrics.register_source(self._round_trips)
         metrics.register_source(self._disk_space)
+        metrics.register_source(self._archive)
         metrics.register_source(self._redis_errors)
 
     def _disk_space(self) -> Iterator[m.Point]:
@@ -349,6 +357,10 @@ class Node:
         if space is not None:
             yield m.STORAGE_FREE_BYTES(space[0], 1)
             yield m.STORAGE_DISK_BYTES(space[1], 1)
+
+    def _archive(self) -> Iterator[m.Point]:
+        if (unix_ms := self.replica.archives.restorable_ms) is not None:
+            yield m.ARCHIVE_RESTORABLE(unix_ms / 1000)
 
     def _redis_errors(self) -> Iterator[m.Point]:
         for error, count in self.redis.state.stats.errors.items():

@@ -13,11 +13,12 @@ from typing import BinaryIO
 
 
 @contextmanager
-def writing(path: Path, mode: int = 0o600) -> Iterator[BinaryIO]:
+def writing(path: Path, mode: int = 0o600, *, sync: bool = True) -> Iterator[BinaryIO]:
     """Open a new file, which is synced and replaces `path` when the block ends without an error.
 
     Until then it is `<name>.<random>.draft`. Drafts of processes that were killed are deleted. A symbolic link stays,
-    and its target is replaced. A device or a pipe is written directly.
+    and its target is replaced. A device or a pipe is written directly. Without `sync`, the file is only whole for
+    other processes, and perhaps not after a power failure.
     """
     if path.exists() and not path.is_file():
         with path.open("wb") as stream:
@@ -30,12 +31,14 @@ def writing(path: Path, mode: int = 0o600) -> Iterator[BinaryIO]:
         with file:
             yield file
             file.flush()
-            os.fsync(file.fileno())
+            if sync:
+                os.fsync(file.fileno())
             draft.replace(path)
     except BaseException:
         draft.unlink(missing_ok=True)
         raise
-    sync_path(path.parent)
+    if sync:
+        sync_path(path.parent)
 
 
 def sync_path(path: Path) -> None:

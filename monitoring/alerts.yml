@@ -136,6 +136,14 @@ groups:
           summary: "The certificate of {{ $labels.node_id }} expires in less than 14 days"
           runbook: docs/runbooks.md#elastickvcertificateexpires
 
+      - alert: ElastickvArchiveIsBehind
+        expr: time() - max by (cluster) (elastickv_archive_restorable_timestamp_seconds) > 120
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: The archive cannot restore the last two minutes
+          runbook: docs/runbooks.md#elastickvarchiveisbehind
+
       - alert: ElastickvNoVerifiedBackup
         expr: time() - max by (cluster) (elastickv_backup_verified_timestamp_seconds) > 2 * 24 * 3600
         for: 1h

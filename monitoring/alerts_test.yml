@@ -189,6 +189,24 @@ tests:
               summary: The disk of n1 is almost full, or will be within a day
               runbook: docs/runbooks.md#elastickvdiskalmostfull
 
+  - name: The archive stops for five minutes
+    interval: 1m
+    input_series:
+      - {series: 'elastickv_archive_restorable_timestamp_seconds{instance="a"}', values: 0+60x5 300x4 660+60x5}
+      - {series: 'elastickv_archive_restorable_timestamp_seconds{instance="lags"}', values: 0x16}
+    alert_rule_test:
+      - alertname: ElastickvArchiveIsBehind
+        eval_time: 7m
+      - alertname: ElastickvArchiveIsBehind
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: The archive cannot restore the last two minutes
+              runbook: docs/runbooks.md#elastickvarchiveisbehind
+      - alertname: ElastickvArchiveIsBehind
+        eval_time: 12m
+
   - name: The newest verified backup is too old
     interval: 1m
     # The time begins at zero, so these backups are from the day before yesterday.

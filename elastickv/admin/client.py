@@ -78,6 +78,8 @@ class Report(TypedDict, total=False):
     disk_free_bytes: int
     certificate_expires: float | None
     """Unix time; 0 without TLS, None when it is unknown."""
+    archive_restorable: float | None
+    """The newest time that the archive can restore, in Unix time; 0 when there is none, None without an archive."""
     backup_verified: float | None
     """When the newest verified backup was made, in Unix time; 0 when there is none, None when it is unknown."""
     redis_address: str
@@ -215,6 +217,7 @@ def report_of(
         "disk_bytes": int(stats.get("disk_bytes", "0")),
         "disk_free_bytes": int(stats.get("disk_free_bytes", "0")),
         "certificate_expires": _number(stats.get("certificate_expires", "")),
+        "archive_restorable": _number(stats.get("archive_restorable", "")),
         "backup_verified": _number(stats.get("backup_verified", "")),
         "redis_address": stats["redis_address"],
         "dynamo_address": stats["dynamo_address"],

@@ -21,6 +21,8 @@ CERTIFICATE_SECONDS: Final = 14 * 86400
 """Warn when a certificate is valid for less than this. The playbook renews it from 45 days on."""
 BACKUP_SECONDS: Final = 2 * 86400
 """Warn when the newest verified backup is older than this. The playbook verifies one every night."""
+ARCHIVE_SECONDS: Final = 120
+"""Warn when the archive is older than this. NFS needs 90 seconds to release the lock of a dead machine."""
 FREE_DISK: Final = 0.1
 """Warn when a smaller part of the disk is free."""
 NEW_ENTRIES: Final = 10_000
@@ -168,7 +170,7 @@ def notices(reports: Sequence[Report], problems: Sequence[str], now: float) -> l
     upgrade = upgrade_of(reports)
     if upgrade:
         found.append(Notice(WARNING, upgrade, command="" if "cannot" in upgrade else "elastickv finalize"))
-    return found + _backup(answers, now)
+    return found + _archive(answers, now) + _backup(answers, now)
 
 
 def _space(answers: Sequence[Report]) -> list[Notice]:
@@ -193,6 +195,32 @@ def _certificates(answers: Sequence[Report], now: float) -> list[Notice]:
             text = f"the certificate of {report['id']} " + (f"expires in {left}" if expires > now else "has expired")
             found.append(Notice(WARNING, text, command=f"{PLAYBOOK}certificates.yml"))
     return found
+
+
+def archived_until(reports: Sequence[Report]) -> float | None:
+    """Return the newest time that the archive can restore, according to the node that has applied the most."""
+    newest = max(reports, key=lambda report: report.get("applied_index") or 0, default=None)
+    return newest.get("archive_restorable") if newest is not None else None
+
+
+def age_text(seconds: float) -> str:
+    units = ((2 * 86400, 86400, "days"), (7200, 3600, "hours"), (120, 60, "minutes"))
+    return next(
+        (f"{seconds // size:.0f} {unit}" for least, size, unit in units if seconds >= least), f"{max(seconds, 0):.0f} s"
+    )
+
+
+def _archive(answers: Sequence[Report], now: float) -> list[Notice]:
+    until = archived_until(answers)
+    if until is None or now - until < ARCHIVE_SECONDS:
+        return []
+    text = (
+        f"the archive cannot restore the last {age_text(now - until)}"
+        if until
+        else "the archive cannot restore anything before its first backup is complete"
+    )
+    remedy = "Its log says why. If the cluster is no longer meant to have an archive, run `elastickv archive --forget`."
+    return [Notice(WARNING, text, remedy, "docker logs --tail 20 elastickv-archive")]
 
 
 def _backup(answers: Sequence[Report], now: float) -> list[Notice]:

@@ -14,6 +14,7 @@ from elastickv.storage.backup_file import BackupReader
 
 if TYPE_CHECKING:
     from _typeshed import WriteableBuffer
+    from google.protobuf.message import Message
 
     from elastickv.admin.client import Report
 
@@ -44,11 +45,19 @@ def receive(addresses: Sequence[str], target: BinaryIO, *, timeout: float, secre
 
 def record(addresses: Sequence[str], unix_ms: int, secret: str) -> None:
     """Record in the cluster that a backup of this time was verified. Raises AdminError."""
+    try:
+        call_leader(addresses, pb.RecordBackupRequest(unix_ms=unix_ms), pb.RecordBackupResponse, secret)
+    except AdminError as error:
+        raise AdminError(f"the backup is verified, but this cannot be recorded: {error}") from None
+
+
+def call_leader(addresses: Sequence[str], request: Message, answer: type[Message], secret: str) -> None:
+    """Raises AdminError."""
     leader = leader_of(ask_members(addresses, STATUS_SECONDS))
     if leader is None:
-        raise AdminError("the backup is verified, but this cannot be recorded, because there is no leader")
+        raise AdminError("there is no leader")
     with AdminClient(leader["address"], STATUS_SECONDS, secret) as client:
-        client.call(pb.RecordBackupRequest(unix_ms=unix_ms), pb.RecordBackupResponse)
+        client.call(request, answer)
 
 
 def candidates(reports: Sequence[Report]) -> list[Report]:

@@ -6,15 +6,16 @@ Exit codes: 0 success, 1 failure, 2 usage error. A failed command leaves no inco
 from __future__ import annotations
 
 import json
+import re
 import signal
 import sys
 import tempfile
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import asdict, dataclass
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, BinaryIO
+from typing import Any, BinaryIO
 
 from elastickv.admin.command import (
     FAILED,
@@ -40,10 +41,6 @@ from elastickv.config import (
 )
 from elastickv.config.kinds import OPTIONAL_PATH, OPTIONAL_TIME, PATH
 from elastickv.files import writing
-
-if TYPE_CHECKING:
-    from elastickv.raft.types import Entry
-    from elastickv.storage.backup_file import BackupReader
 
 # ---- backup ---------------------------------------------------------------------------------------------------------
 
@@ -118,6 +115,9 @@ class ArchiveSettings(SecretSettings):
 
     every: float = flag("every", duration(least=1), "24h", "time between two complete backups")
     keep: float = flag("keep", duration(least=1), "168h", "how far back the cluster can be restored to any second")
+    forget: bool = flag(
+        "forget", BOOLEAN, "false", "instead, tell the cluster that it has no archive any more; needs no DIRECTORY"
+    )
 
 
 ARCHIVE_USAGE = """Usage: elastickv archive DIRECTORY [flags]
@@ -127,25 +127,37 @@ second. `elastickv restore DIRECTORY --until TIME` restores the data of any seco
 together with the nodes. If nodes fail, it uses others, and after a restart it goes on where it was. If several
 machines run it with the same directory, one of them archives, and another one continues when that one fails.
 
+The cluster keeps the log entries that the archive still needs, and warns when the archive is behind.
+
 """
 
 
 def archive(arguments: Sequence[str], environment: Mapping[str, str], show: Show) -> int:
     flags = flags_of(ArchiveSettings)
-    line = read_command_line(arguments, flags, ("DIRECTORY",))
+    forget = any(re.fullmatch("--?forget(=.*)?", word) for word in arguments)
+    line = read_command_line(arguments, flags, () if forget else ("DIRECTORY",))
     if line.wanted:
         show(ARCHIVE_USAGE + flag_lines(flags))
         return OK
     settings = settings_of(ArchiveSettings, line.texts, environment)
-    use_credentials(settings, "raftDataDir" in line.texts)  # reports wrong flags at once
+    secret = use_credentials(settings, "raftDataDir" in line.texts)  # reports wrong flags at once
+    if forget and not settings.forget:
+        raise UsageError("DIRECTORY is needed without --forget")
 
     def run() -> None:
-        from elastickv.backups.archive import Schedule, follow
+        from elastickv.backups.archiver import Archiver
+        from elastickv.backups.client import call_leader
+        from elastickv.backups.follower import Schedule
         from elastickv.observability.logs import Logging
+        from elastickv.pb import raftadmin_pb2 as pb
 
+        if settings.forget:
+            call_leader(settings.address_texts, pb.RecordArchiveRequest(forget=True), pb.RecordArchiveResponse, secret)
+            show("the cluster has no archive now, unless `elastickv archive` still runs somewhere")
+            return
         with Logging("auto", "info"), suppress(KeyboardInterrupt):
-            schedule = Schedule(settings.every, settings.keep)
-            follow(Path(line.operands[0]), settings.address_texts, schedule, lambda: use_credentials(settings, False))
+            schedule, directory = Schedule(settings.every, settings.keep), Path(line.operands[0])
+            Archiver(directory, settings.address_texts, schedule, lambda: use_credentials(settings, False)).run()
 
     return _run(run)
 
@@ -179,7 +191,11 @@ class RestoreSettings(RecoverSettings):
         "until",
         OPTIONAL_TIME,
         "",
-        "restore the data of this time, such as 2026-12-17 14:05:00 (UTC); FILE must be an archive",
+        "restore the data of this time, such as 2026-12-17 14:05:00 (UTC), 2026-12-17 15:05 +01:00 or 10 minutes ago; "
+        "FILE must be an archive",
+    )
+    only_list: bool = flag(
+        "list", BOOLEAN, "false", "restore nothing: show the times that FILE has, and requests such as FLUSHALL"
     )
 
 
@@ -188,6 +204,7 @@ Usage: elastickv restore FILE [flags]
 
 Creates a data directory from a backup, or from standard input if FILE is "-". FILE can also be a directory that
 `elastickv archive` has written. Then --until restores the data of any time, otherwise the newest.
+--list shows which times it has, and when FLUSHALL, FLUSHDB, SWAPDB and DeleteTable were executed.
 
 The data directory must be empty. Afterwards, start the node with the same flags: it is the only member of a new
 cluster. Add the other nodes with empty data directories (elastickv member add). Members of the old cluster cannot join.
@@ -203,50 +220,24 @@ def restore(arguments: Sequence[str], environment: Mapping[str, str], show: Show
         return OK
     settings = settings_of(RestoreSettings, line.texts, environment)
     file = line.operands[0]
+    if "until" in line.texts and settings.until is None:
+        raise UsageError("--until is empty; to restore the newest data, omit it")
+    if (settings.until or settings.only_list) and not Path(file).is_dir():
+        wanted = "--list" if settings.only_list else "--until"
+        raise UsageError(f"{wanted} needs a directory that `elastickv archive` has written, and {file} is not one")
 
     def run() -> None:
-        from elastickv.backups import directories
+        from elastickv.backups import restoring
 
-        with _source(file, settings.until) as (reader, later, until_ms, newest_timestamp):
-            made = directories.restore(
-                reader,
-                settings.data_dir,
-                settings.node_id,
-                str(settings.address),
-                later=later,
-                until_ms=until_ms,
-                newest_timestamp=newest_timestamp,
+        if settings.only_list:
+            facts, text = restoring.overview(Path(file))
+        else:
+            facts, text = restoring.restore(
+                file, settings.until, settings.data_dir, settings.node_id, str(settings.address)
             )
-        assert reader.end is not None
-        facts = {**asdict(made), **asdict(reader.end)}
-        at = datetime.fromtimestamp(reader.header.unix_ms / 1000, UTC).isoformat(timespec="seconds")
-        text = (
-            f"the backup of cluster {reader.header.cluster_id} was made at {at}\n"
-            f"{settings.data_dir} has the data after log entry {made.last_index}; node {made.node_id} begins cluster "
-            f"{made.cluster_id}"
-        )
         _show_result(facts, text, settings.as_json, show)
 
     return _run(run)
-
-
-@contextmanager
-def _source(file: str, until: datetime | None) -> Iterator[tuple[BackupReader, Iterable[Sequence[Entry]], int, int]]:
-    """Open a backup or an archive. Return also the log entries after the backup, the time in milliseconds, and the
-    newest timestamp of what comes after that time."""
-    from elastickv.backups.archive import find
-    from elastickv.storage.backup_file import BackupReader
-
-    path, archive = Path(file), None
-    until_ms = int(until.timestamp() * 1000) if until else 0
-    if path.is_dir():
-        path, archive = find(path, until_ms)
-    elif until_ms:
-        raise UsageError(f"--until needs a directory that `elastickv archive` has written, and {file} is not one")
-    with sys.stdin.buffer if file == "-" else path.open("rb") as source:
-        reader = BackupReader(source, "the backup" if file == "-" else str(path))
-        later = archive.entries_after(reader.header.index) if archive else ()
-        yield reader, later, until_ms, archive.newest_timestamp() if archive and until_ms else 0
 
 
 # ---- verify ---------------------------------------------------------------------------------------------------------
@@ -287,15 +278,18 @@ def verify(arguments: Sequence[str], environment: Mapping[str, str], show: Show)
 
     def run() -> None:
         from elastickv.backups.client import record
-        from elastickv.backups.verify import verify
+        from elastickv.backups.restore_points import Source
+        from elastickv.backups.restoring import with_source
+        from elastickv.backups.verify import Verified, verify
 
-        with (
-            tempfile.TemporaryDirectory(prefix="elastickv-verify-", dir=settings.scratch) as scratch,
-            _source(line.operands[0], None) as (reader, later, _, _),
-        ):
-            found = verify(reader, Path(scratch), later)
-            if "address" in line.texts:
-                record(settings.address_texts, reader.header.unix_ms, secret)
+        def attempt(source: Source) -> tuple[Source, Verified]:
+            with tempfile.TemporaryDirectory(prefix="elastickv-verify-", dir=settings.scratch) as scratch:
+                return source, verify(source.reader, Path(scratch), source.later or ())
+
+        source, found = with_source(line.operands[0], None, attempt)
+        reader = source.reader
+        if "address" in line.texts:
+            record(settings.address_texts, reader.header.unix_ms, secret)
         read = ", ".join(f"{count} of type {kind}" for kind, count in found.redis_keys.items()) or "none"
         text = f"the backup can be used; keys that were read: {read}; DynamoDB tables: {found.dynamodb_tables}"
         _show_result({**asdict(reader.header), **asdict(found)}, text, settings.as_json, show)

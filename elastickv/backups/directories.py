@@ -19,9 +19,7 @@ from typing import Final
 import orjson
 
 from elastickv.formats import SUPPORTED, newer
-from elastickv.kv.effects import decode
-from elastickv.kv.hybrid_clock import milliseconds
-from elastickv.kv.keyspace import read_u64, u64
+from elastickv.kv.keyspace import expiry_key, read_u64, u64
 from elastickv.kv.layers import Layer, Puts
 from elastickv.kv.state_machine import TIMESTAMP_KEY, merge_entries
 from elastickv.raft.confchange import changed, from_conf_state, to_conf_state
@@ -70,12 +68,11 @@ def restore(
     address: str,
     *,
     later: Iterable[Sequence[Entry]] = (),
-    until_ms: int = 0,
     newest_timestamp: int = 0,
 ) -> Contents:
     """Create a data directory for the first node of a new cluster.
 
-    It contains the backup and the changes of the `later` log entries, up to this time. The clock continues after
+    It contains the backup and the changes of the `later` log entries. The clock continues after
     `newest_timestamp`, which the old cluster may have issued later. Raises DataDirectoryError when `path` contains
     data, Corruption, and KvError(DISK_FULL). Then `path` has no data.
     """
@@ -97,7 +94,7 @@ def restore(
                 for puts in _batches(reader.pairs()):
                     engine.write(WriteBatch(Applied(), puts))
                 mark = Applied(header.index, header.term, ConfState(format_version=header.format_version))
-                for entries in _collected(_before(until_ms, later)):
+                for entries in _collected(later):
                     mark = _apply(engine, mark, entries)
                 engine.refresh()
                 if newest_timestamp > read_u64(engine.get(TIMESTAMP_KEY) or u64(0)):
@@ -114,6 +111,12 @@ def restore(
         for one in drafts:
             remove_tree(one)
     return inspect(path)
+
+
+def count_expired(path: Path, since_ms: int, now_ms: int) -> int:
+    """Return how many Redis keys in a data directory have their deadline between these times."""
+    with closing(LmdbEngine(path / "state")) as engine:
+        return sum(1 for _ in engine.scan(expiry_key(since_ms, b""), expiry_key(now_ms, b"")))
 
 
 def _batches(pairs: Iterable[tuple[bytes, bytes]]) -> Iterator[Puts]:
@@ -269,14 +272,3 @@ def _collected(parts: Iterable[Sequence[Entry]]) -> Iterator[Sequence[Entry]]:
             together, size = [], 0
     if together:
         yield together
-
-
-def _before(until_ms: int, parts: Iterable[Sequence[Entry]]) -> Iterator[Sequence[Entry]]:
-    """Yield the entries up to this time, or all of them if it is 0."""
-    for entries in parts:
-        for number, entry in enumerate(entries if until_ms else ()):
-            if entry.kind is EntryKind.NORMAL and milliseconds(decode(entry.data).timestamp) > until_ms:
-                if number:
-                    yield entries[:number]
-                return
-        yield entries

@@ -22,15 +22,19 @@ import xxhash
 
 from elastickv.backups.directories import restore
 from elastickv.config.flags import ENVIRONMENT_PREFIX
+from elastickv.kv import access_keys
+from elastickv.kv.keyspace import USERS_KEY
 from elastickv.kv.signature import sign
 from elastickv.raft.types import Entry
 from elastickv.storage.backup_file import BackupReader, encode_pair
 from elastickv.storage.codec import Corruption
+from elastickv.storage.engine import WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
 
 _START_SECONDS: Final = 120.0
 _KEYS_OF_EACH_TYPE: Final = 3
 _KEYS_TO_SEARCH: Final = 100_000
+_MOST_DATABASES: Final = 1 << 14
 _ID: Final = "verify"
 
 _READS: Final[dict[bytes, tuple[bytes | int, ...]]] = {
@@ -55,13 +59,14 @@ class Verified:
     """How many tables were read."""
 
 
-def verify(reader: BackupReader, scratch: Path, later: Iterable[Sequence[Entry]] = (), until_ms: int = 0) -> Verified:
+def verify(reader: BackupReader, scratch: Path, later: Iterable[Sequence[Entry]] = ()) -> Verified:
     """Raises Corruption, KvError and OSError when the backup cannot be used. `scratch` must be empty."""
     raft, redis_port, dynamo_port = _free_ports(3)
-    restore(reader, scratch, _ID, f"127.0.0.1:{raft}", later=later, until_ms=until_ms)
+    restore(reader, scratch, _ID, f"127.0.0.1:{raft}", later=later)
     assert reader.end is not None
     if not later and _digest(scratch) != reader.end.digest:
         raise Corruption("the restored data differs from the backup")
+    _remove_credentials(scratch)
     password = secrets.token_hex(16)
     password_file, key_file = scratch / "password", scratch / "access-key"
     password_file.write_text(password)
@@ -75,13 +80,25 @@ def verify(reader: BackupReader, scratch: Path, later: Iterable[Sequence[Entry]]
         "redisRequirePassFile": password_file,
         "dynamoCredentialsFile": key_file,
         "metricsAddress": "",
+        "redisDatabases": _MOST_DATABASES,
+        "logLevel": "error",
     }
     with (
         _running([f"--{name}={value}" for name, value in flags.items()]) as process,
         closing(redis.Redis("127.0.0.1", redis_port, password=password, socket_timeout=60)) as client,
     ):
         _wait_until_it_answers(client, process)
-        return Verified(reader.end.keys, reader.end.digest, _read_redis(client), _read_dynamodb(dynamo_port, password))
+        try:
+            keys, tables = _read_redis(client), _read_dynamodb(dynamo_port, password)
+        except (redis.RedisError, http.client.HTTPException) as error:
+            raise Corruption(f"the restored data cannot be read: {error}") from error
+        return Verified(reader.end.keys, reader.end.digest, keys, tables)
+
+
+def _remove_credentials(path: Path) -> None:
+    """Remove the users and access keys from the restored copy, so that the node has only those of its flags."""
+    with closing(LmdbEngine(path / "state")) as engine:
+        engine.write(WriteBatch(engine.applied(), {USERS_KEY: None, access_keys.RECORD: None}))
 
 
 def _free_ports(count: int) -> list[int]:
@@ -126,9 +143,9 @@ def _wait_until_it_answers(client: redis.Redis, process: subprocess.Popen[bytes]
 
 
 def _read_redis(client: redis.Redis) -> dict[str, int]:
-    """Read some keys of each type in database 0."""
+    """Read some keys of each type, in any database."""
     found: Counter[str] = Counter()
-    for number, key in enumerate(client.scan_iter(count=1000)):
+    for number, key in enumerate(_keys(client)):
         kind = client.type(key)
         if kind in _READS and found[kind.decode()] < _KEYS_OF_EACH_TYPE:
             command, *arguments = _READS[kind]
@@ -137,6 +154,12 @@ def _read_redis(client: redis.Redis) -> dict[str, int]:
         if number > _KEYS_TO_SEARCH:
             break
     return dict(found)
+
+
+def _keys(client: redis.Redis) -> Iterator[bytes]:
+    for name in client.info("keyspace"):
+        client.select(int(name.removeprefix("db")))
+        yield from client.scan_iter(count=1000)
 
 
 def _read_dynamodb(port: int, secret: str) -> int:
@@ -158,7 +181,15 @@ def _read_dynamodb(port: int, secret: str) -> int:
                 raise Corruption(f"{operation} failed with the restored data: {answer}")
             return answer
 
-        tables = ask("ListTables", {})["TableNames"]
-        for table in tables:
-            ask("Scan", {"TableName": table, "Limit": 1})
-        return len(tables)
+        count = 0
+        request: dict[str, Any] = {}
+        while True:
+            page = ask("ListTables", request)
+            for table in page["TableNames"]:
+                # A table that is being restored has no items yet.
+                if ask("DescribeTable", {"TableName": table})["Table"]["TableStatus"] != "CREATING":
+                    ask("Scan", {"TableName": table, "Limit": 1})
+                    count += 1
+            if "LastEvaluatedTableName" not in page:
+                return count
+            request = {"ExclusiveStartTableName": page["LastEvaluatedTableName"]}

@@ -11,7 +11,7 @@ import ipaddress
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from enum import Enum, auto
 from pathlib import Path
 from types import MappingProxyType
@@ -132,14 +132,33 @@ def optional(kind: Kind[T]) -> Kind[T | None]:
     return Kind(kind.placeholder, lambda text: kind.parse(text) if text else None, kind.shape)
 
 
+_TIME = re.compile(
+    r"""(?P<date> \d{4} ([-/]?) \d\d \2 \d\d )
+        (?: (?: T | ,?\ + )
+            (?P<time> \d?\d:\d\d (?: :\d\d (?:[.,]\d+)? )? | \d{4} (?: \d\d (?:[.,]\d+)? )? | \d\d (?=Z?$) )
+            (?: \ * (?:Z|UTC|GMT) )?
+            (?: \ * (?P<zone> [+-]\d\d (?: :?\d\d )? ) (?: \ + [A-Z]{2,5} )? )?
+        )?""",
+    re.ASCII | re.IGNORECASE | re.VERBOSE,
+)
+_AGO = re.compile(r"([0-9]{1,9}) *(s|sec|second|m|min|minute|h|hour|d|day)s? +ago", re.IGNORECASE)
+_SECONDS = {"s": 1, "m": 60, "h": 3600, "d": 86400}
+
+
 def _time(text: str) -> datetime | None:
+    """Without a zone, the time is UTC. Abbreviations of other zones are refused, because they are ambiguous."""
     if not text:
         return None
-    try:
-        time = datetime.fromisoformat(text)
-    except ValueError:
-        raise ValueError("a time such as 2026-12-17 14:05:00 is expected") from None
-    return time if time.tzinfo else time.replace(tzinfo=UTC)
+    text = text.strip()
+    if found := _AGO.fullmatch(text):
+        return datetime.now(UTC) - timedelta(seconds=min(int(found[1]) * _SECONDS[found[2][0].lower()], 10**10))
+    if found := re.fullmatch(r"@?([0-9]{10}(?:\.[0-9]+)?)|([0-9]{13})", text):
+        return datetime.fromtimestamp(float(found[1] or int(found[2]) / 1000), UTC)
+    found = _TIME.fullmatch(text)
+    if found is None:
+        raise ValueError("a time such as 2026-12-17 14:05:00 (UTC), 2026-12-17 15:05 +01:00 or 10 min ago is expected")
+    clock = re.sub("^(?=[0-9]:)", "0", found["time"] or "00:00")
+    return datetime.fromisoformat(f"{found['date'].replace('/', '-')}T{clock}{found['zone'] or 'Z'}")
 
 
 OPTIONAL_TIME = Kind("time", _time)

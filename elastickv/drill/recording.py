@@ -102,8 +102,8 @@ def save_run(directory: Path, run: Run) -> None:
 
 
 def replace_file(path: Path, text: str) -> None:
-    """Replace the file atomically, so that a reader never sees a part of it."""
-    with writing(path, 0o666) as file:
+    """Replace the file atomically, so that a reader never sees a part of it. A sync would delay the clients."""
+    with writing(path, 0o666, sync=False) as file:
         file.write(text.encode())
 
 

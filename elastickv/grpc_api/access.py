@@ -42,7 +42,7 @@ from elastickv.observability import audit
 _RAFT_ADMIN: Final = (
     "AddNonvoter", "AddVoter", "DemoteVoter", "RemoveServer", "LeadershipTransfer", "LeadershipTransferToServer",
     "AddLearner", "PromoteLearner", "TransferLeadership", "FinalizeUpgrade", "Digest", "Backup",
-    "Entries", "RecordBackup", "Snapshot", "Shutdown", "SetAccessKey", "DeleteAccessKey",
+    "Entries", "RecordBackup", "RecordArchive", "Snapshot", "Shutdown", "SetAccessKey", "DeleteAccessKey",
 )  # fmt: skip
 ADMINISTRATION: Final = frozenset(f"/RaftAdmin/{name}" for name in _RAFT_ADMIN)
 _OF_ACCESS_KEYS: Final = frozenset(
@@ -151,7 +151,9 @@ class Access:
 
     def record(self, path: str, request: Message, context: Context, outcome: str = "") -> None:
         """Write administration to the audit log, without secrets."""
-        if path in ADMINISTRATION and not getattr(request, "dry_run", False):
+        # An archive reports its progress every few seconds.
+        routine = getattr(request, "dry_run", False) or not getattr(request, "forget", True)
+        if path in ADMINISTRATION and not routine:
             details = MessageToDict(request, preserving_proto_field_name=True)
             for field in request.DESCRIPTOR.fields:
                 if field.name in details and field.GetOptions().debug_redact:

@@ -20,7 +20,6 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import time
 from collections.abc import AsyncGenerator, Awaitable, Callable
 from contextlib import aclosing
 from dataclasses import dataclass
@@ -35,7 +34,7 @@ from elastickv.grpc_api.errors import Context, describe
 from elastickv.grpc_api.forwarding import Forwarder, Method
 from elastickv.grpc_api.futures import Futures, Operation, UnknownToken
 from elastickv.grpc_api.stats import peers, stats
-from elastickv.kv import access_keys
+from elastickv.kv import access_keys, archives
 from elastickv.kv.access_keys import AccessKey
 from elastickv.kv.forwarding import execute_at_leader
 from elastickv.kv.keyspace import BACKUP_KEY, read_u64, u64
@@ -130,6 +129,7 @@ class RaftAdmin:
             "Backup": self.backup,
             "Entries": self.entries,
             "RecordBackup": self.record_backup,
+            "RecordArchive": self.record_archive,
             "SetAccessKey": self.set_access_key,
             "DeleteAccessKey": self.delete_access_key,
             "ListAccessKeys": self.list_access_keys,
@@ -372,7 +372,7 @@ class RaftAdmin:
     async def entries(self, request: pb.EntriesRequest, _: Context) -> AsyncGenerator[pb.EntriesResponse, None]:
         after = request.after
         while not self._stopping:
-            unix_ms = time.time_ns() // 10**6
+            unix_ms = self._control.wall_ms()
             # So a node without a quorum does not report that everything was sent.
             await self._store.read_barrier()
             data, after = await self._control.entries(after)
@@ -389,6 +389,16 @@ class RaftAdmin:
 
         await self._store.execute(newer, timeout=self._timeout(context))
         return pb.RecordBackupResponse()
+
+    async def record_archive(self, request: pb.RecordArchiveRequest, context: Context) -> pb.RecordArchiveResponse:
+        def note(view: View) -> None:
+            report = archives.Report(request.cluster_id, request.unix_ms, request.needs_from, view.now_ms)
+            archives.note(view, request.id, report)
+
+        if not request.forget and not (0 < len(request.id) <= 64 and len(request.cluster_id) <= 64):
+            raise KvError(Fault.BAD_REQUEST, "the IDs of the archive and the cluster have 1 to 64 characters")
+        await self._store.execute(archives.forget if request.forget else note, timeout=self._timeout(context))
+        return pb.RecordArchiveResponse()
 
     async def set_access_key(self, request: pb.SetAccessKeyRequest, context: Context) -> pb.AccessKeyChange:
         change = partial(

@@ -29,6 +29,9 @@ DYNAMO: Final = b"D"
 BACKUP_KEY: Final = META + b"backup"
 """When the newest verified backup was made, in milliseconds since 1970."""
 
+USERS_KEY: Final = META + b"redis-users"
+"""The Redis users (`redis_api.acl.users`)."""
+
 MAX_ENGINE_KEY: Final = 511
 """LMDB stores no longer keys."""
 

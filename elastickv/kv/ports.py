@@ -274,10 +274,14 @@ class ClusterControl(Protocol):
         COMPACTED or OVERLOAD when the backup must be repeated."""
         ...
 
+    def wall_ms(self) -> int:
+        """Return the cluster's time, which the timestamps of log entries have, too."""
+        ...
+
     async def entries(self, after: int) -> tuple[bytes, int]:
         """Return some log entries (see `storage.log_archive`) that this node has applied after an index, and the index
         from which to go on; nothing when there are no newer ones. When the wanted entries have been truncated, return a
-        record without entries for the last applied one. Works on every node."""
+        record without entries for a later one. Works on every node."""
         ...
 
     async def snapshot(self, *, timeout: float | None = None) -> int:

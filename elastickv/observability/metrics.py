@@ -311,6 +311,11 @@ STORAGE_FREE_BYTES = _gauge(
 STORAGE_DISK_BYTES = _gauge(
     "elastickv_storage_disk_bytes", "Size of the fullest file system of the data directory.", "group"
 )
+ARCHIVE_RESTORABLE = _gauge(
+    "elastickv_archive_restorable_timestamp_seconds",
+    "The newest time that the archive can restore, as it reports every 10 seconds; 0 until its first backup is "
+    "complete. Absent when the cluster has no archive.",
+)
 BACKUP_VERIFIED = _gauge(
     "elastickv_backup_verified_timestamp_seconds",
     "When the newest backup was made that `elastickv verify` has verified; 0 when there is none.",

@@ -383,6 +383,24 @@ class RecordBackupResponse(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...
 
+class RecordArchiveRequest(_message.Message):
+    __slots__ = ("id", "cluster_id", "unix_ms", "needs_from", "forget")
+    ID_FIELD_NUMBER: _ClassVar[int]
+    CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
+    UNIX_MS_FIELD_NUMBER: _ClassVar[int]
+    NEEDS_FROM_FIELD_NUMBER: _ClassVar[int]
+    FORGET_FIELD_NUMBER: _ClassVar[int]
+    id: str
+    cluster_id: str
+    unix_ms: int
+    needs_from: int
+    forget: bool
+    def __init__(self, id: _Optional[str] = ..., cluster_id: _Optional[str] = ..., unix_ms: _Optional[int] = ..., needs_from: _Optional[int] = ..., forget: _Optional[bool] = ...) -> None: ...
+
+class RecordArchiveResponse(_message.Message):
+    __slots__ = ()
+    def __init__(self) -> None: ...
+
 class AccessKey(_message.Message):
     __slots__ = ("id", "permission", "tables", "enabled")
     ID_FIELD_NUMBER: _ClassVar[int]

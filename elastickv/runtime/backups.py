@@ -3,21 +3,32 @@
 from __future__ import annotations
 
 import asyncio
+import logging
+import threading
 from collections.abc import AsyncGenerator, Iterator
 from typing import Final
 
 import xxhash
 
 from elastickv.errors import Fault, KvError
+from elastickv.kv.hybrid_clock import milliseconds
+from elastickv.kv.keyspace import read_u64, u64
+from elastickv.kv.state_machine import TIMESTAMP_KEY
 from elastickv.raft.storage import Compacted
 from elastickv.runtime.flushing import Flushing
 from elastickv.runtime.past_state import PastState, on_disk
 from elastickv.runtime.replica import Replica
 from elastickv.storage.backup_file import End, Header, encode_end, encode_header, encode_pair
+from elastickv.storage.file_systems import read_ahead
+from elastickv.storage.lmdb_env import DATA_FILE
 from elastickv.storage.log_archive import encode_entries
 from elastickv.transport.snapshot_files import on_thread
 
+_log = logging.getLogger(__name__)
+
 PART_BYTES: Final = 1 << 20
+_READ_AHEAD_FROM_BYTES: Final = 16 << 20
+_GUARD_SECONDS: Final = 0.1
 _LOG_PART_BYTES: Final = 128 << 10
 
 
@@ -30,20 +41,43 @@ async def backup(replica: Replica, flushing: Flushing) -> AsyncGenerator[bytes, 
         cluster_id=replica.data_dir.cluster_id,
         index=machine.index,
         term=machine.term,
-        unix_ms=replica.clock.wall_ms(),
+        # The clock of a follower may be a little behind the leader's.
+        unix_ms=max(replica.clock.wall_ms(), milliseconds(read_u64(machine.applied_at(TIMESTAMP_KEY) or u64(0)))),
     )
     await on_disk(replica, header.index)
     state = PastState(replica, flushing, header.index)
+    guard = replica.loop.create_task(_end_when_space_is_needed(replica, flushing, state), name="backup guard")
     try:
+        if replica.engine.size_bytes() > _READ_AHEAD_FROM_BYTES:
+            file = replica.data_dir.state_dir / DATA_FILE
+            threading.Thread(target=read_ahead, args=(file, state.stop), name="read ahead", daemon=True).start()
         parts = _parts(header, state)
         while part := await on_thread(state.stop, next, parts, b""):
             for at in range(0, len(part), PART_BYTES):
                 yield part[at : at + PART_BYTES]
-                if flushing.disk_full:
-                    # While the backup reads the old state, its space cannot be used again.
-                    raise KvError(Fault.DISK_FULL, f"the backup was ended: {flushing.disk_full}")
+    except KvError:
+        if guard.done():
+            raise KvError(Fault.DISK_FULL, guard.result()) from None
+        raise
     finally:
+        guard.cancel()
+        state.stop.set()
         await asyncio.to_thread(state.close)
+
+
+async def _end_when_space_is_needed(replica: Replica, flushing: Flushing, state: PastState) -> str:
+    """While a backup reads an old state, the space of that state cannot be used again. So the file grows by all that
+    is written, also while the receiver takes nothing. Return why the backup was ended."""
+    size = replica.engine.size_bytes()
+    while True:
+        await asyncio.sleep(_GUARD_SECONDS)
+        if flushing.scarce and not replica.paused and replica.engine.size_bytes() > size + PART_BYTES:
+            break
+    reason = f"{replica.settings.node_id} has ended the backup, because it needs the disk space that the backup holds"
+    _log.warning("%s; is the receiver stalled?", reason)
+    state.stop.set()
+    replica.loop.run_in_executor(None, state.close)
+    return reason
 
 
 def _parts(header: Header, state: PastState) -> Iterator[bytes]:

@@ -38,6 +38,12 @@ from elastickv.storage.threads import Threads, Worker
 
 _log = logging.getLogger(__name__)
 
+ARCHIVE_SHARE = 0.1
+ARCHIVE_BYTES = 4 << 30
+ARCHIVE_ENTRIES = 1_000_000
+"""The log keeps entries for an archive while it has at most this share of its disk, size and length. A node reads the
+whole log when it starts, and needs memory for each record."""
+
 _SPACE_CHECK_SECONDS = 0.5
 _SPACE_CHECK_BYTES = 2 << 20
 """The free space is also checked after this much new data: fast writes can fill the reserve in half a second."""
@@ -112,6 +118,12 @@ class Flushing:
         self._space_checked_bytes = 0
         self._marks: deque[tuple[int, int]] = deque()
         """(applied index, size of all entries up to it), about one per megabyte, to truncate the log by size."""
+        self._too_old = 0
+        """The entries after this one have the size that is kept for slow followers."""
+
+    @property
+    def scarce(self) -> bool:
+        return self._scarce
 
     @property
     def flushes(self) -> int:
@@ -292,21 +304,38 @@ class Flushing:
         settings = replica.settings
         marks = self._marks
         # The applied entries that stay in the log for slow followers are limited in number and in size.
-        by_size = 0
         while marks and self._logged_bytes - marks[0][1] > settings.log_retain_bytes:
-            by_size = marks.popleft()[0]
+            self._too_old = marks.popleft()[0]
         kept_for_followers = 0 if self._scarce else settings.log_retain
-        index = min(
-            self.flushed_index, replica.log.needed_from(), max(by_size, replica.machine.index - kept_for_followers)
-        )
+        index = max(self._too_old, replica.machine.index - kept_for_followers)
+        index = self._spare_for_archives(min(index, self.flushed_index, replica.log.needed_from()))
         due = index - self._truncated_to >= settings.snapshot_entries
-        if due or ((by_size or self._scarce) and index > self._truncated_to):
+        if due or ((self._too_old > self._truncated_to or self._scarce) and index > self._truncated_to):
             self._truncated_to = index
             self._writer.compact(index)
 
+    def _spare_for_archives(self, index: int) -> int:
+        """Return up to which entry the log may be truncated instead of `index`, so that archives can continue.
+
+        As with a replication slot of PostgreSQL, an archive that lags too far behind loses its entries."""
+        replica, log = self._replica, self._replica.log
+        needed = [
+            one for one in replica.archives.needed(replica.data_dir.cluster_id) if log.first_index() <= one <= index
+        ]
+        if not needed:
+            return index
+        disk_bytes = replica.data_dir.space_of(replica.data_dir.log_dir)[1]
+        too_large = log.used_bytes() > min(disk_bytes * ARCHIVE_SHARE, ARCHIVE_BYTES)
+        if not (self._scarce or too_large or log.last_index() - min(needed) > ARCHIVE_ENTRIES):
+            return min(needed) - 1
+        _log.warning(
+            "the log entries from %d on are no longer kept for the archive: they need too much space", min(needed)
+        )
+        return index
+
     def truncate_to(self, index: int) -> None:
         """Truncate the log up to a snapshot that an administrator requested, but not beyond the flushed index."""
-        index = min(index, self.flushed_index)
+        index = self._spare_for_archives(min(index, self.flushed_index))
         if index >= self._truncated_to:
             self._truncated_to = index
             self._writer.compact(index)

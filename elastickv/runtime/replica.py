@@ -13,6 +13,7 @@ from math import inf
 
 from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError
+from elastickv.kv.archives import ARCHIVES_KEY, Archives
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.state_machine import StateMachine
 from elastickv.kv.view import View
@@ -60,6 +61,8 @@ class Replica:
         self.view.most_bytes = settings.max_entry_bytes
         self.view.format_version = settings.formats.oldest
         self.machine = StateMachine(self.view, applied.index, applied.term)
+        self.archives = Archives()
+        self.machine.observe(ARCHIVES_KEY, self.archives.use)
         self.node = self._new_node()
         self.replaced_at = 0
         """The index at which this node was replaced after a loss of data. From there on, its state is whole again."""

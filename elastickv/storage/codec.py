@@ -40,6 +40,10 @@ class Corruption(KvError):
         super().__init__(Fault.INTERNAL, message)
 
 
+class NewerFormat(Corruption):
+    """The data may be intact, but a newer release has written them."""
+
+
 def load_object(data: bytes, what: str, newest: int = SUPPORTED.newest) -> dict[str, Any]:
     """Parse a JSON object and check its format version. Raises Corruption."""
     try:
@@ -52,7 +56,7 @@ def load_object(data: bytes, what: str, newest: int = SUPPORTED.newest) -> dict[
     if not isinstance(version, int) or version < 1:
         raise Corruption(f"{what} is damaged: it has the format version {version!r}")
     if version > newest:
-        raise Corruption(newer(what, version, record.get("release"), newest))
+        raise NewerFormat(newer(what, version, record.get("release"), newest))
     return record
 
 

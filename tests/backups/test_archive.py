@@ -4,23 +4,28 @@ from __future__ import annotations
 
 import os
 import signal
-from collections.abc import Iterator, Sequence
-from contextlib import closing, nullcontext
+import time
+from collections.abc import Sequence
+from contextlib import closing
+from datetime import UTC, datetime
 from pathlib import Path
-from typing import Any
 
+import orjson
 import pytest
 import xxhash
 
-from elastickv.backups import archive as archive_module
-from elastickv.backups.archive import BACKUP, ENTRIES, Archive, Schedule, Status, _Follower, find
+from elastickv.backups import restore_points
+from elastickv.backups.archive import BACKUP, ENTRIES, Archive, Status
 from elastickv.backups.command import restore
+from elastickv.backups.follower import Diverged, Follower, Schedule, Truncated
+from elastickv.config import UsageError
+from elastickv.config.kinds import OPTIONAL_TIME
 from elastickv.kv.effects import encode
+from elastickv.kv.events import EVENTS_KEY, Event
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.keyspace import u64
 from elastickv.kv.layers import Layer
 from elastickv.kv.state_machine import TIMESTAMP_KEY
-from elastickv.pb import raftadmin_pb2 as pb
 from elastickv.raft.types import ConfChange, ConfChangeKind, ConfChangeStep, Entry, EntryKind
 from elastickv.storage.backup_file import End, Header, encode_end, encode_header
 from elastickv.storage.codec import Corruption, encode_conf_change
@@ -41,7 +46,7 @@ def add_backup(archive: Archive, index: int, day: int) -> Path:
 def add_entries(archive: Archive, after: int, count: int, damaged: int = 0) -> Path:
     """Write a file with two records, of which the end is missing if it is damaged."""
     path = archive.path(after, ENTRIES)
-    entries = [Entry(1, after + number, b"data") for number in range(1, count + 1)]
+    entries = [stamped(after + number, 1) for number in range(1, count + 1)]
     data = encode_entries(after, 1, entries[:1]) + encode_entries(after + 1, 1, entries[1:])
     path.write_bytes(data[: len(data) - damaged])
     return path
@@ -118,71 +123,189 @@ def test_old_files_are_deleted_when_nothing_needs_them(archive: Archive) -> None
     assert [path.exists() for path in backups] == [False, True, True, True]
 
 
-def test_the_newest_backup_before_a_time_is_found(archive: Archive, tmp_path: Path) -> None:
-    first, second = add_backup(archive, 10, 1), add_backup(archive, 20, 2)
-    archive.note(Status(index=20, unix_ms=3 * DAY_MS))
-    assert find(tmp_path, 0)[0] == second
-    assert find(archive.directory, 2 * DAY_MS - 1)[0] == first
-    with pytest.raises(Corruption, match="has no data of that time: it begins at 1970-01-02 00:00:00"):
-        find(tmp_path, DAY_MS - 1)
-    with pytest.raises(Corruption, match="has no data of that time: it ends at 1970-01-04 00:00:00"):
-        find(tmp_path, 3 * DAY_MS + 1)
+def stamped(index, day, event="", term=1):
+    changes = Layer()
+    if event:
+        changes.puts[EVENTS_KEY] = orjson.dumps([Event(0, event, "10.0.0.7:4711", "ann\x1b")._asdict()])
+    return Entry(term, index, encode(changes, earliest(int(day * DAY_MS))))
+
+
+def chosen(path, until_ms=None):
+    """Return the index of the backup, and those of the entries after it, that a restore would use."""
+
+    def read(source):
+        list(source.reader.pairs())
+        return source.reader.header.index, indexes(list(source.later))
+
+    return restore_points.use(path, until_ms, read)
+
+
+@pytest.fixture
+def two_backups(archive):
+    """Backups of the days 1 and 2, an entry at noon of both, and everything up to day 3."""
+    archive.path(10, ENTRIES).write_bytes(encode_entries(10, 1, [stamped(11, 1.5, "FLUSHALL")]))
+    archive.path(11, ENTRIES).write_bytes(encode_entries(11, 1, [stamped(12, 2.5)]))
+    archive.note(Status(index=12, unix_ms=3 * DAY_MS))
+    return add_backup(archive, 10, 1), add_backup(archive, 11, 2)
+
+
+def test_the_newest_backup_before_a_time_is_used(archive, two_backups, tmp_path):
+    assert chosen(tmp_path) == (11, [12])
+    assert chosen(archive.directory, 2 * DAY_MS - 1) == (10, [11])
+    for outside in (0, DAY_MS - 1, 3 * DAY_MS + 1):
+        with pytest.raises(Corruption, match="has no data of 1970-01-0") as error:
+            chosen(tmp_path, outside)
+        assert "1970-01-02 00:00:00.000 UTC to 1970-01-04 00:00:00.000 UTC" in str(error.value)
     (tmp_path / "d").mkdir()
     with pytest.raises(Corruption, match="contains no backup"):
-        find(tmp_path / "d", 0)
-    add_backup(Archive(tmp_path / "d"), 1, 1)
+        chosen(tmp_path / "d")
+
+
+def test_the_cluster_that_has_the_time_is_found(two_backups, tmp_path):
+    (tmp_path / "d").mkdir()
+    add_backup(Archive(tmp_path / "d"), 1, 4)
+    assert chosen(tmp_path, 2 * DAY_MS) == (11, [])
+    assert chosen(tmp_path, 4 * DAY_MS) == (1, [])
     with pytest.raises(Corruption, match="contains several clusters; choose one of"):
-        find(tmp_path, 0)
+        chosen(tmp_path)
 
 
-# -- following a cluster ----------------------------------------------------------------------------------------------
+@pytest.mark.parametrize("at", [0, -20], ids=["header", "end"])
+def test_a_damaged_backup_costs_only_the_times_that_need_it(at, two_backups, tmp_path):
+    older, newer = two_backups
+    intact = newer.read_bytes()
+    newer.write_bytes(intact[:at] + bytes(8) + intact[at + 8 :])
+    assert chosen(tmp_path) == (10, [11, 12])
+    newer.write_bytes(intact)
+    older.write_bytes(bytes(64))
+    assert chosen(tmp_path) == (11, [12])
+    assert [(span.first_ms, span.last_ms) for span in restore_points.spans(tmp_path)] == [(2 * DAY_MS, 3 * DAY_MS)]
 
 
-class Node:
-    """Stands for a node whose log begins after the entry `truncated`."""
-
-    def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        self.last = self.truncated = 0
-        self.backups = 0
-        monkeypatch.setattr(archive_module, "AdminClient", lambda *_: nullcontext(self))
-
-        def count_due(follower: _Follower) -> None:
-            self.backups += follower._next_backup == 0.0
-            follower._next_backup = 1.0
-
-        monkeypatch.setattr(_Follower, "_back_up_if_due", count_due)
-
-    def stream(self, request: Any, _: object) -> Iterator[Any]:
-        """Send what is new, and then the time."""
-        after = request.after
-        if after < self.truncated:
-            yield pb.EntriesResponse(data=encode_entries(self.last, 1, ()))
-        elif after < self.last:
-            entries = [Entry(1, index, b"data") for index in range(after + 1, self.last + 1)]
-            yield pb.EntriesResponse(data=encode_entries(after, 1, entries))
-        yield pb.EntriesResponse(unix_ms=self.last * 1000)
+def test_damaged_entries_cost_only_the_times_until_the_next_backup(archive, two_backups, tmp_path):
+    archive.path(10, ENTRIES).write_bytes(b"damaged")
+    (archive.directory / "status.json").write_text("")
+    assert chosen(tmp_path) == (11, [12])
+    assert chosen(tmp_path, DAY_MS) == (10, [])
+    with pytest.raises(Corruption, match=r"lacks the log entries 11 to 11\nThese times can be restored"):
+        chosen(tmp_path, DAY_MS + 1)
 
 
-def test_a_gap_is_recorded_and_needs_another_backup(archive: Archive, monkeypatch: pytest.MonkeyPatch) -> None:
-    node = Node(monkeypatch)
-    follower = _Follower(archive, [], Schedule(1, 1), "")
-    node.last = 3
-    follower.run("n1")
-    assert archive.status() == Status(since=0, index=3, unix_ms=3000)
-    assert node.backups == 1
-    node.last = 5
-    follower.run("n2")
-    assert archive.status() == Status(since=0, index=5, unix_ms=5000)
-    assert node.backups == 1
-    assert indexes(list(archive.entries_after(0))) == [1, 2, 3, 4, 5]
+def test_an_event_is_listed_with_the_time_that_undoes_it(two_backups, tmp_path):
+    lines = []
+    assert restore([str(tmp_path), "--list"], {}, lines.append) == 0
+    assert lines[0].splitlines() == [
+        "1970-01-02 00:00:00.000 UTC to 1970-01-04 00:00:00.000 UTC: cluster c",
+        "  1970-01-02 12:00:00.000 UTC  FLUSHALL from '10.0.0.7:4711 as ann\\x1b'",
+        "    to undo it, restore 1970-01-02 11:59:59.999 UTC",
+    ]
+    until = lines[0].rpartition("restore ")[2]
+    assert restore([str(tmp_path), "--until", until, "--raftDataDir", str(tmp_path / "n1")], {}, lines.append) == 0
+    assert lines[1].startswith(f"restored cluster c as it was at {until}; 2 later log entries are left out\n")
 
-    node.last, node.truncated = 20, 10
-    _Follower(archive, [], Schedule(1, 1), "").run("n1")  # after a restart
-    assert archive.status() == Status(since=20, index=20, unix_ms=20_000)
-    assert node.backups == 2
-    with pytest.raises(Corruption, match="lacks the log entries 6 to 20"):
-        list(archive.entries_after(0))
-    assert indexes(list(archive.entries_after(20))) == []
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        *("2026-12-17 14:05", " 2026-12-17T14:05:00Z\n", "2026-12-17 14:05:00 UTC", "2026/12/17 14:05:00,0 gmt"),
+        *("2026-12-17 15:05 +01:00", "2026-12-17 15:05:00 +0100 CET", "2026-12-17 9:05:00-05", "20261217T140500"),
+        *("1797516300", "@1797516300.0", "1797516300000"),
+    ],
+)
+def test_times_as_people_write_them(text):
+    assert OPTIONAL_TIME.parse(text) == datetime(2026, 12, 17, 14, 5, tzinfo=UTC)
+
+
+def test_a_time_before_now():
+    assert abs(OPTIONAL_TIME.parse("10 minutes ago").timestamp() + 600 - time.time()) < 60
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "",
+        " ",
+        "2026-12-17 14.05",
+        "2026-12-17_14-05",
+        "2026-12-17 14-05",
+        "2026-12-17 14:05 CET",
+        "14:05",
+        "2026-02-30",
+    ],
+)
+def test_a_time_that_is_empty_or_ambiguous_is_refused(text, two_backups, tmp_path):
+    with pytest.raises(UsageError, match="until"):
+        restore([str(tmp_path), "--until", text, "--raftDataDir", str(tmp_path / "n1")], {}, print)
+
+
+# -- following a cluster; test_model.py does this with real nodes -----------------------------------------------------
+
+
+@pytest.fixture
+def follower(archive, two_backups):
+    made = Follower(archive.directory, Schedule(every=10 * 86_400, keep=10 * 86_400))
+    yield made
+    made.disconnect()
+
+
+def test_a_connection_continues_the_timeline_if_it_repeats_its_last_entry(follower, tmp_path):
+    assert follower.connect() == 11
+    follower.receive(encode_entries(11, 1, [stamped(12, 2.5), stamped(13, 3.5)]))
+    assert follower.caught_up(4 * DAY_MS) is None
+    assert (follower.restorable_ms, follower.needs_from) == (4 * DAY_MS, 13)
+    assert chosen(tmp_path) == (11, [12, 13])
+
+
+def test_another_history_and_missing_entries_are_noticed(follower):
+    follower.connect()
+    with pytest.raises(Diverged, match="log entry 12 of the cluster is not the one"):
+        follower.receive(encode_entries(11, 1, [stamped(12, 3.5)]))  # the same index and term
+    follower.connect()
+    with pytest.raises(Diverged, match="does not have log entry 12"):
+        follower.caught_up(4 * DAY_MS)
+    follower.connect()
+    with pytest.raises(Truncated, match="no longer has entry 12"):
+        follower.receive(encode_entries(20, 1, ()))
+
+
+def test_a_new_timeline_claims_no_time_before_it_has_a_backup(follower, archive, tmp_path):
+    follower.begin_timeline("of a test")
+    assert follower.connect() == 0
+    follower.receive(encode_entries(20, 1, [stamped(21, 3.5)]))
+    backup = follower.caught_up(4 * DAY_MS)
+    assert archive.status().unix_ms == follower.restorable_ms == 3 * DAY_MS
+    assert chosen(archive.directory, 3 * DAY_MS) == chosen(archive.directory) == (11, [12])
+
+    add_backup(archive, 21, 5).rename(backup.path)
+    backup.header, backup.ended = Header(1, "0.1.0", "c", 21, 1, 5 * DAY_MS), True
+    follower.caught_up(6 * DAY_MS)
+    assert follower.restorable_ms == 6 * DAY_MS
+    assert chosen(archive.directory) == (21, [])
+    assert [(span.first_ms / DAY_MS, span.last_ms / DAY_MS) for span in restore_points.spans(tmp_path)] == [
+        (1, 3),
+        (5, 6),
+    ]
+
+
+def test_a_backup_is_not_used_if_the_nodes_may_have_been_set_back_when_it_began(follower, archive):
+    follower.connect()
+    follower.receive(encode_entries(11, 1, [stamped(12, 2.5)]))
+    backup = follower.caught_up(20 * DAY_MS)
+    follower.disconnect()
+    add_backup(archive, 12, 21).rename(backup.path)
+    backup.header, backup.ended = Header(1, "0.1.0", "c", 12, 1, 21 * DAY_MS), True
+    follower.settle_backup()
+    assert [index for index, _ in archive.files(BACKUP)] == [10, 11]
+    assert not backup.path.exists()
+
+
+def test_backups_go_on_when_the_others_are_damaged(follower, two_backups):
+    for path in two_backups:
+        path.write_bytes(bytes(64))
+    follower.connect()
+    follower.receive(encode_entries(11, 1, [stamped(12, 2.5)]))
+    assert follower.caught_up(4 * DAY_MS) is not None
+    assert follower.restorable_ms == 0
 
 
 @pytest.mark.parametrize("newer", ["backup", "entries"])

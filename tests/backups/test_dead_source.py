@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from elastickv.admin.client import AdminError
-from elastickv.backups import archive
-from elastickv.backups.archive import Archive, Schedule, _Follower
+from elastickv.backups import archiver
+from elastickv.backups.follower import Follower, Schedule
 
 NODE = """
 import grpc, threading
@@ -31,13 +31,14 @@ server.wait_for_termination()
 
 
 def test_the_stream_ends_when_the_node_is_silent(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(archive, "_KEEPALIVE_SECONDS", 0.2)
-    monkeypatch.setattr(archive, "_CONNECTION_SECONDS", 8.0)  # without keepalive, the error is "no answer in time"
+    monkeypatch.setattr(archiver, "_KEEPALIVE_SECONDS", 0.2)
+    monkeypatch.setattr(archiver, "_CONNECTION_SECONDS", 8.0)  # without keepalive, the error is "no answer in time"
     with subprocess.Popen([sys.executable, "-c", NODE], stdout=subprocess.PIPE) as node:
         try:
             assert node.stdout is not None
-            monkeypatch.setattr(_Follower, "_back_up_if_due", lambda _: node.send_signal(signal.SIGSTOP))
+            monkeypatch.setattr(Follower, "caught_up", lambda *_: node.send_signal(signal.SIGSTOP))
+            program = archiver.Archiver(tmp_path, [], Schedule(1, 1), str)
             with pytest.raises(AdminError, match="not reachable"):
-                _Follower(Archive(tmp_path), [], Schedule(1, 1), "").run(f"127.0.0.1:{int(node.stdout.readline())}")
+                program.follow(Follower(tmp_path / "c", Schedule(1, 1)), f"127.0.0.1:{int(node.stdout.readline())}")
         finally:
             node.kill()

@@ -122,6 +122,11 @@ GOLDEN: list[tuple[Message, str]] = [
     (admin.EntriesResponse(data=b"ab", unix_ms=5), "0a026162 1005"),
     (admin.RecordBackupRequest(unix_ms=5), "0805"),
     (admin.RecordBackupResponse(), ""),
+    (
+        admin.RecordArchiveRequest(id="a", cluster_id="c", unix_ms=5, needs_from=6, forget=True),
+        "0a0161120163180520062801",
+    ),
+    (admin.RecordArchiveResponse(), ""),
     (admin.AccessKey(id="a", permission="read", tables=["t"], enabled=True), "0a0161 120472656164 1a0174 2001"),
     (
         admin.SetAccessKeyRequest(id="a", secret="s", permission="read", tables=["t"], enabled=False, dry_run=True),
@@ -198,7 +203,7 @@ METHODS = {
         "AddNonvoter AddVoter AppliedIndex ApplyLog Barrier DemoteVoter GetConfiguration LastContact LastIndex Leader "
         "LeadershipTransfer LeadershipTransferToServer RemoveServer Shutdown Snapshot State Stats VerifyLeader Await "
         "Forget Status Configuration AddLearner PromoteLearner TransferLeadership FinalizeUpgrade Digest Backup "
-        "Entries RecordBackup SetAccessKey DeleteAccessKey ListAccessKeys",
+        "Entries RecordBackup RecordArchive SetAccessKey DeleteAccessKey ListAccessKeys",
     ),
     raw: ("RawKV", "RawPut RawGet RawDelete RawLatestCommitTS RawScanAt"),
     dist: ("Distribution", "GetTimestamp GetRoute ListRoutes"),

@@ -7,6 +7,7 @@ replace. It records its calls, and waits or fails on demand.
 from __future__ import annotations
 
 import asyncio
+import time
 from collections.abc import AsyncGenerator, Callable, Iterator
 from dataclasses import replace
 from typing import TypeVar
@@ -236,6 +237,9 @@ class FakeControl:
         await self._answer("backup", timeout=None)
         for part in (b"one", b"two"):
             yield part
+
+    def wall_ms(self) -> int:
+        return time.time_ns() // 10**6
 
     async def entries(self, after: int) -> tuple[bytes, int]:
         self.calls.append(("entries", after))

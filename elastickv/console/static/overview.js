@@ -45,6 +45,8 @@ function tiles(state) {
   const answering = state.summary.nodes.filter(({reachable}) => reachable);
   const now = state.now / 1000;
   const backup = Math.max(...answering.map((node) => node.backup_verified ?? -1));
+  const archives = answering.map((node) => node.archive_restorable ?? null).filter((value) => value !== null);
+  const archive = Math.max(...archives);
   const certificates = answering.map((node) => node.certificate_expires).filter((value) => value !== null);
   const expires = Math.min(...certificates.filter(Boolean));
   const sizes = Object.values(state.figures).map(({data_bytes}) => data_bytes ?? 0);
@@ -55,6 +57,7 @@ function tiles(state) {
       state.summary.can_lose ? `${state.summary.can_lose} more may fail` : "none may fail")}
     ${sizes.length ? tile("Data", size(Math.max(...sizes)), "on each node") : nothing}
     ${tile("Verified backup", backup > 0 ? age(now - backup) : "none", backup > 0 ? "old" : "yet")}
+    ${archives.length ? tile("Archive", archive ? age(now - archive) : "empty", archive ? "old" : "no backup yet") : nothing}
     ${tile("Certificates", Number.isFinite(expires) ? age(expires - now) : "no TLS", Number.isFinite(expires) ? "left" : "")}
   </div>`;
 }

@@ -36,6 +36,7 @@ the client is sending, the client would not read the response but repeat the req
 class Connection(asyncio.Protocol):
     def __init__(self, context: Context) -> None:
         self._context = context
+        self._client = ""
         self._reader = RequestReader()
         self._outbox: deque[Exchange] = deque()
         """Requests whose responses are not sent yet, oldest first."""
@@ -76,6 +77,8 @@ class Connection(asyncio.Protocol):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast(asyncio.Transport, transport)  # uvloop's class does not inherit from asyncio.Transport
+        if peer := transport.get_extra_info("peername"):
+            self._client = f"{peer[0]}:{peer[1]}"
         raw_socket = transport.get_extra_info("socket")
         if raw_socket is not None:
             raw_socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -290,6 +293,7 @@ class Connection(asyncio.Protocol):
     def _handle(self, request: Request, executed: list[Exchange]) -> None:
         """Execute or forward a request. Executed ones are added to `executed`."""
         context = self._context
+        request.client = self._client
         exchange = Exchange(request)
         self._outbox.append(exchange)
         parsed = context.router.find(exchange)

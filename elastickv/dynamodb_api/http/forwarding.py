@@ -21,7 +21,7 @@ from typing import Final, Protocol
 from elastickv.dynamodb_api.http.dispatch import Exchange, set_error
 from elastickv.dynamodb_api.http.http1 import http_response
 from elastickv.dynamodb_api.http.upstream import Upstreams
-from elastickv.dynamodb_api.model.request import FORWARDED, Request
+from elastickv.dynamodb_api.model.request import CLIENT, FORWARDED, Request
 from elastickv.errors import Fault, KvError
 from elastickv.kv.forwarding import execute_at_leader
 from elastickv.kv.ports import Leader, Store
@@ -31,7 +31,17 @@ MISDIRECTED: Final = b"HTTP/1.1 421 "
 
 _EXCEPTION: Final = re.compile(rb'"__type":"[^"#]*#(\w+)"')
 _HOP_BY_HOP: Final = frozenset(
-    {b"connection", b"keep-alive", b"transfer-encoding", b"content-length", b"expect", b"te", b"upgrade", FORWARDED}
+    {
+        b"connection",
+        b"keep-alive",
+        b"transfer-encoding",
+        b"content-length",
+        b"expect",
+        b"te",
+        b"upgrade",
+        FORWARDED,
+        CLIENT,
+    }
 )
 
 
@@ -47,6 +57,8 @@ def forwarded_request(request: Request) -> bytes:
     """Encode a request for the leader."""
     lines = [b"%b %b HTTP/1.1\r\n" % (request.method, request.url)]
     lines += [b"%b: %b\r\n" % pair for pair in request.header_list if pair[0].lower() not in _HOP_BY_HOP]
+    if request.target.endswith(b".DeleteTable"):
+        lines.append(b"%b: %b\r\n" % (CLIENT, request.client.encode()))
     lines.append(b"%b: 1\r\nContent-Length: %d\r\n\r\n" % (FORWARDED, len(request.encoded_body)))
     lines.append(request.encoded_body)
     return b"".join(lines)

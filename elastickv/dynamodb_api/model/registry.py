@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from elastickv.dynamodb_api.model.errors import AccessDeniedException
-from elastickv.dynamodb_api.model.request import Request
+from elastickv.dynamodb_api.model.request import CLIENT, Request
 from elastickv.dynamodb_api.model.shapes import Shape
 from elastickv.kv.access_keys import ALL, AccessKey, Permission
 from elastickv.kv.view import View
@@ -60,6 +60,14 @@ class Call:
         self.now_ms = view.now_ms
         """The Unix time of the request in milliseconds."""
         self._http = http
+
+    @property
+    def client(self) -> str:
+        """The address of the client. Only known for DeleteTable when another node has forwarded the request."""
+        http = self._http
+        if http is None:
+            return ""
+        return http.headers.get(CLIENT, b"").decode("latin-1")[:64] if http.forwarded else http.client
 
     @property
     def region(self) -> str:

@@ -12,6 +12,8 @@ from typing import Final
 
 FORWARDED: Final = b"x-elastickv-forwarded"
 """A header of requests that another node has forwarded."""
+CLIENT: Final = b"x-elastickv-client"
+"""The address of the client, in those forwarded requests for which the leader needs it."""
 MAX_HEADERS: Final = 200
 _SHORTEST_LINE: Final = len(b"Host: a\r\n")
 _SAFE_HEAD_BYTES: Final = MAX_HEADERS * _SHORTEST_LINE
@@ -25,6 +27,7 @@ class Request:
         "_head",
         "_header_list",
         "_headers",
+        "client",
         "content_type",
         "cross_origin",
         "encoded_body",
@@ -42,6 +45,8 @@ class Request:
         self._head = head
         self._header_list: list[tuple[bytes, bytes]] | None = None
         self._headers: dict[bytes, bytes] | None = None
+        self.client = ""
+        """The address from which it came."""
         self.method = b""
         self.url = b""
         self.target = b""

@@ -14,6 +14,7 @@ from elastickv.dynamodb_api.tables import backups, streams, tables
 from elastickv.dynamodb_api.tables.arns import table_of_resource_arn
 from elastickv.dynamodb_api.tables.descriptions import describe
 from elastickv.dynamodb_api.tables.tables import described_table
+from elastickv.kv import events
 
 MAX_TABLES: Final = 100
 
@@ -72,6 +73,7 @@ def delete_table(call: Call) -> dict[str, Any]:
         backups.create(call.view, table, f"{name}$DeletedTableBackup", backups.SYSTEM, expires=expires)
     tables.remove(call.view, table, keep_items=backups.exist(call.view, table))
     streams.close_stream(call.view, table)
+    events.note(call.view, f"DeleteTable {name}", call.client, call.access_key.id if call.access_key else "")
     return {"TableDescription": described}
 
 

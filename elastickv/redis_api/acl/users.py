@@ -12,7 +12,7 @@ import logging
 from collections.abc import Callable
 from typing import Final
 
-from elastickv.kv.keyspace import META
+from elastickv.kv.keyspace import USERS_KEY
 from elastickv.kv.ports import Store
 from elastickv.redis_api.acl.rules import RuleError, Selector, User, hash_password, merge_selectors
 from elastickv.redis_api.codecs.resp import split_words
@@ -20,7 +20,6 @@ from elastickv.redis_api.values.shared import SharedRecord
 
 log = logging.getLogger(__name__)
 
-_USERS_KEY: Final = META + b"redis-users"
 DEFAULT: Final = b"default"
 
 
@@ -41,7 +40,7 @@ class Users:
         self._on_change: Callable[[], None] = lambda: None
         self.acting: object = None
         """The session that executes ACL SETUSER or DELUSER. It gets its reply before it may be disconnected."""
-        self._record = SharedRecord(store, _USERS_KEY, self._changed)
+        self._record = SharedRecord(store, USERS_KEY, self._changed)
 
     def start(self, on_change: Callable[[], None]) -> None:
         """Call `on_change` after each change of users."""

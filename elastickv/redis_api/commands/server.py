@@ -13,6 +13,7 @@ from typing import Final
 
 from elastickv.config import parse_address
 from elastickv.errors import Fault, KvError
+from elastickv.kv import events
 from elastickv.kv.ports import Leader, MemberStatus
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.arguments import positive, string_to_integer, timeout_milliseconds
@@ -51,10 +52,17 @@ def _flush_option(call: Call) -> None:
         raise SYNTAX
 
 
+def _note_event(call: Call, what: str) -> None:
+    session = call.session
+    client, user = session.origin or session.address, session.user.name
+    events.note(call.databases.view, what, client.decode("utf-8", "replace"), user.decode("utf-8", "replace"))
+
+
 @command("flushdb", arity=-1, flags=Flag.WRITE, keys=NO_KEYS, categories=("keyspace", "dangerous"))
 def flushdb(call: Call) -> Reply:
     _flush_option(call)
     call.databases.flush([call.db.number])
+    _note_event(call, f"FLUSHDB {call.db.number}")
     call.state.outgoing.append(FLUSHED)
     return OK
 
@@ -63,6 +71,7 @@ def flushdb(call: Call) -> Reply:
 def flushall(call: Call) -> Reply:
     _flush_option(call)
     call.databases.flush(range(len(call.databases.numbered)))
+    _note_event(call, "FLUSHALL")
     call.state.outgoing.append(FLUSHED)
     return OK
 
@@ -79,6 +88,7 @@ def swapdb(call: Call) -> Reply:
     if not (0 <= first < count and 0 <= second < count):
         raise DB_OUT_OF_RANGE
     call.databases.swap(first, second)
+    _note_event(call, f"SWAPDB {first} {second}")
     call.state.outgoing.append(FLUSHED)
     return OK
 

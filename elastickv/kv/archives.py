@@ -1,0 +1,64 @@
+"""What the archives of the cluster have reported (`elastickv archive`). It is part of the data, so every node knows it.
+
+A cluster may have several archives, such as one on the disk of each machine.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, fields
+from typing import Final
+
+import orjson
+
+from elastickv.kv.keyspace import META
+from elastickv.kv.view import View
+
+ARCHIVES_KEY: Final = META + b"archives"
+"""A JSON object with the last `Report` of each archive, by its ID."""
+_SILENT_MS: Final = 3_600_000
+"""An archive is forgotten when it has been silent for this time while another one reports."""
+
+
+@dataclass(frozen=True, slots=True)
+class Report:
+    cluster_id: str
+    """A restored cluster has the reports of the former one."""
+    restorable_ms: int
+    """The newest time that can be restored; 0 when there is none."""
+    needs_from: int
+    """The first log entry that the archive still needs; 0 when it needs none."""
+    reported_ms: int
+
+
+class Archives:
+    """The reports that this node has applied."""
+
+    def __init__(self) -> None:
+        self._reports: dict[str, Report] = {}
+
+    def use(self, record: bytes | None) -> None:
+        self._reports = _reports_in(record)
+
+    @property
+    def restorable_ms(self) -> int | None:
+        """The newest time that any archive can restore; None when the cluster has no archive."""
+        return max((report.restorable_ms for report in self._reports.values()), default=None)
+
+    def needed(self, cluster_id: str) -> list[int]:
+        """Return the first log entry that each archive needs."""
+        return [one.needs_from for one in self._reports.values() if one.needs_from and one.cluster_id == cluster_id]
+
+
+def note(view: View, archive_id: str, report: Report) -> None:
+    known = _reports_in(view.get(ARCHIVES_KEY))
+    recent = {name: one for name, one in known.items() if one.reported_ms > report.reported_ms - _SILENT_MS}
+    view.put(ARCHIVES_KEY, orjson.dumps(recent | {archive_id: report}))
+
+
+def forget(view: View) -> None:
+    view.delete(ARCHIVES_KEY)
+
+
+def _reports_in(record: bytes | None) -> dict[str, Report]:
+    found = orjson.loads(record) if record else {}
+    return {name: Report(*(one[field.name] for field in fields(Report))) for name, one in found.items()}

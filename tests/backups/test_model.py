@@ -1,0 +1,268 @@
+"""Random writes and faults of three real nodes and of their archive. Each time that the archive offers restores exactly
+the data of that time. The seed chooses the steps; ELASTICKV_ARCHIVE_SEEDS is the number of seeds."""
+
+from __future__ import annotations
+
+import errno
+import io
+import os
+import shutil
+from collections import Counter
+from contextlib import closing, suppress
+from datetime import UTC, datetime, timedelta
+from random import Random
+from unittest import mock
+
+import pytest
+
+from elastickv.backups import restore_points, restoring
+from elastickv.backups.archive import BACKUP, ENTRIES, timelines
+from elastickv.backups.follower import Diverged, Follower, Schedule, Truncated
+from elastickv.errors import KvError
+from elastickv.files import writing
+from elastickv.kv import archives
+from elastickv.storage.backup_file import BackupReader
+from elastickv.storage.codec import Corruption
+from elastickv.storage.lmdb_engine import LmdbEngine
+from tests.kit.eventually import eventually
+from tests.kit.group_cluster import GroupCluster
+
+# The log is truncated after every few entries, unless the archive needs them.
+SHORT_LOG = {"log_retain": 1, "snapshot_entries": 1, "flush_interval": 0.01}
+
+
+class World:
+    def __init__(self, root, seed):
+        self.root, self.rng = root, Random(seed)
+        self.cluster = GroupCluster(root / "nodes", changes=SHORT_LOG)
+        self.data, self.copied = {}, None
+        self.history = []
+        """(first, last millisecond, data): between the answer to a change and the request of the next one."""
+        self.follower = self.source = self.after = None
+        self.damaged = False
+        self.done = Counter()
+
+    async def now(self):
+        return (await self.cluster.leader()).control.wall_ms()
+
+    async def note(self):
+        """Let the present data last for some milliseconds."""
+        first = await self.now() + 3
+        while (now := await self.now()) < first + 4:
+            await self.cluster.get(b"k")
+        self.history.append((first, now - 3, dict(self.data)))
+
+    # what happens to the cluster
+
+    async def write(self):
+        for _ in range(self.rng.randint(1, 4)):
+            key, value = b"k%d" % self.rng.randrange(6), self.rng.randbytes(4)
+            await self.cluster.put(key, value)
+            self.data[key] = value
+        await self.note()
+
+    async def restart(self):
+        node = self.rng.choice(sorted(self.cluster.running))
+        await self.cluster.stop(node)
+        await self.write()  # it may need a snapshot then
+        await self.cluster.start(node)
+
+    async def kill(self):
+        """As after kill -9, the state is not flushed."""
+        node = self.rng.choice(sorted(self.cluster.running))
+        with mock.patch.object(self.cluster.running[node].group.flushing, "_begin", return_value=False):
+            await self.cluster.stop(node)
+        await self.cluster.start(node)
+
+    async def transfer(self):
+        with suppress(KvError):
+            await (await self.cluster.leader()).control.transfer_leadership(timeout=2)
+
+    async def snapshot(self):
+        await (await self.cluster.leader()).control.snapshot()
+
+    async def set_back(self):
+        """The first time, copy the disks of all nodes. Later, return to the copy."""
+        await self.cluster.stop()
+        if self.copied is None:
+            shutil.copytree(self.cluster.root, self.root / "copy")
+            self.copied = dict(self.data)
+        else:
+            shutil.rmtree(self.cluster.root)
+            shutil.copytree(self.root / "copy", self.cluster.root)
+            self.data = dict(self.copied)
+        await self.cluster.start()
+        await self.cluster.get(b"k")
+        await self.note()
+
+    # what happens to the archive
+
+    async def stop_archiver(self):
+        if self.follower is not None:
+            self.follower.disconnect()
+        self.follower = self.source = None
+
+    async def fill_target(self):
+        calls, sync = iter(range(self.rng.randrange(4))), os.fsync
+
+        def failing(descriptor):
+            if "/archive/" in os.readlink(f"/proc/self/fd/{descriptor}") and next(calls, None) is None:
+                raise OSError(errno.ENOSPC, "full")
+            sync(descriptor)
+
+        with mock.patch("os.fsync", failing):
+            try:
+                await self.archive()
+            except OSError:
+                await self.stop_archiver()
+
+    async def damage(self):
+        found = [
+            path for each in timelines(self.root / "archive") for _, path in each.files(BACKUP) + each.files(ENTRIES)
+        ]
+        if found:
+            with self.rng.choice(found).open("r+b") as file:
+                file.write(bytes(20))
+            self.damaged = True
+
+    async def archive(self):
+        """Do what `Archiver` does between two pauses. The backup that is due is made in the next step."""
+        leader = await self.cluster.leader()
+        cluster_id = leader.group.replica.data_dir.cluster_id
+        if self.follower is None:
+            self.follower = Follower(self.root / "archive" / cluster_id, Schedule(every=0.4, keep=3600))
+        follower = self.follower
+        nodes = self.rng.sample(list(self.cluster.running.values()), 3)
+        if (backup := follower.backup) is not None and not backup.ended:
+            await self._back_up(nodes[0], backup)
+        for node in [self.source] * (self.source in nodes) + nodes:
+            try:
+                await self._follow(node)
+                break
+            except Truncated:
+                self.source = None
+            except Diverged:
+                self.source = None
+                self.done["diverged"] += 1
+                follower.begin_timeline("the history has changed")
+        else:
+            follower.begin_timeline("entries are missing")
+        report = archives.Report(cluster_id, follower.restorable_ms, follower.needs_from, await self.now())
+        with suppress(KvError):
+            await leader.store.execute(lambda view: archives.note(view, "a", report))
+
+    async def _barrier(self, node):
+        await eventually(lambda: node.group.replica.node.leader, timeout=30)
+        while True:
+            with suppress(KvError):
+                return await node.store.read_barrier()
+
+    async def _follow(self, node):
+        if node is not self.source:
+            self.source, self.after = node, self.follower.connect()
+        unix_ms = node.control.wall_ms()
+        await self._barrier(node)
+        while True:
+            data, self.after = await node.control.entries(self.after)
+            if not data:
+                break
+            self.follower.receive(data)
+        self.follower._check_at = 0  # a minute has passed
+        self.follower.caught_up(unix_ms)
+
+    async def _back_up(self, node, backup):
+        try:
+            await self._barrier(node)
+            data = b"".join([part async for part in node.control.backup()])
+            with writing(backup.path) as file:
+                file.write(data)
+            backup.header = BackupReader(io.BytesIO(data), "").header
+        except KvError:
+            pass
+        finally:
+            backup.ended = True
+
+    # the checks
+
+    def restored(self, unix_ms):
+        path = self.root / "restored"
+        until = None if unix_ms is None else datetime.fromtimestamp(0, UTC) + timedelta(milliseconds=unix_ms)
+        facts, _ = restoring.restore(str(self.root / "archive"), until, path, "n1", "a:1")
+        assert unix_ms in (None, facts["restored_unix_ms"])
+        with closing(LmdbEngine(path / "state")) as engine:
+            data = dict(engine.scan(b"k", b"l"))
+        shutil.rmtree(path)
+        return data
+
+    def check(self):
+        spans = restore_points.spans(self.root / "archive")
+        for span in spans:
+            for edge in (span.first_ms, span.last_ms):
+                self.restored(edge)  # raises if it cannot
+        for first, last, data in self.history:
+            unix_ms = self.rng.randint(first, last)
+            if any(span.first_ms <= unix_ms <= span.last_ms for span in spans):
+                assert self.restored(unix_ms) == data
+                self.done["restored"] += 1
+            else:
+                with pytest.raises(Corruption, match="These times can be restored"):
+                    self.restored(unix_ms)
+
+
+STEPS = {
+    World.write: 10, World.archive: 10, World.restart: 1, World.kill: 1, World.transfer: 1, World.snapshot: 1,
+    World.set_back: 2, World.stop_archiver: 1, World.fill_target: 1, World.damage: 0.3,
+}  # fmt: skip
+
+
+@pytest.mark.parametrize("seed", range(int(os.environ.get("ELASTICKV_ARCHIVE_SEEDS", "3"))))
+async def test_every_time_that_is_offered_restores_the_data_of_that_time(seed, tmp_path):
+    world = World(tmp_path, seed)
+    (tmp_path / "archive").mkdir()
+    await world.cluster.start()
+    try:
+        for step in [World.write, *Random(seed).choices(list(STEPS), list(STEPS.values()), k=50)]:
+            await step(world)
+            world.done[step.__name__] += 1
+        await world.stop_archiver()
+        end = 0
+        for _ in range(10):  # without faults, the archive gets a backup and catches up
+            await world.write()
+            await world.archive()
+            if world.follower.restorable_ms >= world.history[-1][0] and (end := end + 1) > 2 + 4 * world.damaged:
+                break
+        assert end
+        assert world.restored(None) == world.restored(world.follower.restorable_ms) == world.data
+        await world.stop_archiver()
+    finally:
+        await world.cluster.stop()
+    world.check()
+    assert world.done["restored"]
+
+
+async def test_the_log_is_kept_for_the_archive_up_to_a_limit(tmp_path, monkeypatch):
+    monkeypatch.setattr("elastickv.runtime.flushing.ARCHIVE_ENTRIES", 40)
+    cluster = GroupCluster(tmp_path, changes=SHORT_LOG)
+    await cluster.start()
+
+    async def write(count):
+        for _ in range(count):
+            await cluster.put(b"k", b"v")
+        await cluster.converged()
+        for node in cluster.running.values():
+            await node.group.flushing.flush()
+
+    try:
+        leader = await cluster.leader()
+        replica = leader.group.replica
+        needed = replica.log.last_index() + 1
+        report = archives.Report(replica.data_dir.cluster_id, 0, needed, 0)
+        await leader.store.execute(lambda view: archives.note(view, "a", report))
+        await write(20)
+        await leader.control.snapshot()
+        logs = [node.group.replica.log for node in cluster.running.values()]
+        assert all(log.first_index() <= needed for log in logs)
+        await write(40)
+        await eventually(lambda: all(log.first_index() > needed for log in logs))
+    finally:
+        await cluster.stop()
