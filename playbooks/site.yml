@@ -56,6 +56,19 @@
         tasks_from: process_start
       tags: [processes, never]
 
+- name: Keep the backups working
+  hosts: elastickv
+  gather_facts: false
+  any_errors_fatal: true
+  tags: [backup, containers]
+  tasks:
+    - name: Update the timers and the archive
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv_backup
+        tasks_from: update
+        apply: {tags: [backup, containers]}
+      when: elastickv_backup_repository | default('') | length > 0
+
 - name: Verify the cluster
   hosts: elastickv
   gather_facts: false

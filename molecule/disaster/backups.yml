@@ -19,6 +19,14 @@
       become: false
       run_once: true
 
+    - name: Check that the cluster has a verified backup at once
+      ansible.builtin.command:
+        argv: [docker, exec, "{{ elastickv_container_name }}", /app, status, --json]
+      register: molecule_status
+      changed_when: false
+      failed_when: (molecule_status.stdout | from_json).nodes | rejectattr('backup_verified') | length > 0
+      run_once: true
+
     - name: Check that a second run changes nothing
       ansible.builtin.command:
         argv: "{{ molecule_run + [molecule_backup] }}"
@@ -46,9 +54,12 @@
       become: false
       run_once: true
 
-    - name: Damage the largest one
-      vars:
-        molecule_pack: "{{ (molecule_packs.files | sort(attribute='size') | last).path }}"
+    - name: Choose the one with the data of the second backup
+      ansible.builtin.set_fact:
+        molecule_pack: "{{ ((molecule_packs.files | sort(attribute='size'))[-2:] | sort(attribute='mtime') | last).path }}"
+      run_once: true
+
+    - name: Damage it
       ansible.builtin.command:
         argv: "{{ item }}"
       loop:
@@ -70,7 +81,7 @@
 
     - name: Repair the file
       ansible.builtin.command:
-        argv: [cp, --preserve, "{{ molecule_build }}/pack", "{{ (molecule_packs.files | sort(attribute='size') | last).path }}"]
+        argv: [cp, --preserve, "{{ molecule_build }}/pack", "{{ molecule_pack }}"]
       changed_when: true
       delegate_to: localhost
       become: false
@@ -96,7 +107,7 @@
       become: false
       run_once: true
 
-    # If it died while it removes old backups, its lock would stop all backups for half an hour.
+    # If it died while it removes old backups, its lock would delay the next backup by seven minutes.
     - name: Let the first machine begin no further backup
       ansible.builtin.systemd_service:
         name: elastickv-backup-create.timer

@@ -13,6 +13,7 @@ scenario:
     - converge
     - idempotence
     - side_effect backups.yml
+    - side_effect archive.yml
     - side_effect restores.yml
     - side_effect lost_machines.yml
     - verify

@@ -5,7 +5,6 @@
   any_errors_fatal: true
   vars:
     molecule_restore: "{{ molecule_project }}/playbooks/restore.yml"
-    molecule_archive: "{{ molecule_build }}/shared/archive/{{ molecule_state.cluster }}"
   roles:
     - role: elastickv.cluster.elastickv
   tasks:
@@ -57,17 +56,6 @@
     - name: Get the ID of the new cluster
       ansible.builtin.include_tasks: ../shared/tasks/state.yml
 
-    - name: Wait until the machines archive the new cluster
-      ansible.builtin.find:
-        paths: "{{ molecule_archive }}"
-        patterns: "*.backup"
-      register: molecule_backups
-      until: molecule_backups.matched > 0
-      retries: 45
-      delay: 2
-      delegate_to: localhost
-      run_once: true
-
     - name: Write more keys
       vars:
         molecule_script: for i = 1, 5000 do redis.call('SET', 'molecule:more:' .. i, i) end
@@ -90,34 +78,32 @@
       become: false
       run_once: true
 
-    - name: Delete all keys two seconds later
-      vars:
-        molecule_client: "{{ (molecule_redis_cli + ['-h', ansible_host]) | join(' ') }}"
-      ansible.builtin.shell:
-        cmd: "sleep 1.1; date --utc '+%F %T'; sleep 1; {{ molecule_client }} FLUSHALL; {{ molecule_client }} DBSIZE; date +%s000"
+    - name: Delete all keys
+      ansible.builtin.command:
+        argv: "{{ molecule_redis_cli + ['-h', ansible_host, 'FLUSHALL'] }}"
       environment: "{{ molecule_environment }}"
       register: molecule_flushed
       changed_when: true
-      failed_when: molecule_flushed.stdout_lines[1:3] != ['OK', '0']
+      failed_when: molecule_flushed.stdout != 'OK'
       delegate_to: localhost
       become: false
       run_once: true
 
-    - name: Wait until the archive has this, too
-      ansible.builtin.slurp:
-        src: "{{ molecule_archive }}/status.json"
-      register: molecule_archived
-      until: (molecule_archived.content | b64decode | from_json).unix_ms > molecule_flushed.stdout_lines[3] | int
+    - name: Ask the archive when that was
+      ansible.builtin.command:
+        argv: [docker, exec, "{{ elastickv_container_name }}-archive", /app, restore, /archive, --list]
+      register: molecule_listing
+      until: "'FLUSHALL from' in molecule_listing.stdout"
       retries: 30
       delay: 1
-      delegate_to: localhost
+      changed_when: false
       run_once: true
 
     - name: Restore the moment before
       ansible.builtin.command:
         argv: >-
           {{ molecule_run + ['-e', 'elastickv_restore_cluster_id=' ~ molecule_state.cluster,
-          '-e', 'elastickv_restore_to=' ~ molecule_flushed.stdout_lines[0], molecule_restore] }}
+          '-e', 'elastickv_restore_to=' ~ molecule_listing.stdout_lines[-1].partition('restore ')[2], molecule_restore] }}
       changed_when: true
       delegate_to: localhost
       become: false
@@ -139,4 +125,4 @@
       ansible.builtin.include_tasks: tasks/record.yml
       vars:
         molecule_drill: flushall-undone
-        molecule_attempt: FLUSHALL; restore.yml with an archive and the time before
+        molecule_attempt: FLUSHALL; restore.yml with the time that the archive shows

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 import os
+import re
+import signal
 import subprocess
 import sys
 from pathlib import Path
@@ -51,8 +53,8 @@ class Machine:
         assert done.returncode == code, done.stderr
         return done.stderr if code else done.stdout
 
-    def task(self, name: str, code: int = 0) -> str:
-        words = (name, "--address", self.address, "--keep=--keep-last=2")
+    def task(self, name: str, *options: str, code: int = 0) -> str:
+        words = (name, "--address", self.address, "--keep=--keep-last=2", *options)
         return self.run(sys.executable, str(PROGRAM), *words, code=code)
 
     def wait_for_lock(self) -> None:
@@ -76,7 +78,9 @@ def test_backups_are_made_and_verified_once(machine: Machine) -> None:
     for _ in range(3):
         assert "made the backup " in machine.task("create")
     assert machine.snapshots() == [["elastickv"]] * 2
-    assert "verified the backup " in machine.task("verify")
+    before, after = re.findall("verified the backup (.*); its ID is now (.*)", machine.task("verify"))[0]
+    assert json.loads(machine.run("restic", "snapshots", "--json", after))[0]["original"].startswith(before)
+    assert "there is a verified backup" in machine.task("first")
     # This command locks the repository exclusively, as `restic forget` does, and waits for input.
     with subprocess.Popen(["restic", "key", "passwd"], stdin=subprocess.PIPE, env=machine.environment):
         machine.wait_for_lock()
@@ -112,3 +116,31 @@ def test_another_machine_uses_the_repository(machine: Machine) -> None:
         machine.wait_for_lock()
         assert "old backups were not removed: restic forget failed" in machine.task("create")
     assert "not removed" not in machine.task("create")
+
+
+def test_a_machine_waits_for_a_backup_that_takes_longer_than_its_delay(machine):
+    slow = ["restic", "backup", "--quiet", "--stdin", "--host", "elastickv", "--tag", "elastickv"]
+    with subprocess.Popen(slow, stdin=subprocess.PIPE, env=machine.environment) as first:
+        machine.wait_for_lock()
+        # It has begun at the same time as the first one.
+        earlier = "import runpy, time; now = time.time; time.time = lambda: now() - 600"
+        program = f"{earlier}; runpy.run_path('{PROGRAM}', run_name='__main__')"
+        command = [sys.executable, "-c", program, "create", "--delay=0.1", "--lock-seconds=5"]
+        with subprocess.Popen(command, env=machine.environment, stdout=subprocess.PIPE, text=True) as second:
+            with pytest.raises(subprocess.TimeoutExpired):
+                second.wait(4)
+            first.communicate(b"data")
+            assert "another machine has made the backup " in second.communicate(timeout=60)[0]
+    assert len(machine.snapshots()) == 1
+
+
+def test_the_lock_of_a_dead_machine_is_removed_when_it_is_not_refreshed(machine):
+    # A stopped process neither refreshes its lock, nor can restic see that it has ended.
+    with subprocess.Popen(["restic", "key", "passwd"], stdin=subprocess.PIPE, env=machine.environment) as dead:
+        try:
+            machine.wait_for_lock()
+            dead.send_signal(signal.SIGSTOP)
+            assert "; verified the backup " in machine.task("first", "--lock-seconds=3")
+        finally:
+            dead.kill()
+    assert machine.snapshots() == [["elastickv", "verified"]]

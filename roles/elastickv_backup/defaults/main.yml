@@ -8,3 +8,4 @@ elastickv_backup_keep: [--keep-within=2d, --keep-daily=7, --keep-weekly=5, --kee
 elastickv_backup_scratch_path: /var/tmp/elastickv-verify
 elastickv_backup_archive_path: ""
 elastickv_backup_archive_days: 7
+elastickv_backup_archive_seconds: 900

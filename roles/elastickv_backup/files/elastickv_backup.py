@@ -1,15 +1,18 @@
 #!/usr/bin/python3
 """Backs up the cluster with restic, and verifies backups. systemd runs this on every machine.
 
-    elastickv_backup.py create|verify --delay 900 --container elastickv --address 10.0.0.12:50051 ...
+    elastickv_backup.py create|verify|first --delay 900 --container elastickv --address 10.0.0.12:50051 ...
 
 The machines begin one after the other. The first whose node works does the task, and the others notice this. So backups
-do not depend on a certain machine. The settings of restic, such as RESTIC_REPOSITORY, are in the environment.
+do not depend on a certain machine. `first` makes and verifies a backup if the repository has no verified one.
+
+The settings of restic, such as RESTIC_REPOSITORY, are in the environment.
 """
 
 from __future__ import annotations
 
 import argparse
+import contextlib
 import json
 import subprocess
 import sys
@@ -18,6 +21,8 @@ from datetime import datetime
 from typing import Any
 
 HOST, TAG, VERIFIED, FILE = "elastickv", "elastickv", "verified", "elastickv.backup"
+SHARED_LOCK_SECONDS = 6 * 3600
+"""How long a machine waits for another one that may be doing the task. It could also be `restic mount`."""
 
 
 class Failed(Exception):
@@ -33,9 +38,47 @@ def restic(*words: str) -> str:
 
 def newest() -> dict[str, Any]:
     """Return the newest backup in the repository; empty when there is none."""
+    return max(backups(), key=made_at, default={})
+
+
+def backups() -> list[dict[str, Any]]:
     # This must also work while another machine has locked the repository to remove old backups, or has died then.
-    found = json.loads(restic("snapshots", "--no-lock", "--host", HOST, "--tag", TAG, "--json") or "[]") or []
-    return max(found, key=made_at, default={})
+    return json.loads(restic("snapshots", "--no-lock", "--host", HOST, "--tag", TAG, "--json") or "[]") or []
+
+
+def name_of(snapshot: dict[str, Any]) -> str:
+    return str(snapshot["id"][:8])
+
+
+def locks() -> list[dict[str, Any]]:
+    found = []
+    for name in restic("list", "locks", "--no-lock", "--quiet").split():
+        with contextlib.suppress(Failed):  # restic replaces a lock when it refreshes it
+            found.append(json.loads(restic("cat", "lock", name, "--no-lock", "--quiet")))
+            continue
+        found.append({"time": datetime.now().astimezone().isoformat(), "exclusive": False})
+    return found
+
+
+def wait_for_others(settings: argparse.Namespace, *, also_shared: bool) -> None:
+    """Wait while another process has locked the repository. restic lists a backup only when it is complete.
+
+    restic refreshes a lock every five minutes, but only after 30 does it remove that of a machine that has died."""
+    began, waited = time.monotonic(), False
+    while True:
+        found = locks()
+        alive = [lock for lock in found if time.time() - made_at(lock) < settings.lock_seconds]
+        shared = also_shared and time.monotonic() - began < SHARED_LOCK_SECONDS
+        if any(lock["exclusive"] or shared for lock in alive):
+            waited = True
+            time.sleep(min(settings.lock_seconds / 10, 20))
+        elif waited:
+            waited = False
+            time.sleep(settings.delay / 30)  # the machines that have waited continue in their order
+        else:
+            if found and not alive:
+                restic("unlock", "--quiet", "--remove-all")
+            return
 
 
 def made_at(snapshot: dict[str, Any]) -> float:
@@ -73,27 +116,31 @@ def pipe(source: list[str], target: list[str]) -> None:
 
 
 def create(settings: argparse.Namespace, began: float) -> str:
+    wait_for_others(settings, also_shared=settings.delay > 0)
     last = newest()
     if last and made_at(last) >= began - settings.delay / 2:
-        return f"another machine has made the backup {last['short_id']}"
+        return f"another machine has made the backup {name_of(last)}"
     pipe(
         ["docker", "exec", settings.container, "/app", "backup", "-"],
         ["restic", "backup", "--quiet", "--host", HOST, "--tag", TAG, "--stdin", "--stdin-filename", FILE],
     )
-    made = f"made the backup {newest()['short_id']}"
+    made = f"made the backup {name_of(newest())}"
     try:
         restic("forget", "--quiet", "--host", HOST, "--tag", TAG, "--prune", *settings.keep)
-    except Failed as error:  # if a machine dies while it uses the repository, its lock remains for half an hour
+    except Failed as error:  # for example, because another process uses the repository
         return f"{made}; old backups were not removed: {error}"
     return made
 
 
 def verify(settings: argparse.Namespace) -> str:
     last = newest()
+    if VERIFIED not in last.get("tags", ()):
+        wait_for_others(settings, also_shared=True)
+        last = newest()
     if not last:
         raise Failed("there is no backup")
     if VERIFIED in last["tags"]:
-        return f"the backup {last['short_id']} is verified already"
+        return f"the backup {name_of(last)} is verified already"
     inspect = ["docker", "inspect", "--format", "{{.Image}}", settings.container]
     found = subprocess.run(inspect, check=False, stdout=subprocess.PIPE, text=True)
     if found.returncode:
@@ -105,25 +152,38 @@ def verify(settings: argparse.Namespace) -> str:
          "--volumes-from", f"{settings.container}:ro",  # for the secret of the cluster, to record the result
          found.stdout.strip(), "verify", "-", "--scratch", "/scratch", "--address", settings.address],
     )  # fmt: skip
+    wait_for_others(settings, also_shared=True)
     restic("tag", "--quiet", "--add", VERIFIED, last["id"])
-    return f"verified the backup {last['short_id']}"
+    # restic has replaced the snapshot by one with the tag, and another ID.
+    tagged = next((one for one in backups() if one["time"] == last["time"] and VERIFIED in one["tags"]), None)
+    if tagged is None:
+        raise Failed(f"the backup {name_of(last)} can be used, but restic has not tagged it")
+    return f"verified the backup {name_of(last)}; its ID is now {name_of(tagged)}"
+
+
+def first(settings: argparse.Namespace, began: float) -> str:
+    if any(VERIFIED in one["tags"] for one in backups()):
+        return "there is a verified backup"
+    return f"{create(settings, began)}; {verify(settings)}"
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=(__doc__ or "").partition("\n")[0])
-    parser.add_argument("task", choices=["create", "verify"])
+    parser.add_argument("task", choices=["create", "verify", "first"])
     parser.add_argument("--delay", type=float, default=0, help="seconds to wait before the task")
     parser.add_argument("--container", default="elastickv", help="container of the node")
     parser.add_argument("--address", default="localhost:50051", help="address of the node")
     parser.add_argument("--scratch", default="/var/tmp/elastickv-verify", help="directory for the restored data")
     parser.add_argument("--tls", type=str.split, default=[], help="options of `docker run` to connect with TLS")
     parser.add_argument("--keep", action="append", default=[], help="option of `restic forget`, such as --keep-daily=7")
+    parser.add_argument("--lock-seconds", type=float, default=420, help="age of a lock whose process counts as dead")
     settings = parser.parse_args()
     began = time.time()
     time.sleep(settings.delay)
     try:
         restic("unlock", "--quiet")  # removes only the locks of processes that have ended
-        text = create(settings, began) if settings.task == "create" else verify(settings)
+        make = first if settings.task == "first" else create
+        text = verify(settings) if settings.task == "verify" else make(settings, began)
     except Failed as error:
         sys.stderr.write(f"elastickv-backup: {error}\n")
         return 1

@@ -7,6 +7,8 @@ argument_specs:
         the same way, the newest backup is restored beside a running node and verified. The metric
         C(elastickv_backup_verified_timestamp_seconds) of all nodes shows its time.
       - restic encrypts and compresses the backups, and removes old ones. The repository is created if it does not exist.
+        If it has no verified backup, one is made and verified at once.
+      - When C(elastickv_backup_repository) is set, site.yml keeps the timers and the archive up to date, too.
     options:
       elastickv_backup_repository:
         type: str
@@ -33,7 +35,7 @@ argument_specs:
       elastickv_backup_delay_seconds:
         type: int
         default: 900
-        description: How long each machine waits for the one before it in the inventory. A backup must take less time.
+        description: How long each machine waits for the one before it in the inventory. It waits longer while that one still works.
       elastickv_backup_verify_delay_seconds:
         type: int
         default: 3600
@@ -55,6 +57,10 @@ argument_specs:
         description: >-
           Directory in which every change is archived, so that the data of any second can be restored. It should be on a file system that
           all machines share and that does not fail with them, such as NFS. If empty, there is no archive.
+      elastickv_backup_archive_seconds:
+        type: int
+        default: 900
+        description: How long playbooks/backup.yml waits until the archive has its first backup and is up to date.
       elastickv_backup_archive_days:
         type: int
         default: 7
@@ -62,4 +68,7 @@ argument_specs:
   remove:
     short_description: Remove the timers and settings for backups
     description: The role elastickv_cleanup calls this. The repository with the backups is kept.
+    options: {}
+  update:
+    short_description: Adapt the timers and the archive to the cluster, without making a backup
     options: {}

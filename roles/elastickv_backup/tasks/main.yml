@@ -1,4 +1,30 @@
 ---
-- name: Set up backups once per machine
-  ansible.builtin.include_tasks: machine.yml
-  when: _elastickv_keeps_machine
+- name: Set up backups and the archive
+  ansible.builtin.include_tasks: update.yml
+  vars:
+    _elastickv_backup_may_remove: true
+
+- name: Make and verify the first backup
+  ansible.builtin.command:
+    argv: "{{ _elastickv_restic[:-1] + [_elastickv_backup_program, 'first'] + _elastickv_backup_options }}"
+  register: __elastickv_backup_first
+  changed_when: "'made the backup' in __elastickv_backup_first.stdout"
+  run_once: true
+  when: not ansible_check_mode
+
+- name: Wait until the archive can be restored
+  vars:
+    # Nodes of release 0.1.0 do not know this.
+    __elastickv_backup_times: >-
+      {{ __elastickv_backup_status.nodes | selectattr('archive_restorable', 'defined') | map(attribute='archive_restorable') }}
+  elastickv.cluster.elastickv_info:
+    program: [docker, exec, "{{ elastickv_container_name }}", /app]
+    nodes: "{{ _elastickv_addresses }}"
+  register: __elastickv_backup_status
+  until: not __elastickv_backup_times or (__elastickv_backup_times | select | list + [0]) | max > now().timestamp() - 120
+  retries: "{{ elastickv_backup_archive_seconds | int // 5 }}"
+  delay: 5
+  run_once: true
+  when:
+    - elastickv_backup_archive_path | length > 0
+    - not ansible_check_mode

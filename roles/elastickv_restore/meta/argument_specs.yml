@@ -28,7 +28,9 @@ argument_specs:
       elastickv_restore_to:
         type: str
         default: ""
-        description: With an archive, the time of the data in UTC, such as C(2026-12-17 14:05:00). The default is the newest data.
+        description: >-
+          With an archive, the time of the data, such as C(2026-12-17 14:05:00) in UTC, C(2026-12-17 15:05 +01:00) or C(10 minutes ago).
+          It may be a time before an earlier restore. The default is the newest data.
   recover:
     short_description: Continue a cluster that has lost its quorum for ever
     description:

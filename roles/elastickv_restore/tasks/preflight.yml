@@ -37,14 +37,25 @@
       -e elastickv_restore_cluster_id={{ __elastickv_restore_found | join(',') }}
   run_once: true
 
+# Only -e overrides the variables of a task.
+- name: Find out what was given on the command line
+  vars:
+    elastickv_backup_repository: not given
+    elastickv_restore_to: not given
+  ansible.builtin.set_fact:
+    # It may be the repository of another cluster, which the timers of this one must not use.
+    _elastickv_backup_keep_timers: "{{ elastickv_backup_repository != 'not given' }}"
+    _elastickv_restore_time_given: "{{ elastickv_restore_to != 'not given' }}"
+
 - name: Check that there is one source
   ansible.builtin.assert:
     that:
       - "[elastickv_restore_file, elastickv_restore_snapshot, _elastickv_restore_archive] | select | length == 1"
       - elastickv_restore_to | length == 0 or _elastickv_restore_archive | length > 0
-      - elastickv_restore_to | length == 0 or _elastickv_restore_to is match('[0-9-]{10}[T ][0-9]{2}:[0-9]{2}')
+      - not (_elastickv_restore_time_given and _elastickv_restore_archive and not elastickv_restore_to)
     quiet: true
     fail_msg: >-
       Nothing was changed. Set exactly one of elastickv_restore_file, elastickv_restore_snapshot and elastickv_restore_archive;
-      elastickv_restore_to needs an archive or elastickv_backup_archive_path, and has the form "2026-12-17 14:05:00"
+      elastickv_restore_to needs an archive or elastickv_backup_archive_path, and is a time such as "2026-12-17 14:05:00".
+      This shows the times of the archive, on any machine: docker exec {{ elastickv_container_name }}-archive /app restore /archive --list
   run_once: true

@@ -33,10 +33,23 @@
         group: "{{ elastickv_user_id }}"
       when: elastickv_restore_file | length > 0
 
+    - name: List the backups in the repository
+      ansible.builtin.command:
+        argv: "{{ _elastickv_restic + ['snapshots', '--no-lock', '--json'] }}"
+      register: __elastickv_restore_snapshots
+      changed_when: false
+      when: elastickv_restore_snapshot not in ['', 'latest']
+
     - name: Get the backup from the repository
+      vars:
+        # A backup gets a new ID when it is verified.
+        __elastickv_restore_renamed: >-
+          {{ __elastickv_restore_snapshots.stdout | default('[]') | from_json | default([], true) | selectattr('original', 'defined')
+          | selectattr('original', 'match', elastickv_restore_snapshot | regex_escape) | map(attribute='id') }}
       ansible.builtin.command:
         argv: >-
-          {{ _elastickv_restic + ['restore', elastickv_restore_snapshot, '--host', 'elastickv', '--tag', 'elastickv',
+          {{ _elastickv_restic + ['restore', __elastickv_restore_renamed | first | default(elastickv_restore_snapshot), '--no-lock',
+          '--host', 'elastickv', '--tag', 'elastickv',
           '--target', _elastickv_restore_path] }}
       changed_when: true
       when: elastickv_restore_snapshot | length > 0
@@ -56,11 +69,12 @@
         argv: >-
           {{ _elastickv_restore_run + ['--volume', __elastickv_restore_source ~ ':/backup:ro', elastickv_image, 'restore', '/backup',
           '--raftDataDir', '/var/lib/elastickv/aside-restored', '--raftId', elastickv_id, '--address', _elastickv_node.raft]
-          + (['--until', _elastickv_restore_to] if elastickv_restore_to else []) }}
+          + (['--until', _elastickv_restore_to] if elastickv_restore_to else [])
+          + (['--cluster', elastickv_restore_cluster_id] if elastickv_restore_cluster_id and elastickv_restore_to and not elastickv_restore_archive else []) }}
       register: __elastickv_restore_restored
       changed_when: true
 
-    - name: Show which backup was restored
+    - name: Show what was restored
       ansible.builtin.debug:
         msg: "{{ __elastickv_restore_restored.stdout_lines }}"
   always:

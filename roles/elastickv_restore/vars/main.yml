@@ -14,7 +14,5 @@ _elastickv_restore_run:
   - --volume
   - "{{ elastickv_data_path }}:/var/lib/elastickv"
 # With -e elastickv_restore_to="2026-12-17 14:05:00", Ansible ends the value at the space and puts the rest into _raw_params.
-_elastickv_restore_to: "{{ elastickv_restore_to ~ (' ' ~ _raw_params | default('') if elastickv_restore_to is match('[0-9-]+$') else '') }}"
-_elastickv_restore_archive: >-
-  {{ elastickv_restore_archive or (elastickv_backup_archive_path ~ '/' ~ elastickv_restore_cluster_id
-  if elastickv_restore_to and elastickv_backup_archive_path | default('') else '') }}
+_elastickv_restore_to: "{{ (elastickv_restore_to ~ ' ' ~ _raw_params | default('')) | trim if elastickv_restore_to else '' }}"
+_elastickv_restore_archive: "{{ elastickv_restore_archive or (elastickv_backup_archive_path | default('') if elastickv_restore_to else '') }}"

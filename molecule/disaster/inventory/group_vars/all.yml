@@ -9,6 +9,8 @@ molecule_drills:
   - backup-under-load
   - no-use-of-a-damaged-backup
   - next-machine-makes-the-backup
+  - archive-continues-with-tls
+  - stopped-archive-raises-its-alert
   - latest-backup-restored
   - flushall-undone
   - three-machines-destroyed
