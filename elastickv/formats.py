@@ -25,7 +25,8 @@ FORMATS: Final = {
     2: Format(
         "0.2.0",
         "Heartbeats name the last entry that a follower has acknowledged, and peers refuse copies of members. "
-        "Snapshots may lie inside of state/. Data directories that were migrated from format 0.",
+        "Followers tell the leader the address of a Redis client. Snapshots may lie inside of state/. Archives have "
+        "timelines. Data directories that were migrated from format 0.",
     ),
 }
 """What each version means. The format before them has no number in its files; `format_0` describes and migrates it."""

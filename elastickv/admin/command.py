@@ -160,7 +160,7 @@ def _status(settings: StatusSettings, secret: str, show: Show) -> int:
         upgrade_of,
         wait_until_healthy,
     )
-    from elastickv.admin.notices import notice_lines, notices
+    from elastickv.admin.notices import age_text, archived_until, notice_lines, notices
 
     expected = {member.id: str(member.address) for member in settings.nodes} or None
 
@@ -202,7 +202,9 @@ def _status(settings: StatusSettings, secret: str, show: Show) -> int:
         formats = f"format version {facts['format_version']}" + (f"; {facts['upgrade']}" if facts["upgrade"] else "")
         # The line about the format version contains the one about an upgrade.
         others = [each for each in found if each.text != facts["upgrade"]]
-        lines = [*table(facts), formats, cluster, compared, *notice_lines(others)]
+        until = archived_until(reports)
+        archive = f"archive: restorable until {age_text(time.time() - until)} ago" if until else ""
+        lines = [*table(facts), formats, cluster, archive, compared, *notice_lines(others)]
         show("\n".join(filter(None, lines)))
     return FAILED if wrong else OK
 

@@ -198,9 +198,8 @@ def _certificates(answers: Sequence[Report], now: float) -> list[Notice]:
 
 
 def archived_until(reports: Sequence[Report]) -> float | None:
-    """Return the newest time that the archive can restore, according to the node that has applied the most."""
-    newest = max(reports, key=lambda report: report.get("applied_index") or 0, default=None)
-    return newest.get("archive_restorable") if newest is not None else None
+    """Return the newest time that the archive can restore; None when no node knows of an archive."""
+    return max((until for report in reports if (until := report.get("archive_restorable")) is not None), default=None)
 
 
 def age_text(seconds: float) -> str:

@@ -39,7 +39,7 @@ from elastickv.config import (
     read_command_line,
     settings_of,
 )
-from elastickv.config.kinds import OPTIONAL_PATH, OPTIONAL_TIME, PATH
+from elastickv.config.kinds import OPTIONAL_PATH, OPTIONAL_TIME, PATH, STRING
 from elastickv.files import writing
 
 # ---- backup ---------------------------------------------------------------------------------------------------------
@@ -194,6 +194,12 @@ class RestoreSettings(RecoverSettings):
         "restore the data of this time, such as 2026-12-17 14:05:00 (UTC), 2026-12-17 15:05 +01:00 or 10 minutes ago; "
         "FILE must be an archive",
     )
+    cluster_id: str = flag(
+        "cluster",
+        STRING,
+        "",
+        "if the archive has several clusters: use this one, or one that had ended before it began",
+    )
     only_list: bool = flag(
         "list", BOOLEAN, "false", "restore nothing: show the times that FILE has, and requests such as FLUSHALL"
     )
@@ -222,8 +228,10 @@ def restore(arguments: Sequence[str], environment: Mapping[str, str], show: Show
     file = line.operands[0]
     if "until" in line.texts and settings.until is None:
         raise UsageError("--until is empty; to restore the newest data, omit it")
-    if (settings.until or settings.only_list) and not Path(file).is_dir():
-        wanted = "--list" if settings.only_list else "--until"
+    if settings.only_list and (settings.until or settings.cluster_id):
+        raise UsageError("--list shows all times of all clusters; omit --until and --cluster")
+    if (settings.until or settings.only_list or settings.cluster_id) and not Path(file).is_dir():
+        wanted = "--list" if settings.only_list else "--until" if settings.until else "--cluster"
         raise UsageError(f"{wanted} needs a directory that `elastickv archive` has written, and {file} is not one")
 
     def run() -> None:
@@ -233,7 +241,7 @@ def restore(arguments: Sequence[str], environment: Mapping[str, str], show: Show
             facts, text = restoring.overview(Path(file))
         else:
             facts, text = restoring.restore(
-                file, settings.until, settings.data_dir, settings.node_id, str(settings.address)
+                file, settings.until, settings.data_dir, settings.node_id, str(settings.address), settings.cluster_id
             )
         _show_result(facts, text, settings.as_json, show)
 

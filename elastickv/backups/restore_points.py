@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
+from math import inf
 from pathlib import Path
 from typing import TypeVar
 
@@ -66,7 +67,7 @@ def _spans_of(archive: Archive) -> Iterator[Span]:
     for header, _ in archive.headers():
         if header.index < reached:
             continue
-        span = Span(archive.cluster_id, str(archive.directory), header.unix_ms, header.unix_ms)
+        span = Span(header.cluster_id, str(archive.directory), header.unix_ms, header.unix_ms)
         reached = header.index + 1
         with suppress(Corruption):
             for entries in archive.entries_after(header.index):
@@ -88,9 +89,10 @@ def _events_of(entry: Entry) -> list[Event]:
     return [event._replace(unix_ms=at) for event in events_in(effects.puts.get(EVENTS_KEY))]
 
 
-def use(path: Path, until_ms: int | None, restore: Callable[[Source], T]) -> T:
+def use(path: Path, until_ms: int | None, restore: Callable[[Source], T], cluster_id: str = "") -> T:
     """Call `restore` with the data of this time, or the newest. If a backup is damaged, repeat it with the one before.
 
+    With `cluster_id`, only this cluster counts, and for an earlier time those from which it may have been restored.
     Raises Corruption, which says what can be restored.
     """
     found = [each for each in timelines(path) if each.files(BACKUP)]
@@ -98,10 +100,18 @@ def use(path: Path, until_ms: int | None, restore: Callable[[Source], T]) -> T:
         raise Corruption(f"{path} contains no backup")
     newest_timestamp = max(each.newest_timestamp() for each in found)
     suitable = [each for each in found if until_ms is None or _covers(each, until_ms)]
+    if cluster_id:
+        own = [header.unix_ms for each in found if each.cluster_id == cluster_id for header, _ in each.headers()]
+        former = [each for each in suitable if until_ms is not None and _end_of(each, 0) <= min(own, default=inf)]
+        suitable = [each for each in suitable if each.cluster_id == cluster_id] or former
     if len(clusters := {each.cluster_id: each.directory.with_name(each.cluster_id) for each in suitable}) > 1:
         names = ", ".join(map(str, clusters.values()))
         raise Corruption(f"{path} contains several clusters; choose one of {names}{_offer(path)}")
-    problem = f"{path} has no data of {time_text(until_ms)}" if until_ms is not None else f"{path} has no intact backup"
+    problem = (
+        f"{path} has no data of {time_text(until_ms)}"
+        if until_ms is not None
+        else f"{path} has no intact backup{cluster_id and ' of this cluster'}"
+    )
     for archive in suitable[-1:]:
         unix_ms = _end_of(archive, 0) if until_ms is None else until_ms
         for header, file in reversed([each for each in archive.headers() if each[0].unix_ms <= unix_ms]):

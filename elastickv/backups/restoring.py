@@ -22,21 +22,22 @@ _MOST_EVENTS = 50
 """How many of the newest events of each range the text shows."""
 
 
-def with_source(file: str, until_ms: int | None, work: Callable[[Source], T]) -> T:
+def with_source(file: str, until_ms: int | None, work: Callable[[Source], T], cluster_id: str = "") -> T:
     """Call `work` with a backup, standard input ("-") or the data of an archive."""
     if Path(file).is_dir():
-        return restore_points.use(Path(file), until_ms, work)
+        return restore_points.use(Path(file), until_ms, work, cluster_id)
     with sys.stdin.buffer if file == "-" else Path(file).open("rb") as stream:
         reader = BackupReader(stream, "the backup" if file == "-" else file)
         return work(Source(reader, None, reader.header.unix_ms, reader.header.index))
 
 
-def restore(file: str, until: datetime | None, path: Path, node_id: str, address: str) -> Result:
+def restore(file: str, until: datetime | None, path: Path, node_id: str, address: str, cluster_id: str = "") -> Result:
     def attempt(source: Source) -> tuple[Source, directories.Contents]:
         later, newest = source.later or (), source.newest_timestamp
         return source, directories.restore(source.reader, path, node_id, address, later=later, newest_timestamp=newest)
 
-    source, made = with_source(file, None if until is None else round(until.timestamp() * 1e6) // 1000, attempt)
+    until_ms = None if until is None else round(until.timestamp() * 1e6) // 1000
+    source, made = with_source(file, until_ms, attempt, cluster_id)
     header, end = source.reader.header, source.reader.end
     assert end is not None
     left_out = max(source.last_index - made.last_index, 0)
@@ -45,7 +46,9 @@ def restore(file: str, until: datetime | None, path: Path, node_id: str, address
     if source.later is not None:
         lines[0] += f"; {left_out} later log entries are left out"
     if expired:
-        lines.append(f"{expired} Redis keys have expired since then, and disappear when the node starts")
+        lines.append(
+            f"{expired} Redis {'key has' if expired == 1 else 'keys have'} expired since then, and will not exist"
+        )
     lines.append(
         f"{path} has the data after log entry {made.last_index}; node {node_id} begins cluster {made.cluster_id}"
     )

@@ -72,6 +72,8 @@ class PastState:
             if self.stop.wait(time.perf_counter() - began):
                 raise KvError(Fault.SHUTTING_DOWN)
             began = time.perf_counter()
+        if self.stop.is_set():  # the state may have been closed before its end
+            raise KvError(Fault.SHUTTING_DOWN)
 
     def _next(self, pairs: Iterator[Pair]) -> list[Pair]:
         step: list[Pair] = []

@@ -65,8 +65,16 @@ def test_a_dead_node() -> None:
         ({"certificate_expires": NOW + 3.5 * DAY}, "the certificate of n2 expires in 3 days", "certificates.yml"),
         ({"certificate_expires": NOW - DAY}, "the certificate of n2 has expired", "certificates.yml"),
         ({"backup_verified": 0, "applied_index": 12_345}, "no backup was verified yet", "backup.yml"),
-        ({"archive_restorable": NOW - 600}, "the archive cannot restore the last 10 minutes"),
-        ({"archive_restorable": 0}, "the archive cannot restore anything before its first backup is complete"),
+        (
+            {"archive_restorable": NOW - 600},
+            "the archive cannot restore the last 10 minutes",
+            "logs --tail 20 elastickv-archive",
+        ),
+        (
+            {"archive_restorable": 0},
+            "the archive cannot restore anything before its first backup is complete",
+            "elastickv-archive",
+        ),
         ({"backup_verified": NOW - 3 * DAY}, "the newest verified backup is 3 days old", "backup.yml"),
         ({"disk_bytes": 10**11, "disk_free_bytes": 8 * 10**9}, "n2 has 8.0 GB of free disk space, 8 % of the disk", ""),
         ({"lag": 12_345}, "n2 has not applied the last 12,345 entries of the log yet", ""),

@@ -130,14 +130,14 @@ def stamped(index, day, event="", term=1):
     return Entry(term, index, encode(changes, earliest(int(day * DAY_MS))))
 
 
-def chosen(path, until_ms=None):
+def chosen(path, until_ms=None, cluster_id=""):
     """Return the index of the backup, and those of the entries after it, that a restore would use."""
 
     def read(source):
         list(source.reader.pairs())
         return source.reader.header.index, indexes(list(source.later))
 
-    return restore_points.use(path, until_ms, read)
+    return restore_points.use(path, until_ms, read, cluster_id)
 
 
 @pytest.fixture
@@ -168,6 +168,10 @@ def test_the_cluster_that_has_the_time_is_found(two_backups, tmp_path):
     assert chosen(tmp_path, 4 * DAY_MS) == (1, [])
     with pytest.raises(Corruption, match="contains several clusters; choose one of"):
         chosen(tmp_path)
+    assert chosen(tmp_path, None, "d") == (1, [])
+    assert chosen(tmp_path, 2 * DAY_MS, "d") == (11, []), "d may have been restored from c"
+    with pytest.raises(Corruption, match="has no data of"):
+        chosen(tmp_path, 4 * DAY_MS, "c")  # d is another cluster that uses the same directory
 
 
 @pytest.mark.parametrize("at", [0, -20], ids=["header", "end"])

@@ -60,6 +60,16 @@ def clients(nodes: list[Node], what: str) -> Iterator[None]:
     show(what, f"{seconds:.1f} s; SET and GET together: median {median:.1f} ms, p99 {worst:.1f} ms")
 
 
+def empty_page_cache(nodes: list[Node]) -> None:
+    """Remove the states from the page cache. Pages that a process has mapped would stay, so the nodes restart."""
+    for node in nodes:
+        node.stop()
+        with (node.data_dir / "state/data.mdb").open("rb") as file:
+            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+        node.start()
+        first_answer([node], f"{node.id} answers with an empty page cache")
+
+
 def show_size(directory: Path) -> None:
     stored = sum(file.stat().st_size for file in directory.rglob("*"))
     show(f"the size of the {directory.name}", f"{stored / 1e9:.2f} GB")
@@ -71,7 +81,7 @@ def archived_until(directory: Path) -> float:
     return float(json.loads(status.read_text())["unix_ms"]) / 1000
 
 
-def run(keys: int, value_bytes: int) -> None:
+def run(keys: int, value_bytes: int, only_first: bool) -> None:
     program, environment = compile_nodes()
     with ExitStack() as stack:
         root = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=BUILD)))
@@ -98,12 +108,12 @@ def run(keys: int, value_bytes: int) -> None:
         def shell(command: str) -> None:
             subprocess.run(["bash", "-euo", "pipefail", "-c", command], env=settings, check=True)
 
-        def back_up(what: str) -> None:
+        def back_up(what: str, source: str = f"{elastickv} backup - {member}", repository: str = "repository") -> None:
+            empty_page_cache(old.nodes)
+            store = f"restic backup -r {root / repository} --quiet --stdin --stdin-filename elastickv.backup"
             with clients(old.nodes, what):
-                shell(
-                    f"{elastickv} backup - {member} | restic backup --quiet --stdin --stdin-filename elastickv.backup"
-                )
-            show_size(root / "repository")
+                shell(f"{source} | {store}")
+            show_size(root / repository)
 
         def restore(command: str, node: Node) -> None:
             node.data_dir.mkdir(parents=True)
@@ -125,7 +135,12 @@ def run(keys: int, value_bytes: int) -> None:
         shell("restic init --quiet")
         with clients(old.nodes, "nothing else, for comparison"):
             time.sleep(20)
+        shell(f"restic init --quiet -r {root / 'comparison'}")
+        back_up("cat of a state file into restic", f"cat {others[0].data_dir}/state/data.mdb", "comparison")
+        shutil.rmtree(root / "comparison")
         back_up("the first backup with restic")
+        if only_first:
+            return
         change("of these keys, changed", range(0, keys, CHANGED))
         back_up("the second backup with restic")
         (restored,) = cluster("restored", 1, "127.0.89.21").nodes
@@ -170,8 +185,9 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--keys", type=int, default=5_000_000)
     parser.add_argument("--value-bytes", type=int, default=1000)
+    parser.add_argument("--only-first", action="store_true", help="end after the first backup")
     arguments = parser.parse_args()
-    run(arguments.keys, arguments.value_bytes)
+    run(arguments.keys, arguments.value_bytes, arguments.only_first)
 
 
 if __name__ == "__main__":

@@ -42,6 +42,7 @@ async def test_changes_that_are_being_flushed_are_not_on_disk_yet(node: Node) ->
 async def test_each_reply_of_a_refused_pipeline_is_an_error_and_the_proposal_has_failed(node: Node) -> None:
     address = node.settings.redis.address
     reader, writer = await asyncio.open_connection(address.host, address.port)
+    await node.store.execute(lambda view: view.put(b"k", b""))  # so what a new leader writes is not refused, too
     node.group.executor.refusal = KvError(Fault.DISK_FULL)
     writer.write(b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n" * 3)
     assert [await reader.readline() for _ in range(3)] == [b"-ERR disk full\r\n"] * 3

@@ -8,9 +8,9 @@ which they came. Replies are passed on unchanged; hiredis counts them.
 
 The nodes use internal commands and one error:
 
-- `ELASTICKV.SESSION node db protocol name modes user origin refusal secret` gives the upstream session the state of the
-  client's session. It is sent again before the next command when AUTH, SELECT, HELLO, CLIENT SETNAME, CLIENT NO-TOUCH
-  or a lost WATCH has changed that state.
+- `ELASTICKV.SESSION node db protocol name modes user origin refusal secret [address]` gives the upstream session the
+  state of the client's session. It is sent again before the next command when AUTH, SELECT, HELLO, CLIENT SETNAME,
+  CLIENT NO-TOUCH or a lost WATCH has changed that state.
 - `ELASTICKV.EXEC` carries a transaction. MULTI queues the commands on the client's node, so that the leader gets them
   as one command, which is executed completely or not at all.
 - `ELASTICKV.UNBLOCK` ends the blocking command that waits at the leader, as CLIENT UNBLOCK does. It has no reply.
@@ -357,6 +357,7 @@ class Forwarder:
             state.tracking.origin(session) if session.tracking is not None else b"",
             upstream.refusal.encode(),
             state.node_secret,
+            *([session.address] if state.store.view.format_version >= 2 else ()),
         ]
 
     def _send_run(self, upstream: Upstream) -> bool:

@@ -52,17 +52,11 @@ def _flush_option(call: Call) -> None:
         raise SYNTAX
 
 
-def _note_event(call: Call, what: str) -> None:
-    session = call.session
-    client, user = session.origin or session.address, session.user.name
-    events.note(call.databases.view, what, client.decode("utf-8", "replace"), user.decode("utf-8", "replace"))
-
-
 @command("flushdb", arity=-1, flags=Flag.WRITE, keys=NO_KEYS, categories=("keyspace", "dangerous"))
 def flushdb(call: Call) -> Reply:
     _flush_option(call)
     call.databases.flush([call.db.number])
-    _note_event(call, f"FLUSHDB {call.db.number}")
+    events.note(call.databases.view, f"FLUSHDB {call.db.number}", *call.session.who())
     call.state.outgoing.append(FLUSHED)
     return OK
 
@@ -71,7 +65,7 @@ def flushdb(call: Call) -> Reply:
 def flushall(call: Call) -> Reply:
     _flush_option(call)
     call.databases.flush(range(len(call.databases.numbered)))
-    _note_event(call, "FLUSHALL")
+    events.note(call.databases.view, "FLUSHALL", *call.session.who())
     call.state.outgoing.append(FLUSHED)
     return OK
 
@@ -88,7 +82,7 @@ def swapdb(call: Call) -> Reply:
     if not (0 <= first < count and 0 <= second < count):
         raise DB_OUT_OF_RANGE
     call.databases.swap(first, second)
-    _note_event(call, f"SWAPDB {first} {second}")
+    events.note(call.databases.view, f"SWAPDB {first} {second}", *call.session.who())
     call.state.outgoing.append(FLUSHED)
     return OK
 

@@ -265,6 +265,7 @@ class Session:
         "clients",
         "closing",
         "dirty",
+        "forwarded_for",
         "forwarded_from",
         "held_pushes",
         "id",
@@ -337,6 +338,8 @@ class Session:
         self.dirty = False
         """A watched key has changed, or may have changed: EXEC answers nil."""
         self.tracking: TrackingOptions | None = None
+        self.forwarded_for = b""
+        """The address of the client that another node forwards for; else empty."""
         self.origin = b""
         """The cluster-wide name of the client that another node forwards for, if it tracks keys; else empty."""
         self.peer: PeerReceiver | None = None
@@ -408,8 +411,13 @@ class Session:
 
     def record(self, action: str, details: Mapping[str, object]) -> None:
         """Write a change to the audit log."""
-        client = (self.origin or self.address).decode("utf-8", "replace")
-        audit.record(action, details, client=client, user=self.user.name.decode("utf-8", "replace"))
+        client, user = self.who()
+        audit.record(action, details, client=client, user=user)
+
+    def who(self) -> tuple[str, str]:
+        """Return the address and the user of the client."""
+        client = self.forwarded_for or self.address
+        return client.decode("utf-8", "replace"), self.user.name.decode("utf-8", "replace")
 
     def unwatch(self) -> None:
         for name, watched in self.watched.items():
