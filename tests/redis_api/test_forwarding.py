@@ -102,6 +102,11 @@ async def test_watch(cluster: RedisCluster, peer: SocketClient) -> None:
     await direct.set("k", 9)
     peer.send("MULTI", "GET k", "EXEC")
     await peer.expect_only(b"+OK\r\n+QUEUED\r\n*1\r\n$1\r\n9\r\n")
+    peer.send("WATCH k", "MULTI", "EXEC", "WATCH k")
+    await peer.expect_only(b"+OK\r\n+OK\r\n*0\r\n+OK\r\n")
+    await direct.set("k", 10)
+    peer.send("MULTI", "EXEC")
+    await peer.expect_only(b"+OK\r\n*-1\r\n")
     await direct.aclose()
 
 

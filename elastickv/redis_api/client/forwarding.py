@@ -275,7 +275,9 @@ class Forwarder:
         if route.name == "exec":
             if session.watched:
                 session.lose_watches()
-            return session.queue is not None and not session.queue_failed and not session.dirty and bool(session.queue)
+            # Only the leader knows whether the keys that it watches have changed, so it also gets an empty queue.
+            needed = bool(session.queue) or session.remote_watch
+            return needed and session.queue is not None and not session.queue_failed and not session.dirty
         if session.queue is not None:
             return False
         return not route.is_local(argv) and (
