@@ -139,8 +139,8 @@ deployment: $(READY) ## run the Molecule scenario default, and check that it lea
 	@pytest -q -m molecule tests/molecule
 
 .PHONY: local-clusters
-local-clusters: $(READY) ## test `make cluster` with containers and with processes, and search all output for secrets
-	@pytest -q -m slow -n 2 --dist loadfile tests/ansible/test_local_cluster.py tests/ansible/test_processes.py
+local-clusters: $(READY) ## test `make cluster` with containers and with processes, and a rolling upgrade from the last release
+	@pytest -q -m slow -n 2 --dist loadfile tests/ansible/test_local_cluster.py tests/ansible/test_processes.py tests/formats
 
 .PHONY: installation
 installation: $(READY) ## make a release, install it in all documented ways, and deploy a cluster from dist/ alone
