@@ -8,6 +8,7 @@ elastickv_tls: "{{ (molecule_build ~ '/tls-on') is exists }}"
 elastickv_extra_flags: {tlsNodeName: disaster.elastickv, grpcTrustMembers: false}
 
 elastickv_metrics_address: "{{ ansible_host }}:9090"
+elastickv_metrics_token: only-for-molecule
 elastickv_firewall_monitoring_networks: ["{{ hostvars['watcher'].ansible_host }}/32"]
 
 elastickv_backup_repository: /srv/shared/restic
