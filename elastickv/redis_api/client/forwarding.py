@@ -8,7 +8,7 @@ which they came. Replies are passed on unchanged; hiredis counts them.
 
 The nodes use internal commands and one error:
 
-- `ELASTICKV.SESSION node db protocol name modes user origin refusal secret [address]` gives the upstream session the
+- `ELASTICKV.SESSION node db protocol name modes user origin refusal secret` gives the upstream session the
   state of the client's session. It is sent again before the next command when AUTH, SELECT, HELLO, CLIENT SETNAME,
   CLIENT NO-TOUCH or a lost WATCH has changed that state.
 - `ELASTICKV.EXEC` carries a transaction. MULTI queues the commands on the client's node, so that the leader gets them
@@ -348,9 +348,10 @@ class Forwarder:
     def _session_command(self, upstream: Upstream) -> Words:
         session = self.owner.session
         state = self.hub.state
+        node = state.facts.id.encode() or b"?"
         return [
             b"ELASTICKV.SESSION",
-            state.facts.id.encode() or b"?",
+            b"%b %b" % (node, session.address) if state.store.view.format_version >= 2 else node,
             b"%d" % session.call.db.number,
             b"%d" % session.call.protocol,
             session.name,
@@ -359,7 +360,6 @@ class Forwarder:
             state.tracking.origin(session) if session.tracking is not None else b"",
             upstream.refusal.encode(),
             state.node_secret,
-            *([session.address] if state.store.view.format_version >= 2 else ()),
         ]
 
     def _send_run(self, upstream: Upstream) -> bool:

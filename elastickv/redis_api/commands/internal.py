@@ -17,17 +17,19 @@ INTERNAL: Final = Registry()
 _OF_NODES: Final = Flag.NOSCRIPT | Flag.NO_MULTI | Flag.SKIP_SLOWLOG | Flag.SESSION
 
 
-@INTERNAL.command("elastickv.session", arity=-10, flags=_OF_NODES | Flag.NO_AUTH | Flag.LOCAL, group="connection")
+@INTERNAL.command("elastickv.session", arity=10, flags=_OF_NODES | Flag.NO_AUTH | Flag.LOCAL, group="connection")
 def elastickv_session(call: Call) -> Reply:
-    """node db protocol name modes user origin refusal secret [address]
+    """node db protocol name modes user origin refusal secret
 
     Starts or changes the session of a forwarded client. `modes` is a sum: 1 keeps the keys that this connection
     watches, 2 is CLIENT NO-TOUCH ON. `refusal` is added to the error NOTLEADER when this node does not execute a
-    command. The `address` of the client is sent from format 2 on.
+    command. From format 2 on, `node` is followed by a space and the address of the client: before AUTH, a command can
+    have only ten words.
     """
     session = call.session
     state = call.state
-    node, db, protocol, name, modes, username, origin, refusal, secret = call.argv[1:10]
+    node, db, protocol, name, modes, username, origin, refusal, secret = call.argv[1:]
+    node, _, address = node.partition(b" ")
     if not state.node_secret:
         raise RedisError(b"NOTLEADER unknown")  # this was the leader, and has restarted without its data
     if not state.is_node(call.session, secret):
@@ -51,7 +53,7 @@ def elastickv_session(call: Call) -> Reply:
         raise WRONG_PASSWORD
     session.user = user
     session.origin = origin
-    session.forwarded_for = call.argv[10] if len(call.argv) > 10 else b"a client of " + node
+    session.forwarded_for = address or b"a client of " + node
     session.name = name
     session.authenticated = True
     session.link.authentication_changed()
