@@ -71,7 +71,7 @@ def test_a_new_cluster_of_another_size_continues_with_a_backup(make_cluster: Clu
     assert b"the backup is damaged or incomplete" in refused
     text = run("restore", "-", *flags, data=piped).decode()
     assert "node n1 begins cluster " in text
-    assert f"the backup of cluster {made['cluster_id']} was made at 20" in text
+    assert f"restored cluster {made['cluster_id']} as it was at 20" in text
     assert b"is not empty" in run("restore", file, *flags, code=1)
     start_with_others(new)
     assert contents(new.nodes[1]) == before

@@ -138,5 +138,5 @@ def test_upgrade(make_cluster: ClusterFactory, next_release: Path, capsys: pytes
     refusal = f"has the format version {NEXT}, and release "
     lines = [line for line in n3.log_text()[before:].splitlines() if line]
     assert [refusal in line for line in lines] == [True], lines
-    assert ": use release 99." in lines[0]
+    assert "; use release 99." in lines[0]
     change(n3, next_release)

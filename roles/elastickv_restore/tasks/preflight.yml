@@ -40,7 +40,7 @@
 # Only -e overrides the variables of a task.
 - name: Find out what was given on the command line
   vars:
-    elastickv_backup_repository: not given
+    elastickv_backup_repository: not given  # noqa: var-naming[no-role-prefix]
     elastickv_restore_to: not given
   ansible.builtin.set_fact:
     # It may be the repository of another cluster, which the timers of this one must not use.
