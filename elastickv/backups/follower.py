@@ -84,8 +84,10 @@ class Follower:
 
     @property
     def needs_from(self) -> int:
-        """The first entry that the next connection needs; 0 when it can begin anywhere."""
-        return self._tail[0].index if self._tail else 0
+        """The first entry that the nodes must keep; 0 before the timeline has begun."""
+        if self._tail:
+            return self._tail[0].index
+        return self._last + 1 if self._last else 0
 
     def connect(self) -> int:
         """Prepare for a new connection. Return the index after which it has to begin."""

@@ -275,6 +275,8 @@ def test_another_history_and_missing_entries_are_noticed(follower):
 def test_a_new_timeline_claims_no_time_before_it_has_a_backup(follower, archive, tmp_path):
     follower.begin_timeline("of a test")
     assert follower.connect() == 0
+    follower.receive(encode_entries(20, 1, ()))
+    assert follower.needs_from == 21, "or a busy cluster would truncate its log before the timeline has an entry"
     follower.receive(encode_entries(20, 1, [stamped(21, 3.5)]))
     backup = follower.caught_up(4 * DAY_MS)
     assert archive.status().unix_ms == follower.restorable_ms == 3 * DAY_MS

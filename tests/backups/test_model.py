@@ -38,6 +38,8 @@ class World:
         self.data, self.copied = {}, None
         self.history = []
         """(first, last millisecond, data): between the answer to a change and the request of the next one."""
+        self.known = 0
+        """How much of the history is in the copy of the disks or in the archive."""
         self.follower = self.source = self.after = None
         self.damaged = False
         self.done = Counter()
@@ -86,11 +88,13 @@ class World:
         await self.cluster.stop()
         if self.copied is None:
             shutil.copytree(self.cluster.root, self.root / "copy")
-            self.copied = dict(self.data)
+            self.copied, self.known = dict(self.data), len(self.history)
         else:
             shutil.rmtree(self.cluster.root)
             shutil.copytree(self.root / "copy", self.cluster.root)
             self.data = dict(self.copied)
+            # Changes that were undone before the archive has seen them leave no trace anywhere.
+            del self.history[self.known :]
         await self.cluster.start()
         await self.cluster.get(b"k")
         await self.note()
@@ -169,6 +173,7 @@ class World:
             self.follower.receive(data)
         self.follower._check_at = 0  # a minute has passed
         self.follower.caught_up(unix_ms)
+        self.known = len(self.history)
 
     async def _back_up(self, node, backup):
         try:
