@@ -97,7 +97,7 @@ class Flushing:
         """Why this node refuses requests that add data when it is the leader; empty when it does not."""
         self.space: tuple[int, int] | None = None
         """The free space and the size of the fullest file system in bytes, when they were checked last."""
-        self._scarce = False
+        self.scarce = False
         """Less than twice the reserve is free. Then the log keeps no entries for slow followers, and the state is
         flushed earlier, so that deleted data frees its space soon."""
         self.on_full: list[Callable[[], None]] = []
@@ -120,10 +120,6 @@ class Flushing:
         """(applied index, size of all entries up to it), about one per megabyte, to truncate the log by size."""
         self._too_old = 0
         """The entries after this one have the size that is kept for slow followers."""
-
-    @property
-    def scarce(self) -> bool:
-        return self._scarce
 
     @property
     def flushes(self) -> int:
@@ -157,7 +153,7 @@ class Flushing:
         if self.busy or now < self._retry_at:
             return
         settings = replica.settings
-        interval = min(settings.flush_interval, _INTERVAL_WHEN_SCARCE) if self._scarce else settings.flush_interval
+        interval = min(settings.flush_interval, _INTERVAL_WHEN_SCARCE) if self.scarce else settings.flush_interval
         if applied.size_bytes >= settings.memtable_bytes or now - self._unflushed_since >= interval:
             self._begin()
 
@@ -214,7 +210,7 @@ class Flushing:
                 and replica.view.applied.size_bytes < replica.settings.memtable_bytes
             ):
                 await asyncio.sleep(min(replica.clock.monotonic() - began, _LONGEST_PAUSE_SECONDS))
-        if self._scarce:
+        if self.scarce:
             # LMDB reuses freed pages only when no reader uses the commit that freed them. An empty commit makes all
             # readers switch to a newer one.
             await run(lambda: engine.write(WriteBatch(mark)))
@@ -306,11 +302,11 @@ class Flushing:
         # The applied entries that stay in the log for slow followers are limited in number and in size.
         while marks and self._logged_bytes - marks[0][1] > settings.log_retain_bytes:
             self._too_old = marks.popleft()[0]
-        kept_for_followers = 0 if self._scarce else settings.log_retain
+        kept_for_followers = 0 if self.scarce else settings.log_retain
         index = max(self._too_old, replica.machine.index - kept_for_followers)
         index = self._spare_for_archives(min(index, self.flushed_index, replica.log.needed_from()))
         due = index - self._truncated_to >= settings.snapshot_entries
-        if due or ((self._too_old > self._truncated_to or self._scarce) and index > self._truncated_to):
+        if due or ((self._too_old > self._truncated_to or self.scarce) and index > self._truncated_to):
             self._truncated_to = index
             self._writer.compact(index)
 
@@ -326,7 +322,7 @@ class Flushing:
             return index
         disk_bytes = replica.data_dir.space_of(replica.data_dir.log_dir)[1]
         too_large = log.used_bytes() > min(disk_bytes * ARCHIVE_SHARE, ARCHIVE_BYTES)
-        if not (self._scarce or too_large or log.last_index() - min(needed) > ARCHIVE_ENTRIES):
+        if not (self.scarce or too_large or log.last_index() - min(needed) > ARCHIVE_ENTRIES):
             return min(needed) - 1
         _log.warning(
             "the log entries from %d on are no longer kept for the archive: they need too much space", min(needed)
@@ -352,7 +348,7 @@ class Flushing:
             self._set_disk_full(f"the free space of the data directory cannot be determined: {error}")
             return
         room = space.tightest
-        self._scarce = space.scarce
+        self.scarce = space.scarce
         self.space = max(room.free, 0), room.total
         if room.free < room.reserve:
             self._set_disk_full(f"disk full: {room}")

@@ -105,7 +105,7 @@ def sample(client: redis.Redis, counts: Mapping[int, Count], parts: int = 1) -> 
     # The smallest databases come first, and leave the rest of their share to the others.
     for done, (database, count) in enumerate(sorted(counts.items(), key=lambda each: each[1])):
         wanted = max((SAMPLE_KEYS // parts - len(chosen)) // (len(counts) - done), 10)
-        room = max(SAMPLE_BYTES // parts // len(counts), LARGEST_SAMPLED)
+        bytes_left = max(SAMPLE_BYTES // parts // len(counts), LARGEST_SAMPLED)
         if count.keys > wanted:
             names = set(ask(client, database, [("RANDOMKEY",)] * wanted)) - {None}
         else:
@@ -113,7 +113,7 @@ def sample(client: redis.Redis, counts: Mapping[int, Count], parts: int = 1) -> 
         sizes = ask(client, database, [("MEMORY", "USAGE", name) for name in names], strict=False)
         for name, answer in zip(names, sizes, strict=True):
             size = answer if isinstance(answer, int) else 0
-            if size <= min(room, LARGEST_SAMPLED):
-                room -= size
+            if size <= min(bytes_left, LARGEST_SAMPLED):
+                bytes_left -= size
                 chosen.append((database, name))
     return chosen
