@@ -25,7 +25,7 @@ import uvloop
 
 from elastickv import __version__, allocator, format_0, is_compiled
 from elastickv.clock import SystemClock
-from elastickv.config import WITHOUT_TLS, Address, Settings, TlsSettings, UsageError
+from elastickv.config import WITHOUT_TLS, Address, Settings, TlsSettings, UsageError, parse_address
 from elastickv.console.cluster import Cluster
 from elastickv.console.drills import Drills
 from elastickv.console.figures import Loads, NodeFigures, Recorder
@@ -40,6 +40,7 @@ from elastickv.kv.events import EVENTS_KEY, EventLog
 from elastickv.kv.keyspace import BACKUP_KEY, read_u64
 from elastickv.kv.reports import REPORTS_KEY
 from elastickv.network import descriptors
+from elastickv.network.addresses import loopback_warning
 from elastickv.network.tls import Tls, TlsError, TlsFiles
 from elastickv.observability import audit
 from elastickv.observability import metrics as m
@@ -416,6 +417,16 @@ class Node:
                 "or the manylinux wheel, which `make release` builds (docs/install.md)",
                 __version__,
             )
+        await self._check_own_name()
+
+    async def _check_own_name(self) -> None:
+        own, raft = self.settings.grpc.address, self.settings.raft
+        if own.loopback:
+            return
+        members = [parse_address(member.address) for member in self.control.status().members]
+        hosts = [address.host for address in members] + [address.host for _, address in raft.named_members]
+        if warning := await asyncio.to_thread(loopback_warning, own.host, hosts, joins=not (members or raft.bootstrap)):
+            _log.warning(warning)
 
     async def _listen_for_grpc(self) -> None:
         address = self.settings.grpc.address

@@ -19,10 +19,13 @@ from elastickv.config import (
     FLAGS,
     Settings,
     UsageError,
+    flags_of,
     help_text,
     load,
     read_command_line,
+    settings_of,
 )
+from elastickv.config.settings import CheckSettings
 
 OK, FAILED, USAGE_ERROR = 0, 1, 2
 
@@ -115,11 +118,15 @@ def _version() -> int:
 
 
 def _serve(arguments: Sequence[str], environment: Mapping[str, str]) -> int:
-    line = read_command_line(arguments, FLAGS.values())
+    line = read_command_line(arguments, (*FLAGS.values(), *flags_of(CheckSettings)))
     if line.wanted == "help":
         return _print(help_text())
     if line.wanted == "version":
         return _version()
+    if settings_of(CheckSettings, line.texts, environment).dry_run:
+        for warning in load(line.texts, environment, read_secrets=False).warnings:
+            print(f"elastickv: warning: {warning}", file=sys.stderr)
+        return _print("the settings are valid")
     # SIGHUP lets the node read its passwords again. If it arrives while the node starts, it is handled afterwards.
     signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGHUP})
     settings = load(line.texts, environment)

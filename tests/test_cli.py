@@ -89,10 +89,10 @@ def test_a_closed_pipe_causes_no_traceback() -> None:
         assert process.stderr.read() == b""
 
 
-@pytest.mark.parametrize("command", ["serve", "status", "member", "leader"])
+@pytest.mark.parametrize("command", ["serve --help", "--dryRun", "status --help", "member --help", "leader --help"])
 def test_help_does_not_import_grpc_and_lmdb(command: str) -> None:
     code = (
-        f"import sys; from elastickv import cli; cli.main(['{command}', '--help']); "
+        f"import sys; from elastickv import cli; cli.main({command.split()}); "
         "sys.exit(any(name in sys.modules for name in ('grpc', 'lmdb', 'asyncio', 'redis', 'prometheus_client')))"
     )
     assert subprocess.run([sys.executable, "-c", code], stdout=subprocess.DEVNULL, timeout=60).returncode == 0
@@ -103,3 +103,42 @@ def test_the_image_knows_all_subcommands() -> None:
     script = (Path(__file__).parents[1] / "images" / "app").read_text().replace("\\\n", "")
     (line,) = (line for line in script.splitlines() if line.strip().startswith("serve | status"))
     assert {word.strip(" )") for word in line.split("|")} == set(known)
+
+
+ELSEWHERE = [
+    "--raftId=n1", "--address=db-1.invalid:50051", "--redisAddress=192.0.2.1:6379", "--metricsAddress=192.0.2.1:9090",
+    "--raftDataDir=data", "--auditLogFile=audit", "--tls=require", "--tlsCertFile=c", "--tlsKeyFile=k", "--tlsCaFile=a",
+    "--redisRequirePassFile=p", "--metricsTokenFile=t", "--dynamoCredentialsFile=d", "--grpcTokensFile=g",
+]  # fmt: skip
+
+
+@pytest.mark.parametrize("start", [["serve", "--dryRun"], ["--dryRun"]])
+@pytest.mark.parametrize(
+    ("more", "code", "error"),
+    [
+        ([], 0, ""),
+        (["--electionTimeout=200ms", "--heartbeatInterval=20ms"], 0, "warning: --electionTimeout counts as 300ms"),
+        (["--loglevel=debug"], 2, "did you mean --logLevel?"),
+        (["--requestTimeout=soon"], 2, "a duration is expected"),
+        (["--metricsTokenFile="], 2, "a token is required"),
+        (["--metricsToken=t"], 2, "exclude each other"),
+        (["--config=wrong.yaml"], 2, "redisDatabases in wrong.yaml: must be at least 1"),
+    ],
+)
+def test_a_dry_run_checks_the_settings_of_another_machine(
+    start: list[str],
+    more: list[str],
+    code: int,
+    error: str,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("socket.socket", None)
+    monkeypatch.setattr("socket.getaddrinfo", None)
+    Path("wrong.yaml").write_text("redisDatabases: 0")
+    assert cli.main([*start, *ELSEWHERE, *more]) == code
+    said = capsys.readouterr().err
+    assert error in said if error else not said
+    assert [file.name for file in tmp_path.iterdir()] == ["wrong.yaml"]

@@ -59,10 +59,11 @@ class Written:
     place: str
 
 
-def load(texts: Mapping[str, str], environment: Mapping[str, str]) -> Settings:
+def load(texts: Mapping[str, str], environment: Mapping[str, str], *, read_secrets: bool = True) -> Settings:
     """Load the settings from flags (texts by name), the environment and the file that --config names.
 
-    Raises UsageError.
+    Without `read_secrets`, the files with secrets need not exist, and the settings are only good for a check. Raises
+    UsageError.
     """
     written = {name: Written(text, COMMAND_LINE, f"flag -{name}") for name, text in texts.items()}
     warnings = list(_add_environment(written, environment))
@@ -70,13 +71,11 @@ def load(texts: Mapping[str, str], environment: Mapping[str, str]) -> Settings:
         _add_file(written, Path(written["config"].text))
     merged = _Merged(written)
     sections: dict[str, Any] = {name: _build(section, merged) for name, section in SECTIONS.items()}
-    sections["redis"] = dataclasses.replace(
-        sections["redis"], require_pass="\n".join(_secrets(merged, sections["redis"].require_pass, "redisRequirePass"))
-    )
+    passwords = _secrets(merged, sections["redis"].require_pass, "redisRequirePass", read_secrets)
+    token = _secrets(merged, sections["metrics"].token, "metricsToken", read_secrets)[0]
+    sections["redis"] = dataclasses.replace(sections["redis"], require_pass="\n".join(passwords))
     sections["metrics"] = dataclasses.replace(
-        sections["metrics"],
-        token=_secrets(merged, sections["metrics"].token, "metricsToken")[0],
-        address_given="metricsAddress" in written,
+        sections["metrics"], token=token, address_given="metricsAddress" in written
     )
     settings = Settings(**sections)
     settings = _resolve_bootstrap(settings, merged)
@@ -209,7 +208,7 @@ def _build(section: type, merged: _Merged) -> object:
     return section(**values)
 
 
-def _secrets(merged: _Merged, direct: str, name: str) -> list[str]:
+def _secrets(merged: _Merged, direct: str, name: str, read: bool) -> list[str]:
     """Return the secret from the flag `name`, or the lines of the file that its `File` variant names.
 
     The one whose source has the higher precedence wins.
@@ -222,6 +221,8 @@ def _secrets(merged: _Merged, direct: str, name: str) -> list[str]:
             raise UsageError(f"{merged.place(name)} and {merged.place(in_file)} exclude each other; set only one")
         if merged.precedence(name) > merged.precedence(in_file):
             return [direct]
+    if not read:
+        return ["not read"]
     try:
         lines = [line.strip() for line in Path(merged.text(in_file)).read_text(encoding="utf-8").splitlines()]
     except OSError as error:
@@ -271,12 +272,7 @@ def _check_advertised(settings: Settings, merged: _Merged) -> None:
     own = settings.grpc.address
     if not own.loopback:
         return
-    others: list[tuple[str, Address]] = []
-    if settings.raft.bootstrap:
-        others += [("raftBootstrapMembers", member.address) for member in settings.raft.bootstrap_members]
-    for name, addresses in (("raftRedisMap", settings.raft.redis_map), ("raftDynamoMap", settings.raft.dynamo_map)):
-        others += [(name, FLAGS["address"].kind.parse(raft_address)) for raft_address in addresses]
-    for name, other in others:
+    for name, other in settings.raft.named_members:
         if not other.loopback:
             merged.refuse(
                 "address",

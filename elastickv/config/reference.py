@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator
 
 from elastickv.config.flags import Flag, flags_of
 from elastickv.config.load import SECTIONS
+from elastickv.config.settings import CheckSettings
 
 USAGE = """\
 Usage:
@@ -43,7 +44,7 @@ WIDTH = 110
 
 def help_text() -> str:
     sections = [USAGE]
-    for section in SECTIONS.values():
+    for section in (*SECTIONS.values(), CheckSettings):
         sections.append(f"{title(section)}:\n{flag_lines(flags_of(section))}")
     sections.append("Other:\n  -h, --help\n        this text\n  --version\n        print the version\n")
     sections.append(SOURCES)
@@ -89,7 +90,7 @@ def _markdown_lines() -> Iterator[str]:
     yield "  n2: 10.0.0.12:50051"
     yield "  n3: 10.0.0.13:50051"
     yield "```"
-    for section in SECTIONS.values():
+    for section in (*SECTIONS.values(), CheckSettings):
         yield ""
         yield f"## {title(section)}"
         yield ""
@@ -99,4 +100,5 @@ def _markdown_lines() -> Iterator[str]:
             placeholder = f" {flag.kind.placeholder}" if flag.kind.placeholder else ""
             shown = (f"--{flag.name}{placeholder}").replace("|", "\\|")
             default = f"`{flag.default}`" if flag.default else "empty"
-            yield f"| `{shown}` | `{flag.environment}` | {default} | {flag.help} |"
+            variable = "" if section is CheckSettings else f"`{flag.environment}`"
+            yield f"| `{shown}` | {variable} | {default} | {flag.help} |"

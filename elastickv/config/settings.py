@@ -145,6 +145,14 @@ class RaftSettings:
         "the same in bytes; the lower of the two limits applies",
     )
 
+    @property
+    def named_members(self) -> list[tuple[str, Address]]:
+        """The Raft addresses in these settings, each after the name of its flag."""
+        found = [("raftBootstrapMembers", member.address) for member in self.bootstrap_members if self.bootstrap]
+        for name, addresses in (("raftRedisMap", self.redis_map), ("raftDynamoMap", self.dynamo_map)):
+            found += [(name, ADVERTISED_ADDRESS.parse(address)) for address in addresses]
+        return found
+
 
 @dataclass(frozen=True, slots=True)
 class GrpcSettings:
@@ -501,6 +509,19 @@ class NodeSettings:
         "10s",
         "how long the event loop may hang before the process logs where it hangs and ends with exit code 1 or 27, so "
         "that its supervisor restarts it; 0 disables this",
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class CheckSettings:
+    """Only on the command line"""
+
+    dry_run: bool = flag(
+        "dryRun",
+        BOOLEAN,
+        "false",
+        "check the flags, the environment and --config, and end with exit code 0 or 2. Nothing is started or created, "
+        "and the addresses and other files need not exist",
     )
 
 

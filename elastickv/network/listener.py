@@ -56,12 +56,14 @@ class Listener:
         self._loop = asyncio.get_running_loop()
         if self._tls is None:
             self._server = await self._loop.create_server(self._protocol, addresses(host), port, backlog=backlog)
-            self._port = self._server.sockets[0].getsockname()[1]
-            return self._port
-        self._sockets = _bind(host, port, backlog)
-        for listening in self._sockets:
-            self._loop.add_reader(listening, self._accept, listening, backlog)
-        self._port = self._sockets[0].getsockname()[1]
+            bound = [each.getsockname() for each in self._server.sockets]
+        else:
+            self._sockets = _bind(host, port, backlog)
+            for listening in self._sockets:
+                self._loop.add_reader(listening, self._accept, listening, backlog)
+            bound = [each.getsockname() for each in self._sockets]
+        self._port = bound[0][1]
+        log.info("listening", extra={"address": host, "ip": ", ".join(each[0] for each in bound), "port": self._port})
         return self._port
 
     def close(self) -> None:

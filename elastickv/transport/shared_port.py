@@ -50,9 +50,7 @@ class SharedPort:
         `grpc_port` is the port of the gRPC server on 127.0.0.1. Without it, only nodes can connect.
         """
         self._grpc_port = grpc_port
-        port = await self._listener.start(host, port, BACKLOG)
-        logger.info("listening for nodes and gRPC clients", extra={"address": host, "port": port})
-        return port
+        return await self._listener.start(host, port, BACKLOG)
 
     def client(self, grpc_peer: str) -> str:
         """Return the address of a gRPC client, whose connection gRPC calls `grpc_peer`, such as ipv4:127.0.0.1:4711.

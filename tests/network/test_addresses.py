@@ -63,3 +63,30 @@ def test_an_ip_address_is_always_used() -> None:
 
 def test_an_empty_host_is_every_interface() -> None:
     assert addresses.addresses("") is None
+
+
+HOSTS = {"db-1": "127.0.1.1", "db-2": "192.0.2.2", "beside": "127.0.1.2", "192.0.2.3": "192.0.2.3"}
+
+
+@pytest.mark.parametrize(
+    ("own", "others", "joins", "unable"),
+    [
+        ("db-1", ["db-1", "db-2"], False, "db-2"),
+        ("db-1", ["beside", "192.0.2.3"], False, "192.0.2.3"),
+        ("db-1", [], True, "members on other machines"),
+        ("db-1", ["db-1"], False, ""),
+        ("db-1", ["beside", "unknown"], True, ""),
+        ("db-2", ["192.0.2.3"], True, ""),
+    ],
+)
+def test_a_name_that_is_loopback_only_here(
+    own: str, others: list[str], joins: bool, unable: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def resolve(host: str, *_: object, **__: object) -> list[tuple[object, ...]]:
+        if host not in HOSTS:
+            raise socket.gaierror
+        return [(socket.AF_INET, socket.SOCK_STREAM, 0, "", (HOSTS[host], 0))]
+
+    monkeypatch.setattr(socket, "getaddrinfo", resolve)
+    expected = f"db-1 resolves to 127.0.1.1 on this machine; so this node listens only there, and {unable} cannot"
+    assert addresses.loopback_warning(own, others, joins=joins).partition(" connect")[0] == (expected if unable else "")
