@@ -2,7 +2,11 @@
 
 from importlib.util import find_spec
 
+from elastickv import _moved
+
 __version__ = "0.2.0"
+
+_moved.install()
 
 
 def is_compiled() -> bool:

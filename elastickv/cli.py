@@ -1,33 +1,53 @@
-"""The command line: chooses the subcommand, loads its settings and returns the exit code.
+"""The command line: lists the subcommands, runs the chosen one and returns its exit code.
 
-Exit codes: 0 success, 1 failure, 2 usage error (nothing was changed). Packages are imported only when a subcommand
-needs them, so that `--help` and errors about flags appear immediately.
+Exit codes: 0 success, 1 failure, 2 usage error (nothing was changed).
 """
 
 from __future__ import annotations
 
 import gc
-import logging
 import os
-import signal
 import sys
 from collections.abc import Callable, Mapping, Sequence
-from functools import partial
+from importlib import import_module
+from typing import Final, NamedTuple
 
-from elastickv import __version__, is_compiled
-from elastickv.config import (
-    FLAGS,
-    Settings,
-    UsageError,
-    flags_of,
-    help_text,
-    load,
-    read_command_line,
-    settings_of,
-)
-from elastickv.config.settings import CheckSettings
+from elastickv.config import UsageError, help_text, read_command_line
+from elastickv.tools.frame import FAILED, OK, Show, version
 
-OK, FAILED, USAGE_ERROR = 0, 1, 2
+USAGE_ERROR = 2
+
+
+class Subcommand(NamedTuple):
+    place: str
+    """The module in `tools` and the name in it. It is only imported when it is needed."""
+    summary: str
+
+    def load(self) -> Callable[[Sequence[str], Mapping[str, str], Show], int]:
+        module, _, name = self.place.partition(".")
+        run: Callable[..., int] = getattr(import_module(f"elastickv.tools.{module}"), name)
+        return run
+
+
+SUBCOMMANDS: Final = {
+    "serve": Subcommand("serve.serve", "run a node; this is the default"),
+    "status": Subcommand("status.status", "show the status of every member of a cluster"),
+    "top": Subcommand("top.top", "show the load of a cluster, and update it"),
+    "doctor": Subcommand("doctor.doctor", "list what is wrong or soon will be, with the remedy"),
+    "member": Subcommand("member.member", "show or change the members of a cluster"),
+    "leader": Subcommand("leader.leader", "show the leader, or transfer the leadership"),
+    "finalize": Subcommand("finalize.finalize", "finalise an upgrade, after which nodes cannot go back"),
+    "access-key": Subcommand("access_key.access_key", "manage the access keys of the DynamoDB API"),
+    "backup": Subcommand("backup.backup", "write all data of a running cluster to a file"),
+    "archive": Subcommand("archive.archive", "archive a running cluster continuously"),
+    "restore": Subcommand("restore.restore", "create a data directory from a backup or an archive"),
+    "verify": Subcommand("verify.verify", "prove that a backup can be used"),
+    "inspect": Subcommand("inspect.inspect", "show what the data directory of a stopped node contains"),
+    "recover": Subcommand("recover.recover", "continue a cluster that has lost its quorum for ever"),
+    "import": Subcommand("import_.import_", "copy the data of Redis or Valkey into a cluster"),
+    "export": Subcommand("export.export_", "write the Redis keys of a cluster to an RDB file"),
+    "drill": Subcommand("drill.drill", "test a cluster while nodes fail, and write a report"),
+}
 
 
 def main(argv: Sequence[str] | None = None) -> int:
@@ -36,65 +56,17 @@ def main(argv: Sequence[str] | None = None) -> int:
     arguments = list(sys.argv[1:] if argv is None else argv)
     command = arguments.pop(0) if arguments and not arguments[0].startswith("-") else "serve"
     try:
-        match command:
-            case "status" if arguments in (["--version"], ["-version"]):
-                return _version()
-            case "serve":
-                return _serve(arguments, os.environ)
-            case "status" | "member" | "leader" | "finalize":
-                from elastickv.admin import command as admin
-
-                commands = {
-                    "status": admin.status,
-                    "member": admin.member,
-                    "leader": admin.leader,
-                    "finalize": admin.finalize,
-                }
-                return commands[command](arguments, os.environ, _print)
-            case "top":
-                from elastickv.admin.top import top
-
-                return top(arguments, os.environ, _print)
-            case "doctor":
-                from elastickv.admin.doctor import doctor
-
-                return doctor(arguments, os.environ, _print)
-            case "access-key":
-                from elastickv.admin.access_keys import access_key
-
-                return access_key(arguments, os.environ, _print)
-            case "backup" | "archive" | "restore" | "verify" | "inspect" | "recover":
-                from elastickv.backups import command as backups
-
-                tools = {
-                    "backup": backups.backup,
-                    "archive": backups.archive,
-                    "restore": backups.restore,
-                    "verify": backups.verify,
-                    "inspect": backups.inspect,
-                    "recover": backups.recover,
-                }
-                return tools[command](arguments, os.environ, _print)
-            case "import" | "export":
-                from elastickv.redis_api.migration import command as migration
-
-                transfers = {"import": migration.import_, "export": migration.export_}
-                return transfers[command](arguments, os.environ, _print)
-            case "drill":
-                from elastickv.drill.command import drill
-
-                return drill(arguments, os.environ, _print)
-            case "version":
-                read_command_line(arguments, ())
-                return _version()
-            case "help":
-                return _print(help_text())
-            case _:
-                raise UsageError(
-                    f'unexpected argument "{command}"; the subcommands are serve, status, top, doctor, '
-                    "member, leader, finalize, access-key, backup, archive, restore, verify, inspect, recover, import, "
-                    "export, drill, version and help"
-                )
+        if command in SUBCOMMANDS:
+            return SUBCOMMANDS[command].load()(arguments, os.environ, _print)
+        if command == "version":
+            read_command_line(arguments, ())
+            _print(version())
+        elif command == "help":
+            _print(help_text())
+        else:
+            known = ", ".join(SUBCOMMANDS)
+            raise UsageError(f'unexpected argument "{command}"; the subcommands are {known}, version and help')
+        return OK
     except UsageError as error:
         print(f"elastickv: {error}", file=sys.stderr)
         return USAGE_ERROR
@@ -104,55 +76,5 @@ def main(argv: Sequence[str] | None = None) -> int:
         return FAILED
 
 
-def _print(text: str) -> int:
+def _print(text: str) -> None:
     print(text, end="" if text.endswith("\n") else "\n", flush=True)
-    return OK
-
-
-def _version() -> int:
-    compiled = ", compiled" if is_compiled() else ""
-    return _print(f"elastickv {__version__} (Python {sys.version.split()[0]}{compiled})")
-
-
-# ---- serve ----------------------------------------------------------------------------------------------------------
-
-
-def _serve(arguments: Sequence[str], environment: Mapping[str, str]) -> int:
-    line = read_command_line(arguments, (*FLAGS.values(), *flags_of(CheckSettings)))
-    if line.wanted == "help":
-        return _print(help_text())
-    if line.wanted == "version":
-        return _version()
-    if settings_of(CheckSettings, line.texts, environment).dry_run:
-        for warning in load(line.texts, environment, read_secrets=False).warnings:
-            print(f"elastickv: warning: {warning}", file=sys.stderr)
-        return _print("the settings are valid")
-    # SIGHUP lets the node read its passwords again. If it arrives while the node starts, it is handled afterwards.
-    signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGHUP})
-    settings = load(line.texts, environment)
-
-    from elastickv.observability import audit
-    from elastickv.observability.logs import Logging
-
-    if settings.log.audit_file is not None:
-        try:
-            audit.open_file(settings.log.audit_file, settings.raft.id)
-        except OSError as error:
-            raise UsageError(f'--auditLogFile: "{error.filename}" cannot be written: {error.strerror}') from None
-    with Logging(settings.log.format, settings.log.level, node=settings.raft.id):
-        return _run(settings, partial(load, line.texts, environment))
-
-
-def _run(settings: Settings, load_again: Callable[[], Settings]) -> int:
-    log = logging.getLogger(__name__)
-    for warning in settings.warnings:
-        log.warning(warning)
-    try:
-        from elastickv.app import run
-
-        return run(settings, load_again)
-    except KeyboardInterrupt:
-        return FAILED
-    except Exception:
-        log.exception("the node failed")
-        return FAILED

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import importlib
 import json
 import signal
 import sys
@@ -52,3 +53,29 @@ def test_a_node_runs_without_a_way_to_load_its_settings_and_members_have_their_s
     assert (member["state"], member["suffrage"], member["leader_address"]) == ("leader", "voter", node.address)
     assert member["commit_index"] == report["commit_index"] > 0
     assert member["configuration_change_pending"] is False
+
+
+@pytest.mark.parametrize(
+    ("old", "name", "new"),
+    [
+        ("admin.access_keys", "access_key", "tools.access_key"),
+        ("admin.command", "member", "tools.member"),
+        ("admin.doctor", "about_members", "tools.doctor"),
+        ("admin.load", "ask_load", "tools.load"),
+        ("admin.top", "top", "tools.top"),
+        ("backups.command", "restore", "tools.restore"),
+        ("backups.directories", "Contents", "tools.backups.directories"),
+        ("drill.command", "REPORT_JSON", "tools.drill"),
+        ("redis_api.migration.command", "export_", "tools.export"),
+        ("redis_api.migration.errors", "TransferError", "tools.migration.errors"),
+        ("redis_api.migration.transfer", "import_file", "tools.migration.from_file"),
+    ],
+)
+def test_a_moved_module_has_the_same_objects_at_its_old_path(old: str, name: str, new: str) -> None:
+    found = getattr(importlib.import_module(f"elastickv.{old}"), name)
+    assert found is getattr(importlib.import_module(f"elastickv.{new}"), name)
+
+
+def test_a_module_that_never_existed_is_not_found_in_a_moved_package() -> None:
+    with pytest.raises(ModuleNotFoundError, match=r"elastickv\.backups\.nothing"):
+        importlib.import_module("elastickv.backups.nothing")

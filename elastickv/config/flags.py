@@ -67,9 +67,11 @@ class CommandLine:
     operands: Sequence[str] = ()
 
 
-def read_command_line(arguments: Sequence[str], flags: Iterable[Flag], operands: Sequence[str] = ()) -> CommandLine:
+def read_command_line(
+    arguments: Sequence[str], flags: Iterable[Flag], operands: Sequence[str] = (), instead: str = ""
+) -> CommandLine:
     """Parse a command line. It must contain an argument for each of the `operands`, before, between or after the
-    flags."""
+    flags, unless the boolean flag `instead` is set."""
     known = {f.name: f for f in flags}
     texts: dict[str, str] = {}
     found: list[str] = []
@@ -104,6 +106,8 @@ def read_command_line(arguments: Sequence[str], flags: Iterable[Flag], operands:
             else:
                 raise UsageError(f"flag needs an argument: -{name}")
         texts[name] = text
+    if instead in texts and parse_value(known[instead].kind, texts[instead], f"flag -{instead}"):
+        operands, rest = (), found + rest
     if rest:
         hint = ""
         if last is not None and last.kind.boolean and rest[0] in TRUE_WORDS | FALSE_WORDS:

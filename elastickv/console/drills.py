@@ -18,8 +18,7 @@ from typing import Any, Final
 
 from elastickv.config import Settings
 from elastickv.console.cluster import Cluster
-from elastickv.drill.command import NOT_RECORDED, REPORT_JSON
-from elastickv.drill.recording import FAULT, RUN, append_event
+from elastickv.drill.recording import FAULT, NOT_RECORDED, REPORT_JSON, RUN, append_event
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import ClusterControl
 

@@ -22,6 +22,10 @@ from elastickv.drill.history import Operation, from_json
 from elastickv.files import writing
 
 RUN, HISTORY, SAMPLES, EVENTS = "run.json", "history.jsonl", "samples.jsonl", "events.jsonl"
+REPORT_JSON, REPORT_HTML = "report.json", "report.html"
+
+NOT_RECORDED = "the web console does not show this report"
+"""The last line of a drill begins with this if it could not store its report in the cluster."""
 
 FAULT, REPAIR, NOTE, END = "fault", "repair", "note", "end"
 """Kinds of events. `END` asks the drill to finish."""

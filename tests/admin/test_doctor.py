@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
-from elastickv.admin import top
 from elastickv.admin.client import Member
-from elastickv.admin.doctor import about_machines, about_members
-from elastickv.admin.load import busy, requests
+from elastickv.tools import top
+from elastickv.tools.doctor import about_machines, about_members
+from elastickv.tools.load import busy, requests
 from tests.admin.test_cluster import report, silent, three
 
 HEALTHY = {

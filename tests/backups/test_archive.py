@@ -14,10 +14,6 @@ import orjson
 import pytest
 import xxhash
 
-from elastickv.backups import restore_points
-from elastickv.backups.archive import BACKUP, ENTRIES, Archive, Status
-from elastickv.backups.command import restore
-from elastickv.backups.follower import Diverged, Follower, Schedule, Truncated
 from elastickv.config import UsageError
 from elastickv.config.kinds import OPTIONAL_TIME
 from elastickv.kv.effects import encode
@@ -32,6 +28,10 @@ from elastickv.storage.codec import Corruption, encode_conf_change
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.log_archive import encode_entries
+from elastickv.tools.backups import restore_points
+from elastickv.tools.backups.archive import BACKUP, ENTRIES, Archive, Status
+from elastickv.tools.backups.follower import Diverged, Follower, Schedule, Truncated
+from elastickv.tools.restore import restore
 
 DAY_MS = 86_400_000
 

@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from elastickv.admin.client import AdminError
-from elastickv.backups import archiver
-from elastickv.backups.follower import Follower, Schedule
+from elastickv.tools.backups import archiver
+from elastickv.tools.backups.follower import Follower, Schedule
 
 NODE = """
 import grpc, threading

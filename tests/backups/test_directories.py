@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
-from elastickv.backups.directories import Contents, inspect, recover, restore
 from elastickv.kv.view import View
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.codec import Corruption
 from elastickv.storage.data_dir import DataDirectoryError
+from elastickv.tools.backups.directories import Contents, inspect, recover, restore
 from tests.kit.eventually import eventually
 from tests.kit.group_cluster import GroupCluster, RunningNode
 

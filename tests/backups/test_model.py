@@ -15,15 +15,15 @@ from unittest import mock
 
 import pytest
 
-from elastickv.backups import restore_points, restoring
-from elastickv.backups.archive import BACKUP, ENTRIES, timelines
-from elastickv.backups.follower import Diverged, Follower, Schedule, Truncated
 from elastickv.errors import KvError
 from elastickv.files import writing
 from elastickv.kv import archives
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.codec import Corruption
 from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.tools.backups import restore_points, restoring
+from elastickv.tools.backups.archive import BACKUP, ENTRIES, timelines
+from elastickv.tools.backups.follower import Diverged, Follower, Schedule, Truncated
 from tests.kit.eventually import eventually
 from tests.kit.group_cluster import GroupCluster
 

@@ -14,7 +14,6 @@ import lmdb
 import pytest
 
 from elastickv import format_0
-from elastickv.backups import directories
 from elastickv.errors import KvError
 from elastickv.kv.layers import Layer
 from elastickv.kv.state_machine import merge_entries
@@ -22,6 +21,7 @@ from elastickv.storage.codec import Corruption
 from elastickv.storage.data_dir import DataDirectory, DataDirectoryError
 from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.tools.backups import directories
 from tests.formats import contents, released
 
 

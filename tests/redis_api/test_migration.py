@@ -14,12 +14,14 @@ import redis.asyncio
 
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.commands import info
-from elastickv.redis_api.migration import command, databases, progress, to_file, writing
-from elastickv.redis_api.migration.comparison import difference
-from elastickv.redis_api.migration.errors import TransferError, key_text
-from elastickv.redis_api.migration.expiry import POSTPONED_MS, with_postponed_expiry
-from elastickv.redis_api.migration.forwarding import Forwarding
-from elastickv.redis_api.migration.rdb_file import Key, RdbReader, RdbWriter
+from elastickv.tools.export import export_
+from elastickv.tools.import_ import import_
+from elastickv.tools.migration import databases, progress, to_file, writing
+from elastickv.tools.migration.comparison import difference
+from elastickv.tools.migration.errors import TransferError, key_text
+from elastickv.tools.migration.expiry import POSTPONED_MS, with_postponed_expiry
+from elastickv.tools.migration.forwarding import Forwarding
+from elastickv.tools.migration.rdb_file import Key, RdbReader, RdbWriter
 from tests.kit.redis_cluster import RedisCluster
 from tests.kit.redis_node import RedisNode
 from tests.kit.redis_reference import RedisReference
@@ -86,7 +88,7 @@ async def test_keys_that_the_source_renews_are_not_lost(node: RedisNode) -> None
     assert await follow(node, keys, changes) == ""
     assert await ask(node, "EXISTS expired")
     for _ in range(2):
-        assert await run(node, command.import_, "--finish") == 0
+        assert await run(node, import_, "--finish") == 0
     assert await ask(node, "HLEN session") == 2
     times = [await ask(node, f"PEXPIRETIME {key}") for key in ("session", "expired", "lasting", "own")]
     assert times == [FUTURE, -2, -1, FUTURE]
@@ -163,7 +165,7 @@ async def test_an_imported_file_is_compared(
     monkeypatch.setattr(progress, "SECONDS_BETWEEN_REPORTS", 0)
     await ask(node, "SET own 1", 3)
     file = rdb_file(tmp_path, string("a"), string("expired", 0, PAST), string("b", 3, FUTURE))
-    assert await run(node, command.import_, file) == 0
+    assert await run(node, import_, file) == 0
     assert capsys.readouterr().out.splitlines() == [
         "2 keys copied",
         "3 keys copied",
@@ -191,7 +193,7 @@ async def test_a_wrong_import_of_a_file_fails(
         "_restore",
         lambda self, at, keys: restore(self, at, [keys[0], *filter(None, [fault(keys[1])])]),
     )
-    assert await run(node, command.import_, rdb_file(tmp_path, string("a"), string("b", 0, FUTURE))) == 1
+    assert await run(node, import_, rdb_file(tmp_path, string("a"), string("b", 0, FUTURE))) == 1
     assert message.format("file", "cluster") in capsys.readouterr().err
 
 
@@ -206,7 +208,7 @@ async def test_a_wrong_export_fails_and_keeps_the_former_file(
     )
     file = tmp_path / "dump.rdb"
     file.write_text("former")
-    assert await run(node, command.export_, str(file)) == 1
+    assert await run(node, export_, str(file)) == 1
     assert message.format("cluster", "file") in capsys.readouterr().err
     assert file.read_text() == "former"
 
@@ -229,7 +231,7 @@ async def test_writes_during_an_export_are_no_difference(
 
     monkeypatch.setattr(to_file, "scan", scan)
     monkeypatch.setattr(progress, "SECONDS_BETWEEN_REPORTS", 0)
-    assert await run(node, command.export_, str(tmp_path / "dump.rdb")) == 0
+    assert await run(node, export_, str(tmp_path / "dump.rdb")) == 0
     shown = capsys.readouterr().out
     assert "2 keys written, of about 4" in shown
     assert "3 keys of the sample have changed during the export" in shown
@@ -242,14 +244,14 @@ async def test_an_interrupted_export_fails(node: RedisNode, monkeypatch: pytest.
 
     await ask(node, "SET a 1")
     monkeypatch.setattr(to_file, "read", interrupted)
-    assert await run(node, command.export_, str(tmp_path / "dump.rdb")) == 1
+    assert await run(node, export_, str(tmp_path / "dump.rdb")) == 1
     assert await asyncio.to_thread(lambda: list(tmp_path.iterdir())) == []
 
 
 async def test_a_node_with_fewer_databases_exports_nothing(cluster: RedisCluster, tmp_path: Path, capsys: Any) -> None:
     await ask(cluster.nodes["n1"], "SET a 1", 9)
     cluster.nodes["n2"].databases.numbered = cluster.nodes["n2"].databases.numbered[:4]
-    assert await run(cluster.nodes["n2"], command.export_, str(tmp_path / "dump.rdb")) == 1
+    assert await run(cluster.nodes["n2"], export_, str(tmp_path / "dump.rdb")) == 1
     assert "database 9 cannot be selected" in capsys.readouterr().err
 
 
@@ -267,11 +269,11 @@ async def test_all_databases_are_exported_through_any_node(behind: RedisNode, tm
     await ask(behind, "SET a 1")
     await ask(behind, "SET b 1", 15)
     file = tmp_path / "dump.rdb"
-    assert await run(behind, command.export_, str(file)) == 0
+    assert await run(behind, export_, str(file)) == 0
     assert [key[:2] for key in RdbReader(io.BytesIO(file.read_bytes()))] == [(0, b"a"), (15, b"b")]
 
 
 async def test_all_databases_are_finished_through_any_node(behind: RedisNode) -> None:
     await ask(behind, f"SET a 1 PXAT {FUTURE + POSTPONED_MS}", 5)
-    assert await run(behind, command.import_, "--finish") == 0
+    assert await run(behind, import_, "--finish") == 0
     assert await ask(behind, "PEXPIRETIME a", 5) == FUTURE

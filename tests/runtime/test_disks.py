@@ -12,13 +12,13 @@ from pathlib import Path
 
 import pytest
 
-from elastickv.backups.directories import recover, restore
 from elastickv.errors import Fault, KvError
 from elastickv.runtime import snapshots, stragglers
 from elastickv.runtime.disk_space import measure
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.codec import Corruption
 from elastickv.storage.data_dir import DataDirectory, DataDirectoryError
+from elastickv.tools.backups.directories import recover, restore
 from elastickv.transport.snapshot_files import IncomingFiles
 from tests.kit.eventually import eventually
 from tests.kit.group_cluster import GroupCluster, RunningNode

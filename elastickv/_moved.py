@@ -1,0 +1,61 @@
+"""Keeps the former paths of moved modules importable (docs/compatibility.md). mypy refuses them in this project."""
+
+from __future__ import annotations
+
+import sys
+from importlib import import_module
+from importlib.machinery import ModuleSpec
+from importlib.util import find_spec
+from types import ModuleType
+from typing import Final
+
+MOVED: Final = {
+    "admin.access_keys": "tools.access_key",
+    "admin.command": "tools.frame tools.settings tools.status tools.member tools.leader tools.finalize",
+    "admin.doctor": "tools.doctor",
+    "admin.load": "tools.load",
+    "admin.top": "tools.top",
+    "backups": "tools.backups",
+    "backups.command": "tools.settings tools.backup tools.archive tools.restore tools.verify tools.inspect "
+    "tools.recover",
+    "drill.command": "tools.drill",
+    "redis_api.migration": "tools.migration",
+    "redis_api.migration.command": "tools.import_ tools.export",
+    "redis_api.migration.transfer": "tools.migration.from_file tools.migration.from_server tools.migration.to_file",
+}
+"""The new path of each module, or several if it was split. The modules of a package move with it."""
+
+_PREFIX: Final = "elastickv."
+
+
+def _new_paths(name: str) -> list[str]:
+    if not name.startswith(_PREFIX):
+        return []
+    old = name.removeprefix(_PREFIX)
+    if old in MOVED:
+        return [_PREFIX + new for new in MOVED[old].split()]
+    package, _, module = old.rpartition(".")
+    if package in MOVED and find_spec(new := f"{_PREFIX}{MOVED[package]}.{module}"):
+        return [new]
+    return []
+
+
+class _Importer:
+    def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
+        return ModuleSpec(name, self) if _new_paths(name) else None  # type: ignore[arg-type]
+
+    def create_module(self, spec: ModuleSpec) -> None:
+        """Python creates an empty one."""
+
+    def exec_module(self, module: ModuleType) -> None:
+        parts = [import_module(new) for new in _new_paths(module.__name__)]
+        if len(parts) == 1:
+            sys.modules[module.__name__] = parts[0]
+            return
+        for part in parts:
+            vars(module).update({name: value for name, value in vars(part).items() if not name.startswith("__")})
+
+
+def install() -> None:
+    # It must be the first. Python would find the modules of a moved package, and execute them a second time.
+    sys.meta_path.insert(0, _Importer())

@@ -1,1 +1,0 @@
-"""Backups, and the work on data directories whose nodes do not run: restore, inspect and recover."""

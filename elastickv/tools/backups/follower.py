@@ -1,0 +1,218 @@
+"""Writes the timelines of one cluster from what its nodes send. `archiver` has the connections and the threads.
+
+Each connection begins with entries that are archived already. If they are not the same, the history has changed.
+"""
+
+from __future__ import annotations
+
+import logging
+import os
+from collections import deque
+from dataclasses import dataclass
+from pathlib import Path
+from typing import BinaryIO, Final
+
+from elastickv.admin.client import AdminError
+from elastickv.files import sync_path
+from elastickv.raft.types import Entry
+from elastickv.storage.backup_file import Header
+from elastickv.storage.durable import remove_tree, rename
+from elastickv.storage.log_archive import decode_entries
+from elastickv.tools.backups.archive import BACKUP, ENTRIES, Archive, Status, former_timelines, timestamp_of
+
+_log = logging.getLogger(__name__)
+
+_FILE_BYTES: Final = 64 << 20
+_CHECK_MS: Final = 60_000
+"""How often the backups are checked, and a failed one is repeated."""
+
+
+@dataclass(frozen=True, slots=True)
+class Schedule:
+    every: float
+    """Seconds between two backups."""
+    keep: float
+    """Seconds. The cluster can be restored to each moment since then."""
+
+
+class Diverged(AdminError):
+    """The cluster has another history than the archive."""
+
+
+class Truncated(AdminError):
+    """This node no longer has the entries that the archive needs. Another one may."""
+
+
+@dataclass(slots=True)
+class NewBackup:
+    """A backup that is being made. It may come from another node than the entries, and nodes may be set back meanwhile.
+    So it only belongs to the timeline if a connection that was open before it began has got as far as the backup."""
+
+    path: Path
+    connection: int
+    reached_index: int = 0
+    reached_ms: int = 0
+    header: Header | None = None
+    """Set by its writer when the file is complete."""
+    ended: bool = False
+    """Set by its writer, also after a failure."""
+
+
+class Follower:
+    """All methods raise OSError and KvError when the files cannot be written. They can be called again afterwards."""
+
+    def __init__(self, directory: Path, schedule: Schedule) -> None:
+        """`directory` is that of the cluster in the archive."""
+        directory.mkdir(parents=True, exist_ok=True, mode=0o700)
+        self.archive = Archive(directory)
+        self.backup: NewBackup | None = None
+        self._schedule = schedule
+        self._tail = self.archive.tail()
+        self._status = self.archive.status()
+        self._last = self._tail[-1].index if self._tail else 0
+        self._expected: deque[Entry] = deque()
+        """The entries of `_tail` that the present connection has not confirmed yet."""
+        self._connection = 0
+        self._file: BinaryIO | None = None
+        self._newest: Header | None = None
+        """The newest backup that the entries continue."""
+        self._check_at = 0
+
+    @property
+    def restorable_ms(self) -> int:
+        return self._status.unix_ms
+
+    @property
+    def needs_from(self) -> int:
+        """The first entry that the nodes must keep; 0 before the timeline has begun."""
+        if self._tail:
+            return self._tail[0].index
+        return self._last + 1 if self._last else 0
+
+    def connect(self) -> int:
+        """Prepare for a new connection. Return the index after which it has to begin."""
+        self.disconnect()
+        if not self._tail:
+            self.begin_timeline("there is no entry by which to recognise the history")
+        self._expected = deque(self._tail)
+        return max(self.needs_from - 1, 0)
+
+    def disconnect(self) -> None:
+        self._connection += 1
+        file, self._file = self._file, None
+        if file is not None:
+            file.close()
+
+    def begin_timeline(self, reason: str) -> None:
+        """End the present timeline. It stays if anything can be restored from it."""
+        self.disconnect()
+        directory = self.archive.directory
+        if self.archive.files(BACKUP):
+            number = max((each.number for each in former_timelines(self.archive)), default=0) + 1
+            former = directory.with_name(f"{directory.name}.{number}")
+            rename(directory, former)
+            _log.warning("a new timeline begins, because %s; the one before is in %s", reason, former)
+        self._tail, self._last, self._newest, self._check_at = [], 0, None, 0
+        if self.backup is not None:
+            self.backup.reached_ms = 0
+        directory.mkdir(exist_ok=True, mode=0o700)
+        for _, path in reversed(self.archive.files(ENTRIES)):
+            remove_tree(path)
+        self._note(Status(unix_ms=self._end_of_former_timelines()))
+
+    def receive(self, data: bytes) -> None:
+        """Archive a record with entries. Raises Diverged, Truncated and AdminError."""
+        found = decode_entries(data)
+        if found is None:
+            raise AdminError("a part of the log was damaged during the transfer")
+        record, _ = found
+        wanted = self._expected[0].index if self._expected else self._last + 1
+        if record.previous_index + 1 != wanted:
+            if self._last:
+                raise Truncated(f"the log no longer has entry {wanted}")
+            self._note(Status(record.previous_index, record.previous_index, self._status.unix_ms))
+            self._last = record.previous_index
+        for entry in record.entries[: len(self._expected)]:
+            if entry != self._expected.popleft():
+                raise Diverged(f"log entry {entry.index} of the cluster is not the one that was archived")
+        new = [entry for entry in record.entries if entry.index > self._last]
+        if new:
+            self._append(data)
+            self._last = new[-1].index
+            stamped = next((at for at in reversed(range(len(new))) if timestamp_of(new[at])), None)
+            self._tail = new[stamped:] if stamped is not None else self._tail and self._tail + new
+
+    def _append(self, data: bytes) -> None:
+        if self._file is None or self._file.tell() >= _FILE_BYTES:
+            if self._file is not None:
+                self._file.close()
+            for index, path in self.archive.files(ENTRIES):
+                if index >= self._last:
+                    path.unlink()  # it is empty or damaged
+            path = self.archive.path(self._last, ENTRIES)
+            path.touch(mode=0o600)
+            self._file = path.open("wb")
+            sync_path(path.parent)
+        self._file.write(data)
+        self._file.flush()
+        os.fsync(self._file.fileno())
+
+    def caught_up(self, unix_ms: int) -> NewBackup | None:
+        """All writes that were acknowledged before this time have been received. Raises Diverged.
+
+        Returns a backup that has to be made now, if one is due."""
+        if self._expected:
+            raise Diverged(f"the cluster does not have log entry {self._expected[0].index}, which was archived")
+        if self.backup is not None and self.backup.connection == self._connection:
+            self.backup.reached_index, self.backup.reached_ms = self._last, unix_ms
+        self.settle_backup()
+        check = unix_ms >= self._check_at
+        if check:
+            continued = [header for header, _ in self.archive.headers() if header.index >= self._status.since]
+            self._newest = continued[-1] if continued else None
+        restorable = unix_ms if self._newest is not None else self._end_of_former_timelines()
+        self._note(Status(self._status.since, self._last, restorable))
+        if not check or self.backup is not None:
+            return None
+        due = self._newest.unix_ms + int(self._schedule.every * 1000) if self._newest is not None else 0
+        self._check_at = unix_ms + _CHECK_MS
+        if unix_ms < due:
+            self._check_at = min(self._check_at, due)
+            return None
+        self.backup = NewBackup(self.archive.directory.with_suffix(".next"), self._connection)
+        return self.backup
+
+    def settle_backup(self) -> None:
+        """Add the new backup to the timeline or delete it, as soon as it is known whether it belongs there."""
+        backup = self.backup
+        if backup is None or not backup.ended:
+            return
+        header = backup.header
+        if header is None:
+            self.backup = None
+        elif (
+            header.cluster_id == self.archive.cluster_id
+            and header.index <= backup.reached_index
+            and header.unix_ms <= backup.reached_ms
+        ):
+            self.backup, self._check_at = None, 0
+            rename(backup.path, self.archive.path(header.index, BACKUP))
+            _log.info("new backup at index %d", header.index)
+            self._prune(header.unix_ms / 1000)
+        elif backup.connection != self._connection:
+            self.backup, self._check_at = None, 0
+            backup.path.unlink(missing_ok=True)
+            _log.warning("a backup is repeated, because the connection to the cluster has ended when it began")
+
+    def _prune(self, now: float) -> None:
+        self.archive.prune(now, self._schedule.keep)
+        for former in former_timelines(self.archive):
+            if 0 < former.status().unix_ms / 1000 < now - self._schedule.keep:
+                remove_tree(former.directory)
+
+    def _end_of_former_timelines(self) -> int:
+        return max((each.status().unix_ms for each in former_timelines(self.archive)), default=0)
+
+    def _note(self, status: Status) -> None:
+        self.archive.note(status)
+        self._status = status

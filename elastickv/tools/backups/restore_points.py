@@ -1,0 +1,160 @@
+"""Finds out which moments an archive can restore, and from which files."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
+from datetime import UTC, datetime, timedelta
+from math import inf
+from pathlib import Path
+from typing import TypeVar
+
+from elastickv.kv.effects import decode
+from elastickv.kv.events import EVENTS_KEY, Event, events_in
+from elastickv.kv.hybrid_clock import milliseconds
+from elastickv.raft.types import Entry, EntryKind
+from elastickv.storage.backup_file import BackupReader, Header
+from elastickv.storage.codec import Corruption, NewerFormat
+from elastickv.tools.backups.archive import BACKUP, Archive, timelines, timestamp_of
+
+_log = logging.getLogger(__name__)
+
+T = TypeVar("T")
+
+
+@dataclass(slots=True)
+class Span:
+    """Each moment from `first_ms` to `last_ms` can be restored."""
+
+    cluster_id: str
+    directory: str
+    first_ms: int
+    last_ms: int
+    events: list[Event] = field(default_factory=list)
+    """The data of one millisecond before `unix_ms` do not contain the event."""
+
+
+@dataclass(frozen=True, slots=True)
+class Source:
+    """What a restore reads."""
+
+    reader: BackupReader
+    later: Iterator[Sequence[Entry]] | None = None
+    """The entries after the backup, up to the wanted time. None for a backup that is not in an archive."""
+    unix_ms: int = 0
+    """The time of the data."""
+    last_index: int = 0
+    """The last entry that the timeline has."""
+    newest_timestamp: int = 0
+    """Of everything in the archive."""
+
+
+def time_text(unix_ms: int) -> str:
+    """Format a time as --until accepts it."""
+    time = datetime(1970, 1, 1, tzinfo=UTC) + timedelta(milliseconds=unix_ms)
+    return f"{time.replace(tzinfo=None).isoformat(' ', 'milliseconds')} UTC"
+
+
+def spans(path: Path) -> list[Span]:
+    """Return what can be restored, the oldest first. This reads all entries, but only the headers of the backups."""
+    return sorted((span for each in timelines(path) for span in _spans_of(each)), key=lambda span: span.first_ms)
+
+
+def _spans_of(archive: Archive) -> Iterator[Span]:
+    status, reached = archive.status(), -1
+    for header, _ in archive.headers():
+        if header.index < reached:
+            continue
+        span = Span(header.cluster_id, str(archive.directory), header.unix_ms, header.unix_ms)
+        reached = header.index + 1
+        with suppress(Corruption):
+            for entries in archive.entries_after(header.index):
+                reached = entries[-1].index + 1
+                span.events += (event for entry in entries for event in _events_of(entry))
+                # The next entry may be of the same millisecond.
+                newest = next(filter(None, map(timestamp_of, reversed(entries))), 0)
+                span.last_ms = max(span.last_ms, milliseconds(newest) - 1)
+            span.last_ms = max(span.last_ms, status.unix_ms)
+            reached = 1 << 63
+        yield span
+
+
+def _events_of(entry: Entry) -> list[Event]:
+    if entry.kind is not EntryKind.NORMAL or EVENTS_KEY not in entry.data:
+        return []
+    effects = decode(entry.data)
+    at = milliseconds(effects.timestamp)
+    return [event._replace(unix_ms=at) for event in events_in(effects.puts.get(EVENTS_KEY))]
+
+
+def use(path: Path, until_ms: int | None, restore: Callable[[Source], T], cluster_id: str = "") -> T:
+    """Call `restore` with the data of this time, or the newest. If a backup is damaged, repeat it with the one before.
+
+    With `cluster_id`, only this cluster counts, and for an earlier time those from which it may have been restored.
+    Raises Corruption, which says what can be restored.
+    """
+    found = [each for each in timelines(path) if each.files(BACKUP)]
+    if not found:
+        raise Corruption(f"{path} contains no backup")
+    newest_timestamp = max(each.newest_timestamp() for each in found)
+    suitable = [each for each in found if until_ms is None or _covers(each, until_ms)]
+    if cluster_id:
+        own = [header.unix_ms for each in found if each.cluster_id == cluster_id for header, _ in each.headers()]
+        former = [each for each in suitable if until_ms is not None and _end_of(each, 0) <= min(own, default=inf)]
+        suitable = [each for each in suitable if each.cluster_id == cluster_id] or former
+    if len(clusters := {each.cluster_id: each.directory.with_name(each.cluster_id) for each in suitable}) > 1:
+        names = ", ".join(map(str, clusters.values()))
+        raise Corruption(f"{path} contains several clusters; choose one of {names}{_offer(path)}")
+    problem = (
+        f"{path} has no data of {time_text(until_ms)}"
+        if until_ms is not None
+        else f"{path} has no intact backup{cluster_id and ' of this cluster'}"
+    )
+    for archive in suitable[-1:]:
+        unix_ms = _end_of(archive, 0) if until_ms is None else until_ms
+        for header, file in reversed([each for each in archive.headers() if each[0].unix_ms <= unix_ms]):
+            reader = None
+            try:
+                with file.open("rb") as stream:
+                    reader = BackupReader(stream, str(file))
+                    later = _entries_until(archive, header, until_ms)
+                    return restore(Source(reader, later, unix_ms, archive.last_index(), newest_timestamp))
+            except NewerFormat:
+                raise
+            except Corruption as error:
+                problem = str(error)
+                if reader is not None and reader.end is not None:
+                    break  # the backup is intact, and older ones need the same entries
+                _log.warning("a backup is not used: %s", error)
+    raise Corruption(problem + _offer(path))
+
+
+def _end_of(archive: Archive, before_ms: int) -> int:
+    """Return the newest time of a timeline, in which its last entry counts as this much older."""
+    entries = (milliseconds(timestamp_of(entry)) - before_ms for entry in archive.tail())
+    return max([archive.status().unix_ms, *entries, *(header.unix_ms for header, _ in archive.headers())])
+
+
+def _covers(archive: Archive, unix_ms: int) -> bool:
+    return any(header.unix_ms <= unix_ms for header, _ in archive.headers()) and unix_ms <= _end_of(archive, 1)
+
+
+def _entries_until(archive: Archive, backup: Header, until_ms: int | None) -> Iterator[Sequence[Entry]]:
+    try:
+        for entries in archive.entries_after(backup.index):
+            for number, entry in enumerate(entries):
+                if until_ms is not None and milliseconds(timestamp_of(entry)) > until_ms:
+                    if number:
+                        yield entries[:number]
+                    return
+            yield entries
+    except Corruption:
+        if until_ms != backup.unix_ms:  # the backup alone has the data of its own time
+            raise
+
+
+def _offer(path: Path) -> str:
+    lines = [f"\n  {time_text(one.first_ms)} to {time_text(one.last_ms)} in {one.directory}" for one in spans(path)]
+    return "\nThese times can be restored:" + "".join(lines) if lines else ""

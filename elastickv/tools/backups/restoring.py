@@ -1,0 +1,83 @@
+"""What `elastickv restore` does and says. The functions return the result as JSON and as text."""
+
+from __future__ import annotations
+
+import sys
+import time
+from collections.abc import Callable
+from dataclasses import asdict
+from datetime import datetime
+from pathlib import Path
+from typing import Any, TypeVar
+
+from elastickv.storage.backup_file import BackupReader
+from elastickv.storage.codec import Corruption
+from elastickv.tools.backups import directories, restore_points
+from elastickv.tools.backups.restore_points import Source, time_text
+
+T = TypeVar("T")
+Result = tuple[dict[str, Any], str]
+
+_MOST_EVENTS = 50
+"""How many of the newest events of each range the text shows."""
+
+
+def with_source(file: str, until_ms: int | None, work: Callable[[Source], T], cluster_id: str = "") -> T:
+    """Call `work` with a backup, standard input ("-") or the data of an archive."""
+    if Path(file).is_dir():
+        return restore_points.use(Path(file), until_ms, work, cluster_id)
+    with sys.stdin.buffer if file == "-" else Path(file).open("rb") as stream:
+        reader = BackupReader(stream, "the backup" if file == "-" else file)
+        return work(Source(reader, None, reader.header.unix_ms, reader.header.index))
+
+
+def restore(file: str, until: datetime | None, path: Path, node_id: str, address: str, cluster_id: str = "") -> Result:
+    def attempt(source: Source) -> tuple[Source, directories.Contents]:
+        later, newest = source.later or (), source.newest_timestamp
+        return source, directories.restore(source.reader, path, node_id, address, later=later, newest_timestamp=newest)
+
+    until_ms = None if until is None else round(until.timestamp() * 1e6) // 1000
+    source, made = with_source(file, until_ms, attempt, cluster_id)
+    header, end = source.reader.header, source.reader.end
+    assert end is not None
+    left_out = max(source.last_index - made.last_index, 0)
+    expired = directories.count_expired(path, source.unix_ms, time.time_ns() // 10**6)
+    lines = [f"restored cluster {header.cluster_id} as it was at {time_text(source.unix_ms)}"]
+    if source.later is not None:
+        lines[0] += f"; {left_out} later log entries are left out"
+    if expired:
+        lines.append(
+            f"{expired} Redis {'key has' if expired == 1 else 'keys have'} expired since then, and will not exist"
+        )
+    lines.append(
+        f"{path} has the data after log entry {made.last_index}; node {node_id} begins cluster {made.cluster_id}"
+    )
+    facts = {
+        "restored_cluster_id": header.cluster_id,
+        "restored_unix_ms": source.unix_ms,
+        "entries_left_out": left_out,
+        "keys_expired_since": expired,
+    }
+    return {**asdict(made), **asdict(end), **facts}, "\n".join(lines)
+
+
+def overview(path: Path) -> Result:
+    """Describe what an archive can restore. Raises Corruption when that is nothing."""
+    spans = restore_points.spans(path)
+    if not spans:
+        raise Corruption(f"{path} contains no backup")
+    lines = []
+    for span in spans:
+        lines.append(f"{time_text(span.first_ms)} to {time_text(span.last_ms)}: cluster {span.cluster_id}")
+        if (hidden := len(span.events) - _MOST_EVENTS) > 0:
+            lines.append(f"  {hidden} earlier events are only shown with --json")
+        for event in span.events[-_MOST_EVENTS:]:
+            who = _printable(event.client + (f" as {event.user}" if event.user else ""))
+            lines.append(f"  {time_text(event.unix_ms)}  {event.what} from {who}")
+            lines.append(f"    to undo it, restore {time_text(max(event.unix_ms - 1, span.first_ms))}")
+    found = [asdict(span) | {"events": [event._asdict() for event in span.events]} for span in spans]
+    return {"ranges": found}, "\n".join(lines)
+
+
+def _printable(text: str) -> str:
+    return text if text.isprintable() else ascii(text)

@@ -1,0 +1,133 @@
+"""What all subcommands do alike: they parse their flags, show their help, and report an error in one line."""
+
+from __future__ import annotations
+
+import json
+import signal
+import sys
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, Generic, TypeAlias, TypeVar
+
+from elastickv import __version__, is_compiled
+from elastickv.config import TlsClientSettings, UsageError, flag_lines, flags_of, read_command_line, settings_of
+from elastickv.errors import KvError
+
+OK, FAILED = 0, 1
+
+Show: TypeAlias = Callable[[str], object]
+"""Writes lines to standard output."""
+
+S_co = TypeVar("S_co", covariant=True)
+
+
+class Failure(Exception):
+    """A subcommand has failed. The message says why."""
+
+
+@dataclass(frozen=True)
+class Call(Generic[S_co]):
+    """One use of a subcommand."""
+
+    settings: S_co
+    operands: Sequence[str]
+    given: Mapping[str, str]
+    """The flags on the command line, as they were written."""
+    show: Show
+
+    def result(self, facts: object, text: str) -> None:
+        """Show the facts with --json, otherwise the text."""
+        self.show(json.dumps(facts, indent=2) if getattr(self.settings, "as_json", False) else text)
+
+    def use_credentials(self, *, again: bool = False) -> str:
+        """Let all following connections use TLS, if the flags say so. Return the cluster secret, or an empty text.
+
+        In the image, the environment always names a data directory. So it is only an error that the secret cannot be
+        read if the flag was given, and the secret is not read `again`.
+        """
+        from elastickv.admin.client import use_tls
+
+        assert isinstance(self.settings, TlsClientSettings)
+        use_tls(self.settings)
+        data_dir: Path | None = getattr(self.settings, "data_dir", None)  # not every subcommand has this flag
+        if data_dir is None:
+            return ""
+        file = data_dir / "identity.json"
+        try:
+            return str(json.loads(file.read_text(encoding="utf-8"))["cluster_secret"])
+        except (OSError, ValueError, KeyError) as error:
+            if "raftDataDir" in self.given and not again:
+                raise UsageError(f'cannot read the cluster secret from "{file}": {error}') from None
+            return ""
+
+
+@dataclass(frozen=True)
+class Action(Generic[S_co]):
+    """What a subcommand can do, such as `add` in `elastickv member add`."""
+
+    settings: type[S_co]
+    execute: Callable[[Call[S_co]], int | None]
+    """Returns the exit code, or None for success."""
+    operands: Sequence[str] = ()
+    instead: str = ""
+    """A boolean flag that takes the place of the operands."""
+
+
+@dataclass(frozen=True)
+class Tool:
+    """A subcommand. The only action of most has an empty name."""
+
+    name: str
+    usage: str
+    actions: Mapping[str, Action[Any]]
+    default: str = ""
+    """The action if none is named."""
+    has_drafts: bool = False
+    """SIGTERM interrupts it like Ctrl-C, so that it deletes its incomplete files."""
+
+    def __call__(self, arguments: Sequence[str], environment: Mapping[str, str], show: Show) -> int:
+        """Run the subcommand, and return its exit code. Raises UsageError."""
+        words, name = list(arguments), self.default
+        known = f"the actions of {self.name} are {', '.join(self.actions)}"
+        if "" not in self.actions and words and not words[0].startswith("-"):
+            name = words.pop(0)
+            if name not in self.actions:
+                raise UsageError(f'unexpected argument "{name}"; {known}')
+        # Without an action, the help has the flags of the one that has most.
+        action = self.actions.get(name) or max(self.actions.values(), key=lambda each: len(flags_of(each.settings)))
+        flags = flags_of(action.settings)
+        line = read_command_line(words, flags, action.operands if name in self.actions else (), action.instead)
+        if line.wanted:
+            show(self.usage + flag_lines(flags) if line.wanted == "help" else version())
+            return OK
+        if name not in self.actions:
+            raise UsageError(f"an action is missing; {known}")
+        call = Call(settings_of(action.settings, line.texts, environment), line.operands, line.texts, show)
+        if self.has_drafts:
+            signal.signal(signal.SIGTERM, signal.default_int_handler)
+        try:
+            return action.execute(call) or OK
+        except (UsageError, BrokenPipeError):
+            raise
+        except KeyboardInterrupt:
+            to_stderr("elastickv: the command was interrupted before it was complete")
+        except _failures() as error:
+            to_stderr(f"elastickv: {error}")
+        return FAILED
+
+
+def version() -> str:
+    return f"elastickv {__version__} (Python {sys.version.split()[0]}{', compiled' if is_compiled() else ''})"
+
+
+def to_stderr(text: str) -> None:
+    sys.stderr.write(f"{text}\n")
+
+
+def _failures() -> tuple[type[Exception], ...]:
+    """Return the errors that are not bugs. They are only imported when there is an error."""
+    from elastickv.admin.client import AdminError
+    from elastickv.storage.data_dir import DataDirectoryError
+
+    return Failure, AdminError, DataDirectoryError, KvError, OSError

@@ -1,0 +1,102 @@
+"""`elastickv member`: shows and changes the members of a cluster."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from elastickv.config import (
+    ADVERTISED_ADDRESS,
+    BOOLEAN,
+    NODE_ID,
+    duration,
+    flag,
+    parse_value,
+)
+from elastickv.tools.frame import Action, Call, Tool
+from elastickv.tools.settings import (
+    ChangeSettings,
+    ClusterSettings,
+)
+
+if TYPE_CHECKING:
+    from elastickv.admin.changes import Wanted
+
+
+@dataclass(frozen=True, slots=True)
+class MemberSettings(ChangeSettings):
+    """Flags of `elastickv member`"""
+
+    timeout: float = flag(
+        "timeout",
+        duration(least=1),
+        "5m",
+        "how long the change may take, with the time in which a new voter catches up",
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class AddSettings(MemberSettings):
+    """Flags of `elastickv member add`"""
+
+    learner: bool = flag("learner", BOOLEAN, "false", "add a learner, which receives all data but does not vote")
+
+
+USAGE = """\
+Usage: elastickv member list [flags]                 show the members
+       elastickv member add ID HOST:PORT [flags]     add a node, which first receives the data and then votes
+       elastickv member promote ID [flags]           make a learner a voter, as soon as it has caught up
+       elastickv member demote ID [flags]            make a voter a learner
+       elastickv member remove ID [flags]            remove a member, whose machine may be dead
+
+HOST:PORT is the --address of the node. Every command succeeds without a change when the member is already in the wanted
+state. Changes after which the voters that answer would not be a majority are refused.
+
+"""
+
+
+def _list(call: Call[ClusterSettings]) -> None:
+    from elastickv.admin.changes import QUERY_SECONDS
+    from elastickv.admin.cluster import ask_members, summary
+
+    call.use_credentials()
+    members = summary(ask_members(call.settings.address_texts, QUERY_SECONDS))["members"]
+    call.result(members, "\n".join(f"{each['id']}  {each['address']}  {each['suffrage']}" for each in members))
+
+
+def _add(call: Call[AddSettings]) -> None:
+    address = parse_value(ADVERTISED_ADDRESS, call.operands[1], "HOST:PORT")
+    _change(call, "learner" if call.settings.learner else "voter", str(address))
+
+
+def _change(call: Call[MemberSettings], wanted: Wanted, address: str = "") -> None:
+    from elastickv.admin.changes import change_member
+
+    settings, member_id = call.settings, parse_value(NODE_ID, call.operands[0], "ID")
+    done = change_member(
+        settings.address_texts,
+        member_id,
+        wanted,
+        address,
+        timeout=settings.timeout,
+        secret=call.use_credentials(),
+        dry_run=settings.dry_run,
+    )
+    if wanted == "absent":
+        texts = "is not a member", "is no longer a member", "would no longer be a member"
+    else:
+        texts = f"is a {wanted}", f"is now a {wanted}", f"would become a {wanted}"
+    call.result(done, f"{member_id} {settings.tense(done['changed'], *texts)}")
+
+
+member = Tool(
+    "member",
+    USAGE,
+    {
+        "list": Action(ClusterSettings, _list),
+        "add": Action(AddSettings, _add, ("ID", "HOST:PORT")),
+        "promote": Action(MemberSettings, lambda call: _change(call, "voter"), ("ID",)),
+        "demote": Action(MemberSettings, lambda call: _change(call, "learner"), ("ID",)),
+        "remove": Action(MemberSettings, lambda call: _change(call, "absent"), ("ID",)),
+    },
+)

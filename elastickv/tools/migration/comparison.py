@@ -1,0 +1,114 @@
+"""The result of comparing a copy with its source, and what it means that two keys are equal."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from typing import Any, Final
+
+import redis
+
+from elastickv.redis_api.codecs import rdb
+from elastickv.redis_api.codecs.hyperloglog import HyperLogLog
+from elastickv.redis_api.values import rdb_values
+from elastickv.redis_api.values.records import RecordType
+from elastickv.tools.migration.errors import TransferError, key_text
+from elastickv.tools.migration.rdb_file import Key
+
+_SHOWN_DIFFERENCES: Final = 10
+
+
+class Comparison:
+    """Collects what was compared. `source` and `copy` are names for messages, such as "the file"."""
+
+    def __init__(self, source: str, copy: str) -> None:
+        self._source, self._copy = source, copy
+        self._lines: list[str] = []
+        self._differences: list[str] = []
+        self._values = self._equal_values = 0
+
+    def note(self, text: str) -> None:
+        self._lines.append(text)
+
+    def counts(self, database: int, in_source: int, in_copy: int, excuse: str = "") -> None:
+        """Different numbers are a difference, unless there is an `excuse`."""
+        line = f"database {database}: {in_source} keys in {self._source}, {in_copy} in {self._copy}"
+        if in_source != in_copy and excuse:
+            line += f" ({excuse})"
+        elif in_source != in_copy:
+            self._differences.append(line)
+        self.note(line)
+
+    def keys(self, original: Key | None, copy: Key | None) -> None:
+        self._values += 1
+        key = original or copy
+        if key and (what := difference(original, copy)):
+            self._differences.append(f"database {key.database}: the key {key_text(key.name)} {what} in {self._copy}")
+        else:
+            self._equal_values += 1
+
+    def functions(self, original: Iterable[bytes], copy: Iterable[bytes]) -> None:
+        """Compare the code of libraries."""
+        for code in set(original) - set(copy):
+            self._differences.append(f"the library {key_text(code.splitlines()[0])} differs in {self._copy}")
+
+    def conclude(self, show: Callable[[str], object]) -> None:
+        """Show the result. Raises TransferError if there are differences."""
+        for line in self._lines:
+            show(line)
+        show(f"{self._equal_values} of {self._values} compared values are equal")
+        if found := self._differences:
+            more = [f"and {len(found) - _SHOWN_DIFFERENCES} more"] if len(found) > _SHOWN_DIFFERENCES else []
+            head = f"{self._copy} differs from {self._source}:"
+            raise TransferError("\n  ".join([head, *sorted(found)[:_SHOWN_DIFFERENCES], *more]))
+
+
+def libraries(client: redis.Redis) -> list[bytes]:
+    """Return the code of all libraries of functions."""
+    found: Any = client.function_list(withcode=True)
+    return [fields[fields.index(b"library_code") + 1] for fields in found]
+
+
+def difference(original: Key | None, copy: Key | None) -> str:
+    """Say how the copy differs, or return ""."""
+    if original is None or copy is None:
+        return "" if original is copy else "is missing" if copy is None else "exists only"
+    if not _same_value(original.payload, copy.payload):
+        return "has another value"
+    return "" if original.expires_ms == copy.expires_ms else "has another expiry time"
+
+
+def _same_value(one: bytes, other: bytes) -> bool:
+    """Compare payloads of DUMP. Servers encode the same value in different ways."""
+    if one[:-10] == other[:-10]:
+        return True
+    try:
+        (kind, first), (other_kind, second) = _decoded(one), _decoded(other)
+    except rdb.BadFormat:
+        return False
+    if kind is other_kind is RecordType.ZSET:
+        # Each server calculates sums and distances by itself, and may round their last digit differently.
+        return first.keys() == second.keys() and all(
+            math.isclose(score, second[member], rel_tol=1e-15) for member, score in first.items()
+        )
+    return kind is other_kind and bool(first == second)
+
+
+def _decoded(payload: bytes) -> tuple[RecordType, Any]:
+    """Return the part of a value that is the same on all servers that have executed the same commands."""
+    kind, value = rdb_values.restore(rdb.framed(payload[0], [payload[1:-10]]))  # whichever version has written it
+    match kind:
+        case RecordType.SET:
+            value = set(value)
+        case RecordType.HASH | RecordType.ZSET:
+            value = dict(value)
+        case RecordType.STRING:
+            with suppress(ValueError):  # settings determine the form of a HyperLogLog
+                value = [HyperLogLog.parse(value).registers()]
+        case RecordType.STREAM:  # without times and statistics
+            groups = {
+                group.name: (group.last, {(each.id, each.consumer) for each in group.pending}) for group in value.groups
+            }
+            value = (list(value.entries), value.last, groups)
+    return kind, value

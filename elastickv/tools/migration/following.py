@@ -1,0 +1,146 @@
+"""Copies running servers and follows their changes, each in a thread of its own."""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Callable, Iterator
+from contextlib import closing
+from itertools import chain
+
+import redis
+
+from elastickv.tools.migration.errors import TransferError
+from elastickv.tools.migration.forwarding import Forwarding
+from elastickv.tools.migration.progress import Progress
+from elastickv.tools.migration.replication import Replication
+from elastickv.tools.migration.source import Server, Shards, ShardsChanged
+from elastickv.tools.migration.writing import KeyWriter
+
+
+class Follower:
+    """Behaves like a replica of one server."""
+
+    def __init__(self, server: Server, cluster: redis.Redis, writer: KeyWriter, *, one_of_several: bool) -> None:
+        self.server = server
+        self.primary = server.primary()
+        self.forwarding = Forwarding(cluster, 0, one_of_several=one_of_several)
+        self.keys = 0
+        self.begun = False
+        """Whether the source has begun to send its data."""
+        self.copied = False
+        """Whether all keys are written, and only the changes remain."""
+        self._writer = writer
+        self._error: Exception | None = None
+        self._replication = Replication(server.host, server.port, server.user, server.password)
+        self._thread = threading.Thread(target=self._run, name=f"following {server}", daemon=True)
+
+    def start(self) -> None:
+        self._thread.start()
+
+    def _run(self) -> None:
+        try:
+            with closing(self._replication) as replication:
+                rdb = replication.begin()
+                self.begun = True
+                for done in self._writer.write(rdb):
+                    self.keys = done
+                self.forwarding.offset = replication.offset
+                self.copied = True
+                # A replica passes on the stream of its primary, which does not begin with SELECT.
+                select = [b"SELECT", rdb.fields.get(b"repl-stream-db", b"0")]
+                self.forwarding.run(chain([(select, replication.offset)], replication.commands()))
+        except redis.RedisError as error:
+            self._error = TransferError(f"the cluster cannot be written to: {error}")
+        except TimeoutError:
+            self._error = TransferError("the source has sent nothing for a minute")
+        except Exception as error:  # `check` raises it in the main thread
+            self._error = error
+
+    def check(self) -> None:
+        """Raises TransferError if the copy has failed."""
+        if failure := self.forwarding.failure or self._error:
+            raise TransferError(f"the import from {self.server} has failed: {failure}")
+
+    def position(self) -> int:
+        """Return the offset of the newest write. A replica may be behind, so its primary is asked."""
+        info = self.server.info()
+        if info.get("master_link_status", "up") != "up":
+            raise TransferError(f"the source {self.server} is a replica that has lost the connection to its primary")
+        if self.primary is not None and self.primary is not self.server:
+            info = self.primary.info()
+        if info["master_replid"] != self._replication.history:
+            raise TransferError(f"the source {self.server} has another history now, after a failover or a restart")
+        return int(info["master_repl_offset"])
+
+    def close(self) -> None:
+        self.forwarding.stop()
+        self._replication.interrupt()
+        if self._thread.is_alive():
+            self._thread.join(5)  # it only takes longer if the cluster does not answer
+        if self.primary:
+            self.primary.close()
+
+
+class Following:
+    """The followers of all shards. Methods raise TransferError as soon as one of them has failed."""
+
+    def __init__(self, shards: Shards, cluster: redis.Redis, show: Callable[[str], object], *, replace: bool) -> None:
+        self.shards = shards
+        self._show = show
+        writer = KeyWriter(cluster, replace=replace, postpone_expiry=True)
+        several = len(shards.servers) > 1
+        self.followers = [Follower(server, cluster, writer, one_of_several=several) for server in shards.servers]
+
+    def copy(self) -> int:
+        """Copy all keys, and return their number. The changes are followed from then on."""
+        for follower in self.followers:
+            follower.start()
+        for due in self._waiting(lambda: all(each.copied for each in self.followers)):
+            if due:
+                self.shards.check()
+                done = sum(each.keys for each in self.followers)
+                self._show(f"{done} keys copied" if done else "waiting for the data of the source")
+        return sum(each.keys for each in self.followers)
+
+    def follow(self, until: Callable[[], bool]) -> None:
+        """Regularly show how much is missing."""
+        for due in self._waiting(until):
+            if due:
+                try:
+                    self.shards.check()
+                    behind = self._behind({each: each.position() for each in self.followers})
+                except ShardsChanged:
+                    raise
+                except TransferError as error:
+                    self._show(f"it is not known whether changes are missing: {error}")
+                else:
+                    self._show(f"{behind} bytes of changes are missing" if behind else "up to date")
+
+    def reach(self, offsets: dict[Follower, int]) -> None:
+        """Wait until the cluster has executed the streams up to these offsets.
+
+        The wait is limited, because the connections to the source and to the cluster have timeouts.
+        """
+        for due in self._waiting(lambda: not self._behind(offsets), pause=0.001):
+            if due:
+                self._show(f"{self._behind(offsets)} bytes of changes are missing")
+
+    def close(self) -> None:
+        for follower in self.followers:
+            follower.close()
+
+    @staticmethod
+    def _behind(offsets: dict[Follower, int]) -> int:
+        return sum(max(offset - follower.forwarding.offset, 0) for follower, offset in offsets.items())
+
+    def _waiting(self, until: Callable[[], bool], pause: float = 0.02) -> Iterator[bool]:
+        """Yield whether a report is due, until the condition holds."""
+        progress = Progress(self._show)
+        while True:
+            for follower in self.followers:
+                follower.check()
+            if until():
+                return
+            yield progress.due()
+            time.sleep(pause)

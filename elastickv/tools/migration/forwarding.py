@@ -1,0 +1,115 @@
+"""Executes the replication stream of another server in the cluster."""
+
+from __future__ import annotations
+
+import math
+import queue
+import threading
+from collections.abc import Iterable
+from typing import Any, Final
+
+import redis
+
+from elastickv.redis_api.codecs.resp import encode_command
+from elastickv.tools.migration.databases import ask
+from elastickv.tools.migration.errors import TransferError, key_text
+from elastickv.tools.migration.expiry import with_postponed_expiry
+
+_NOT_FORWARDED: Final = (b"PING", b"REPLCONF")
+"""These are for replicas. The cluster gets a PING instead, so that every command has a reply."""
+_ALSO_WHEN_IDLE: Final = (*_NOT_FORWARDED, b"SELECT", b"MULTI", b"EXEC", b"DEL", b"UNLINK", b"PUBLISH")
+"""A server sends these without an application, too: keys expire, and sentinels publish."""
+_IN_PROGRESS: Final = 10_000
+
+
+class Forwarding:
+    """Sends commands to the cluster, with postponed expiry times. Other threads may watch it and set its limit."""
+
+    def __init__(self, cluster: redis.Redis, offset: int, *, one_of_several: bool) -> None:
+        self._cluster = cluster
+        self._one_of_several = one_of_several
+        self._databases: set[bytes] = set()
+        """Those that are known to exist."""
+        self._sent: queue.Queue[tuple[list[bytes], int]] = queue.Queue(_IN_PROGRESS)
+        self._limit = math.inf
+        self._stopped = False
+        self._changed = threading.Condition()
+        self.failure = ""
+        """Why a command has failed. The data differ from then on."""
+        self.offset = offset
+        """The position in the replication stream up to which the cluster has executed all commands."""
+        self.last_write = offset
+        """The position of the last command that must have come from an application."""
+
+    def limit(self, offset: float) -> None:
+        """Send no further commands that end after this position."""
+        with self._changed:
+            self._limit = offset
+            self._changed.notify()
+
+    def stop(self) -> None:
+        with self._changed:
+            self._stopped = True
+            self._changed.notify()
+
+    def run(self, commands: Iterable[tuple[list[bytes], int]]) -> None:
+        """Send commands, which come with the positions of their ends, until `stop` or a failure."""
+        connection: Any = self._cluster.connection_pool.get_connection()
+        reader = threading.Thread(target=self._read_replies, args=[connection], name="replies", daemon=True)
+        reader.start()
+        try:
+            for words, end in commands:
+                with self._changed:
+                    while end > self._limit and not self._stopped:
+                        self._changed.wait()
+                if self._stopped or self.failure:
+                    return
+                connection.send_packed_command([encode_command(self._translated(words))])
+                self._sent.put((words[:2], end))
+        finally:
+            self._sent.put(([], 0))
+            reader.join()
+            connection.disconnect()
+
+    def _translated(self, words: list[bytes]) -> list[bytes]:
+        name = words[0].upper()
+        if name in _NOT_FORWARDED:
+            return [b"PING"]
+        if name == b"SELECT" and words[1] not in self._databases:
+            # If it failed in the pipeline, the next commands would change another database.
+            ask(self._cluster, int(words[1]), [])
+            self._databases.add(words[1])
+        if name == b"RESTORE-ASKING":
+            raise TransferError(f"the key {key_text(words[1])} was moved to this shard, but slots must not move")
+        if self._one_of_several and name in (b"FLUSHALL", b"FLUSHDB"):
+            raise TransferError(f"{name.decode()} on one shard would delete the keys of all shards in the cluster")
+        if self._one_of_several and name == b"FUNCTION":  # another shard may have been first
+            match words[1].upper():
+                case b"LOAD":
+                    return [name, b"LOAD", b"REPLACE", words[-1]]
+                case b"RESTORE" if words[-1].upper() != b"FLUSH":
+                    return [name, b"RESTORE", words[2], b"REPLACE"]
+        return with_postponed_expiry(words)
+
+    def _read_replies(self, connection: Any) -> None:
+        while True:
+            words, end = self._sent.get()
+            if not words:
+                return
+            if self.failure:
+                continue
+            try:
+                # After a disconnect, the next command would open a connection in database 0.
+                answer = connection.read_response(disconnect_on_error=False)
+            except Exception as error:  # of any kind if the sending thread has lost the connection
+                answer = error
+            name = words[0].upper()
+            # EXEC returns the errors of its commands in a list.
+            for each in answer if isinstance(answer, list) else [answer]:
+                if isinstance(each, Exception) and not (self._one_of_several and str(each) == "Library not found"):
+                    command = " ".join([name.decode(errors="replace"), *map(key_text, words[1:])])
+                    self.failure = f"{command} failed in the cluster: {each}"
+            if not self.failure:
+                if name not in _ALSO_WHEN_IDLE:
+                    self.last_write = end
+                self.offset = end

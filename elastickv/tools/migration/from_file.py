@@ -1,0 +1,80 @@
+"""Imports an RDB file, and compares the cluster with it."""
+
+from __future__ import annotations
+
+import random
+from array import array
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+
+import redis
+
+from elastickv.tools.frame import Show
+from elastickv.tools.migration.comparison import Comparison, libraries
+from elastickv.tools.migration.databases import LARGEST_SAMPLED, SAMPLE_BYTES, SAMPLE_KEYS, ask, census, read
+from elastickv.tools.migration.progress import Progress
+from elastickv.tools.migration.rdb_file import Function, Key, RdbReader
+from elastickv.tools.migration.writing import KeyWriter
+
+
+def import_file(cluster: redis.Redis, path: Path, show: Show, *, replace: bool) -> None:
+    """Raises TransferError, redis.RedisError, OSError and ValueError."""
+    progress, contents, writer = Progress(show), _Contents(), KeyWriter(cluster, replace=replace)
+    with path.open("rb") as file:
+        for done in writer.write(contents.noting(RdbReader(file))):
+            progress(f"{done} keys copied")
+    comparison = Comparison("the file", "the cluster")
+    found = Counter({database: count.keys for database, count in census(cluster).counts.items()})
+    copies = {
+        database: read(cluster, database, [key.name for key in keys]) for database, keys in contents.sample.items()
+    }
+    # After reading: what has not expired by now must have been there.
+    now_ms = _time_ms(cluster)
+    for database, total in sorted(contents.counts.items()):
+        expired = sum(time <= now_ms for time in contents.expiry_times[database])
+        excuse = "it also has other keys" if found[database] > total else f"{expired} have expired"
+        comparison.counts(database, total, found[database], excuse if found[database] >= total - expired else "")
+        for key, copy in zip(contents.sample[database], copies[database], strict=True):
+            if not 0 < key.expires_ms <= now_ms:
+                comparison.keys(key, copy)
+    if writer.libraries:
+        comparison.functions(writer.libraries, libraries(cluster))
+    comparison.conclude(show)
+    show(f"{done} keys copied")
+
+
+def _time_ms(cluster: redis.Redis) -> int:
+    """Return the time of the leader, which decides whether a key has expired."""
+    try:
+        ((seconds, microseconds),) = ask(cluster, 0, [("EVAL_RO", "return redis.call('TIME')", 0)])
+    except redis.ResponseError:  # for example, the user may not run scripts
+        ((seconds, microseconds),) = ask(cluster, 0, [("TIME",)])
+    return int(seconds) * 1000 + int(microseconds) // 1000
+
+
+class _Contents:
+    """What the comparison needs to know about a file, by database. The file may be a pipe, so it is read once."""
+
+    def __init__(self) -> None:
+        self.counts: Counter[int] = Counter()
+        self.expiry_times: dict[int, array[int]] = defaultdict(lambda: array("Q"))
+        self.sample: dict[int, list[Key]] = {}
+        self._room = SAMPLE_BYTES
+
+    def noting(self, found: Iterable[Key | Function]) -> Iterator[Key | Function]:
+        for each in found:
+            if isinstance(each, Key):
+                self.counts[each.database] += 1
+                if each.expires_ms:
+                    self.expiry_times[each.database].append(each.expires_ms)
+                self._offer(each)
+            yield each
+
+    def _offer(self, key: Key) -> None:
+        """Reservoir sampling: all keys of a database have the same chance."""
+        keys = self.sample.setdefault(key.database, [])
+        at = len(keys) if len(keys) < SAMPLE_KEYS else random.randrange(self.counts[key.database])
+        if at < SAMPLE_KEYS and len(key.payload) <= min(self._room, LARGEST_SAMPLED):
+            self._room += sum(len(former.payload) for former in keys[at : at + 1]) - len(key.payload)
+            keys[at : at + 1] = [key]

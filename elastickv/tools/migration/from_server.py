@@ -1,0 +1,135 @@
+"""Imports from a running server or Redis Cluster: copies, follows, catches up, and compares."""
+
+from __future__ import annotations
+
+import sys
+from collections import Counter, defaultdict
+from collections.abc import Callable
+from contextlib import ExitStack, closing, suppress
+from typing import Final
+
+import redis
+
+from elastickv.tools.frame import Show
+from elastickv.tools.migration.comparison import Comparison, libraries
+from elastickv.tools.migration.databases import Census, census, counts_in, read, sample
+from elastickv.tools.migration.errors import TransferError
+from elastickv.tools.migration.expiry import postponed, resume_expiry
+from elastickv.tools.migration.following import Follower, Following
+from elastickv.tools.migration.progress import Progress
+from elastickv.tools.migration.rdb_file import Key
+from elastickv.tools.migration.source import Server, Shards
+
+StopRequests = Callable[[], Callable[[], bool]]
+"""After this call, the operator can ask for the end. Its result reports whether that has happened."""
+
+_NOT_EXPIRING: Final = (
+    "elastickv: the copied keys do not expire yet; repeat the import with --replace, or keep them as they are with "
+    "`elastickv import --finish`\n"
+)
+
+
+def import_server(cluster: redis.Redis, given: Server, show: Show, requests: StopRequests, *, replace: bool) -> None:
+    """Raises TransferError, redis.RedisError and OSError."""
+    with ExitStack() as stack:
+        shards = Shards(stack.enter_context(closing(given)))
+        for server in shards.servers:
+            stack.callback(server.close)
+        shards.check()
+        if len(shards.servers) > 1:
+            show(f"copying {len(shards.servers)} shards of a Redis Cluster: {', '.join(map(str, shards.servers))}")
+        before = census(cluster)
+        following = Following(shards, cluster, show, replace=replace)
+        try:
+            with closing(following):
+                _run(cluster, following, before, show, requests)
+            resume_expiry(cluster, show)
+        except BaseException:
+            if any(follower.begun for follower in following.followers):
+                sys.stderr.write(_NOT_EXPIRING)
+            raise
+
+
+def _run(cluster: redis.Redis, following: Following, before: Census, show: Show, requests: StopRequests) -> None:
+    comparison = Comparison("the source", "the cluster")
+    for follower in following.followers:
+        if follower.primary is None:
+            show(f"the primary of the replica {follower.server} cannot be asked, so the replica's own delay is unknown")
+    try:
+        done = following.copy()
+        requested = requests()
+        show(f"{done} keys copied; now following the changes")
+        following.follow(until=requested)
+        show("catching up with the source; press Ctrl-C again to give up")
+        goals = {follower: follower.position() for follower in following.followers}
+        following.reach(goals)
+        show("comparing the cluster with the source")
+        # From now on, the cluster only advances to offsets at which the source was read. Then both must be equal,
+        # whatever is written meanwhile. That includes expired keys, which only the source deletes.
+        for follower in following.followers:
+            follower.forwarding.limit(0)
+        progress = Progress(show)
+        for follower in following.followers:
+            _compare_values(cluster, following, follower, comparison, progress)
+        _compare_counts(cluster, following, before, comparison)
+        following.shards.check()
+    except TransferError as error:
+        raise following.shards.explain(error) from None
+    comparison.conclude(show)
+    if any(follower.forwarding.last_write > goal for follower, goal in goals.items()):
+        show("warning: clients still write to the source, and their further changes are not copied")
+
+
+def _advance(following: Following, offsets: dict[Follower, int]) -> None:
+    for follower, offset in offsets.items():
+        follower.forwarding.limit(offset)
+    following.reach(offsets)
+
+
+def _compare_values(
+    cluster: redis.Redis, following: Following, follower: Follower, comparison: Comparison, progress: Progress
+) -> None:
+    server = follower.server
+    info = server.info()
+    # Older servers have no PEXPIRETIME, and they replicate TTLs instead of times.
+    exact_expiry = int(str(info["redis_version"]).partition(".")[0]) >= 7
+    with server.asking("the comparison") as client:
+        try:
+            chosen = sample(client, counts_in(info), len(following.followers))
+            observed = server.observe(chosen, exact_expiry=exact_expiry)
+        except (redis.ResponseError, TransferError) as error:
+            if not any(text in str(error).lower() for text in ("no permissions", "unknown command")):
+                raise
+            comparison.note(f"warning: the values of {server} are not compared, because it refuses a command: {error}")
+            return
+    groups: dict[tuple[int, int], list[Key]] = defaultdict(list)
+    for offset, key in observed:
+        groups[offset, key.database].append(key)
+    for number, ((offset, database), keys) in enumerate(sorted(groups.items())):
+        progress(f"comparing the values of {server}: {100 * number // len(groups)} %")
+        _advance(following, {follower: offset})
+        for key, copy in zip(keys, read(cluster, database, [key.name for key in keys]), strict=True):
+            expires_ms = postponed(key.expires_ms)
+            if not exact_expiry and expires_ms and copy and copy.expires_ms:
+                expires_ms = copy.expires_ms
+            comparison.keys(key._replace(expires_ms=expires_ms), copy)
+
+
+def _compare_counts(cluster: redis.Redis, following: Following, before: Census, comparison: Comparison) -> None:
+    code: list[bytes] = []
+    for follower in following.followers:
+        with follower.server.asking("FUNCTION LIST") as client, suppress(redis.ResponseError):  # only since Redis 7
+            code += libraries(client)
+    infos = {follower: follower.server.info() for follower in following.followers}
+    _advance(following, {follower: info["master_repl_offset"] for follower, info in infos.items()})
+    wanted: Counter[int] = Counter()
+    for info in infos.values():
+        wanted.update({database: count.keys for database, count in counts_in(info).items()})
+    found = Counter({database: count.keys for database, count in census(cluster).counts.items()})
+    for database in sorted(wanted | found):
+        excuse = ""
+        if database in before.counts and found[database] > wanted[database]:
+            excuse = f"it had {before.counts[database].keys} before the import"
+        comparison.counts(database, wanted[database], found[database], excuse)
+    if code:
+        comparison.functions(code, libraries(cluster))

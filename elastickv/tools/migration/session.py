@@ -1,0 +1,65 @@
+"""The connection to the cluster and the handling of signals, for the time of an import or an export."""
+
+from __future__ import annotations
+
+import signal
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any, Final
+
+import redis
+
+from elastickv.tools.frame import Failure
+from elastickv.tools.migration.errors import TransferError
+from elastickv.tools.settings import RedisClientSettings
+
+_SAME_SIGNAL_SECONDS: Final = 1.0
+"""Programs such as `timeout` send one signal to both the process and its group, so that it arrives twice."""
+
+
+@contextmanager
+def session(settings: RedisClientSettings) -> Iterator[tuple[redis.Redis, Signals]]:
+    """Errors of the cluster, of the source and in files become a Failure."""
+    signals = Signals()
+    pool = redis.ConnectionPool(
+        host=settings.address.host,
+        port=settings.address.port,
+        password=first_line(settings.password_file) or None,
+        max_connections=1 << 16,  # two for each shard of a Redis Cluster
+        protocol=2,
+        socket_timeout=60,
+        connection_class=redis.SSLConnection if settings.for_redis_py else redis.Connection,
+        **settings.for_redis_py,
+    )
+    try:
+        with redis.Redis.from_pool(pool) as cluster:
+            yield cluster, signals
+    except (redis.RedisError, TransferError, ValueError) as error:
+        raise Failure(str(error)) from None
+
+
+def first_line(file: Path | None) -> str:
+    return file.read_text(encoding="utf-8").partition("\n")[0] if file is not None else ""
+
+
+class Signals:
+    """SIGINT and SIGTERM raise KeyboardInterrupt, except the first one after `expect_request`."""
+
+    def __init__(self) -> None:
+        self._expected = False
+        self._requested_at: float | None = None
+        for number in (signal.SIGINT, signal.SIGTERM):
+            signal.signal(number, self._handle)
+
+    def _handle(self, *_: Any) -> None:
+        if self._requested_at is None and self._expected:
+            self._requested_at = time.monotonic()
+        elif self._requested_at is None or time.monotonic() - self._requested_at > _SAME_SIGNAL_SECONDS:
+            raise KeyboardInterrupt
+
+    def expect_request(self) -> Callable[[], bool]:
+        """Return a function that reports whether the signal has come."""
+        self._expected = True
+        return lambda: self._requested_at is not None

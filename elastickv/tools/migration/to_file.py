@@ -1,0 +1,153 @@
+"""Exports the cluster to an RDB file, and compares what was written with the cluster."""
+
+from __future__ import annotations
+
+import io
+from collections import Counter
+from collections.abc import Iterable, Iterator
+from contextlib import closing, suppress
+from pathlib import Path
+from typing import Any, BinaryIO, Final
+
+import redis
+
+from elastickv.files import writing
+from elastickv.tools.frame import Show
+from elastickv.tools.migration.comparison import Comparison, difference, libraries
+from elastickv.tools.migration.databases import Census, Count, census, read, sample, scan
+from elastickv.tools.migration.progress import Progress
+from elastickv.tools.migration.rdb_file import Function, Key, RdbReader, RdbWriter
+
+_WATCHING_CONNECTIONS: Final = 16
+
+
+def export(cluster: redis.Redis, path: Path, show: Show) -> None:
+    """An existing file stays unless the new one is right. Raises TransferError, redis.RedisError and OSError."""
+    progress, before = Progress(show), census(cluster)
+    total = sum(count.keys for count in before.counts.values())
+    code = libraries(cluster)
+    written: Counter[int] = Counter()
+    lasting: Counter[int] = Counter()
+    written_code = []
+    with closing(_Watched(cluster, sample(cluster, before.counts))) as watched, writing(path) as file:
+        # The comparison uses what a reader finds in the bytes of the file.
+        for each in RdbReader(_Tee(_chunks(cluster, code, sorted(before.counts)), file)):
+            if isinstance(each, Function):
+                written_code.append(each.code)
+                continue
+            written[each.database] += 1
+            lasting[each.database] += not each.expires_ms
+            watched.note(each)
+            if progress.due():
+                show(f"{written.total()} keys written, of about {total}")
+        comparison = Comparison("the cluster", "the file")
+        comparison.functions(code, written_code)
+        _compare_counts(before, census(cluster), written, lasting, comparison)
+        watched.compare(comparison)
+        comparison.conclude(show)
+    show(f"{written.total()} keys written to {path}")
+
+
+def _chunks(cluster: redis.Redis, code: Iterable[bytes], databases: Iterable[int]) -> Iterator[bytes]:
+    """Yield the RDB file in parts."""
+    parts: list[bytes] = []
+    writer = RdbWriter(parts.append)
+    for library in code:
+        writer.function(library)
+    for database in databases:
+        for names in scan(cluster, database):
+            for key in filter(None, read(cluster, database, names)):  # the others were deleted meanwhile
+                writer.key(key)
+            yield b"".join(parts)
+            parts.clear()
+    writer.end()
+    yield b"".join(parts)
+
+
+class _Tee:
+    """Writes chunks to a file while they are read."""
+
+    def __init__(self, chunks: Iterator[bytes], file: BinaryIO) -> None:
+        self._chunks, self._file = chunks, file
+        self._chunk = io.BytesIO()
+
+    def read(self, size: int, /) -> bytes:
+        data = self._chunk.read(size)
+        while len(data) < size and (chunk := next(self._chunks, None)) is not None:
+            self._file.write(chunk)
+            self._chunk = io.BytesIO(chunk)
+            data += self._chunk.read(size - len(data))
+        return data
+
+
+def _compare_counts(
+    before: Census, after: Census, written: Counter[int], lasting: Counter[int], comparison: Comparison
+) -> None:
+    """`lasting` counts the written keys that have no expiry time."""
+    for database in sorted({*written, *before.counts, *after.counts}):
+        count, excuse = after.counts.get(database, Count()), ""
+        if before != after:
+            excuse = "the cluster has changed during the export"
+        elif after.log_index is None:
+            excuse = "without scripts, it is not known whether the cluster has changed"
+        elif lasting[database] == count.keys - count.expiring and written[database] < count.keys:
+            excuse = "expired keys are counted until they are deleted"
+        comparison.counts(database, count.keys, written[database], excuse)
+
+
+class _Watched:
+    """A sample of keys, each of which must be in the file as it is at the end, unless WATCH has seen it change.
+
+    EXEC only tells whether any key of a connection has changed, so there are several connections.
+    """
+
+    def __init__(self, cluster: redis.Redis, keys: list[tuple[int, bytes]]) -> None:
+        self._cluster = cluster
+        self._in_file: dict[tuple[int, bytes], Key | None] = dict.fromkeys(keys)
+        self._groups: list[tuple[Any, list[tuple[int, bytes]]]] = []
+        for number in range(min(len(keys), _WATCHING_CONNECTIONS)):
+            connection: Any = cluster.connection_pool.get_connection()
+            group = keys[number::_WATCHING_CONNECTIONS]
+            try:
+                _execute(connection, [words for at, name in group for words in (("SELECT", at), ("WATCH", name))])
+            except redis.ResponseError:  # for example, the user may only read
+                connection.disconnect()
+            self._groups.append((connection, group))
+
+    def note(self, key: Key) -> None:
+        if key[:2] in self._in_file:
+            self._in_file[key[:2]] = key
+
+    def compare(self, comparison: Comparison) -> None:
+        changed = 0
+        for connection, group in self._groups:
+            pairs: list[tuple[Key | None, Key | None]] = []
+            for database in {database for database, _ in group}:
+                names = [name for at, name in group if at == database]
+                in_file = [self._in_file[database, name] for name in names]
+                pairs += zip(read(self._cluster, database, names), in_file, strict=True)
+            untouched = _untouched(connection, group[0][1])
+            for key, copy in pairs:
+                if untouched or not difference(key, copy):
+                    comparison.keys(key, copy)
+                else:
+                    changed += 1
+        if changed:
+            comparison.note(f"{changed} keys of the sample have changed during the export, and are not compared")
+
+    def close(self) -> None:
+        for connection, _ in self._groups:
+            connection.disconnect()
+
+
+def _untouched(connection: Any, name: bytes) -> bool:
+    """Report whether it is certain that no watched key has changed. The transaction reads the key `name`."""
+    with suppress(redis.RedisError):  # the node may have closed the idle connection
+        if connection.is_connected:
+            return _execute(connection, [("MULTI",), ("EXISTS", name), ("EXEC",)])[-1] is not None
+    return False
+
+
+def _execute(connection: Any, commands: list[tuple[Any, ...]]) -> list[Any]:
+    connection.send_packed_command(connection.pack_commands(commands))
+    return [connection.read_response() for _ in commands]

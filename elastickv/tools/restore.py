@@ -1,0 +1,80 @@
+"""`elastickv restore`: creates a data directory from a backup or an archive."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime
+from pathlib import Path
+
+from elastickv.config import (
+    BOOLEAN,
+    NODE_ID,
+    SINGLE_NODE_ID,
+    STRING,
+    UsageError,
+    flag,
+)
+from elastickv.config.kinds import OPTIONAL_TIME
+from elastickv.tools.frame import Action, Call, Tool
+from elastickv.tools.settings import (
+    NodeSettings,
+)
+
+
+@dataclass(frozen=True, slots=True)
+class RestoreSettings(NodeSettings):
+    """Flags of `elastickv restore`"""
+
+    node_id: str = flag("raftId", NODE_ID, SINGLE_NODE_ID, "ID of the node")
+    until: datetime | None = flag(
+        "until",
+        OPTIONAL_TIME,
+        "",
+        "restore the data of this time, such as 2026-12-17 14:05:00 (UTC), 2026-12-17 15:05 +01:00 or 10 minutes ago; "
+        "FILE must be an archive",
+    )
+    cluster_id: str = flag(
+        "cluster",
+        STRING,
+        "",
+        "if the archive has several clusters: use this one, or one that had ended before it began",
+    )
+    only_list: bool = flag(
+        "list", BOOLEAN, "false", "restore nothing: show the times that FILE has, and requests such as FLUSHALL"
+    )
+
+
+USAGE = """\
+Usage: elastickv restore FILE [flags]
+
+Creates a data directory from a backup, or from standard input if FILE is "-". FILE can also be a directory that
+`elastickv archive` has written. Then --until restores the data of any time, otherwise the newest.
+--list shows which times it has, and when FLUSHALL, FLUSHDB, SWAPDB and DeleteTable were executed.
+
+The data directory must be empty. Afterwards, start the node with the same flags: it is the only member of a new
+cluster. Add the other nodes with empty data directories (elastickv member add). Members of the old cluster cannot join.
+
+"""
+
+
+def _restore(call: Call[RestoreSettings]) -> None:
+    from elastickv.tools.backups import restoring
+
+    settings, file = call.settings, call.operands[0]
+    if "until" in call.given and settings.until is None:
+        raise UsageError("--until is empty; to restore the newest data, omit it")
+    if settings.only_list and (settings.until or settings.cluster_id):
+        raise UsageError("--list shows all times of all clusters; omit --until and --cluster")
+    if (settings.until or settings.only_list or settings.cluster_id) and not Path(file).is_dir():
+        wanted = "--list" if settings.only_list else "--until" if settings.until else "--cluster"
+        raise UsageError(f"{wanted} needs a directory that `elastickv archive` has written, and {file} is not one")
+    if settings.only_list:
+        facts, text = restoring.overview(Path(file))
+    else:
+        facts, text = restoring.restore(
+            file, settings.until, settings.data_dir, settings.node_id, str(settings.address), settings.cluster_id
+        )
+    call.result(facts, text)
+
+
+restore = Tool("restore", USAGE, {"": Action(RestoreSettings, _restore, ("FILE",))}, has_drafts=True)

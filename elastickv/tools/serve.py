@@ -1,0 +1,53 @@
+"""`elastickv serve`: loads the settings of a node, and runs it."""
+
+from __future__ import annotations
+
+import logging
+import signal
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
+
+from elastickv.config import FLAGS, Settings, UsageError, flags_of, help_text, load, read_command_line, settings_of
+from elastickv.config.settings import CheckSettings
+from elastickv.tools.frame import FAILED, OK, Show, to_stderr, version
+
+
+def serve(arguments: Sequence[str], environment: Mapping[str, str], show: Show) -> int:
+    line = read_command_line(arguments, (*FLAGS.values(), *flags_of(CheckSettings)))
+    if line.wanted:
+        show(help_text() if line.wanted == "help" else version())
+        return OK
+    if settings_of(CheckSettings, line.texts, environment).dry_run:
+        for warning in load(line.texts, environment, read_secrets=False).warnings:
+            to_stderr(f"elastickv: warning: {warning}")
+        show("the settings are valid")
+        return OK
+    # SIGHUP lets the node read its passwords again. If it arrives while the node starts, it is handled afterwards.
+    signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGHUP})
+    settings = load(line.texts, environment)
+
+    from elastickv.observability import audit
+    from elastickv.observability.logs import Logging
+
+    if settings.log.audit_file is not None:
+        try:
+            audit.open_file(settings.log.audit_file, settings.raft.id)
+        except OSError as error:
+            raise UsageError(f'--auditLogFile: "{error.filename}" cannot be written: {error.strerror}') from None
+    with Logging(settings.log.format, settings.log.level, node=settings.raft.id):
+        return _run(settings, partial(load, line.texts, environment))
+
+
+def _run(settings: Settings, load_again: Callable[[], Settings]) -> int:
+    log = logging.getLogger(__name__)
+    for warning in settings.warnings:
+        log.warning(warning)
+    try:
+        from elastickv.app import run
+
+        return run(settings, load_again)
+    except KeyboardInterrupt:
+        return FAILED
+    except Exception:
+        log.exception("the node failed")
+        return FAILED

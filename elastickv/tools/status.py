@@ -1,0 +1,149 @@
+"""`elastickv status`: shows the status of every member, and whether the cluster is healthy."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import time
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from elastickv.config import (
+    BOOLEAN,
+    MEMBERS,
+    NODE_IDS,
+    Member,
+    UsageError,
+    duration,
+    flag,
+)
+from elastickv.tools.frame import FAILED, OK, Action, Call, Tool
+from elastickv.tools.settings import (
+    ProtectedSettings,
+)
+
+if TYPE_CHECKING:
+    from elastickv.admin.client import Report
+
+
+@dataclass(frozen=True, slots=True)
+class StatusSettings(ProtectedSettings):
+    """Flags of `elastickv status`"""
+
+    timeout: float = flag("timeout", duration(least=0.01, most=3600), "3s", "how long to wait for each node")
+    nodes: tuple[Member, ...] = flag(
+        "nodes",
+        MEMBERS,
+        "",
+        "the expected nodes, which are queried instead of --address; each difference to the voters is a problem",
+    )
+    absent: tuple[str, ...] = flag(
+        "absent", NODE_IDS, "", "nodes that are not checked, because they are dead or were stopped on purpose"
+    )
+    wait: float = flag(
+        "wait",
+        duration(least=0),
+        "0s",
+        "how long to wait until the cluster is healthy and every node has applied what was committed at the beginning",
+    )
+    stable: float = flag(
+        "stable", duration(least=0), "2s", "with --wait: how long the leader and the term must not change"
+    )
+    digest: bool = flag(
+        "digest",
+        BOOLEAN,
+        "false",
+        "compare all keys and values of the nodes, which reads all their data; clients may write meanwhile",
+    )
+
+
+USAGE = """\
+Usage: elastickv status [flags]
+
+Asks a node for the members of the cluster and shows the status of each member. The exit code is 0 when the cluster is
+healthy: there is one leader, and every member answers, follows it and reports no problem. Otherwise it is 1.
+
+"""
+
+
+def _status(call: Call[StatusSettings]) -> int:
+    from elastickv.admin.cluster import (
+        ask_expected,
+        ask_members,
+        compare_data,
+        problems,
+        summary,
+        table,
+        upgrade_of,
+        wait_until_healthy,
+    )
+    from elastickv.admin.notices import age_text, archived_until, notice_lines, notices
+
+    settings, show = call.settings, call.show
+    if "address" in call.given and settings.nodes:
+        raise UsageError("--address and --nodes cannot be used together: the expected nodes are queried")
+    secret = call.use_credentials()
+    expected = {member.id: str(member.address) for member in settings.nodes} or None
+
+    def look() -> list[Report]:
+        if expected:
+            return ask_expected(expected, settings.timeout)
+        return ask_members(settings.address_texts, settings.timeout)
+
+    if settings.wait:
+        reports, wrong = wait_until_healthy(
+            look, expected, absent=settings.absent, wait=settings.wait, stable=settings.stable
+        )
+    else:
+        reports = look()
+        wrong = problems(reports, expected, absent=settings.absent)
+    compared = ""
+    facts = summary(reports) | {
+        "problems": wrong,
+        "format_version": max((report["format_version"] for report in reports if report["reachable"]), default=0),
+        "upgrade": upgrade_of(reports),
+    }
+    if settings.digest:
+        nodes = {report["id"]: report["address"] for report in reports if report["reachable"]}
+        digests, differences = compare_data(nodes, secret)
+        wrong += differences
+        facts["digests"] = {
+            node_id: {"index": each.index, "digest": each.digest, "keys": each.keys}
+            for node_id, each in digests.items()
+        }
+        if digests and not differences:
+            each = next(iter(digests.values()))
+            compared = f"{', '.join(digests)} have the same {each.keys} keys at index {each.index}: {each.digest}"
+    found = notices(reports, wrong, time.time())
+    facts["notices"] = [dataclasses.asdict(each) for each in found]
+    if settings.as_json:
+        show(json.dumps(facts | {"members": [_with_status(each, reports) for each in facts["members"]]}, indent=2))
+    else:
+        cluster = f"cluster {' and '.join(facts['cluster_ids']) or 'not created'}"
+        formats = f"format version {facts['format_version']}" + (f"; {facts['upgrade']}" if facts["upgrade"] else "")
+        # The line about the format version contains the one about an upgrade.
+        others = [each for each in found if each.text != facts["upgrade"]]
+        until = archived_until(reports)
+        archive = f"archive: restorable until {age_text(time.time() - until)} ago" if until else ""
+        lines = [*table(facts), formats, cluster, archive, compared, *notice_lines(others)]
+        show("\n".join(filter(None, lines)))
+    return FAILED if wrong else OK
+
+
+_STATUS_OF_MEMBERS = (
+    "error", "state", "term", "leader_id", "leader_address", "commit_index", "applied_index", "last_log_index",
+    "last_snapshot_index", "pending_entries", "last_contact_seconds", "configuration_index",
+)  # fmt: skip
+"""Keys of `nodes` that programs for earlier releases read from `members` (docs/compatibility.md)."""
+
+
+def _with_status(member: Mapping[str, str], reports: Sequence[Mapping[str, object]]) -> dict[str, object]:
+    report = next((report for report in reports if report["id"] == member["id"]), {})
+    found = {**member, **{key: report[key] for key in _STATUS_OF_MEMBERS if key in report}}
+    if "change_pending" in report:
+        found["configuration_change_pending"] = report["change_pending"]
+    return found
+
+
+status = Tool("status", USAGE, {"": Action(StatusSettings, _status)})

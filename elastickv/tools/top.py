@@ -1,0 +1,209 @@
+"""`elastickv top`: shows the load of a cluster in a terminal, as htop shows that of a machine."""
+
+from __future__ import annotations
+
+import json
+import os
+import select
+import shutil
+import sys
+import termios
+import time
+import tty
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Final
+
+from elastickv.config import duration, flag
+from elastickv.observability.logs import one_line
+from elastickv.tools.frame import OK, Action, Call, Tool
+from elastickv.tools.settings import (
+    SecretSettings,
+)
+
+if TYPE_CHECKING:
+    from elastickv.admin.client import Report
+    from elastickv.tools.load import Figures
+
+HOT_KEYS_SECONDS: Final = 2.0
+"""Nodes need a second to find the keys that are used most."""
+
+
+@dataclass(frozen=True, slots=True)
+class TopSettings(SecretSettings):
+    """Flags of `elastickv top`"""
+
+    timeout: float = flag("timeout", duration(least=0.01, most=3600), "2s", "how long to wait for each node")
+    delay: float = flag("delay", duration(least=0.1, most=3600), "2s", "the time between two updates")
+
+
+USAGE = """\
+Usage: elastickv top [flags]
+
+Shows the members of a cluster, their load, and the requests of all clients, and updates them until you press q. Other
+keys show the slow log of Redis (s), the Redis keys that are used most (k), and the cluster again (c). If the output is
+not a terminal, everything about the cluster is written once.
+
+"""
+
+KEYS: Final = "c cluster   s slow log   k most used keys   q quit"
+
+
+def _top(call: Call[TopSettings]) -> int:
+    from elastickv.admin.client import AdminError
+    from elastickv.admin.cluster import ask_members, summary
+    from elastickv.tools.load import ask_load
+
+    settings, show, secret = call.settings, call.show, call.use_credentials()
+
+    def look(page: str) -> tuple[list[Report], dict[str, Figures]]:
+        reports = ask_members(settings.address_texts, settings.timeout)
+        timeout = settings.timeout + (HOT_KEYS_SECONDS if page == "k" else 0)
+        figures, errors = ask_load(reports, timeout, secret, slow_log=page == "s", hot_keys=page == "k")
+        if errors and not figures:
+            raise AdminError("; ".join(f"{node_id}: {error}" for node_id, error in errors.items()))
+        return reports, figures
+
+    if settings.as_json:
+        reports, figures = look("c")
+        show(json.dumps(summary(reports) | {"figures": figures}, indent=2))
+        return OK
+    lines = _cluster(*look("c"))  # an error at the beginning ends the program
+    if not (sys.stdin.isatty() and sys.stdout.isatty()):
+        show("\n".join(lines))
+        return OK
+    pages = {"c": _cluster, "s": _slow_log, "k": _hot_keys}
+    page = "c"
+    with _screen() as draw:
+        draw([*lines, "", KEYS])
+        while (pressed := _key(settings.delay)) != "q":
+            page = pressed if pressed in pages else page
+            try:
+                lines = pages[page](*look(page))
+            except AdminError as error:
+                lines = [str(error)]
+            draw([*lines, "", KEYS])
+    return OK
+
+
+# ---- pages ----------------------------------------------------------------------------------------------------------
+
+
+def _cluster(reports: Sequence[Report], figures: Mapping[str, Figures]) -> list[str]:
+    from elastickv.admin.cluster import columns, problems, summary
+    from elastickv.admin.notices import notice_lines, notices
+    from elastickv.tools.load import busy, requests
+
+    nodes = [["NODE", "ROLE", "CPU", "MEMORY", "DATA", "FREE DISK", "REDIS", "DYNAMODB", "LAG", "VERSION"]]
+    for report in reports:
+        if not report["reachable"]:
+            nodes.append([report["id"], "no answer", *["-"] * 8])
+            continue
+        node = figures.get(report["id"])
+        load = (
+            ["-"] * 3 if node is None else [f"{100 * busy(node):.0f} %", _size(node["rss"]), _size(node["data_bytes"])]
+        )
+        clients = ["-"] * 2 if node is None else [str(node["redis_clients"]), str(node["dynamodb_clients"])]
+        lag = "-" if report["lag"] is None else str(report["lag"])
+        nodes.append(
+            [report["id"], report["state"], *load, _size(report["disk_free_bytes"]), *clients, lag, report["version"]]
+        )
+    apis = [["REQUESTS", "PER SECOND", "MEDIAN", "99 %", "99.9 %"]]
+    for name, each in requests(figures.values()).items():
+        times = [_time(each.quantile(fraction)) for fraction in (0.5, 0.99, 0.999)]
+        apis.append([name.replace("redis", "Redis").replace("dynamodb", "DynamoDB"), f"{each.per_second:,.0f}", *times])
+    attention = notice_lines(notices(reports, problems(reports), time.time()))
+    idle = ["No client has sent a request in the last ten seconds."]
+    return [
+        summary(reports)["message"],
+        "",
+        *columns(nodes),
+        "",
+        *(columns(apis) if len(apis) > 1 else idle),
+        *(["", *attention] if attention else []),
+    ]
+
+
+def _slow_log(_: Sequence[Report], figures: Mapping[str, Figures]) -> list[str]:
+    from elastickv.admin.cluster import columns
+
+    entries = [(entry, node_id) for node_id, node in figures.items() for entry in node["slow_log"]]
+    entries.sort(key=lambda found: found[0]["at"], reverse=True)
+    rows = [["TIME", "NODE", "DURATION", "CLIENT", "COMMAND"]]
+    for entry, node_id in entries:
+        words = " ".join(map(_text, entry["command"]))
+        at = time.strftime("%H:%M:%S", time.localtime(entry["at"]))
+        rows.append([at, node_id, _time(entry["us"] / 1e6), entry["client"], words])
+    return columns(rows) if entries else ["The slow log is empty."]
+
+
+def _hot_keys(_: Sequence[Report], figures: Mapping[str, Figures]) -> list[str]:
+    from elastickv.admin.cluster import columns
+
+    commands = sum(node["hot_keys"]["commands"] for node in figures.values())
+    keys: Counter[tuple[int, str]] = Counter()
+    for node in figures.values():
+        for database, key, count in node["hot_keys"]["keys"]:
+            keys[database, key] += count
+    rows = [["COMMANDS", "DATABASE", "KEY"]]
+    rows += [
+        [f"{100 * count / commands:.1f} %", str(database), _text(key)]
+        for (database, key), count in keys.most_common(50)
+    ]
+    return columns(rows) if keys else ["No client has used a key in the last second."]
+
+
+def _text(latin: str) -> str:
+    """Return a string that may contain any bytes, one for each character, as text that cannot control the terminal."""
+    return one_line(latin.encode("latin-1").decode("utf-8", "backslashreplace"))
+
+
+def _size(count: float) -> str:
+    for unit in ("B", "kB", "MB", "GB"):
+        if count < 1000:
+            return f"{count:.3g} {unit}"
+        count /= 1000
+    return f"{count:,.1f} TB"
+
+
+def _time(seconds: float) -> str:
+    if seconds < 0.001:
+        return f"{seconds * 1e6:.0f} µs"
+    return f"{seconds * 1000:.3g} ms" if seconds < 1 else f"{seconds:.1f} s"
+
+
+# ---- the terminal ---------------------------------------------------------------------------------------------------
+
+
+@contextmanager
+def _screen() -> Iterator[Callable[[Sequence[str]], None]]:
+    """Use the whole terminal, and restore it afterwards. Yields a function that replaces the lines on it."""
+
+    def draw(lines: Sequence[str]) -> None:
+        width, height = shutil.get_terminal_size()
+        title, *rest = [line[:width] for line in lines[:height]]
+        sys.stdout.write("\x1b[K\r\n".join([f"\x1b[H\x1b[1m{title}\x1b[0m", *rest]) + "\x1b[K\x1b[J")
+        sys.stdout.flush()
+
+    before = termios.tcgetattr(sys.stdin)
+    sys.stdout.write("\x1b[?1049h\x1b[?25l")  # another screen, without a cursor
+    try:
+        tty.setcbreak(sys.stdin)
+        yield draw
+    except KeyboardInterrupt:
+        pass
+    finally:
+        termios.tcsetattr(sys.stdin, termios.TCSADRAIN, before)
+        sys.stdout.write("\x1b[?25h\x1b[?1049l")
+        sys.stdout.flush()
+
+
+def _key(seconds: float) -> str:
+    """Wait for a key. Return an empty text if none was pressed."""
+    ready, _, _ = select.select([sys.stdin], [], [], seconds)
+    return os.read(sys.stdin.fileno(), 1).decode("latin-1").lower() if ready else ""
+
+
+top = Tool("top", USAGE, {"": Action(TopSettings, _top)})

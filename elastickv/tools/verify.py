@@ -1,0 +1,64 @@
+"""`elastickv verify`: proves that a backup can be used."""
+
+from __future__ import annotations
+
+import tempfile
+from dataclasses import asdict, dataclass
+from pathlib import Path
+
+from elastickv.config import (
+    OPTIONAL_PATH,
+    flag,
+)
+from elastickv.tools.frame import Action, Call, Tool
+from elastickv.tools.settings import (
+    ProtectedSettings,
+)
+
+
+@dataclass(frozen=True, slots=True)
+class VerifySettings(ProtectedSettings):
+    """Flags of `elastickv verify`"""
+
+    scratch: Path | None = flag(
+        "scratch",
+        OPTIONAL_PATH,
+        "",
+        "existing directory for the restored data, which is deleted; by default that of TMPDIR",
+    )
+
+
+USAGE = """\
+Usage: elastickv verify FILE [flags]
+
+Proves that a backup can be used: restores it to a temporary directory, compares the data, starts a node with it on this
+machine's loopback address, and reads keys of every type. FILE can be "-" for standard input, or an archive.
+
+With --address, the time of the backup is recorded in that cluster. All its nodes show it as the metric
+elastickv_backup_verified_timestamp_seconds, so that an old one can raise an alert.
+
+"""
+
+
+def _verify(call: Call[VerifySettings]) -> None:
+    from elastickv.tools.backups.client import record
+    from elastickv.tools.backups.restore_points import Source
+    from elastickv.tools.backups.restoring import with_source
+    from elastickv.tools.backups.verify import Verified, verify
+
+    settings, secret = call.settings, call.use_credentials()
+
+    def attempt(source: Source) -> tuple[Source, Verified]:
+        with tempfile.TemporaryDirectory(prefix="elastickv-verify-", dir=settings.scratch) as scratch:
+            return source, verify(source.reader, Path(scratch), source.later or ())
+
+    source, found = with_source(call.operands[0], None, attempt)
+    reader = source.reader
+    if "address" in call.given:
+        record(settings.address_texts, reader.header.unix_ms, secret)
+    read = ", ".join(f"{count} of type {kind}" for kind, count in found.redis_keys.items()) or "none"
+    text = f"the backup can be used; keys that were read: {read}; DynamoDB tables: {found.dynamodb_tables}"
+    call.result({**asdict(reader.header), **asdict(found)}, text)
+
+
+verify = Tool("verify", USAGE, {"": Action(VerifySettings, _verify, ("FILE",))}, has_drafts=True)
