@@ -243,9 +243,10 @@ proto: $(READY) ## generate elastickv/pb from proto/
 	@$(PYTHON) proto/generate.py
 
 .PHONY: docs
-docs: $(READY) ## generate docs/flags.md, docs/metrics.md, docs/dynamodb.md, docs/redis.md and the READMEs of the roles
+docs: $(READY) ## generate docs/flags.md, docs/commands.md, docs/metrics.md, docs/dynamodb.md, docs/redis.md and the READMEs of the roles
 	@$(PYTHON) -m tests.ansible.role_docs
 	@$(PYTHON) -c 'import elastickv.config as c; open("docs/flags.md", "w", encoding="utf-8").write(c.markdown())'
+	@$(PYTHON) -c 'import elastickv.cli as c; open("docs/commands.md", "w", encoding="utf-8").write(c.markdown())'
 	@$(PYTHON) -m elastickv.observability.reference docs/metrics.md
 	@$(PYTHON) -m elastickv.dynamodb_api.reference docs/dynamodb.md
 	@$(PYTHON) -m elastickv.redis_api.reference docs/redis.md

@@ -12,10 +12,21 @@ from collections.abc import Callable, Mapping, Sequence
 from importlib import import_module
 from typing import Final, NamedTuple
 
-from elastickv.config import UsageError, help_text, read_command_line
+from elastickv.config import UsageError, read_command_line
+from elastickv.config.flags import nearest
 from elastickv.tools.frame import FAILED, OK, Show, version
 
 USAGE_ERROR = 2
+
+_HELP: Final = ("-h", "--h", "-help", "--help")
+_OVERVIEW: Final = """\
+Usage: elastickv [SUBCOMMAND] [flags]
+
+A Raft-replicated key-value store with a Redis, a DynamoDB and a gRPC API. Without arguments, it runs a single node that
+stores its data in ./data.
+
+Subcommands:
+"""
 
 
 class Subcommand(NamedTuple):
@@ -54,19 +65,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     # Imports and nodes create many long-lived objects and little cyclic garbage, so the collector can run less often.
     gc.set_threshold(50_000, 20, 50)
     arguments = list(sys.argv[1:] if argv is None else argv)
-    command = arguments.pop(0) if arguments and not arguments[0].startswith("-") else "serve"
     try:
-        if command in SUBCOMMANDS:
-            return SUBCOMMANDS[command].load()(arguments, os.environ, _print)
-        if command == "version":
-            read_command_line(arguments, ())
-            _print(version())
-        elif command == "help":
-            _print(help_text())
-        else:
-            known = ", ".join(SUBCOMMANDS)
-            raise UsageError(f'unexpected argument "{command}"; the subcommands are {known}, version and help')
-        return OK
+        return _run(arguments)
     except UsageError as error:
         print(f"elastickv: {error}", file=sys.stderr)
         return USAGE_ERROR
@@ -74,6 +74,37 @@ def main(argv: Sequence[str] | None = None) -> int:
         # `elastickv --help | head` closes the pipe early. Python would report another error when it closes stdout.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return FAILED
+
+
+def _run(arguments: list[str]) -> int:
+    if arguments[:1] == ["help"] or (arguments and arguments[0] in _HELP):
+        about = [word for word in arguments[1:] if word not in _HELP]
+        if not about or about[0] in ("help", "version"):
+            _print(overview())
+            return OK
+        arguments = ["serve", "--help"] if about[0].startswith("-") else [*about, "--help"]
+    command = arguments.pop(0) if arguments and not arguments[0].startswith("-") else "serve"
+    if command == "version":
+        _print(overview() if read_command_line(arguments, ()).wanted == "help" else version())
+        return OK
+    if command not in SUBCOMMANDS:
+        similar = nearest(command, [*SUBCOMMANDS, "version", "help"], prefix="")
+        known = f"the subcommands are {', '.join(SUBCOMMANDS)}, version and help"
+        raise UsageError(f'unexpected argument "{command}"{similar}; {known}')
+    return SUBCOMMANDS[command].load()(arguments, os.environ, _print)
+
+
+def overview() -> str:
+    summaries = {name: each.summary for name, each in SUBCOMMANDS.items()}
+    summaries |= {"version": "print the version", "help": "show this text, or the flags of a subcommand: help serve"}
+    return _OVERVIEW + "".join(f"  {name:12}{summary}\n" for name, summary in summaries.items())
+
+
+def markdown() -> str:
+    """Return docs/commands.md."""
+    from elastickv.tools.reference import page
+
+    return page([(name, each.summary, each.load()) for name, each in SUBCOMMANDS.items()])
 
 
 def _print(text: str) -> None:

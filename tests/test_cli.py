@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+import re
 import subprocess
 import sys
 from collections.abc import Sequence
@@ -10,6 +12,10 @@ from pathlib import Path
 import pytest
 
 from elastickv import __version__, cli
+from elastickv.config import Address
+from elastickv.tools.settings import secret_dir
+from tests.kit.eventually import wait_until
+from tests.kit.local_cluster import LocalCluster
 
 
 def elastickv(*arguments: str) -> subprocess.CompletedProcess[str]:
@@ -18,12 +24,30 @@ def elastickv(*arguments: str) -> subprocess.CompletedProcess[str]:
     )
 
 
-@pytest.mark.parametrize("arguments", [["--help"], ["-h"], ["help"], ["serve", "--help"]])
-def test_help_goes_to_stdout(arguments: Sequence[str]) -> None:
-    done = elastickv(*arguments)
-    assert (done.returncode, done.stderr) == (0, "")
-    assert done.stdout.startswith("Usage:\n  elastickv [serve] [flags]")
-    assert "--raftBootstrapMembers id=host:port,..." in done.stdout
+@pytest.mark.parametrize("line", ["--help", "-h", "help", "help help", "help --help", "version --help"])
+def test_the_main_help_is_short(line: str, capsys: pytest.CaptureFixture[str]) -> None:
+    assert cli.main(line.split()) == 0
+    said = capsys.readouterr()
+    assert (said.out, said.err) == (cli.overview(), "")
+    assert said.out.count("\n") < 30
+
+
+@pytest.mark.parametrize("name", [*cli.SUBCOMMANDS, "member add", "drill mark"])
+def test_each_subcommand_has_its_own_help(name: str, capsys: pytest.CaptureFixture[str]) -> None:
+    assert cli.main(["help", *name.split()]) == 0
+    text = capsys.readouterr().out
+    assert re.search(rf"^(Usage:| +) elastickv \[?{name}", text, re.MULTILINE)
+    assert max(map(len, text.splitlines())) <= 120
+    assert cli.main([*name.split(), "--help"]) == 0
+    assert capsys.readouterr().out == text
+    if name != "serve":
+        is_tls = [flag.startswith("tls") for flag in re.findall(r"^  --(\w+)", text, re.MULTILINE)]
+        assert is_tls == sorted(is_tls), "the flags for TLS are the last"
+
+
+def test_the_documentation_of_subcommands_is_current() -> None:
+    page = Path(__file__).parents[1] / "docs" / "commands.md"
+    assert page.read_text(encoding="utf-8") == cli.markdown(), "run `make docs`"
 
 
 @pytest.mark.parametrize("argument", ["--version", "-version", "version"])
@@ -39,22 +63,26 @@ def test_version(argument: str) -> None:
         (["--raftid=n1"], "elastickv: unknown flag --raftid (did you mean --raftId?); --help lists all flags"),
         (
             ["--redisMaxClients", "many"],
-            'elastickv: invalid value "many" for flag -redisMaxClients: a whole number is expected',
+            'elastickv: invalid value "many" for --redisMaxClients: a whole number is expected',
         ),
         (
             ["server"],
-            'elastickv: unexpected argument "server"; the subcommands are serve, status, top, doctor, member, '
-            "leader, finalize, access-key, backup, archive, restore, verify, inspect, recover, import, export, drill, "
-            "version and help",
+            'elastickv: unexpected argument "server" (did you mean serve?); the subcommands are serve, status, top, ',
         ),
+        (["stauts"], '"stauts" (did you mean status?)'),
+        (["help", "stauts"], '"stauts" (did you mean status?)'),
+        (["member", "remvoe"], '"remvoe" (did you mean remove?)'),
+        (["import", "--finish=false"], "SOURCE is missing"),
+        (["import", "dump.rdb", "-finish"], 'unexpected argument "dump.rdb"'),
+        (["archive", "--forget=false"], "DIRECTORY is missing"),
         (["version", "now"], 'elastickv: unexpected argument "now"'),
         (["status", "--address", ":50051"], "cannot connect to an empty host"),
-        (["status", "--timeout", "soon"], 'elastickv: invalid value "soon" for flag -timeout: a duration is expected'),
+        (["status", "--timeout", "soon"], 'elastickv: invalid value "soon" for --timeout: a duration is expected'),
         (["status", "--address=a:1", "--nodes=n1=a:1"], "--address and --nodes cannot be used together"),
         (["member"], "an action is missing; the actions of member are list, add, promote, demote, remove"),
         (["access-key"], "an action is missing; the actions of access-key are list, set, delete"),
         (["access-key", "set"], "ID is missing"),
-        (["access-key", "set", "a", "--permission=all"], "flag -permission: must be one of read, write, admin"),
+        (["access-key", "set", "a", "--permission=all"], "--permission: must be one of read, write, admin"),
         (["access-key", "set", "a", "--secretFile=/dev/null"], '--secretFile: "/dev/null" is empty'),
         (["member", "join"], 'unexpected argument "join"; the actions of member are'),
         (["member", "add", "n4"], "HOST:PORT is missing; --help shows the arguments"),
@@ -76,7 +104,7 @@ def test_wrong_use_is_one_line_and_code_2(
 
 def test_wrong_use_of_the_program() -> None:
     done = elastickv("--raftId")
-    assert (done.returncode, done.stdout, done.stderr) == (2, "", "elastickv: flag needs an argument: -raftId\n")
+    assert (done.returncode, done.stdout, done.stderr) == (2, "", "elastickv: --raftId needs a value: --raftId id\n")
 
 
 def test_a_closed_pipe_causes_no_traceback() -> None:
@@ -142,3 +170,54 @@ def test_a_dry_run_checks_the_settings_of_another_machine(
     said = capsys.readouterr().err
     assert error in said if error else not said
     assert [file.name for file in tmp_path.iterdir()] == ["wrong.yaml"]
+
+
+CLOSED = "127.79.2.9:1"
+
+
+@pytest.mark.parametrize(
+    ("line", "words"),
+    [
+        (f"import -finish --redisAddress={CLOSED}", f"connecting to {CLOSED}"),
+        (f"import --finish=true --replace --redisAddress={CLOSED}", "--replace has no effect with --finish"),
+        (f"import --sourcePassFile=p --redisAddress={CLOSED} -- -x", "--sourcePassFile has no effect when SOURCE is"),
+        (f"status --stable=1s --address={CLOSED}", "--stable has no effect without --wait"),
+        (f"status --tlsCertFile=c --address={CLOSED}", "--tlsCertFile has no effect without --tlsCaFile"),
+        (f"top --delay=1s --json --address={CLOSED}", "--delay has no effect with --json"),
+        (f"archive --forget --keep=1h --address={CLOSED}", "--keep has no effect with --forget"),
+        ("verify missing --tlsCaFile=a", "--tlsCaFile has no effect without --address"),
+        ("restore missing", 'elastickv: "missing": No such file or directory'),
+    ],
+)
+def test_what_a_failing_subcommand_says(
+    line: str, words: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("signal.signal", lambda *_: None)
+    assert cli.main(line.split()) == 1
+    said = capsys.readouterr().err
+    assert words in said
+    assert "Errno" not in said
+
+
+def test_the_tools_work_in_the_directory_of_a_node(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("signal.signal", lambda *_: None)
+    with LocalCluster(tmp_path / "cluster", nodes=1, base="127.79.2.2") as cluster:
+        node = cluster.wait_for_leader()
+        wait_until(node.ready)
+        address = f"--address={node.address}"
+        assert cli.main(["top", address]) == 1
+        assert "--raftDataDir" in capsys.readouterr().err
+        Path("data").symlink_to(node.data_dir)
+        assert [cli.main([*words, address]) for words in (["top"], ["backup", "saved"])] == [0, 0]
+        capsys.readouterr()
+        assert cli.main(["archive", "--forget", "--json", address]) == 0
+        assert json.loads(capsys.readouterr().out) == {"archive": None}
+        assert f'"ip": "{node.address.partition(":")[0]}"' in node.log_text().replace('":"', '": "')
+
+
+def test_the_secret_in_the_default_directory_stays_on_this_machine() -> None:
+    assert secret_dir(None, [Address("localhost", 1), Address("192.0.2.1", 1)]) is None

@@ -152,9 +152,7 @@ def test_values_for_false(word: str) -> None:
 
 @pytest.mark.parametrize("word", ["", "yes", "tRUE", "2", "on"])
 def test_invalid_booleans(word: str) -> None:
-    assert refusal(f"-raftBootstrap={word}") == (
-        f'invalid value "{word}" for flag -raftBootstrap: neither true nor false'
-    )
+    assert refusal(f"-raftBootstrap={word}") == (f'invalid value "{word}" for --raftBootstrap: neither true nor false')
 
 
 def test_a_boolean_never_takes_the_next_argument() -> None:
@@ -180,7 +178,7 @@ def test_an_empty_value_is_a_value() -> None:
 @pytest.mark.parametrize(
     ("words", "text"),
     [
-        (["--raftId"], "flag needs an argument: -raftId"),
+        (["--raftId"], "--raftId needs a value: --raftId id"),
         (["---raftId", "n1"], "bad flag syntax: ---raftId"),
         (["--=n1"], "bad flag syntax: --=n1"),
         (["-=n1"], "bad flag syntax: -=n1"),
@@ -408,7 +406,7 @@ def test_an_empty_file_sets_nothing(tmp_path: Path) -> None:
 
 def test_a_file_that_cannot_be_read(tmp_path: Path) -> None:
     assert refusal("--config", "/nowhere.yaml") == (
-        'invalid value "/nowhere.yaml" for flag -config: No such file or directory'
+        'invalid value "/nowhere.yaml" for --config: No such file or directory'
     )
     (tmp_path / "e.ini").write_text("")
     assert "must end in .yaml" in refusal("--config", str(tmp_path / "e.ini"))
@@ -440,7 +438,7 @@ def test_the_stronger_source_of_a_secret_wins(tmp_path: Path) -> None:
     assert settings("--metricsToken=flag", ELASTICKV_METRICS_TOKEN_FILE=str(file)).metrics.token == "flag"
     assert settings("--metricsTokenFile", str(file), ELASTICKV_METRICS_TOKEN="variable").metrics.token == "from-file"
     assert refusal("--metricsToken=flag", "--metricsTokenFile", str(file)) == (
-        "flag -metricsToken and flag -metricsTokenFile exclude each other; set only one"
+        "--metricsToken and --metricsTokenFile exclude each other; set only one"
     )
 
 
@@ -494,8 +492,8 @@ def test_the_guide_node_2() -> None:
 def test_a_clustered_node_needs_an_id(name: str) -> None:
     value = "n1=10.0.0.11:50051" if name == "raftBootstrapMembers" else "10.0.0.11:50051=10.0.0.11:1"
     assert refusal(f"--{name}", value, "--address", "10.0.0.11:50051") == (
-        'invalid value "" for flag -raftId (its default): a node ID is required because '
-        f"flag -{name} names other nodes; give --raftId, such as n1"
+        'invalid value "" for --raftId (its default): a node ID is required because '
+        f"--{name} names other nodes; give --raftId, such as n1"
     )
 
 
@@ -536,7 +534,7 @@ def test_members_without_bootstrap_are_not_used() -> None:
 )
 def test_invalid_members(value: str, reason: str) -> None:
     text = refusal("--raftId", "n1", "--raftBootstrap", "--raftBootstrapMembers", value)
-    assert text.startswith(f'invalid value "{value}" for flag -raftBootstrapMembers: ')
+    assert text.startswith(f'invalid value "{value}" for --raftBootstrapMembers: ')
     assert reason in text
 
 
@@ -553,7 +551,7 @@ def test_invalid_members(value: str, reason: str) -> None:
 @pytest.mark.parametrize("name", ["raftRedisMap", "raftDynamoMap"])
 def test_invalid_maps(name: str, value: str, reason: str) -> None:
     text = refusal("--raftId", "n1", f"--{name}={value}")
-    assert text.startswith(f'invalid value "{value}" for flag -{name}: ')
+    assert text.startswith(f'invalid value "{value}" for --{name}: ')
     assert reason in text
 
 
@@ -564,7 +562,7 @@ def test_maps_may_contain_spaces_and_a_trailing_comma() -> None:
 @pytest.mark.parametrize("host", ["0.0.0.0", "[::]", ""])
 def test_every_interface_cannot_be_advertised(host: str) -> None:
     text = refusal("--address", f"{host}:50051")
-    assert "for flag -address: this address is announced to other members" in text
+    assert "for --address: this address is announced to other members" in text
     assert text.endswith("such as 10.0.0.11:50051")
 
 
@@ -575,7 +573,7 @@ def test_listeners_that_are_not_advertised_may_listen_on_every_interface() -> No
 @pytest.mark.parametrize("host", ["localhost", "127.0.0.1", "[::1]"])
 def test_loopback_with_members_on_other_machines(host: str) -> None:
     text = refusal("--raftId=n2", "--address", f"{host}:50051", "--raftRedisMap", REDIS_MAP)
-    assert text.startswith(f'invalid value "{host}:50051" for flag -address: flag -raftRedisMap names 10.0.0.11:50051')
+    assert text.startswith(f'invalid value "{host}:50051" for --address: --raftRedisMap names 10.0.0.11:50051')
     members = f"n1={host}:50051,n2=10.0.0.12:50051"
     text = refusal(*("--raftId=n1", "--address", f"{host}:50051", "--raftBootstrap", "--raftBootstrapMembers", members))
     assert "use the address at which the other members reach this node" in text
@@ -632,7 +630,7 @@ def test_settings_show_whether_a_metrics_address_was_given() -> None:
 
 def test_two_listeners_with_one_address() -> None:
     assert refusal("--redisAddress=localhost:50051") == (
-        'invalid value "localhost:50051" for flag -redisAddress: '
+        'invalid value "localhost:50051" for --redisAddress: '
         "--address has the same address; use a different port for each listener"
     )
     assert settings("--redisAddress=localhost:0", "--dynamoAddress=localhost:0").redis.address.port == 0

@@ -37,18 +37,19 @@ class Flag:
     secret: bool
     field: str
     """The name of the dataclass field."""
+    old_name: str = ""
 
     @property
     def environment(self) -> str:
         return ENVIRONMENT_PREFIX + re.sub(r"(?<=[a-z0-9])(?=[A-Z])", "_", self.name).upper()
 
 
-def flag(name: str, kind: Kind[T], default: str, help: str, *, secret: bool = False) -> T:
+def flag(name: str, kind: Kind[T], default: str, help: str, *, secret: bool = False, old_name: str = "") -> T:
     """Declare a dataclass field that the flag `name` sets. The value of a secret does not appear in repr()."""
     declared: T = field(
         default_factory=lambda: kind.parse(default),
         repr=not secret,
-        metadata={"name": name, "kind": kind, "default": default, "help": help, "secret": secret},
+        metadata={"name": name, "kind": kind, "default": default, "help": help, "secret": secret, "old_name": old_name},
     )
     return declared
 
@@ -72,7 +73,7 @@ def read_command_line(
 ) -> CommandLine:
     """Parse a command line. It must contain an argument for each of the `operands`, before, between or after the
     flags, unless the boolean flag `instead` is set."""
-    known = {f.name: f for f in flags}
+    known = {name: f for f in flags for name in (f.name, f.old_name) if name}
     texts: dict[str, str] = {}
     found: list[str] = []
     rest = list(arguments)
@@ -86,7 +87,8 @@ def read_command_line(
             continue
         del rest[0]
         if word == "--":
-            last = None
+            missing = len(operands) - len(found)
+            found, rest, last = found + rest[:missing], rest[missing:], None
             break
         name, equals, text = word[2 if word.startswith("--") else 1 :].partition("=")
         if not name or name[0] == "-":
@@ -104,9 +106,9 @@ def read_command_line(
             elif rest:
                 text = rest.pop(0)
             else:
-                raise UsageError(f"flag needs an argument: -{name}")
-        texts[name] = text
-    if instead in texts and parse_value(known[instead].kind, texts[instead], f"flag -{instead}"):
+                raise UsageError(f"--{name} needs a value: --{name} {last.kind.placeholder}")
+        texts[last.name] = text
+    if instead in texts and parse_value(known[instead].kind, texts[instead], f"--{instead}"):
         operands, rest = (), found + rest
     if rest:
         hint = ""
@@ -124,8 +126,10 @@ def settings_of(section: type[T], texts: Mapping[str, str], environment: Mapping
     values = {}
     for f in flags_of(section):
         is_shared = f.name in ("address", "raftDataDir") or f.name.startswith("tls")
-        in_environment = environment.get(f.environment, "") if is_shared else ""
-        values[f.field] = parse_value(f.kind, texts.get(f.name, in_environment or f.default), f"flag -{f.name}")
+        text, place = texts.get(f.name, f.default), f"--{f.name}"
+        if is_shared and f.name not in texts and environment.get(f.environment):
+            text, place = environment[f.environment], f"environment variable {f.environment}"
+        values[f.field] = parse_value(f.kind, text, place)
     return section(**values)
 
 

@@ -65,7 +65,7 @@ def load(texts: Mapping[str, str], environment: Mapping[str, str], *, read_secre
     Without `read_secrets`, the files with secrets need not exist, and the settings are only good for a check. Raises
     UsageError.
     """
-    written = {name: Written(text, COMMAND_LINE, f"flag -{name}") for name, text in texts.items()}
+    written = {name: Written(text, COMMAND_LINE, f"--{name}") for name, text in texts.items()}
     warnings = list(_add_environment(written, environment))
     if "config" in written and written["config"].text:
         _add_file(written, Path(written["config"].text))
@@ -183,7 +183,7 @@ class _Merged:
         return self._written[name].text if name in self._written else FLAGS[name].default
 
     def place(self, name: str) -> str:
-        return self._written[name].place if name in self._written else f"flag -{name} (its default)"
+        return self._written[name].place if name in self._written else f"--{name} (its default)"
 
     def refuse(self, name: str, reason: str) -> NoReturn:
         shown = _shown(FLAGS[name], self.text(name))

@@ -1,4 +1,4 @@
-"""Generates `--help` and docs/flags.md from the declarations of the flags."""
+"""Generates `serve --help` and docs/flags.md from the declarations of the flags."""
 
 from __future__ import annotations
 
@@ -10,27 +10,9 @@ from elastickv.config.load import SECTIONS
 from elastickv.config.settings import CheckSettings
 
 USAGE = """\
-Usage:
-  elastickv [serve] [flags]                   run a node
-  elastickv status [--address host:port]      show the status of every member of a cluster
-  elastickv top [flags]                       show the load of a cluster, and update it
-  elastickv doctor [flags]                    list what is wrong or soon will be, with the remedy
-  elastickv member add|remove|... [flags]     change the members of a cluster
-  elastickv leader [flags]                    show the leader, or transfer the leadership
-  elastickv finalize [flags]                  finalise an upgrade, after which nodes cannot go back
-  elastickv access-key list|set|... [flags]   manage the access keys of the DynamoDB API
-  elastickv backup FILE [flags]               write all data of a running cluster to a file
-  elastickv archive DIRECTORY [flags]         archive a running cluster continuously
-  elastickv restore FILE [flags]              create a data directory from a backup or an archive
-  elastickv verify FILE [flags]               prove that a backup can be used
-  elastickv inspect|recover [flags]           continue a cluster that has lost its quorum for ever
-  elastickv import SOURCE [flags]             copy the data of Redis or Valkey into a cluster
-  elastickv export FILE [flags]               write the Redis keys of a cluster to an RDB file
-  elastickv drill [flags]                     test a cluster while nodes fail, and write a report
-  elastickv version                           print the version
+Usage: elastickv [serve] [flags]
 
-A Raft-replicated key-value store with a Redis, a DynamoDB and a gRPC API. Without flags it runs a single node that
-stores its data in ./data.
+Runs a node. Without flags, it is a cluster of its own, and stores its data in ./data.
 """
 
 SOURCES = """\
@@ -61,6 +43,8 @@ def flag_lines(flags: Iterable[Flag]) -> str:
         lines.append(f"  --{flag.name} {flag.kind.placeholder}".rstrip())
         text = flag.help + (f" (default {flag.default})" if shows_default(flag) else "")
         lines += textwrap.wrap(text, WIDTH, initial_indent=" " * 8, subsequent_indent=" " * 8, break_on_hyphens=False)
+        if flag.old_name:
+            lines += [f"  --{flag.old_name} {flag.kind.placeholder}".rstrip(), f"        old name of --{flag.name}"]
     return "\n".join(lines) + "\n"
 
 
@@ -94,11 +78,14 @@ def _markdown_lines() -> Iterator[str]:
         yield ""
         yield f"## {title(section)}"
         yield ""
-        yield "| flag | environment | default | meaning |"
-        yield "|---|---|---|---|"
-        for flag in flags_of(section):
-            placeholder = f" {flag.kind.placeholder}" if flag.kind.placeholder else ""
-            shown = (f"--{flag.name}{placeholder}").replace("|", "\\|")
-            default = f"`{flag.default}`" if flag.default else "empty"
-            variable = "" if section is CheckSettings else f"`{flag.environment}`"
-            yield f"| `{shown}` | {variable} | {default} | {flag.help} |"
+        yield from flag_table(flags_of(section), environment=section is not CheckSettings)
+
+
+def flag_table(flags: Iterable[Flag], *, environment: bool = False) -> Iterator[str]:
+    """Yield the lines of a table in Markdown."""
+    yield f"| flag |{' environment |' * environment} default | meaning |"
+    yield "|---" * (3 + environment) + "|"
+    for flag in flags:
+        shown = f"--{flag.name} {flag.kind.placeholder}".rstrip().replace("|", "\\|")
+        default = f"`{flag.default}`" if flag.default else "empty"
+        yield f"| `{shown}` |{f' `{flag.environment}` |' * environment} {default} | {flag.help} |"

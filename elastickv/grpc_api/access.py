@@ -146,7 +146,8 @@ class Access:
         raise KvError(
             Fault.PERMISSION_DENIED,
             f"{path.rpartition('/')[2]} is refused to strangers: {other_way}send the metadata "
-            "'authorization: Bearer <secret>' with the cluster_secret from identity.json in a member's data directory",
+            "'authorization: Bearer <secret>' with the cluster_secret from identity.json in a member's data directory. "
+            "The subcommands of elastickv do this with --raftDataDir DIRECTORY",
         )
 
     def record(self, path: str, request: Message, context: Context, outcome: str = "") -> None:

@@ -23,12 +23,17 @@ class ArchiveSettings(SecretSettings):
 
     every: float = flag("every", duration(least=1), "24h", "time between two complete backups")
     keep: float = flag("keep", duration(least=1), "168h", "how far back the cluster can be restored to any second")
+    as_json: bool = flag(
+        "json", BOOLEAN, "false", "write the log as JSON, also on a terminal, and the result of --forget"
+    )
     forget: bool = flag(
         "forget", BOOLEAN, "false", "instead, tell the cluster that it has no archive any more; needs no DIRECTORY"
     )
 
 
-USAGE = """Usage: elastickv archive DIRECTORY [flags]
+USAGE = """\
+Usage: elastickv archive DIRECTORY [flags]
+       elastickv archive --forget [flags]
 
 Archives a running cluster continuously, until it is stopped: complete backups, and between them every change within a
 second. `elastickv restore DIRECTORY --until TIME` restores the data of any second. The directory must not fail
@@ -49,10 +54,13 @@ def _archive(call: Call[ArchiveSettings]) -> None:
 
     settings, secret = call.settings, call.use_credentials()
     if settings.forget:
+        call.warn_unused("with --forget", "every", "keep")
         call_leader(settings.address_texts, pb.RecordArchiveRequest(forget=True), pb.RecordArchiveResponse, secret)
-        call.show("the cluster has no archive now, unless `elastickv archive` still runs somewhere")
+        call.result(
+            {"archive": None}, "the cluster has no archive now, unless `elastickv archive` still runs somewhere"
+        )
         return
-    with Logging("auto", "info"), suppress(KeyboardInterrupt):
+    with Logging("json" if settings.as_json else "auto", "info"), suppress(KeyboardInterrupt):
         schedule, directory = Schedule(settings.every, settings.keep), Path(call.operands[0])
         Archiver(directory, settings.address_texts, schedule, lambda: call.use_credentials(again=True)).run()
 

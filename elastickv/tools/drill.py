@@ -16,6 +16,7 @@ from elastickv.config.kinds import (
     ADDRESS_MAP,
     ADVERTISED_ADDRESS,
     BOOLEAN,
+    NODE_IDS,
     OPTIONAL_PATH,
     PATH,
     STRING,
@@ -41,7 +42,8 @@ from elastickv.drill.recording import (
     Node,
     Recording,
 )
-from elastickv.tools.frame import Action, Call, Show, Tool
+from elastickv.tools.frame import Action, Call, Show, Tool, error_text
+from elastickv.tools.settings import TRUSTED_CREDENTIALS, password_flag, secret_dir
 
 RECORD_SECONDS = 5.0
 
@@ -57,8 +59,8 @@ another node if it certainly had no effect, and they follow nodes that join or l
 begin with "drill:" and are deleted at the end.
 
 The drill writes report.html and report.json to the directory --out. If it runs on the machine of a member, the web
-console shows the report, too. The exit code is 0 when the history is linearizable
-and no limit is exceeded, otherwise 1.
+console shows the report, too. The exit code is 0 when the history is linearizable and no limit is exceeded,
+otherwise 1.
 
 """
 
@@ -144,23 +146,12 @@ class RunSettings(TlsClientSettings, ReportSettings):
         "localhost:50051",
         "gRPC address of any node of the cluster; or ELASTICKV_ADDRESS",
     )
-    data_dir: Path | None = flag(
-        "raftDataDir",
-        OPTIONAL_PATH,
-        "",
-        "data directory of a member, whose cluster secret permits storing the report for the web console; or "
-        "ELASTICKV_RAFT_DATA_DIR. It is only needed if the nodes run with --grpcTrustMembers=false",
-    )
-    nodes: str = flag("nodes", STRING, "", "IDs of the nodes that clients use, separated by commas; empty is all")
+    data_dir: Path | None = flag("raftDataDir", OPTIONAL_PATH, "", TRUSTED_CREDENTIALS)
+    nodes: tuple[str, ...] = flag("nodes", NODE_IDS, "", "IDs of the nodes that clients use; empty is all")
     redis_map: Mapping[str, str] = flag(
         "raftRedisMap", ADDRESS_MAP, "", "Redis address by Raft address, for nodes that report an unreachable one"
     )
-    redis_pass_file: Path | None = flag(
-        "redisPassFile",
-        OPTIONAL_PATH,
-        "",
-        "file with the Redis password; further lines are other passwords that clients try",
-    )
+    redis_pass_file: Path | None = password_flag()
     redis_user: str = flag("redisUser", STRING, "", "Redis user; empty is the default user")
     title: str = flag("title", STRING, "Failover drill", "title of the report")
     run_seconds: float = flag("duration", duration(least=0), "30s", "how long the drill runs; 0 is until it is stopped")
@@ -189,10 +180,14 @@ class RunSettings(TlsClientSettings, ReportSettings):
     )
     keep_keys: bool = flag("keepKeys", BOOLEAN, "false", "do not delete the drill's keys at the end")
 
+    @property
+    def secret_dir(self) -> Path | None:
+        return secret_dir(self.data_dir, [self.address])
+
 
 def _mark(call: Call[MarkSettings]) -> None:
     if not call.settings.text:
-        raise UsageError("flag -text is missing: describe the event")
+        raise UsageError("--text is missing: describe the event")
     _append(call.settings.out, call.settings.text, call.settings.kind)
 
 
@@ -240,7 +235,7 @@ def _run(call: Call[RunSettings]) -> int:
     plan = runner.Plan(
         title=settings.title,
         address=settings.address,
-        chosen=[id.strip() for id in settings.nodes.split(",") if id.strip()],
+        chosen=list(settings.nodes),
         redis_map=settings.redis_map,
         duration=settings.run_seconds,
         pid=settings.pid,
@@ -254,13 +249,13 @@ def _run(call: Call[RunSettings]) -> int:
         user=settings.redis_user or None,
         passwords=passwords,
         tls=settings.for_redis_py,
-        options={name: text for name, text in call.given.items() if name != "redisPassFile"},
+        options={name: text for name, text in call.given.items() if name != "redisRequirePassFile"},
     )
     try:
         settings.out.mkdir(parents=True, exist_ok=True)
         recorded = asyncio.run(runner.drill(plan, settings.out, show))
     except (runner.DrillError, OSError) as error:
-        show(f"drill: {error}")
+        show(f"drill: {error_text(error)}")
         return 1
     code = _report(recorded, settings, show)
     _record(recorded.run.nodes, settings.out, secret, show)
@@ -289,7 +284,7 @@ def _report_again(call: Call[ReportSettings]) -> int:
     try:
         recorded = recording.load(settings.out)
     except (OSError, ValueError, KeyError) as error:
-        raise UsageError(f'there is no drill in "{settings.out}": {error}') from None
+        raise UsageError(f'there is no drill in "{settings.out}": {error_text(error)}') from None
     return _report(recorded, settings, show)
 
 

@@ -24,7 +24,7 @@ def _export(call: Call[RedisClientSettings]) -> None:
     from elastickv.tools.migration.session import session
     from elastickv.tools.migration.to_file import export
 
-    with session(call.settings) as (cluster, _):
+    with session(call) as (cluster, _):
         export(cluster, Path(call.operands[0]), call.show)
 
 

@@ -11,13 +11,17 @@ from pathlib import Path
 from typing import Any, Generic, TypeAlias, TypeVar
 
 from elastickv import __version__, is_compiled
-from elastickv.config import TlsClientSettings, UsageError, flag_lines, flags_of, read_command_line, settings_of
+from elastickv.config import Flag, TlsClientSettings, UsageError, flag_lines, flags_of, read_command_line, settings_of
+from elastickv.config.flags import nearest
 from elastickv.errors import KvError
 
 OK, FAILED = 0, 1
 
 Show: TypeAlias = Callable[[str], object]
 """Writes lines to standard output."""
+
+_OF_CONNECTIONS = ("address", "redisAddress", "raftDataDir", "redisUser", "redisRequirePassFile", "tls")
+"""How the names of the flags begin that the help lists after those of the subcommand itself."""
 
 S_co = TypeVar("S_co", covariant=True)
 
@@ -40,6 +44,11 @@ class Call(Generic[S_co]):
         """Show the facts with --json, otherwise the text."""
         self.show(json.dumps(facts, indent=2) if getattr(self.settings, "as_json", False) else text)
 
+    def warn_unused(self, when: str, *names: str) -> None:
+        """Warn about those of these flags that were given. They are not refused, because scripts may have them."""
+        for name in filter(self.given.get, names):
+            to_stderr(f"elastickv: warning: --{name} has no effect {when}")
+
     def use_credentials(self, *, again: bool = False) -> str:
         """Let all following connections use TLS, if the flags say so. Return the cluster secret, or an empty text.
 
@@ -50,15 +59,16 @@ class Call(Generic[S_co]):
 
         assert isinstance(self.settings, TlsClientSettings)
         use_tls(self.settings)
-        data_dir: Path | None = getattr(self.settings, "data_dir", None)  # not every subcommand has this flag
+        data_dir: Path | None = getattr(self.settings, "secret_dir", None)  # not every subcommand needs the secret
         if data_dir is None:
             return ""
         file = data_dir / "identity.json"
         try:
             return str(json.loads(file.read_text(encoding="utf-8"))["cluster_secret"])
-        except (OSError, ValueError, KeyError) as error:
-            if "raftDataDir" in self.given and not again:
-                raise UsageError(f'cannot read the cluster secret from "{file}": {error}') from None
+        except (OSError, ValueError, KeyError, TypeError) as error:
+            if self.given.get("raftDataDir") and not again:
+                reason = error.strerror if isinstance(error, OSError) else "it has none"
+                raise UsageError(f'--raftDataDir: cannot read the cluster secret from "{file}": {reason}') from None
             return ""
 
 
@@ -72,6 +82,17 @@ class Action(Generic[S_co]):
     operands: Sequence[str] = ()
     instead: str = ""
     """A boolean flag that takes the place of the operands."""
+
+    def flags(self) -> tuple[list[Flag], list[Flag]]:
+        """Return the flags of the action itself, and those for the connection to the cluster."""
+        flags = sorted(flags_of(self.settings), key=lambda f: (f.name == "json", f.name.startswith("tls")))
+        connects = issubclass(self.settings, TlsClientSettings)
+        shared = [f for f in flags if connects and f.name.startswith(_OF_CONNECTIONS)]
+        return [f for f in flags if f not in shared], shared
+
+    def help(self) -> str:
+        parts = zip(("Flags", "Connection and credentials"), self.flags(), strict=True)
+        return "\n".join(f"{title}:\n{flag_lines(flags)}" for title, flags in parts if flags)
 
 
 @dataclass(frozen=True)
@@ -93,17 +114,20 @@ class Tool:
         if "" not in self.actions and words and not words[0].startswith("-"):
             name = words.pop(0)
             if name not in self.actions:
-                raise UsageError(f'unexpected argument "{name}"; {known}')
+                similar = nearest(name, self.actions, prefix="")
+                raise UsageError(f'unexpected argument "{name}"{similar}; {known}')
         # Without an action, the help has the flags of the one that has most.
         action = self.actions.get(name) or max(self.actions.values(), key=lambda each: len(flags_of(each.settings)))
         flags = flags_of(action.settings)
         line = read_command_line(words, flags, action.operands if name in self.actions else (), action.instead)
         if line.wanted:
-            show(self.usage + flag_lines(flags) if line.wanted == "help" else version())
+            show(self.usage + action.help() if line.wanted == "help" else version())
             return OK
         if name not in self.actions:
             raise UsageError(f"an action is missing; {known}")
         call = Call(settings_of(action.settings, line.texts, environment), line.operands, line.texts, show)
+        if isinstance(call.settings, TlsClientSettings) and call.settings.tls_ca_file is None:
+            call.warn_unused("without --tlsCaFile", "tlsCertFile", "tlsKeyFile", "tlsNodeName")
         if self.has_drafts:
             signal.signal(signal.SIGTERM, signal.default_int_handler)
         try:
@@ -113,12 +137,19 @@ class Tool:
         except KeyboardInterrupt:
             to_stderr("elastickv: the command was interrupted before it was complete")
         except _failures() as error:
-            to_stderr(f"elastickv: {error}")
+            to_stderr(f"elastickv: {error_text(error)}")
         return FAILED
 
 
 def version() -> str:
     return f"elastickv {__version__} (Python {sys.version.split()[0]}{', compiled' if is_compiled() else ''})"
+
+
+def error_text(error: Exception) -> str:
+    """Describe an error, without the number that Python adds to those of the system."""
+    if not isinstance(error, OSError) or not error.strerror:
+        return str(error)
+    return f'"{error.filename}": {error.strerror}' if error.filename else error.strerror
 
 
 def to_stderr(text: str) -> None:

@@ -61,7 +61,11 @@ def _import(call: Call[ImportSettings]) -> None:
     from elastickv.tools.migration.session import session
 
     settings, show = call.settings, call.show
-    with session(settings) as (cluster, signals):
+    if settings.finish:
+        call.warn_unused("with --finish", "replace", "sourcePassFile")
+    elif "://" not in call.operands[0]:
+        call.warn_unused("when SOURCE is a file", "sourcePassFile")
+    with session(call) as (cluster, signals):
         if settings.finish:
             resume_expiry(cluster, show)
         elif "://" in call.operands[0]:

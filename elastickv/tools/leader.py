@@ -45,6 +45,8 @@ def _transfer(call: Call[LeaderSettings]) -> None:
     settings = call.settings
     if settings.to and settings.away_from:
         raise UsageError("--to and --from cannot be used together")
+    if not settings.to and not settings.away_from:
+        call.warn_unused("without --to or --from", "maxLag")
     done = transfer_leadership(
         settings.address_texts,
         to=settings.to,

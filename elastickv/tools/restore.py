@@ -69,6 +69,7 @@ def _restore(call: Call[RestoreSettings]) -> None:
         wanted = "--list" if settings.only_list else "--until" if settings.until else "--cluster"
         raise UsageError(f"{wanted} needs a directory that `elastickv archive` has written, and {file} is not one")
     if settings.only_list:
+        call.warn_unused("with --list", "raftDataDir", "raftId", "address")
         facts, text = restoring.overview(Path(file))
     else:
         facts, text = restoring.restore(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -10,11 +11,30 @@ from elastickv.config import (
     ADVERTISED_ADDRESSES,
     BOOLEAN,
     OPTIONAL_PATH,
+    STRING,
     Address,
+    RaftSettings,
     TlsClientSettings,
     flag,
 )
 from elastickv.config.kinds import PATH
+
+CREDENTIALS = (
+    "credentials: the data directory of any member. Only the cluster secret is read from it, and nothing is written. "
+    "By default ELASTICKV_RAFT_DATA_DIR, or ./data if --address is a loopback address"
+)
+TRUSTED_CREDENTIALS = f"{CREDENTIALS}. On a member's machine, it is only needed with --grpcTrustMembers=false"
+
+
+def secret_dir(given: Path | None, addresses: Iterable[Address]) -> Path | None:
+    """Return the directory with the cluster secret. Nothing that is derived from the secret of a node without flags is
+    sent to other machines, which may belong to another cluster."""
+    return given or (RaftSettings().data_dir if all(address.loopback for address in addresses) else None)
+
+
+def password_flag() -> Path | None:
+    text = "file with the Redis password, such as that of a node. If it has several, they are tried in turn"
+    return flag("redisRequirePassFile", OPTIONAL_PATH, "", text, old_name="redisPassFile")
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,7 +45,7 @@ class _AddressSettings:
         "localhost:50051",
         "gRPC address of any node of the cluster, or of several in case some do not answer; or ELASTICKV_ADDRESS",
     )
-    as_json: bool = flag("json", BOOLEAN, "false", "write the result as one JSON object")
+    as_json: bool = flag("json", BOOLEAN, "false", "write the result as JSON")
 
     @property
     def address_texts(self) -> list[str]:
@@ -38,28 +58,21 @@ class ClusterSettings(TlsClientSettings, _AddressSettings):
 
 
 @dataclass(frozen=True, slots=True)
-class ProtectedSettings(ClusterSettings):
-    """Flags of subcommands that call protected methods"""
-
-    data_dir: Path | None = flag(
-        "raftDataDir",
-        OPTIONAL_PATH,
-        "",
-        "data directory of a member, whose cluster secret permits the request; or ELASTICKV_RAFT_DATA_DIR. It is not "
-        "needed on the machine of a member, unless the nodes run with --grpcTrustMembers=false",
-    )
-
-
-@dataclass(frozen=True, slots=True)
 class SecretSettings(ClusterSettings):
     """Flags of subcommands that read all data"""
 
-    data_dir: Path | None = flag(
-        "raftDataDir",
-        OPTIONAL_PATH,
-        "",
-        "data directory of a member, whose cluster secret permits the request; or ELASTICKV_RAFT_DATA_DIR",
-    )
+    data_dir: Path | None = flag("raftDataDir", OPTIONAL_PATH, "", CREDENTIALS)
+
+    @property
+    def secret_dir(self) -> Path | None:
+        return secret_dir(self.data_dir, self.addresses)
+
+
+@dataclass(frozen=True, slots=True)
+class ProtectedSettings(SecretSettings):
+    """Flags of subcommands that call protected methods"""
+
+    data_dir: Path | None = flag("raftDataDir", OPTIONAL_PATH, "", TRUSTED_CREDENTIALS)
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,8 +90,8 @@ class ChangeSettings(ProtectedSettings):
 class DirectorySettings:
     """Flags of subcommands that use the data directory of a node that does not run"""
 
-    data_dir: Path = flag("raftDataDir", PATH, "data/", "data directory of the node")
-    as_json: bool = flag("json", BOOLEAN, "false", "write the result as one JSON object")
+    data_dir: Path = flag("raftDataDir", PATH, "data/", "data directory of the node; or ELASTICKV_RAFT_DATA_DIR")
+    as_json: bool = flag("json", BOOLEAN, "false", "write the result as JSON")
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,11 +108,13 @@ class _RedisAddressSettings:
     address: Address = flag(
         "redisAddress", ADVERTISED_ADDRESS, "localhost:6379", "Redis address of any node of the cluster"
     )
-    password_file: Path | None = flag(
-        "redisPassFile", OPTIONAL_PATH, "", "file with the password of the cluster in its first line"
-    )
+    password_file: Path | None = password_flag()
 
 
 @dataclass(frozen=True, slots=True)
 class RedisClientSettings(TlsClientSettings, _RedisAddressSettings):
     """Flags of subcommands that are clients of the Redis API"""
+
+    tls_node_name: str = flag(
+        "tlsNodeName", STRING, "", "not used: the certificate must have the host of --redisAddress"
+    )

@@ -83,6 +83,8 @@ def _status(call: Call[StatusSettings]) -> int:
     settings, show = call.settings, call.show
     if "address" in call.given and settings.nodes:
         raise UsageError("--address and --nodes cannot be used together: the expected nodes are queried")
+    if "wait" not in call.given:
+        call.warn_unused("without --wait", "stable")
     secret = call.use_credentials()
     expected = {member.id: str(member.address) for member in settings.nodes} or None
 

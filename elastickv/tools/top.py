@@ -66,12 +66,15 @@ def _top(call: Call[TopSettings]) -> int:
             raise AdminError("; ".join(f"{node_id}: {error}" for node_id, error in errors.items()))
         return reports, figures
 
+    interactive = sys.stdin.isatty() and sys.stdout.isatty() and not settings.as_json
+    if not interactive:
+        call.warn_unused("with --json or without a terminal", "delay")
     if settings.as_json:
         reports, figures = look("c")
         show(json.dumps(summary(reports) | {"figures": figures}, indent=2))
         return OK
     lines = _cluster(*look("c"))  # an error at the beginning ends the program
-    if not (sys.stdin.isatty() and sys.stdout.isatty()):
+    if not interactive:
         show("\n".join(lines))
         return OK
     pages = {"c": _cluster, "s": _slow_log, "k": _hot_keys}

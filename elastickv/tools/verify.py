@@ -47,6 +47,8 @@ def _verify(call: Call[VerifySettings]) -> None:
     from elastickv.tools.backups.verify import Verified, verify
 
     settings, secret = call.settings, call.use_credentials()
+    if "address" not in call.given:
+        call.warn_unused("without --address", "raftDataDir", "tlsCaFile")
 
     def attempt(source: Source) -> tuple[Source, Verified]:
         with tempfile.TemporaryDirectory(prefix="elastickv-verify-", dir=settings.scratch) as scratch:

@@ -137,7 +137,7 @@ def test_invalid_events_are_shown_as_notes() -> None:
         (["mark", "--out", "{empty}", "--text", "x"], "there is no drill in"),
         (["stop", "--out", "{empty}"], "there is no drill in"),
         (["report", "--out", "{empty}"], "no drill in"),
-        (["mark", "--out", "{drill}"], "flag -text is missing"),
+        (["mark", "--out", "{drill}"], "--text is missing"),
         (["mark", "--out", "{drill}", "--text", "x", "--kind", "y"], "must be one of fault, repair, note"),
         (["--out", "{drill}"], "already contains a drill"),
         (["--out", "{empty}", "--clients", "0", "--roaming", "0"], "no requests would be sent"),

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 import redis
 
-from elastickv.tools.frame import Failure
+from elastickv.tools.frame import Call, Failure
 from elastickv.tools.migration.errors import TransferError
 from elastickv.tools.settings import RedisClientSettings
 
@@ -20,9 +20,11 @@ _SAME_SIGNAL_SECONDS: Final = 1.0
 
 
 @contextmanager
-def session(settings: RedisClientSettings) -> Iterator[tuple[redis.Redis, Signals]]:
+def session(call: Call[RedisClientSettings]) -> Iterator[tuple[redis.Redis, Signals]]:
     """Errors of the cluster, of the source and in files become a Failure."""
-    signals = Signals()
+    settings, signals = call.settings, Signals()
+    if settings.tls_ca_file is not None:
+        call.warn_unused("on connections to the Redis API", "tlsNodeName")
     pool = redis.ConnectionPool(
         host=settings.address.host,
         port=settings.address.port,
