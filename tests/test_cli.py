@@ -83,7 +83,11 @@ def test_version(argument: str) -> None:
         (["access-key"], "an action is missing; the actions of access-key are list, set, delete"),
         (["access-key", "set"], "ID is missing"),
         (["access-key", "set", "a", "--permission=all"], "--permission: must be one of read, write, admin"),
-        (["access-key", "set", "a", "--secretFile=/dev/null"], '--secretFile: "/dev/null" is empty'),
+        (["access-key", "set", "a", "--secretFile=/dev/null"], "--secretFile: the file contains no secret"),
+        (
+            ["export", "out.rdb", "--redisPassFile=nope"],
+            '"nope" for --redisRequirePassFile: the file cannot be read: No',
+        ),
         (["member", "join"], 'unexpected argument "join"; the actions of member are'),
         (["member", "add", "n4"], "HOST:PORT is missing; --help shows the arguments"),
         (["member", "add", "--learner", "n4", "d"], 'invalid value "d" for HOST:PORT: "d" has no port'),
@@ -221,3 +225,20 @@ def test_the_tools_work_in_the_directory_of_a_node(
 
 def test_the_secret_in_the_default_directory_stays_on_this_machine() -> None:
     assert secret_dir(None, [Address("localhost", 1), Address("192.0.2.1", 1)]) is None
+
+
+ON_DEBIAN = """
+import socket, sys
+from elastickv import cli
+resolve, hosts = socket.getaddrinfo, {"db-1": "127.79.2.3", "db-2": "192.0.2.2"}
+socket.getaddrinfo = lambda host, *more, **named: resolve(hosts.get(host, host), *more, **named)
+sys.exit(cli.main())
+"""
+
+
+def test_a_node_says_that_its_name_is_a_loopback_address(tmp_path: Path) -> None:
+    flags = ["--address=db-1:50051", "--raftBootstrap=false", "--raftRedisMap=db-2:50051=db-2:6379"]
+    program = (sys.executable, "-c", ON_DEBIAN)
+    cluster = LocalCluster(tmp_path, nodes=1, base="127.79.2.3", executable=program, extra_flags=flags)
+    with cluster:
+        wait_until(lambda: "db-1 resolves to 127.79.2.3 on this machine" in cluster.nodes[0].log_text())

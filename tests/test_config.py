@@ -140,17 +140,17 @@ def test_the_ways_to_write_a_flag(words: Sequence[str]) -> None:
     assert settings(*words).raft.id == "n7"
 
 
-@pytest.mark.parametrize("word", ["1", "t", "T", "TRUE", "true", "True"])
+@pytest.mark.parametrize("word", ["1", "t", "T", "TRUE", "true", "True", "yes", "On", "'y'"])
 def test_values_for_true(word: str) -> None:
     assert settings("--raftId=n1", f"--raftBootstrap={word}").raft.bootstrap is True
 
 
-@pytest.mark.parametrize("word", ["0", "f", "F", "FALSE", "false", "False"])
+@pytest.mark.parametrize("word", ["0", "f", "F", "FALSE", "false", "False", "no", "OFF", " n\r"])
 def test_values_for_false(word: str) -> None:
     assert settings("--raftId=n1", f"--raftBootstrap={word}").raft.bootstrap is False
 
 
-@pytest.mark.parametrize("word", ["", "yes", "tRUE", "2", "on"])
+@pytest.mark.parametrize("word", ["", "2", "maybe"])
 def test_invalid_booleans(word: str) -> None:
     assert refusal(f"-raftBootstrap={word}") == (f'invalid value "{word}" for --raftBootstrap: neither true nor false')
 
@@ -233,7 +233,7 @@ def test_durations(text: str, expected: float) -> None:
     assert parse_duration(text) == pytest.approx(expected)
 
 
-@pytest.mark.parametrize("text", ["", "5", "s", "1 s", "-1s", "1d", "1s 2ms", "1.2.3s", "1e3s", "0x1s"])
+@pytest.mark.parametrize("text", ["", "s", "-1s", "1y", "1,5s", "1s 2", "1.2.3s", "1e3s", "0x1s"])
 def test_invalid_durations(text: str) -> None:
     with pytest.raises(ValueError, match="a duration is expected"):
         parse_duration(text)
@@ -283,7 +283,7 @@ def test_addresses(text: str, host: str, port: int) -> None:
         ("10.0.0.256:80", "is not an IPv4 address"),
         ("a b:80", "is not a host name"),
         ("-a:80", "is not a host name"),
-        ("http://a:80", "is written in brackets"),
+        ("http://a:80", "is not a host name"),
     ],
 )
 def test_invalid_addresses(text: str, reason: str) -> None:
@@ -382,13 +382,14 @@ def test_pairs_may_be_tables_or_lists(tmp_path: Path) -> None:
     [
         ("raftid: n1", 'unknown setting "raftid" in FILE (did you mean raftId?); keys are the names of flags'),
         ("config: other.yaml", "FILE cannot name another configuration file; remove its config key"),
-        ("raftId: 0123", 'invalid value "83" for raftId in FILE: a number was not expected; put text in quotes'),
-        ("raftId: on", 'invalid value "True" for raftId in FILE: a boolean was not expected; put text in quotes'),
+        ("redisRequirePass: #secret", "for redisRequirePass in FILE: it has no value"),
+        ("grpcTokensFile:", "for grpcTokensFile in FILE: it has no value"),
+        ("raftId = n1", "for `name = value`, end the name in .conf"),
         ("redisDatabases: 0", 'invalid value "0" for redisDatabases in FILE: must be at least 1'),
-        ("redisRequirePass: [a]", 'invalid value "***" for redisRequirePass in FILE: a list was not expected'),
-        ("raftId: n1\nraftId: n2", 'FILE, line 2: duplicate key "raftId"'),
-        ("- raftId", "FILE: settings are expected as `name: value` lines"),
-        ("raftId: [", "FILE, line 1: expected the node content, but found '<stream end>'"),
+        ("redisRequirePass: [a]", 'invalid value "***" for redisRequirePass in FILE: text in quotes is expected'),
+        ("raftId: n1\nraftId: n2", 'FILE" for --config: line 2: duplicate key "raftId"'),
+        ("- raftId", "settings are expected as `name: value` lines"),
+        ("raftId: [", "line 1: expected the node content, but found '<stream end>'"),
         ("raftId: !!python/name:os.system", "could not determine a constructor for the tag"),
     ],
 )
@@ -398,18 +399,20 @@ def test_invalid_configuration_files(tmp_path: Path, content: str, text: str) ->
     assert text.replace("FILE", str(file)) in refusal("--config", str(file))
 
 
-def test_an_empty_file_sets_nothing(tmp_path: Path) -> None:
-    file = tmp_path / "e.yaml"
+@pytest.mark.parametrize("name", ["e.yaml", "e.toml", "e.conf"])
+def test_an_empty_file_sets_nothing_and_causes_a_warning(name: str, tmp_path: Path) -> None:
+    file = tmp_path / name
     file.write_text("# nothing yet\n")
     assert settings("--config", str(file)).raft == settings().raft
+    assert settings("--config", str(file)).warnings == (f"{file} (--config) contains no settings",)
 
 
 def test_a_file_that_cannot_be_read(tmp_path: Path) -> None:
     assert refusal("--config", "/nowhere.yaml") == (
-        'invalid value "/nowhere.yaml" for --config: No such file or directory'
+        'invalid value "/nowhere.yaml" for --config: the file cannot be read: No such file or directory'
     )
-    (tmp_path / "e.ini").write_text("")
-    assert "must end in .yaml" in refusal("--config", str(tmp_path / "e.ini"))
+    (tmp_path / "e.ini").write_text("[node]")
+    assert "line 1 is not `name = value`" in refusal("--config", str(tmp_path / "e.ini"))
     (tmp_path / "e.toml").write_text("a = = b")
     assert str(tmp_path / "e.toml") in refusal("--config", str(tmp_path / "e.toml"))
     (tmp_path / "e.yaml").write_bytes(b"\xff\xfe\xff")
@@ -445,7 +448,7 @@ def test_the_stronger_source_of_a_secret_wins(tmp_path: Path) -> None:
 def test_an_empty_or_missing_secret_file_is_refused(tmp_path: Path) -> None:
     file = tmp_path / "secret"
     file.write_text("\n")
-    assert "its first line is empty" in refusal("--metricsTokenFile", str(file))
+    assert "contains no secret" in refusal("--metricsTokenFile", str(file))
     assert "No such file" in refusal("--redisRequirePassFile", str(tmp_path / "other"))
 
 
@@ -525,7 +528,7 @@ def test_members_without_bootstrap_are_not_used() -> None:
         ("n1", '"n1" has no "="; id=host:port,... is expected'),
         ("n1=10.0.0.11", '"10.0.0.11" has no port; host:port is expected'),
         ("=10.0.0.11:50051", "has no node ID"),
-        ("n 1=10.0.0.11:50051", "a node ID has 1 to 64 characters"),
+        ("n/1=10.0.0.11:50051", "a node ID has 1 to 64 characters"),
         ("n1=0.0.0.0:50051", 'cannot connect to "0.0.0.0"'),
         ("n1=[::]:50051", 'cannot connect to "::"'),
         ("n1=:50051", "cannot connect to an empty host"),

@@ -1,7 +1,8 @@
 """The settings of a node: one frozen dataclass per package, merged from flags, environment and file, and checked.
 
-settings.py declares every flag, kinds.py parses the values, flags.py parses the command line, load.py merges and checks
-the settings, and reference.py generates --help and docs/flags.md. Each package only receives its own dataclass.
+settings.py declares every flag, kinds.py and quantities.py parse the values, flags.py parses the command line, load.py
+merges and checks the settings, and reference.py generates --help and docs/flags.md. text_files.py reads all files for
+config_file.py and secret_files.py. Each package only receives its own dataclass.
 """
 
 from elastickv.config.flags import Flag, UsageError, flag, flags_of, parse_value, read_command_line, settings_of
@@ -22,11 +23,10 @@ from elastickv.config.kinds import (
     integer,
     named_output_limits,
     parse_address,
-    parse_duration,
     parse_output_limits,
-    parse_size,
 )
 from elastickv.config.load import FLAGS, SECTIONS, load
+from elastickv.config.quantities import parse_duration, parse_size
 from elastickv.config.reference import flag_lines, help_text, markdown
 from elastickv.config.settings import (
     SINGLE_NODE_ID,

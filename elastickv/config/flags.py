@@ -112,7 +112,7 @@ def read_command_line(
         operands, rest = (), found + rest
     if rest:
         hint = ""
-        if last is not None and last.kind.boolean and rest[0] in TRUE_WORDS | FALSE_WORDS:
+        if last is not None and last.kind.boolean and rest[0].lower() in TRUE_WORDS | FALSE_WORDS:
             hint = f"; the value of a boolean needs an equals sign: --{last.name}={rest[0]}"
         raise UsageError(f'unexpected argument "{rest[0]}"{hint}')
     if len(found) < len(operands):

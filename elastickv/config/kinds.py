@@ -1,21 +1,31 @@
 """The kinds of values that settings can have, each with its parser.
 
-A parser raises ValueError with the reason that completes the message `invalid value "x" for …: <reason>`. Files may
-contain numbers, booleans, lists and tables; `to_text` converts them to the text that the flag would take, so that each
-kind has only one parser.
+A parser raises ValueError with the reason that completes the message `invalid value "x" for …: <reason>`. The kinds
+accept the usual spellings of Redis, Go, YAML and the shell, and refuse what could mean two things.
 """
 
 from __future__ import annotations
 
 import ipaddress
+import os
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
-from datetime import UTC, datetime, timedelta
 from enum import Enum, auto
 from pathlib import Path
 from types import MappingProxyType
-from typing import Generic, TypeVar
+from typing import Generic, Literal, TypeVar
+
+from elastickv.config.quantities import (
+    NUMBER,
+    parse_any_size,
+    parse_duration,
+    parse_size,
+    parse_time,
+    show_duration,
+    show_size,
+)
+from elastickv.config.text_files import unquoted
 
 T = TypeVar("T")
 
@@ -26,8 +36,8 @@ class Shape(Enum):
     TEXT = auto()
     NUMBER = auto()
     BOOLEAN = auto()
-    PAIRS = auto()
-    """A list of "key=value" texts, or a table."""
+    LIST = auto()
+    """A list, or a table for a list of "key=value"."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,41 +51,31 @@ class Kind(Generic[T]):
     def boolean(self) -> bool:
         return self.shape is Shape.BOOLEAN
 
-    def to_text(self, value: object) -> str:
-        """Convert a value from a YAML or TOML file to the text that the flag takes."""
-        if isinstance(value, str):
-            return value
-        if isinstance(value, bool):
-            if self.shape is Shape.BOOLEAN:
-                return "true" if value else "false"
-            raise ValueError("a boolean was not expected; put text in quotes")
-        if isinstance(value, int):
-            if self.shape is Shape.NUMBER:
-                return str(value)
-            # YAML parses 0123 as an octal number, so the original text is lost.
-            raise ValueError("a number was not expected; put text in quotes")
-        if self.shape is Shape.PAIRS:
-            if isinstance(value, list) and all(isinstance(item, str) for item in value):
-                return ",".join(value)
-            if isinstance(value, Mapping) and all(isinstance(x, str) for pair in value.items() for x in pair):
-                return ",".join(f"{key}={target}" for key, target in value.items())
-            raise ValueError("text, a list of texts or a table of texts is expected")
-        raise ValueError(f"a {type(value).__name__} was not expected")
+
+def _typed(placeholder: str, parse: Callable[[str], T], shape: Shape = Shape.TEXT) -> Kind[T]:
+    """A kind whose values never have spaces or quotes around them, so that these can be removed."""
+    return Kind(placeholder, lambda text: parse(unquoted(text).strip()), shape)
+
+
+def _items(text: str) -> list[str]:
+    """Split a list at commas, semicolons and spaces, but not at the spaces around a "="."""
+    return [unquoted(item) for item in re.findall(r"[^\s,;]+", "=".join(map(str.strip, text.split("="))))]
+
+
+def list_of(placeholder: str, parse: Callable[[str], T]) -> Kind[tuple[T, ...]]:
+    return _typed(f"{placeholder},...", lambda text: tuple(map(parse, _items(text))), Shape.LIST)
 
 
 # ---- plain ----------------------------------------------------------------------------------------------------------
 
-TRUE_WORDS = frozenset({"1", "t", "T", "TRUE", "true", "True"})
-FALSE_WORDS = frozenset({"0", "f", "F", "FALSE", "false", "False"})
+TRUE_WORDS = frozenset({"1", "t", "true", "y", "yes", "on"})
+FALSE_WORDS = frozenset({"0", "f", "false", "n", "no", "off"})
 
 
 def _boolean(text: str) -> bool:
-    """Parse a boolean like Go's strconv.ParseBool."""
-    if text in TRUE_WORDS:
-        return True
-    if text in FALSE_WORDS:
-        return False
-    raise ValueError("neither true nor false")
+    if text.lower() not in TRUE_WORDS | FALSE_WORDS:
+        raise ValueError("neither true nor false")
+    return text.lower() in TRUE_WORDS
 
 
 def _identifier(text: str) -> str:
@@ -87,44 +87,49 @@ def _identifier(text: str) -> str:
 
 
 STRING = Kind("text", str)
-BOOLEAN = Kind("", _boolean, Shape.BOOLEAN)
-NODE_ID = Kind("id", _identifier)
-NODE_IDS = Kind("id,...", lambda text: tuple(_identifier(word.strip()) for word in text.split(",") if word.strip()))
+BOOLEAN = _typed("", _boolean, Shape.BOOLEAN)
+NODE_ID = _typed("id", _identifier)
+NODE_IDS = list_of("id", _identifier)
 
 
-def _names(text: str) -> tuple[str, ...]:
-    """Parse names of masters. The characters are those that Redis Sentinel allows."""
-    names = tuple(filter(None, (word.strip() for word in text.split(","))))
-    for name in names:
-        if not re.fullmatch(r"[A-Za-z0-9._-]+", name):
-            raise ValueError(f'"{name}" has characters other than letters, digits and . _ -')
-    return names
+def _name(text: str) -> str:
+    """Parse the name of a master. The characters are those that Redis Sentinel allows."""
+    if not re.fullmatch(r"[A-Za-z0-9._-]+", text):
+        raise ValueError(f'"{text}" has characters other than letters, digits and . _ -')
+    return text
 
 
-NAMES = Kind("name,...", _names)
+NAMES = list_of("name", _name)
 
 
 def _path(text: str) -> Path:
+    """Do what a shell does with quotes, and with ~ or a variable at the beginning, unless there is such a file."""
+    if "\0" not in text and not os.path.lexists(text):
+        first, slash, rest = unquoted(text).partition("/")
+        text = (os.path.expandvars(first) if first.startswith("$") else os.path.expanduser(first)) + slash + rest
     if not text or "\0" in text:
         raise ValueError("a path is expected")
     return Path(text)
 
 
 def _optional_path(text: str) -> Path | None:
-    return _path(text) if text else None
+    return _path(text) if unquoted(text) else None
 
 
 PATH = Kind("path", _path)
 OPTIONAL_PATH = Kind("path", _optional_path)
 
 
-def choice(*words: str) -> Kind[str]:
-    def parse(text: str) -> str:
-        if text not in words:
-            raise ValueError(f"must be one of {', '.join(words)}")
-        return text
+def choice(*words: str, **other_names: Iterable[str]) -> Kind[str]:
+    """One of the words, in any case. Some may have other names."""
+    meanings = {name: word for word in words for name in (word, *other_names.get(word, ()))}
 
-    return Kind("|".join(words), parse)
+    def parse(text: str) -> str:
+        if text.lower() not in meanings:
+            raise ValueError(f"must be one of {', '.join(words)}")
+        return meanings[text.lower()]
+
+    return _typed("|".join(words), parse)
 
 
 def optional(kind: Kind[T]) -> Kind[T | None]:
@@ -132,36 +137,7 @@ def optional(kind: Kind[T]) -> Kind[T | None]:
     return Kind(kind.placeholder, lambda text: kind.parse(text) if text else None, kind.shape)
 
 
-_TIME = re.compile(
-    r"""(?P<date> \d{4} ([-/]?) \d\d \2 \d\d )
-        (?: (?: T | ,?\ + )
-            (?P<time> \d?\d:\d\d (?: :\d\d (?:[.,]\d+)? )? | \d{4} (?: \d\d (?:[.,]\d+)? )? | \d\d (?=Z?$) )
-            (?: \ * (?:Z|UTC|GMT) )?
-            (?: \ * (?P<zone> [+-]\d\d (?: :?\d\d )? ) (?: \ + [A-Z]{2,5} )? )?
-        )?""",
-    re.ASCII | re.IGNORECASE | re.VERBOSE,
-)
-_AGO = re.compile(r"([0-9]{1,9}) *(s|sec|second|m|min|minute|h|hour|d|day)s? +ago", re.IGNORECASE)
-_SECONDS = {"s": 1, "m": 60, "h": 3600, "d": 86400}
-
-
-def _time(text: str) -> datetime | None:
-    """Without a zone, the time is UTC. Abbreviations of other zones are refused, because they are ambiguous."""
-    if not text:
-        return None
-    text = text.strip()
-    if found := _AGO.fullmatch(text):
-        return datetime.now(UTC) - timedelta(seconds=min(int(found[1]) * _SECONDS[found[2][0].lower()], 10**10))
-    if found := re.fullmatch(r"@?([0-9]{10}(?:\.[0-9]+)?)|([0-9]{13})", text):
-        return datetime.fromtimestamp(float(found[1] or int(found[2]) / 1000), UTC)
-    found = _TIME.fullmatch(text)
-    if found is None:
-        raise ValueError("a time such as 2026-12-17 14:05:00 (UTC), 2026-12-17 15:05 +01:00 or 10 min ago is expected")
-    clock = re.sub("^(?=[0-9]:)", "0", found["time"] or "00:00")
-    return datetime.fromisoformat(f"{found['date'].replace('/', '-')}T{clock}{found['zone'] or 'Z'}")
-
-
-OPTIONAL_TIME = Kind("time", _time)
+OPTIONAL_TIME = _typed("time", parse_time)
 
 
 # ---- numbers --------------------------------------------------------------------------------------------------------
@@ -169,75 +145,32 @@ OPTIONAL_TIME = Kind("time", _time)
 
 def integer(*, least: int, most: int) -> Kind[int]:
     def parse(text: str) -> int:
-        if not re.fullmatch(r"[+-]?[0-9]{1,18}", text):
+        if not re.fullmatch(f"[+-]?{NUMBER}", text):
             raise ValueError("a whole number is expected")
         return _within(int(text), least, most, str)
 
-    return Kind("number", parse, Shape.NUMBER)
-
-
-_SIZE_UNITS = {"": 1, "b": 1, "k": 10**3, "kb": 1 << 10, "m": 10**6, "mb": 1 << 20, "g": 10**9, "gb": 1 << 30}
-
-
-def parse_size(text: str) -> int:
-    """Parse a size in the units of redis.conf: 1k is 1000 bytes, 1kb is 1024 bytes. Letters may have any case."""
-    match = re.fullmatch(r"([0-9]{1,18})([a-z]{0,2})", text.lower())
-    if match is None or match[2] not in _SIZE_UNITS:
-        raise ValueError("a size is expected, such as 64mb, 512kb or 1048576")
-    return int(match[1]) * _SIZE_UNITS[match[2]]
-
-
-def show_size(count: int) -> str:
-    for unit in ("gb", "mb", "kb"):
-        if count and count % _SIZE_UNITS[unit] == 0:
-            return f"{count // _SIZE_UNITS[unit]}{unit}"
-    return str(count)
+    return _typed("number", parse, Shape.NUMBER)
 
 
 def size(*, least: int, most: int = 1 << 46) -> Kind[int]:
-    return Kind("size", lambda text: _within(parse_size(text), least, most, show_size), Shape.NUMBER)
-
-
-_TIME_UNITS = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "μs": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0, "h": 3600.0}
-_DURATION_PART = re.compile(r"([0-9]+(?:\.[0-9]*)?|\.[0-9]+)(ns|us|µs|μs|ms|s|m|h)")
-
-
-def parse_duration(text: str) -> float:
-    """Parse a duration like Go's time.ParseDuration (100ms, 1.5s, 1m30s; 0 needs no unit) and return seconds."""
-    if text == "0":
-        return 0.0
-    total, position = 0.0, 0
-    while part := _DURATION_PART.match(text, position):
-        total += float(part[1]) * _TIME_UNITS[part[2]]
-        position = part.end()
-    if position == 0 or position != len(text):
-        raise ValueError("a duration is expected, such as 100ms, 5s or 1m30s")
-    return round(total, 9)
-
-
-def show_duration(seconds: float) -> str:
-    if seconds and seconds < 1:
-        return f"{seconds * 1000:g}ms"
-    for unit, name in ((3600, "h"), (60, "m")):
-        if seconds and seconds % unit == 0:
-            return f"{seconds / unit:g}{name}"
-    return f"{seconds:g}s"
+    return _typed("size", lambda text: _within(parse_any_size(text), least, most, show_size), Shape.NUMBER)
 
 
 def duration(*, least: float, most: float = 366 * 86400.0) -> Kind[float]:
-    return Kind("duration", lambda text: _within(parse_duration(text), least, most, show_duration))
+    return _typed("duration", lambda text: _within(parse_duration(text), least, most, show_duration))
 
 
-def seconds(*, least: int, most: int) -> Kind[int]:
-    """Whole seconds, for settings that are a number without a unit in redis.conf. A duration such as 5m works, too."""
+def whole(unit: Literal["seconds", "milliseconds"], *, most: int) -> Kind[int]:
+    """For settings that are a number without a unit in redis.conf. A duration such as 5m works, too."""
 
     def parse(text: str) -> int:
-        value = float(text) if re.fullmatch(r"[0-9]{1,12}", text) else parse_duration(text)
+        is_number = re.fullmatch(f"[+-]?{NUMBER}", text)
+        value = int(text) if is_number else round(parse_duration(text) * (1 if unit == "seconds" else 1000), 9)
         if value != int(value):
-            raise ValueError("whole seconds are expected")
-        return _within(int(value), least, most, str)
+            raise ValueError(f"whole {unit} are expected")
+        return _within(int(value), 0, most, str)
 
-    return Kind("seconds", parse, Shape.NUMBER)
+    return _typed(unit, parse, Shape.NUMBER)
 
 
 N = TypeVar("N", int, float)
@@ -297,8 +230,8 @@ def parse_address(text: str) -> Address:
         ip = _ip(host)
         if ip is None or ip.version != 6:
             raise ValueError(f'"{host}" is not an IPv6 address')
-    elif ":" in host:
-        raise ValueError(f'an IPv6 address is written in brackets, such as "[{host}]:{port}"')
+    elif ":" in host and (_ip(host) or _ip(text)):
+        raise ValueError(f'an IPv6 address is written in brackets, such as "[{host if _ip(host) else text}]:50051"')
     if not re.fullmatch(r"[0-9]{1,5}", port) or int(port) > 65535:
         raise ValueError(f'"{port}" is not a port (0 to 65535)')
     host = host.lower()
@@ -326,23 +259,41 @@ def parse_advertised(text: str) -> Address:
     return address
 
 
-def _optional_address(text: str) -> Address | None:
-    return parse_address(text) if text else None
+def _host_and_port(text: str) -> str:
+    """Convert other ways to write an address: redis://host:6379, http://host:8000/ and *:6379."""
+    if re.fullmatch(r"[0-9]{1,5}", text):
+        raise ValueError(f"the host is missing; write localhost:{text}, or an address of the machine before :{text}")
+    scheme, _, rest = text.lower().partition("://")
+    if rest and scheme in ("rediss", "https", "grpcs", "tls"):
+        raise ValueError(f"{scheme}:// does not turn on TLS; write host:port, and use the flags for TLS")
+    if rest:
+        text = rest.removesuffix("/0").removesuffix("/")
+        if scheme not in ("redis", "http", "grpc", "tcp") or re.search("[@/?]", text):
+            raise ValueError("host:port is expected, without the other parts of a URL")
+    return text[1:] if text.startswith("*:") else text
 
 
-LISTEN_ADDRESS = Kind("host:port", parse_address)
-OPTIONAL_LISTEN_ADDRESS = Kind("host:port", _optional_address)
-ADVERTISED_ADDRESS = Kind("host:port", parse_advertised)
-ADVERTISED_ADDRESSES = Kind("host:port,...", lambda text: tuple(parse_advertised(each) for each in text.split(",")))
+def _listener(text: str) -> Address:
+    return parse_address(_host_and_port(text))
+
+
+def _advertised(text: str) -> Address:
+    return parse_advertised(_host_and_port(text))
+
+
+LISTEN_ADDRESS = _typed("host:port", _listener)
+OPTIONAL_LISTEN_ADDRESS = _typed("host:port", lambda text: _listener(text) if text else None)
+ADVERTISED_ADDRESS = _typed("host:port", _advertised)
+ADVERTISED_ADDRESSES = _typed("host:port,...", lambda text: tuple(map(_advertised, _items(text) or [text])))
 
 
 def _pairs(text: str, left: str, right: str) -> list[tuple[str, str]]:
     pairs = []
-    for item in filter(None, (item.strip() for item in text.split(","))):
+    for item in _items(text):
         before, equals, after = item.partition("=")
         if not equals:
             raise ValueError(f'"{item}" has no "="; {left}={right},... is expected')
-        pairs.append((before.strip(), after.strip()))
+        pairs.append((before, after))
     return pairs
 
 
@@ -350,7 +301,7 @@ def _address_map(text: str) -> Mapping[str, str]:
     listeners: dict[str, str] = {}
     owner: dict[str, str] = {}
     for raft_text, listener_text in _pairs(text, "raftAddress", "address"):
-        raft, listener = str(parse_advertised(raft_text)), str(parse_advertised(listener_text))
+        raft, listener = str(_advertised(raft_text)), str(_advertised(listener_text))
         if raft in listeners:
             raise ValueError(f'"{raft}" is listed twice')
         if listener in owner:
@@ -373,7 +324,7 @@ def _members(text: str) -> tuple[Member, ...]:
     for id_text, address_text in _pairs(text, "id", "host:port"):
         if not id_text:
             raise ValueError(f'"={address_text}" has no node ID before the "="')
-        member = Member(_identifier(id_text), parse_advertised(address_text))
+        member = Member(_identifier(id_text), _advertised(address_text))
         for other in members:
             if other.id == member.id:
                 raise ValueError(f'node ID "{member.id}" is listed twice')
@@ -383,8 +334,8 @@ def _members(text: str) -> tuple[Member, ...]:
     return tuple(members)
 
 
-ADDRESS_MAP = Kind("raftAddr=addr,...", _address_map, Shape.PAIRS)
-MEMBERS = Kind("id=host:port,...", _members, Shape.PAIRS)
+ADDRESS_MAP = _typed("raftAddr=addr,...", _address_map, Shape.LIST)
+MEMBERS = _typed("id=host:port,...", _members, Shape.LIST)
 
 
 # ---- syntax of redis.conf -------------------------------------------------------------------------------------------
@@ -412,7 +363,7 @@ class OutputLimits:
         return " ".join(f"{name} {x.hard_bytes} {x.soft_bytes} {x.soft_seconds}" for name, x in classes)
 
 
-def named_output_limits(text: str) -> dict[str, OutputLimit]:
+def named_output_limits(text: str, size: Callable[[str], int] = parse_size) -> dict[str, OutputLimit]:
     """Parse a client-output-buffer-limit and return the limits of the classes that it names."""
     words = text.split()
     if len(words) % 4:
@@ -425,13 +376,13 @@ def named_output_limits(text: str) -> dict[str, OutputLimit]:
             raise ValueError(f'"{name}" is not a client class (normal, replica, pubsub)')
         if not re.fullmatch(r"[0-9]{1,9}", soft_seconds):
             raise ValueError(f'"{soft_seconds}" is not a number of seconds')
-        named[name] = OutputLimit(parse_size(hard), parse_size(soft), int(soft_seconds))
+        named[name] = OutputLimit(size(hard), size(soft), int(soft_seconds))
     return named
 
 
 def parse_output_limits(text: str) -> OutputLimits:
     """Parse a client-output-buffer-limit. As in redis.conf, classes that it does not name keep their default."""
-    return replace(OutputLimits(), **named_output_limits(text))
+    return replace(OutputLimits(), **named_output_limits(text.replace(",", " "), parse_any_size))
 
 
-OUTPUT_LIMITS = Kind("class hard soft seconds ...", parse_output_limits)
+OUTPUT_LIMITS = _typed("class hard soft seconds ...", parse_output_limits, Shape.LIST)

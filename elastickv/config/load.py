@@ -8,16 +8,16 @@ that are valid but probably a mistake become warnings.
 from __future__ import annotations
 
 import dataclasses
-import tomllib
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, NoReturn
 
-import yaml
-
+from elastickv.config.config_file import read_settings, text_of
 from elastickv.config.flags import ENVIRONMENT_PREFIX, Flag, UsageError, flags_of, nearest
-from elastickv.config.kinds import Address, show_duration, show_size
+from elastickv.config.kinds import Address
+from elastickv.config.quantities import show_duration, show_size
+from elastickv.config.secret_files import passwords
 from elastickv.config.settings import (
     SINGLE_NODE_ID,
     DynamoSettings,
@@ -67,13 +67,13 @@ def load(texts: Mapping[str, str], environment: Mapping[str, str], *, read_secre
     """
     written = {name: Written(text, COMMAND_LINE, f"--{name}") for name, text in texts.items()}
     warnings = list(_add_environment(written, environment))
-    if "config" in written and written["config"].text:
-        _add_file(written, Path(written["config"].text))
     merged = _Merged(written)
+    if path := merged.value("config"):
+        warnings += _add_file(written, path, merged)
     sections: dict[str, Any] = {name: _build(section, merged) for name, section in SECTIONS.items()}
-    passwords = _secrets(merged, sections["redis"].require_pass, "redisRequirePass", read_secrets)
+    accepted = _secrets(merged, sections["redis"].require_pass, "redisRequirePass", read_secrets)
     token = _secrets(merged, sections["metrics"].token, "metricsToken", read_secrets)[0]
-    sections["redis"] = dataclasses.replace(sections["redis"], require_pass="\n".join(passwords))
+    sections["redis"] = dataclasses.replace(sections["redis"], require_pass="\n".join(accepted))
     sections["metrics"] = dataclasses.replace(
         sections["metrics"], token=token, address_given="metricsAddress" in written
     )
@@ -87,7 +87,7 @@ def load(texts: Mapping[str, str], environment: Mapping[str, str], *, read_secre
     if settings.raft.election_timeout < 0.3:
         warnings.append("--electionTimeout counts as 300ms, because no election starts during the leader's lease")
         settings = dataclasses.replace(settings, raft=dataclasses.replace(settings.raft, election_timeout=0.3))
-    return dataclasses.replace(settings, warnings=tuple(warnings))
+    return dataclasses.replace(settings, warnings=tuple(warnings), notes=tuple(merged.notes))
 
 
 # ---- sources --------------------------------------------------------------------------------------------------------
@@ -106,62 +106,25 @@ def _add_environment(written: dict[str, Written], environment: Mapping[str, str]
             yield f"the environment variable {variable} is not a setting{similar}"
 
 
-def _add_file(written: dict[str, Written], path: Path) -> None:
-    for name, value in _read_file(path, written["config"]).items():
-        if not isinstance(name, str) or name not in FLAGS:
+def _add_file(written: dict[str, Written], path: Path, merged: _Merged) -> list[str]:
+    """Return warnings."""
+    try:
+        content = read_settings(path, FLAGS.values())
+    except ValueError as error:
+        merged.refuse("config", str(error))
+    for name, value in content.items():
+        if name not in FLAGS:
             hint = nearest(str(name), FLAGS, prefix="")
             raise UsageError(f'unknown setting "{name}" in {path}{hint}; keys are the names of flags')
         if name == "config":
             raise UsageError(f"{path} cannot name another configuration file; remove its config key")
         place = f"{name} in {path}"
         try:
-            text = FLAGS[name].kind.to_text(value)
+            written.setdefault(name, Written(text_of(FLAGS[name], value), FILE, place))
         except ValueError as error:
-            raise UsageError(f'invalid value "{_shown(FLAGS[name], str(value))}" for {place}: {error}') from None
-        written.setdefault(name, Written(text, FILE, place))
-
-
-class _UniqueKeys(yaml.SafeLoader):
-    """Loads YAML, but reports duplicate keys, of which PyYAML would silently use the last."""
-
-    def construct_mapping(self, node: yaml.MappingNode, deep: bool = False) -> dict[Any, Any]:
-        seen = set()
-        for key_node, _ in node.value:
-            key = key_node.value
-            if key in seen:
-                raise yaml.MarkedYAMLError(problem=f'duplicate key "{key}"', problem_mark=key_node.start_mark)
-            seen.add(key)
-        return super().construct_mapping(node, deep)
-
-
-def _read_file(path: Path, written: Written) -> Mapping[Any, object]:
-    try:
-        raw = path.read_text(encoding="utf-8")
-        match path.suffix:
-            case ".toml":
-                content: object = tomllib.loads(raw)
-            case ".yaml" | ".yml":
-                content = yaml.load(raw, _UniqueKeys)  # derived from SafeLoader
-            case _:
-                raise UsageError(
-                    f'invalid value "{path}" for {written.place}: the name must end in .yaml, .yml or .toml'
-                )
-    except OSError as error:
-        raise UsageError(f'invalid value "{path}" for {written.place}: {error.strerror}') from None
-    except UnicodeDecodeError:
-        raise UsageError(f'invalid value "{path}" for {written.place}: the file is not UTF-8 text') from None
-    except tomllib.TOMLDecodeError as error:
-        raise UsageError(f"{path}: {error}") from None
-    except yaml.MarkedYAMLError as error:
-        line = f", line {error.problem_mark.line + 1}" if error.problem_mark else ""
-        raise UsageError(f"{path}{line}: {error.problem}") from None
-    except yaml.YAMLError as error:
-        raise UsageError(f"{path}: {' '.join(str(error).split())}") from None
-    if content is None:
-        return {}
-    if not isinstance(content, Mapping):
-        raise UsageError(f"{path}: settings are expected as `name: value` lines")
-    return content
+            shown = _shown(FLAGS[name], "" if value is None else str(value))
+            raise UsageError(f'invalid value "{shown}" for {place}: {error}') from None
+    return [] if content else [f"{path} ({merged.place('config')}) contains no settings"]
 
 
 # ---- merging --------------------------------------------------------------------------------------------------------
@@ -172,6 +135,7 @@ class _Merged:
 
     def __init__(self, written: Mapping[str, Written]) -> None:
         self._written = written
+        self.notes: list[str] = []
 
     def given(self, name: str) -> bool:
         return name in self._written
@@ -181,6 +145,12 @@ class _Merged:
 
     def text(self, name: str) -> str:
         return self._written[name].text if name in self._written else FLAGS[name].default
+
+    def value(self, name: str) -> Any:
+        try:
+            return FLAGS[name].kind.parse(self.text(name))
+        except ValueError as error:
+            self.refuse(name, str(error))
 
     def place(self, name: str) -> str:
         return self._written[name].place if name in self._written else f"--{name} (its default)"
@@ -199,13 +169,7 @@ def _shown(flag: Flag, text: str) -> str:
 
 
 def _build(section: type, merged: _Merged) -> object:
-    values = {}
-    for flag in flags_of(section):
-        try:
-            values[flag.field] = flag.kind.parse(merged.text(flag.name))
-        except ValueError as error:
-            merged.refuse(flag.name, str(error))
-    return section(**values)
+    return section(**{flag.field: merged.value(flag.name) for flag in flags_of(section)})
 
 
 def _secrets(merged: _Merged, direct: str, name: str, read: bool) -> list[str]:
@@ -214,7 +178,7 @@ def _secrets(merged: _Merged, direct: str, name: str, read: bool) -> list[str]:
     The one whose source has the higher precedence wins.
     """
     in_file = f"{name}File"
-    if not merged.given(in_file) or not merged.text(in_file):
+    if (path := merged.value(in_file)) is None:
         return [direct]
     if merged.given(name) and direct:
         if merged.precedence(name) == merged.precedence(in_file):
@@ -224,14 +188,11 @@ def _secrets(merged: _Merged, direct: str, name: str, read: bool) -> list[str]:
     if not read:
         return ["not read"]
     try:
-        lines = [line.strip() for line in Path(merged.text(in_file)).read_text(encoding="utf-8").splitlines()]
-    except OSError as error:
-        merged.refuse(in_file, error.strerror or str(error))
-    except UnicodeDecodeError:
-        merged.refuse(in_file, "the file is not UTF-8 text")
-    if not lines or not lines[0]:
-        merged.refuse(in_file, "its first line is empty; write the secret there")
-    return [line for line in lines if line]
+        found, notes = passwords(path, only_first=name == "metricsToken")
+    except ValueError as error:
+        merged.refuse(in_file, str(error))
+    merged.notes += [f"{path}: {note}" for note in notes]
+    return found
 
 
 # ---- checks ---------------------------------------------------------------------------------------------------------
@@ -240,7 +201,7 @@ def _secrets(merged: _Merged, direct: str, name: str, read: bool) -> list[str]:
 def _resolve_bootstrap(settings: Settings, merged: _Merged) -> Settings:
     """Determine the node ID and whether this node creates a cluster, and check the list of its initial members."""
     raft = settings.raft
-    named = [n for n in ("raftBootstrapMembers", "raftRedisMap", "raftDynamoMap") if merged.text(n)]
+    named = [n for n in ("raftBootstrapMembers", "raftRedisMap", "raftDynamoMap") if merged.value(n)]
     if not raft.id:
         if named:
             merged.refuse(
@@ -305,9 +266,9 @@ def _check_listeners(settings: Settings, merged: _Merged) -> None:
 
 def _check_tls(settings: Settings, merged: _Merged) -> None:
     for name in ("tlsCertFile", "tlsKeyFile", "tlsCaFile"):
-        if settings.tls.mode == "off" and merged.text(name):
+        if settings.tls.mode == "off" and merged.value(name):
             merged.refuse(name, "it has no effect without --tls; set --tls=allow, prefer or require")
-        if settings.tls.mode != "off" and not merged.text(name):
+        if settings.tls.mode != "off" and not merged.value(name):
             merged.refuse("tls", f"--{name} is missing")
 
 

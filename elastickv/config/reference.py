@@ -18,8 +18,30 @@ Runs a node. Without flags, it is a cluster of its own, and stores its data in .
 SOURCES = """\
 Write a flag as `--flag value` or `--flag=value`, with one or two dashes, and a boolean as `--flag` or `--flag=false`.
 Every flag can also be set in the environment (ELASTICKV_RAFT_ID for --raftId) or in a file (--config). A flag overrides
-the environment, and the environment overrides the file. Durations: 100ms, 5s, 1m30s. Sizes: 64mb, 512kb, 1048576.
+the environment, and the environment overrides the file. Durations: 100ms, 1m30s, 7d. Sizes: 64mb, 2GiB, 1048576.
 """
+
+_VALUES = """\
+A file whose name does not end in `.yaml`, `.yml`, `.toml` or `.json` has lines of `name = value`, `name: value` or
+`name value`, perhaps with quotes and comments. There, a name may also be that of the environment variable. All files
+may be UTF-8 or UTF-16, with a byte order mark and any line ends. For secrets, see [credentials](credentials.md#files).
+
+## Values
+
+Flags, variables and files accept the same spellings, in upper or lower case. Spaces and quotes around a value
+are removed, except from passwords, tokens and other plain text.
+
+| kind | accepted | refused, because it could mean two things |
+|---|---|---|
+| boolean | `true`, `yes`, `on`, `1`, `t`, `y`; `false`, `no`, `off`, `0`, `f`, `n` | `--tls=on` |
+| duration | `100ms`, `1.5s`, `5 s`, `1m30s`, `2 hours`, `7d`, `2w`, `0` | `5`, `1M` |
+| size | `1048576`, `64mb`, `1.5 GB`, `2GiB`, `2Gi`; as in Redis, `1k` is 1000 and `1kb` 1024 | `1,5gb`, `1.000` |
+| number | `10000`, `10_000` | `10,000` |
+| log level | also `trace` for `debug`, `verbose` and `notice` for `info`, `warn`, `err` | |
+| address | `db:6379`, `[::1]:6379`, `redis://db:6379`; all interfaces: `:6379`, `*:6379` | `6379`, `rediss://…` |
+| list | separated by commas, semicolons or spaces; in YAML, TOML and JSON also a list or a table | |
+| path | `~/data`, `$HOME/data`. If a file has exactly the written name, that file is meant. | |
+| time | `2026-12-17 14:05` (UTC), `2026-12-17T15:05+01:00`, `@1797516300`, `2h ago` | `14:05`, `… CET` |"""
 
 WIDTH = 110
 
@@ -74,6 +96,8 @@ def _markdown_lines() -> Iterator[str]:
     yield "  n2: 10.0.0.12:50051"
     yield "  n3: 10.0.0.13:50051"
     yield "```"
+    yield ""
+    yield _VALUES
     for section in (*SECTIONS.values(), CheckSettings):
         yield ""
         yield f"## {title(section)}"

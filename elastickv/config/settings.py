@@ -15,6 +15,7 @@ from elastickv.config.kinds import (
     ADDRESS_MAP,
     ADVERTISED_ADDRESS,
     BOOLEAN,
+    FALSE_WORDS,
     LISTEN_ADDRESS,
     MEMBERS,
     NAMES,
@@ -24,14 +25,15 @@ from elastickv.config.kinds import (
     OUTPUT_LIMITS,
     PATH,
     STRING,
+    TRUE_WORDS,
     Address,
     Member,
     OutputLimits,
     choice,
     duration,
     integer,
-    seconds,
     size,
+    whole,
 )
 
 SINGLE_NODE_ID = "n1"
@@ -250,19 +252,19 @@ class RedisSettings:
     )
     timeout: int = flag(
         "redisTimeout",
-        seconds(least=0, most=10**9),
+        whole("seconds", most=10**9),
         "0",
         "idle seconds after which a connection is closed; 0 is never",
     )
     tcp_keepalive: int = flag(
         "redisTcpKeepalive",
-        seconds(least=0, most=10**6),
+        whole("seconds", most=10**6),
         "300",
         "idle seconds after which TCP keepalive probes are sent; 0 is never",
     )
     busy_reply_threshold: int = flag(
         "redisBusyReplyThreshold",
-        integer(least=0, most=10**9),
+        whole("milliseconds", most=10**9),
         "5000",
         "milliseconds after which a running script can be killed and other clients get BUSY errors, as in redis.conf",
     )
@@ -296,7 +298,8 @@ class DynamoSettings:
         "dynamoCredentialsFile",
         OPTIONAL_PATH,
         "",
-        "file with lines of `accessKeyId secretAccessKey [sessionToken]`, the same on every node. Requests must be "
+        "file with lines of `accessKeyId secretAccessKey [sessionToken]`, or a credentials file of AWS, the same on "
+        "every node. Requests must be "
         "signed with one of these credentials (Signature Version 4), which may do everything, or with an access key "
         "that is stored in the cluster. Without either, no signature is required. A node that receives SIGHUP reads "
         "the file again",
@@ -350,7 +353,7 @@ class MetricsSettings:
         "metricsTokenFile",
         OPTIONAL_PATH,
         "",
-        "file whose first line is the token. A node that receives SIGHUP reads it again",
+        "file whose first line that is not a comment is the token. A node that receives SIGHUP reads it again",
     )
     console: bool = flag(
         "console",
@@ -369,7 +372,7 @@ class TlsSettings:
 
     mode: str = flag(
         "tls",
-        choice("off", "allow", "prefer", "require"),
+        choice("off", "allow", "prefer", "require", off=FALSE_WORDS),
         "off",
         "allow: every port accepts clients with and without TLS; prefer: this node also uses TLS when it connects to "
         "others; require: connections without TLS are refused. To change a running cluster, restart all nodes with one "
@@ -396,7 +399,7 @@ class TlsSettings:
     )
     auth_clients: str = flag(
         "tlsAuthClients",
-        choice("no", "optional", "yes"),
+        choice("no", "optional", "yes", no=FALSE_WORDS, yes=TRUE_WORDS),
         "no",
         "whether clients need a certificate, as with tls-auth-clients in redis.conf. Nodes always need one",
     )
@@ -460,7 +463,21 @@ class LogSettings:
         "auto",
         "format of the log; auto is text on a terminal, otherwise json",
     )
-    level: str = flag("logLevel", choice("debug", "info", "warning", "error"), "info", "lowest level that is logged")
+    level: str = flag(
+        "logLevel",
+        choice(
+            "debug",
+            "info",
+            "warning",
+            "error",
+            debug=["trace"],
+            info=["verbose", "notice"],
+            warning=["warn"],
+            error=["err"],
+        ),
+        "info",
+        "lowest level that is logged",
+    )
     audit_file: Path | None = flag(
         "auditLogFile",
         OPTIONAL_PATH,
@@ -478,7 +495,7 @@ class NodeSettings:
         "config",
         OPTIONAL_PATH,
         "",
-        "YAML or TOML file (.yaml, .yml, .toml) whose keys are the names of flags",
+        "file whose keys are the names of flags: .yaml, .yml, .toml, .json, or any other for lines of `name = value`",
     )
     request_timeout: float = flag(
         "requestTimeout",
@@ -541,6 +558,8 @@ class Settings:
     node: NodeSettings = field(default_factory=NodeSettings)
     warnings: tuple[str, ...] = ()
     """Probable mistakes in the settings, logged at the start."""
+    notes: tuple[str, ...] = ()
+    """The same for what is probably no mistake. Unlike the warnings, they are not in the status."""
 
     @property
     def redis_for_members(self) -> str:

@@ -32,7 +32,7 @@ from google.protobuf.json_format import MessageToDict
 from google.protobuf.message import Message
 
 from elastickv.admin.client import token
-from elastickv.config import UsageError, parse_address
+from elastickv.config import UsageError, parse_address, secret_files
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.errors import Context
 from elastickv.kv.ports import ClusterControl
@@ -72,21 +72,11 @@ Tokens = Mapping[bytes, str]
 
 
 def read_tokens(path: Path) -> Tokens:
-    """Read a file with lines of the form `token role`. Lines with # are comments. Raises UsageError."""
+    """Raises UsageError."""
     try:
-        text = path.read_text(encoding="utf-8")
-    except (OSError, UnicodeDecodeError) as error:
-        raise UsageError(f"--grpcTokensFile: {path} cannot be read: {error}") from None
-    tokens = {}
-    for number, line in enumerate(text.splitlines(), 1):
-        words = line.split()
-        if not words or words[0].startswith("#"):
-            continue
-        if len(words) != 2 or words[1] not in ROLES:
-            # The message does not contain the line, because it has a secret.
-            raise UsageError(f"--grpcTokensFile: line {number} of {path} is not `token role` with one of {ROLES}")
-        tokens[_hash(words[0])] = words[1]
-    return tokens
+        return {_hash(text): role for text, role in secret_files.tokens(path, ROLES).items()}
+    except ValueError as error:
+        raise UsageError(f'invalid value "{path}" for --grpcTokensFile: {error}') from None
 
 
 def _hash(token: str) -> bytes:

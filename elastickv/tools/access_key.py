@@ -6,19 +6,15 @@ import time
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
-from elastickv.config import BOOLEAN, UsageError, duration, flag
-from elastickv.config.kinds import OPTIONAL_PATH, Kind, choice, optional
+from elastickv.config import BOOLEAN, UsageError, duration, flag, secret_files
+from elastickv.config.kinds import OPTIONAL_PATH, choice, list_of, optional
 from elastickv.tools.frame import Action, Call, Tool
-from elastickv.tools.settings import (
-    SecretSettings,
-)
+from elastickv.tools.settings import SecretSettings
 
 if TYPE_CHECKING:
     from elastickv.pb import raftadmin_pb2 as pb
-
-TABLES: Final = Kind("name,...", lambda text: tuple(filter(None, map(str.strip, text.split(",")))))
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,7 +43,7 @@ class SetSettings(DeleteSettings):
         "only read",
     )
     tables: tuple[str, ...] = flag(
-        "tables", TABLES, "", "names of tables, or patterns such as shop-*. A new key may use all tables"
+        "tables", list_of("name", str), "", "names of tables, or patterns such as shop-*. A new key may use all tables"
     )
     enabled: bool | None = flag(
         "enabled", optional(BOOLEAN), "", "with --enabled=false, the key is refused until it is enabled again"
@@ -115,12 +111,12 @@ def _read_secret(file: Path | None) -> str:
     if file is None:
         return ""
     try:
-        secret = file.read_text(encoding="utf-8").strip()
-    except (OSError, UnicodeDecodeError) as error:
-        raise UsageError(f'--secretFile: "{file}" cannot be read: {error}') from None
-    if not secret:
+        (secret, *more), _ = secret_files.passwords(file)
+    except ValueError as error:
         hint = " (with docker exec, use the option -i)" if str(file) == "/dev/stdin" else ""
-        raise UsageError(f'--secretFile: "{file}" is empty{hint}')
+        raise UsageError(f'invalid value "{file}" for --secretFile: {error}{hint}') from None
+    if more:
+        raise UsageError(f'invalid value "{file}" for --secretFile: the file contains more than one secret')
     return secret
 
 

@@ -6,15 +6,9 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from elastickv.config import (
-    BOOLEAN,
-    duration,
-    flag,
-)
+from elastickv.config import BOOLEAN, duration, flag
 from elastickv.tools.frame import Action, Call, Tool
-from elastickv.tools.settings import (
-    SecretSettings,
-)
+from elastickv.tools.settings import SecretSettings
 
 
 @dataclass(frozen=True, slots=True)

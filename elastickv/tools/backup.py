@@ -10,15 +10,10 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import BinaryIO
 
-from elastickv.config import (
-    duration,
-    flag,
-)
+from elastickv.config import duration, flag
 from elastickv.files import writing
 from elastickv.tools.frame import Action, Call, Tool, to_stderr
-from elastickv.tools.settings import (
-    SecretSettings,
-)
+from elastickv.tools.settings import SecretSettings
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,9 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from elastickv.config import duration, flag, parse_address
 from elastickv.tools.frame import FAILED, OK, Action, Call, Tool
-from elastickv.tools.settings import (
-    SecretSettings,
-)
+from elastickv.tools.settings import SecretSettings
 
 if TYPE_CHECKING:
     from elastickv.admin.client import Report

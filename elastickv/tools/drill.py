@@ -43,7 +43,7 @@ from elastickv.drill.recording import (
     Recording,
 )
 from elastickv.tools.frame import Action, Call, Show, Tool, error_text
-from elastickv.tools.settings import TRUSTED_CREDENTIALS, password_flag, secret_dir
+from elastickv.tools.settings import TRUSTED_CREDENTIALS, password_flag, passwords_in, secret_dir
 
 RECORD_SECONDS = 5.0
 
@@ -222,12 +222,7 @@ def _run(call: Call[RunSettings]) -> int:
         raise UsageError(f'"{settings.out}" already contains a drill; set --out to another directory')
     if settings.clients + settings.roaming == 0:
         raise UsageError("--clients and --roaming are both 0, so no requests would be sent")
-    passwords: list[str | None] = [None]
-    if settings.redis_pass_file is not None:
-        try:
-            passwords = [*filter(None, settings.redis_pass_file.read_text(encoding="utf-8").splitlines())]
-        except OSError as error:
-            raise UsageError(f'cannot read "{settings.redis_pass_file}": {error.strerror}') from None
+    passwords: Sequence[str | None] = passwords_in(settings.redis_pass_file)
 
     from elastickv.drill import runner
 
@@ -247,7 +242,7 @@ def _run(call: Call[RunSettings]) -> int:
         key_lifetime=settings.key_lifetime,
         keep_keys=settings.keep_keys,
         user=settings.redis_user or None,
-        passwords=passwords,
+        passwords=passwords or [None],
         tls=settings.for_redis_py,
         options={name: text for name, text in call.given.items() if name != "redisRequirePassFile"},
     )

@@ -5,9 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from elastickv.tools.frame import Action, Call, Tool
-from elastickv.tools.settings import (
-    RedisClientSettings,
-)
+from elastickv.tools.settings import RedisClientSettings
 
 USAGE = """\
 Usage: elastickv export FILE [flags]

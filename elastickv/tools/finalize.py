@@ -4,14 +4,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from elastickv.config import (
-    duration,
-    flag,
-)
+from elastickv.config import duration, flag
 from elastickv.tools.frame import Action, Call, Tool
-from elastickv.tools.settings import (
-    ChangeSettings,
-)
+from elastickv.tools.settings import ChangeSettings
 
 
 @dataclass(frozen=True, slots=True)

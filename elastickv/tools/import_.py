@@ -3,20 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import unquote, urlsplit
 
-from elastickv.config import (
-    BOOLEAN,
-    OPTIONAL_PATH,
-    UsageError,
-    flag,
-)
+from elastickv.config import BOOLEAN, OPTIONAL_PATH, UsageError, flag
 from elastickv.tools.frame import Action, Call, Tool
-from elastickv.tools.settings import (
-    RedisClientSettings,
-)
+from elastickv.tools.settings import RedisClientSettings, passwords_in
 
 if TYPE_CHECKING:
     from elastickv.tools.migration.source import Server
@@ -76,14 +70,15 @@ def _import(call: Call[ImportSettings]) -> None:
 
 
 def _server(url: str, password_file: Path | None) -> Server:
-    from elastickv.tools.migration.session import first_line
+    from elastickv.tools.migration.session import accepted
     from elastickv.tools.migration.source import Server
 
     parts = urlsplit(url)
     if parts.scheme != "redis" or not parts.hostname:
         raise UsageError(f'"{url}" is not the URL of a server, such as redis://old.example.com:6379')
-    password = first_line(password_file) or unquote(parts.password or "")
-    return Server(parts.hostname, parts.port or 6379, unquote(parts.username or ""), password)
+    server = partial(Server, parts.hostname, parts.port or 6379, unquote(parts.username or ""))
+    passwords = passwords_in(password_file, "sourcePassFile") or [unquote(parts.password or "")]
+    return server(accepted(passwords, lambda password: server(password).client))
 
 
 import_ = Tool("import", USAGE, {"": Action(ImportSettings, _import, ("SOURCE",), instead="finish")})

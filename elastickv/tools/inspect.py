@@ -5,9 +5,7 @@ from __future__ import annotations
 from dataclasses import asdict
 
 from elastickv.tools.frame import Action, Call, Tool
-from elastickv.tools.settings import (
-    DirectorySettings,
-)
+from elastickv.tools.settings import DirectorySettings
 
 USAGE = """\
 Usage: elastickv inspect [flags]

@@ -4,17 +4,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from elastickv.config import (
-    NODE_ID,
-    UsageError,
-    duration,
-    flag,
-    integer,
-)
+from elastickv.config import NODE_ID, UsageError, duration, flag, integer
 from elastickv.tools.frame import Action, Call, Tool
-from elastickv.tools.settings import (
-    ChangeSettings,
-)
+from elastickv.tools.settings import ChangeSettings
 
 
 @dataclass(frozen=True, slots=True)

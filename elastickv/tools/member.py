@@ -5,19 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from elastickv.config import (
-    ADVERTISED_ADDRESS,
-    BOOLEAN,
-    NODE_ID,
-    duration,
-    flag,
-    parse_value,
-)
+from elastickv.config import ADVERTISED_ADDRESS, BOOLEAN, NODE_ID, duration, flag, parse_value
 from elastickv.tools.frame import Action, Call, Tool
-from elastickv.tools.settings import (
-    ChangeSettings,
-    ClusterSettings,
-)
+from elastickv.tools.settings import ChangeSettings, ClusterSettings
 
 if TYPE_CHECKING:
     from elastickv.admin.changes import Wanted

@@ -4,13 +4,9 @@ from __future__ import annotations
 
 from dataclasses import asdict
 
-from elastickv.config import (
-    UsageError,
-)
+from elastickv.config import UsageError
 from elastickv.tools.frame import Action, Call, Tool
-from elastickv.tools.settings import (
-    NodeSettings,
-)
+from elastickv.tools.settings import NodeSettings
 
 USAGE = """\
 Usage: elastickv recover CLUSTER_ID [flags]

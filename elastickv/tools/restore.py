@@ -6,19 +6,10 @@ from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
 
-from elastickv.config import (
-    BOOLEAN,
-    NODE_ID,
-    SINGLE_NODE_ID,
-    STRING,
-    UsageError,
-    flag,
-)
+from elastickv.config import BOOLEAN, NODE_ID, SINGLE_NODE_ID, STRING, UsageError, flag
 from elastickv.config.kinds import OPTIONAL_TIME
 from elastickv.tools.frame import Action, Call, Tool
-from elastickv.tools.settings import (
-    NodeSettings,
-)
+from elastickv.tools.settings import NodeSettings
 
 
 @dataclass(frozen=True, slots=True)

@@ -40,7 +40,7 @@ def serve(arguments: Sequence[str], environment: Mapping[str, str], show: Show) 
 
 def _run(settings: Settings, load_again: Callable[[], Settings]) -> int:
     log = logging.getLogger(__name__)
-    for warning in settings.warnings:
+    for warning in (*settings.warnings, *settings.notes):
         log.warning(warning)
     try:
         from elastickv.app import run

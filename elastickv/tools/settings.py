@@ -15,7 +15,9 @@ from elastickv.config import (
     Address,
     RaftSettings,
     TlsClientSettings,
+    UsageError,
     flag,
+    secret_files,
 )
 from elastickv.config.kinds import PATH
 
@@ -30,6 +32,14 @@ def secret_dir(given: Path | None, addresses: Iterable[Address]) -> Path | None:
     """Return the directory with the cluster secret. Nothing that is derived from the secret of a node without flags is
     sent to other machines, which may belong to another cluster."""
     return given or (RaftSettings().data_dir if all(address.loopback for address in addresses) else None)
+
+
+def passwords_in(file: Path | None, flag_name: str = "redisRequirePassFile") -> list[str]:
+    """Return the passwords that a client should try."""
+    try:
+        return secret_files.passwords_to_try(file) if file is not None else []
+    except ValueError as error:
+        raise UsageError(f'invalid value "{file}" for --{flag_name}: {error}') from None
 
 
 def password_flag() -> Path | None:

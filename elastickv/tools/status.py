@@ -9,19 +9,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from elastickv.config import (
-    BOOLEAN,
-    MEMBERS,
-    NODE_IDS,
-    Member,
-    UsageError,
-    duration,
-    flag,
-)
+from elastickv.config import BOOLEAN, MEMBERS, NODE_IDS, Member, UsageError, duration, flag
 from elastickv.tools.frame import FAILED, OK, Action, Call, Tool
-from elastickv.tools.settings import (
-    ProtectedSettings,
-)
+from elastickv.tools.settings import ProtectedSettings
 
 if TYPE_CHECKING:
     from elastickv.admin.client import Report

@@ -19,9 +19,7 @@ from typing import TYPE_CHECKING, Final
 from elastickv.config import duration, flag
 from elastickv.observability.logs import one_line
 from elastickv.tools.frame import OK, Action, Call, Tool
-from elastickv.tools.settings import (
-    SecretSettings,
-)
+from elastickv.tools.settings import SecretSettings
 
 if TYPE_CHECKING:
     from elastickv.admin.client import Report

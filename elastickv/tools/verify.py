@@ -6,14 +6,9 @@ import tempfile
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
-from elastickv.config import (
-    OPTIONAL_PATH,
-    flag,
-)
+from elastickv.config import OPTIONAL_PATH, flag
 from elastickv.tools.frame import Action, Call, Tool
-from elastickv.tools.settings import (
-    ProtectedSettings,
-)
+from elastickv.tools.settings import ProtectedSettings
 
 
 @dataclass(frozen=True, slots=True)

@@ -256,9 +256,9 @@ def test_the_credentials_file(tmp_path: Path) -> None:
     ("text", "words"),
     [
         ("", "contains no credentials"),
-        ("AKIAONE\n", "line 1 of"),
-        ("AKIAONE a b c\n", "line 1 of"),
-        ("AKIAONE hush\nAKIAONE hush\n", "line 2 of"),
+        ("AKIAONE\n", "line 1 "),
+        ("AKIAONE a b c\n", "line 1 "),
+        ("AKIAONE hush\nAKIAONE hush\n", "line 2 "),
     ],
 )
 def test_invalid_credentials_files(tmp_path: Path, text: str, words: str) -> None:

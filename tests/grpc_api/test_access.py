@@ -253,6 +253,6 @@ async def test_a_change_that_may_take_effect_is_in_the_audit_log(
 def test_a_file_with_tokens_that_is_not_valid(tmp_path: Path, line: str) -> None:
     file = tmp_path / "tokens"
     file.write_text(f"# comment\n{line}\n")
-    with pytest.raises(UsageError, match="line 2 of") as error:
+    with pytest.raises(UsageError, match="line 2 is not") as error:
         read_tokens(file)
     assert "hidden" not in str(error.value)

@@ -277,3 +277,15 @@ async def test_all_databases_are_finished_through_any_node(behind: RedisNode) ->
     await ask(behind, f"SET a 1 PXAT {FUTURE + POSTPONED_MS}", 5)
     assert await run(behind, import_, "--finish") == 0
     assert await ask(behind, "PEXPIRETIME a", 5) == FUTURE
+
+
+@pytest.mark.parametrize("password", ["new", "new ", "#old"])
+async def test_the_lines_of_a_password_file_are_tried(password: str, node: RedisNode, tmp_path: Path) -> None:
+    def protect() -> None:
+        with redis.Redis(port=node.port, protocol=2) as client:
+            client.execute_command("ACL", "SETUSER", "default", f">{password}")
+
+    await asyncio.to_thread(protect)
+    (tmp_path / "file").write_text("# Redis\r\n#old\r\nnew \r\n", "utf-16")
+    assert await run(node, export_, str(tmp_path / "dump.rdb")) == 1
+    assert await run(node, export_, str(tmp_path / "dump.rdb"), f"--redisPassFile={tmp_path / 'file'}") == 0

@@ -21,6 +21,7 @@ from typing import Final
 from urllib.parse import parse_qsl, quote
 
 from elastickv.clock import Clock
+from elastickv.config import secret_files
 from elastickv.dynamodb_api.model.errors import (
     IncompleteSignatureException,
     InvalidSignatureException,
@@ -52,27 +53,10 @@ class Credentials:
 
 
 def read_credentials(path: Path) -> dict[str, Credentials]:
-    """Read a file with lines of the form `accessKeyId secretAccessKey [sessionToken]`. Lines with # are comments."""
     try:
-        text = path.read_text(encoding="utf-8")
-    except (OSError, UnicodeDecodeError) as error:
-        raise CredentialsError(f"--dynamoCredentialsFile: {path} cannot be read: {error}") from None
-    known: dict[str, Credentials] = {}
-    for number, line in enumerate(text.splitlines(), 1):
-        words = line.split()
-        if not words or words[0].startswith("#"):
-            continue
-        if len(words) not in (2, 3):
-            # The message does not contain the line, because it may have a secret.
-            raise CredentialsError(
-                f"--dynamoCredentialsFile: line {number} of {path} is not `accessKeyId secretAccessKey [sessionToken]`"
-            )
-        if words[0] in known:
-            raise CredentialsError(f"--dynamoCredentialsFile: line {number} of {path} names {words[0]} again")
-        known[words[0]] = Credentials(words[1], words[2] if len(words) == 3 else "")
-    if not known:
-        raise CredentialsError(f"--dynamoCredentialsFile: {path} contains no credentials")
-    return known
+        return {key_id: Credentials(*secrets) for key_id, secrets in secret_files.access_keys(path).items()}
+    except ValueError as error:
+        raise CredentialsError(f'invalid value "{path}" for --dynamoCredentialsFile: {error}') from None
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,16 +4,15 @@ from __future__ import annotations
 
 import signal
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from pathlib import Path
 from typing import Any, Final
 
 import redis
 
 from elastickv.tools.frame import Call, Failure
 from elastickv.tools.migration.errors import TransferError
-from elastickv.tools.settings import RedisClientSettings
+from elastickv.tools.settings import RedisClientSettings, passwords_in
 
 _SAME_SIGNAL_SECONDS: Final = 1.0
 """Programs such as `timeout` send one signal to both the process and its group, so that it arrives twice."""
@@ -25,25 +24,39 @@ def session(call: Call[RedisClientSettings]) -> Iterator[tuple[redis.Redis, Sign
     settings, signals = call.settings, Signals()
     if settings.tls_ca_file is not None:
         call.warn_unused("on connections to the Redis API", "tlsNodeName")
-    pool = redis.ConnectionPool(
-        host=settings.address.host,
-        port=settings.address.port,
-        password=first_line(settings.password_file) or None,
-        max_connections=1 << 16,  # two for each shard of a Redis Cluster
-        protocol=2,
-        socket_timeout=60,
-        connection_class=redis.SSLConnection if settings.for_redis_py else redis.Connection,
-        **settings.for_redis_py,
-    )
+
+    def connect(password: str) -> redis.Redis:
+        pool = redis.ConnectionPool(
+            host=settings.address.host,
+            port=settings.address.port,
+            password=password or None,
+            max_connections=1 << 16,  # two for each shard of a Redis Cluster
+            protocol=2,
+            socket_timeout=60,
+            connection_class=redis.SSLConnection if settings.for_redis_py else redis.Connection,
+            **settings.for_redis_py,
+        )
+        return redis.Redis.from_pool(pool)
+
     try:
-        with redis.Redis.from_pool(pool) as cluster:
+        with connect(accepted(passwords_in(settings.password_file), connect)) as cluster:
             yield cluster, signals
     except (redis.RedisError, TransferError, ValueError) as error:
         raise Failure(str(error)) from None
 
 
-def first_line(file: Path | None) -> str:
-    return file.read_text(encoding="utf-8").partition("\n")[0] if file is not None else ""
+def accepted(passwords: Sequence[str], connect: Callable[[str], redis.Redis]) -> str:
+    """Return the first password that the server does not refuse. Other errors are left to the requests that follow."""
+    for password in passwords[:-1]:
+        try:
+            with connect(password) as client:
+                client.ping()
+        except redis.AuthenticationError:
+            continue
+        except redis.RedisError:
+            pass
+        return password
+    return passwords[-1] if passwords else ""
 
 
 class Signals:

@@ -1,0 +1,133 @@
+"""The formats of the files with passwords, tokens and access keys (docs/credentials.md).
+
+All functions raise ValueError with the reason. It has the number of the line, but never its text.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Final
+
+from elastickv.config.text_files import content_lines, read_text, unquoted
+
+_COMMENT: Final = re.compile(r"#+(\s|$)")
+_ASSIGNMENT: Final = re.compile(r"requirepass\s|(export\s+)?\w*(pass|password|token|secret)\s*[=:]", re.IGNORECASE)
+_AS_SECRET: Final = "if it is a secret, put a tab before and after it"
+"""Earlier releases strip the tabs, so they read the same secret. A comment has no tab at both ends."""
+
+
+def passwords(path: Path, *, only_first: bool = False) -> tuple[list[str], list[str]]:
+    """Return the secrets that a node accepts, and notes about lines that may have been meant differently.
+
+    Each line is a secret, with all its characters except the spaces around it.
+    """
+    lines = [(number, line) for number, line in enumerate(read_text(path).splitlines(), 1) if line.strip()]
+    found, notes = [], []
+    for number, line in lines:
+        text = line.strip()
+        if text.startswith("#") and not line[0] == line[-1] == "\t":
+            if _COMMENT.match(text):
+                notes.append(f"line {number} is a comment; {_AS_SECRET}")
+                continue
+            if len(lines) > 1:  # otherwise, it can only be the secret
+                raise ValueError(
+                    f"line {number} may be a comment or a secret: if it is a comment, write a space after the #; "
+                    f"{_AS_SECRET}"
+                )
+        elif _ASSIGNMENT.match(text):
+            notes.append(f"all of line {number} is the secret, including what looks like the name of a setting")
+        found.append(text)
+        if only_first:
+            break
+    if not found:
+        raise ValueError("; ".join(["the file contains no secret", *notes[:1]]))
+    return found, notes
+
+
+def passwords_to_try(path: Path) -> list[str]:
+    """Return what a client should try, in this order. The server decides, so no line is ambiguous.
+
+    A password of an ACL user or of another server may have spaces around it.
+    """
+    lines = sorted(read_text(path).splitlines(), key=lambda line: line.lstrip(" ").startswith("#"))
+    return list(dict.fromkeys(text for line in lines if line.strip() for text in (line, line.strip())))
+
+
+def tokens(path: Path, roles: Sequence[str]) -> dict[str, str]:
+    """Return the role of each token."""
+    found = {}
+    for number, line in content_lines(path):
+        # The role has no "=", but a token in Base64 may end with it.
+        parts = re.fullmatch(r"(\S+)(?:\s+=\s*|\s+|=)(\w+)(?:\s+#.*)?", line)
+        if parts is None or parts[2].lower() not in roles:
+            raise ValueError(f"line {number} is not `token role`; the roles are {', '.join(roles)}")
+        found[parts[1]] = parts[2].lower()
+    return found
+
+
+# ---- access keys ----------------------------------------------------------------------------------------------------
+
+_AWS_LINE: Final = re.compile(r"(?:export\s+)?([\w.-]+)\s*[=:]\s*(.*?)(?:\s+[#;].*)?")
+_AWS_NAMES: Final = ("aws_access_key_id", "aws_secret_access_key", "aws_session_token")
+_AWS_CSV: Final = "access key id,secret access key"
+
+_Numbered = Sequence[tuple[int, str]]
+_Keys = Iterator[tuple[int, str, str, str]]
+"""The number of the line, the ID, the secret and the session token."""
+
+
+def access_keys(path: Path) -> dict[str, tuple[str, str]]:
+    """Return the secret and the session token, which may be empty, for the ID of each access key."""
+    lines = content_lines(path)
+    is_of_aws = any((parts := _AWS_LINE.fullmatch(line)) and parts[1].lower() in _AWS_NAMES for _, line in lines)
+    if lines and lines[0][1].lower() == _AWS_CSV:
+        lines = [(number, line.replace(",", " ")) for number, line in lines[1:]]
+    found: dict[str, tuple[str, str]] = {}
+    for number, key_id, secret, token in _profiles(lines) if is_of_aws else _plain_keys(lines):
+        # Several profiles may have the same key.
+        if key_id in found and not (is_of_aws and found[key_id] == (secret, token)):
+            raise ValueError(f"line {number} names {key_id} again")
+        found[key_id] = secret, token
+    if not found:
+        raise ValueError("the file contains no credentials")
+    return found
+
+
+def _plain_keys(lines: _Numbered) -> _Keys:
+    for number, line in lines:
+        words = re.split(r"\s#+\s", line)[0].split()
+        if len(words) > 2 and not words[-1].strip("#"):
+            del words[-1]
+        if len(words) > 2 and words[1] == "=":
+            del words[1]
+        elif len(words) == 1:
+            words = [word for word in words[0].split("=", 1) if word]
+        if len(words) > 2 and words[2].startswith("#"):
+            raise ValueError(f"line {number} may end with a comment or a session token; write a space after the #")
+        if len(words) not in (2, 3) or words[1] == "=" or words[0].endswith(("=", ":", ",")):
+            raise ValueError(f"line {number} is not `accessKeyId secretAccessKey [sessionToken]`")
+        yield number, words[0], words[1], words[2] if len(words) == 3 else ""
+
+
+def _profiles(lines: _Numbered) -> _Keys:
+    """Read ~/.aws/credentials, or the same names as variables of a shell. Other names, such as region, are skipped."""
+    profiles: list[dict[str, tuple[int, str]]] = [{}]
+    for number, line in lines:
+        if line.startswith("["):
+            profiles.append({})
+        elif not line.startswith(";"):
+            parts = _AWS_LINE.fullmatch(line)
+            if parts is None:
+                raise ValueError(f"line {number} is not `name = value`, as the others in a credentials file of AWS")
+            if (name := parts[1].lower()) in profiles[-1]:
+                raise ValueError(f"line {number} sets {name} again; begin each key with a line such as [shop]")
+            if name in _AWS_NAMES:
+                profiles[-1][name] = number, unquoted(parts[2])
+    for profile in filter(None, profiles):
+        number, _ = min(profile.values())
+        key_id, secret, token = (profile.get(name, (0, ""))[1] for name in _AWS_NAMES)
+        if not key_id or not secret:
+            raise ValueError(f"the key in line {number} has no {_AWS_NAMES[bool(key_id)]}")
+        yield number, key_id, secret, token
