@@ -239,6 +239,5 @@ sys.exit(cli.main())
 def test_a_node_says_that_its_name_is_a_loopback_address(tmp_path: Path) -> None:
     flags = ["--address=db-1:50051", "--raftBootstrap=false", "--raftRedisMap=db-2:50051=db-2:6379"]
     program = (sys.executable, "-c", ON_DEBIAN)
-    cluster = LocalCluster(tmp_path, nodes=1, base="127.79.2.3", executable=program, extra_flags=flags)
-    with cluster:
+    with LocalCluster(tmp_path, nodes=1, base="127.79.2.3", executable=program, extra_flags=flags) as cluster:
         wait_until(lambda: "db-1 resolves to 127.79.2.3 on this machine" in cluster.nodes[0].log_text())
