@@ -98,6 +98,7 @@ class RedisLink:
         self.session = self._connection.session
         self._transport = Transport(self._connection, self._client, self._received, self._fail)
         self.session.name = b"console"
+        self.session.measured = False  # a list of keys takes hundreds of commands, which would dwarf the real load
 
     def _reconnect(self) -> None:
         """Continue as the same user with a new connection. Only this stops the commands that were sent already."""

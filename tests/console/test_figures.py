@@ -49,6 +49,18 @@ async def test_samples_are_kept_for_ten_minutes(browser: Browser) -> None:
     assert len(recorder.last(0)) == 0
 
 
+async def test_the_commands_of_the_console_do_not_count_as_load(browser: Browser) -> None:
+    stats = browser.node.server.state.stats
+    await browser.log_in()
+    assert await browser.redis("type", "key") == "none"
+    assert await browser.redis("scan", 0) == ["0", []]
+    assert stats.reads.count == 0
+    async with connected(browser.node.port) as client:
+        await client.ask("AUTH secret", "+OK")
+        await client.ask("TYPE key", "+none")
+    assert stats.reads.count == 2
+
+
 async def test_keys_that_are_used_often(browser: Browser) -> None:
     state = browser.node.server.state
     figures = NodeFigures(Recorder(browser.node.control, {}), state, dict)  # type: ignore[arg-type]

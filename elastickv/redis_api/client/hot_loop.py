@@ -215,7 +215,7 @@ class HotLoop:
             feed(session, self._router, commands)
         ticket = self._settle()
         if ticket is None and not output.outbox:
-            if not session.forwarded_from:
+            if session.measured:
                 # The same as `Output.count_replies`, without two calls, because this is the path of most reads.
                 durations = state.stats.writes if wrote else state.stats.reads
                 waited = now - arrived_at

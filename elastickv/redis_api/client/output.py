@@ -173,7 +173,7 @@ class Output:
 
     def count_replies(self, number: int, ns: int, wrote: bool) -> None:
         """Note how long the client has waited for replies. The node that forwards its commands does this itself."""
-        if not self._session.forwarded_from:
+        if self._session.measured:
             stats = self._stats
             (stats.writes if wrote else stats.reads).observe(ns, number)
 

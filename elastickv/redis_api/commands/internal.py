@@ -43,6 +43,7 @@ def elastickv_session(call: Call) -> Reply:
         leader = state.leader()
         raise RedisError(b"NOTLEADER " + (leader.address.encode() if leader is not None else b"unknown"))
     session.forwarded_from = node.decode("utf-8", "replace")
+    session.measured = False
     session.refusal = refusal
     flags = string_to_integer(modes) or 0
     if not flags & 1:

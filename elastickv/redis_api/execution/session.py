@@ -276,6 +276,7 @@ class Session:
         "library_version",
         "link",
         "local_address",
+        "measured",
         "muted",
         "name",
         "no_evict",
@@ -322,6 +323,8 @@ class Session:
         self.forwarded_from = ""
         """The node that forwards commands of one of its clients over this connection (ELASTICKV.SESSION); else
         empty."""
+        self.measured = True
+        """Its commands count for the load of this node. Those of other nodes and of the web console do not."""
         self.refusal = b""
         """The token by which that node recognises a real NOTLEADER error (see `Upstream.refusal`)."""
         self.user = state.users.default
