@@ -13,7 +13,7 @@ import orjson
 
 from elastickv.admin.client import AdminError, Report, report_of
 from elastickv.admin.cluster import problems, summary, with_lag
-from elastickv.admin.notices import notices
+from elastickv.admin.notices import ARCHIVE_SECONDS, BACKUP_SECONDS, CERTIFICATE_SECONDS, notices
 from elastickv.grpc_api.console_carrier import ConsoleCarrier
 from elastickv.kv.ports import ClusterControl, Leader, Store
 from elastickv.pb import console_pb2 as pb
@@ -68,6 +68,11 @@ class Cluster:
             "now": round(now * 1000),
             "summary": summary(reports),
             "notices": notices(reports, problems(reports), now),
+            "warning_seconds": {
+                "archive": ARCHIVE_SECONDS,
+                "backup": BACKUP_SECONDS,
+                "certificate": CERTIFICATE_SECONDS,
+            },
             "figures": figures,
         }
 

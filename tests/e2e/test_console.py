@@ -4,13 +4,17 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator
+import time
+from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
+from typing import Any
 
 import pytest
-from playwright.sync_api import Browser, Locator, Page, expect, sync_playwright
+from playwright.sync_api import Browser, Locator, Page, Route, expect, sync_playwright
 
 from elastickv import cli
+from elastickv.config import WITHOUT_TLS
 from tests.e2e.conftest import ClusterFactory
 from tests.kit.dynamo_node import client as dynamodb
 from tests.kit.local_cluster import LocalCluster, Node
@@ -101,6 +105,23 @@ def open_page(page: Page, path: str) -> None:
     page.goto(re.sub("#.*", "", page.url) + f"#/{path}")
 
 
+def pretend(page: Page, change: Callable[[Any], None]) -> None:
+    """Show the page again, with a changed state of the cluster."""
+    state = page.request.post(re.sub("#.*", "", page.url) + "api/state", data={"seconds": 600}).json()
+    change(state)
+
+    def answer(route: Route) -> None:
+        route.fulfill(json=state)
+
+    page.route("**/api/state", answer)
+    page.reload()
+    expect(page.get_by_role("heading", name="Members")).to_be_visible()
+
+
+def tile(page: Page, name: str) -> Locator:
+    return page.locator(".tile").filter(has_text=name)
+
+
 def test_a_wrong_password(chromium: Browser, cluster: LocalCluster) -> None:
     page = new_page(chromium)
     page.goto(f"http://{cluster.nodes[2].metrics_address}/")
@@ -117,6 +138,53 @@ def test_members_and_load(page: Page, cluster: LocalCluster) -> None:
     expect(page.get_by_role("heading", name="Nothing needs attention")).to_be_visible()
     expect(page.get_by_role("row").filter(has_text="Redis writes")).to_be_visible()
     expect(page.locator("time-chart canvas")).to_have_count(2)
+    expect(page.locator(".tile .sign")).to_have_count(0)
+    expect(tile(page, "Verified backup").locator("b")).to_have_text("none yet")
+    expect(page.locator(".who")).to_have_text("Node n1, user default Log out")
+    expect(page.get_by_role("button", name="Log out", exact=True)).to_be_visible()
+
+
+def test_what_needs_attention(page: Page) -> None:
+    def change(state: Any) -> None:
+        now = state["now"] / 1000
+        state["notices"] = [
+            {"level": "problem", "text": f"n2 reports: {HOSTILE} `{HOSTILE}`"},
+            {"level": "warning", "text": WITHOUT_TLS, "remedy": "Set `elastickv_tls: true` in the inventory."},
+        ]
+        for node in state["summary"]["nodes"]:
+            node.update(disk_bytes=1000, disk_free_bytes=250, certificate_expires=now - 1)
+            node.update(archive_restorable=now - 200, backup_verified=now - 27.5)
+
+    pretend(page, change)
+    expect(page.locator(".attention h1")).to_have_text("1 problem to solve, 1 thing to look at")
+    expect(page.locator(".badge.problem")).to_have_text("2")
+    expect(page.locator(".attention code")).to_have_text([HOSTILE, "--tls", "docs/tls.md", "elastickv_tls: true"])
+    expect(page.locator(".attention strong").first).to_have_text(f"n2 reports: {HOSTILE} {HOSTILE}")
+    expect(page.locator(".attention")).to_contain_text("see docs/tls.md in Elastickv's repository")
+    expect(page.locator(".tile.warning b")).to_have_text(["3 min ago", "expired"])
+    expect(tile(page, "Verified backup").locator("b")).to_have_text("27 s ago")
+    expect(page.locator(".disk .free").first).to_have_attribute("width", "25")
+    page.set_viewport_size({"width": 360, "height": 740})
+    tabs = page.locator("header nav a").evaluate_all("all => all.map((tab) => tab.getBoundingClientRect().toJSON())")
+    assert [(tab["top"], tab["right"] <= 360) for tab in tabs] == [(tabs[0]["top"], True)] * 5
+
+
+def test_the_charts_have_several_different_times(page: Page) -> None:
+    page.add_init_script("""
+        window.texts = new Set();
+        const {fillText} = CanvasRenderingContext2D.prototype;
+        CanvasRenderingContext2D.prototype.fillText = function (text, ...place) {
+            texts.add(text);
+            fillText.call(this, text, ...place);
+        };""")
+    for width, seconds, least in ((1366, 60, 5), (1366, 600, 4), (390, 600, 3)):
+        now = int(time.time())
+        samples = [[at * 1000, "leader", 1, "n1", 0, {"redis reads": {"10": 1}}] for at in range(now - seconds, now, 2)]
+        figures = {"n1": {"samples": samples}}
+        page.set_viewport_size({"width": width, "height": 740})
+        pretend(page, partial(dict.update, figures=figures))
+        expect(page.locator("time-chart canvas")).to_have_count(2)
+        assert len([text for text in page.evaluate("[...texts]") if ":" in text]) >= least, (width, seconds)
 
 
 @pytest.mark.parametrize(
@@ -156,6 +224,18 @@ def test_keys_with_the_keyboard(page: Page) -> None:
     page.keyboard.press("Enter")
     second = page.locator(".list a").nth(1)
     expect(second).to_have_attribute("aria-current", "true")
+
+
+def test_keys_are_sorted_and_the_hint_fits(page: Page, cluster: LocalCluster) -> None:
+    names = [f"user:{number}" for number in range(12)]
+    with cluster.nodes[0].redis(password=PASSWORD, db=2) as client:
+        client.mset(dict.fromkeys(names, 1))
+    page.set_viewport_size({"width": 1366, "height": 768})
+    open_page(page, "redis/2")
+    expect(page.locator(".list bdi")).to_have_text(names)
+    field = page.get_by_label("Search keys")
+    field.fill(field.get_attribute("placeholder") or "")
+    assert field.evaluate("field => field.scrollWidth <= field.clientWidth")
 
 
 def test_more_elements(page: Page) -> None:
@@ -249,6 +329,7 @@ def test_failures(page: Page, cluster: LocalCluster) -> None:
     expect(page.get_by_role("heading", name="1 problem to solve")).to_be_visible()
     expect(page.get_by_text(f"playbooks/start.yml --limit {target.id}")).to_be_visible()
     expect(row(page, target)).to_contain_text("no answer")
+    expect(page.locator(".tile.problem b")).to_have_text(["2 of 3"])
 
     first.kill()
     other = third if target is second else second

@@ -1,5 +1,7 @@
 // <time-chart>: lines over time. It draws with uPlot, in the colours of the style sheet.
 
+import {clock} from "./format.js";
+
 const axisFont = "12px system-ui, sans-serif";
 const dark = matchMedia("(prefers-color-scheme: dark)");
 
@@ -63,11 +65,12 @@ class TimeChart extends HTMLElement {
     return {
       ...this.#size(),
       legend: {show: false},
-      padding: [18, 8, 0, 0],
+      padding: [18, 30, 0, 0],
       cursor: {y: false, sync: {key: "time"}, drag: {x: false, y: false}, points: {size: 7}},
       scales: {x: {time: true}, y: {distr: log ? 3 : 1, range}},
       axes: [
-        {...axis, grid: {show: false}, values: "{HH}:{mm}", space: 70, size: 30},
+        {...axis, grid: {show: false}, incrs: [10, 15, 20, 30, 60, 120, 180], space: 62, gap: 10, size: 30,
+          values: (_, splits, __, ___, step) => splits.map((time) => clock(time).slice(0, step < 60 ? 8 : 5))},
         {...axis, ...filter, grid: {stroke: this.#colour("grid"), width: 1, ...filter}, size: 58, space: 32,
           values: (_, splits) => splits.map((value) => (value === null ? "" : format(value)))},
       ],

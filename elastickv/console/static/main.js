@@ -35,6 +35,8 @@ function redraw() {
 
 // ---- state ----------------------------------------------------------------------------------------------------------
 
+const hasProblem = ({notices}) => notices.some(({level}) => level === "problem");
+
 let timer = 0;
 async function refresh() {
   clearTimeout(timer);
@@ -42,7 +44,7 @@ async function refresh() {
     const state = await call("state", {seconds: missing()});
     add(state.figures);
     Object.assign(app, {state, lost: null, login: null});
-    document.title = `${state.notices.some(({level}) => level === "problem") ? "⚠ " : ""}Elastickv ${state.node}`;
+    document.title = `${hasProblem(state) ? "⚠ " : ""}Elastickv ${state.node}`;
   } catch (error) {
     if (error instanceof Refused && error.login) {
       Object.assign(app, {login: error.login, node: error.node, state: null});
@@ -107,22 +109,21 @@ function route() {
 function frame() {
   const {state} = app;
   const [page, parameters] = route();
-  const attention = state.notices.length;
-  const link = (path, target, text, badge) => html`
-    <a href="#/${path}" aria-current=${page === target ? "page" : nothing}>${text}${badge ? html` <b class="badge">${badge}</b>` : nothing}</a>`;
+  const badge = state.notices.length ? html` <b class="badge ${hasProblem(state) ? "problem" : ""}">${state.notices.length}</b>` : nothing;
+  const link = (path, target, text) => html`<a href="#/${path}" aria-current=${page === target ? "page" : nothing}>${text}</a>`;
   return html`
     <header>
       <a class="brand" href="#/"><img src="logo.svg" alt="" width="28" height="28"> Elastickv</a>
       <nav aria-label="Pages">
-        ${link("", overview, "Cluster", attention)}
-        ${link("redis", redis, "Redis keys")}
+        ${link("", overview, html`Cluster${badge}`)}
+        ${link("redis", redis, html`Redis<span class="extra"> keys</span>`)}
         ${link("dynamodb", dynamodb, "DynamoDB")}
         ${state.user.may.slow_log ? link("slow-log", slowLog, "Slow log") : nothing}
         ${link("reports", reports, "Reports")}
       </nav>
       <div class="who">
-        <span title="The node that serves this page">${state.node}</span>
-        ${state.user.can_log_out ? html`<button class="plain" @click=${logOut}>Log out ${state.user.name}</button>` : nothing}
+        <span>Node <b>${state.node}</b>${state.user.can_log_out ? html`<span class="extra">, user <b>${state.user.name}</b></span>` : nothing}</span>
+        ${state.user.can_log_out ? html`<button class="plain" @click=${logOut}>Log out</button>` : nothing}
       </div>
     </header>
     ${app.lost ? lost() : nothing}

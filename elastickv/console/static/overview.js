@@ -23,16 +23,16 @@ export function view(app) {
 function attention({notices, summary}) {
   const problems = notices.filter(({level}) => level === "problem").length;
   const kind = problems ? "problem" : notices.length ? "warning" : "good";
-  const title = problems
-    ? `${plural(problems, "problem")} to solve`
-    : notices.length ? `${plural(notices.length, "thing")} to look at` : "Nothing needs attention";
+  const warnings = notices.length - problems;
+  const title = [problems && `${plural(problems, "problem")} to solve`, warnings && `${plural(warnings, "thing")} to look at`]
+    .filter(Boolean).join(", ") || "Nothing needs attention";
   return html`<section class="attention ${kind}" aria-live="polite">
     <h1><i class="sign ${kind}" aria-hidden="true"></i>${title}</h1>
     <p class="soft">${summary.message}.</p>
     ${notices.length ? html`<ul>${notices.map((notice) => html`<li>
       <i class="sign ${notice.level}" role="img" aria-label=${notice.level}></i>
-      <div><strong>${sentence(notice.text, summary.nodes)}</strong>
-        ${notice.remedy ? html`<p>${notice.remedy}</p>` : nothing}
+      <div><strong>${prose(sentence(notice.text, summary.nodes))}</strong>
+        ${notice.remedy ? html`<p>${prose(notice.remedy)}</p>` : nothing}
         ${notice.command ? command(notice.command) : nothing}</div></li>`)}</ul>` : nothing}
   </section>`;
 }
@@ -41,8 +41,17 @@ function attention({notices, summary}) {
 const sentence = (text, nodes) =>
   (nodes.some(({id}) => text.startsWith(id)) ? text : text[0].toUpperCase() + text.slice(1));
 
+/** Show `code`, flags and names of files as code. The documentation has no address that a link could lead to. */
+const prose = (text) => text.split(/(`[^`]+`|(?<!\S)(?:--?[a-z]\w*|docs\/[\w-]+\.md|playbooks\/\w+\.yml))/).map((part, index) =>
+  (index % 2 ? html`<code>${part.replaceAll("`", "")}</code>${part.startsWith("docs/") ? " in Elastickv's repository" : nothing}` : part));
+
+const tile = (name, value, remark, level = "") => html`<div class="tile ${level}">
+  <span>${level ? html`<i class="sign ${level}" role="img" aria-label=${level}></i>` : nothing}${name}</span>
+  <b>${value}</b><span>${remark}</span></div>`;
+
 function tiles(state) {
-  const answering = state.summary.nodes.filter(({reachable}) => reachable);
+  const {summary, warning_seconds: limits} = state;
+  const answering = summary.nodes.filter(({reachable}) => reachable);
   const now = state.now / 1000;
   const backup = Math.max(...answering.map((node) => node.backup_verified ?? -1));
   const archives = answering.map((node) => node.archive_restorable ?? null).filter((value) => value !== null);
@@ -50,15 +59,18 @@ function tiles(state) {
   const certificates = answering.map((node) => node.certificate_expires).filter((value) => value !== null);
   const expires = Math.min(...certificates.filter(Boolean));
   const sizes = Object.values(state.figures).map(({data_bytes}) => data_bytes ?? 0);
-  const tile = (name, value, remark = "") => html`<div class="tile"><span>${name}</span><b>${value}</b><span>${remark}</span></div>`;
+  const warning = (condition) => (condition ? "warning" : "");
+  const short = (seconds) => age(seconds).replace(/seconds?/, "s").replace(/minutes?/, "min");
+  const ago = (time) => (time > 0 ? `${short(now - time)} ago` : "none yet");
   return html`<div class="tiles">
-    ${tile("Leader", state.summary.leader || "none", `term ${state.summary.term}`)}
-    ${tile("Nodes", `${answering.length} of ${state.summary.nodes.length}`,
-      state.summary.can_lose ? `${state.summary.can_lose} more may fail` : "none may fail")}
-    ${sizes.length ? tile("Data", size(Math.max(...sizes)), "on each node") : nothing}
-    ${tile("Verified backup", backup > 0 ? age(now - backup) : "none", backup > 0 ? "old" : "yet")}
-    ${archives.length ? tile("Archive", archive ? age(now - archive) : "empty", archive ? "old" : "no backup yet") : nothing}
-    ${tile("Certificates", Number.isFinite(expires) ? age(expires - now) : "no TLS", Number.isFinite(expires) ? "left" : "")}
+    ${tile("Leader", summary.leader || "none", `term ${summary.term}`, summary.leader ? "" : "problem")}
+    ${tile("Nodes", `${answering.length} of ${summary.nodes.length}`,
+      summary.can_lose ? `${summary.can_lose} more may fail` : "none may fail", summary.silent.length ? "problem" : "")}
+    ${sizes.length ? tile("Data per node", size(Math.max(...sizes)), "") : nothing}
+    ${tile("Verified backup", ago(backup), "", warning(backup > 0 && now - backup >= limits.backup))}
+    ${archives.length ? tile("Archive", ago(archive), "newest restore point", warning(now - archive >= limits.archive)) : nothing}
+    ${tile("Certificates", !Number.isFinite(expires) ? "no TLS" : expires > now ? `${short(expires - now)} left` : "expired", "",
+      warning(expires - now < limits.certificate))}
   </div>`;
 }
 
@@ -94,9 +106,9 @@ function members(app) {
 
 function disk({disk_bytes: all, disk_free_bytes: free}) {
   if (!all) return "–";
-  const used = 100 * (1 - free / all);
-  return html`<span class="disk"><svg viewBox="0 0 100 6" preserveAspectRatio="none" aria-hidden="true">
-    <rect width="100" height="6"/><rect class=${used > 90 ? "full" : "used"} width=${used} height="6"/></svg>${size(free)}</span>`;
+  const percent = 100 * free / all;
+  return html`<span class="disk ${percent < 10 ? "full" : ""}" title="${Math.floor(percent)} % of ${size(all)} are free"><svg viewBox="0 0 100 6"
+    preserveAspectRatio="none" aria-hidden="true"><rect width="100" height="6"/><rect class="free" width=${percent} height="6"/></svg>${size(free)}</span>`;
 }
 
 function transfer(app, id) {

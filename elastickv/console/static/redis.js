@@ -11,6 +11,7 @@ const LISTED = 100;         // keys that are added to the list at once
 const MOST_SCANS = 40;      // so that a search that finds nothing ends, too; "Search further" continues it
 const LARGEST = 50;
 const TYPES = ["string", "hash", "list", "set", "zset", "stream"];
+const ORDER = new Intl.Collator("en", {numeric: true});     // user:2 comes before user:10
 
 let list = null;            // the current search
 let large = null;           // the search for large keys
@@ -84,6 +85,7 @@ async function further(app) {
     }
     for (let at = 0; at < names.length; at += LISTED) {
       own.found.push(...await describe(own.database, names.slice(at, at + LISTED)));
+      own.found.sort((one, other) => ORDER.compare(one.name, other.name));
     }
   } catch (error) {
     own.error = error;
@@ -100,7 +102,7 @@ function filters(app, database) {
     search(app, number, text, type);
   };
   return html`<form class="filters" @submit=${change} @change=${change}>
-    <input type="search" name="text" aria-label="Search keys" placeholder="Part of a name, or user:*:cart" autocapitalize="off" spellcheck="false">
+    <input class="whole" type="search" name="text" aria-label="Search keys" placeholder="Part of a name, or user:*:cart" autocapitalize="off" spellcheck="false">
     <select name="type" aria-label="Type"><option value="">All types</option>${TYPES.map((type) => html`<option>${type}</option>`)}</select>
     <label title="Database">DB <input type="number" name="number" min="0" value=${database}></label>
   </form>`;
@@ -121,12 +123,13 @@ function keys(app, selected) {
   return html`
     <ul class="list" @keydown=${move}>${found.map(({name, type, ttl, bytes}) => html`<li>
       <a href=${address(database, name)} aria-current=${name === selected ? "true" : nothing}>
-        <span class="type ${type}">${type}</span><bdi>${readable(name)}</bdi>
+        <span class="type">${type}</span><bdi>${readable(name)}</bdi>
         <small>${ttl > 0 ? html`<span title="Expires in ${age(ttl / 1000)}">◷</span>` : nothing} ${bytes === null ? "" : size(bytes)}</small></a></li>`)}</ul>
     ${error ? failure(error) : nothing}
     ${busy ? html`<p class="soft">Searching …</p>`
       : done ? html`<p class="soft">${found.length ? plural(found.length, "key") : "No key was found."}</p>`
-        : html`<button @click=${() => further(app)}>${found.length ? "More keys" : "Search further"}</button>`}`;
+        : html`${found.length ? html`<p class="soft">${plural(found.length, "key")} so far. Further ones may come between them.</p>` : nothing}
+          <button @click=${() => further(app)}>${found.length ? "More keys" : "Search further"}</button>`}`;
 }
 
 // ---- large and often used keys --------------------------------------------------------------------------------------
