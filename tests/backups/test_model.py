@@ -42,6 +42,8 @@ class World:
         """How much of the history is in the copy of the disks or in the archive."""
         self.follower = self.source = self.after = None
         self.damaged = False
+        self.kept = False
+        """All nodes had the entries that the archive needs when they got a report, so there may be no gap."""
         self.done = Counter()
 
     async def now(self):
@@ -92,7 +94,7 @@ class World:
         else:
             shutil.rmtree(self.cluster.root)
             shutil.copytree(self.root / "copy", self.cluster.root)
-            self.data = dict(self.copied)
+            self.data, self.kept = dict(self.copied), False
             # Changes that were undone before the archive has seen them leave no trace anywhere.
             del self.history[self.known :]
         await self.cluster.start()
@@ -150,10 +152,15 @@ class World:
                 self.done["diverged"] += 1
                 follower.begin_timeline("the history has changed")
         else:
+            assert not self.kept or self.damaged, "the archive has a gap"
             follower.begin_timeline("entries are missing")
+        if follower.restorable_ms and not self.damaged:
+            self.restored(follower.restorable_ms)  # raises if the archive claims too much
         report = archives.Report(cluster_id, follower.restorable_ms, follower.needs_from, await self.now())
         with suppress(KvError):
             await leader.store.execute(lambda view: archives.note(view, "a", report))
+            await self.cluster.converged()
+            self.kept |= all(node.group.replica.log.first_index() <= follower.needs_from for node in nodes)
 
     async def _barrier(self, node):
         await eventually(lambda: node.group.replica.node.leader, timeout=30)
