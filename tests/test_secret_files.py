@@ -63,11 +63,12 @@ def test_no_password_stops_working_silently(save: Save, lines: list[str]) -> Non
     ("text", "cause"),
     [
         ("# Redis password\nnew\n#hidden", "line 3 may be a comment or a secret"),
+        ("\nhidden", "its first line is empty"),
         ("new\n  #hidden", "line 2 may be a comment or a secret"),
         ("# hidden", "no secret; line 1 is a comment; if it is a secret, put a tab before and after it"),
     ],
 )
-def test_what_may_be_a_comment_is_no_password(save: Save, text: str, cause: str) -> None:
+def test_password_files_that_are_refused(save: Save, text: str, cause: str) -> None:
     with pytest.raises(ValueError, match=cause) as error:
         passwords(save(text))
     assert "hidden" not in str(error.value)

@@ -84,10 +84,10 @@ def test_what_only_files_have(file: str, content: str, name: str, expected: obje
     assert value_of(name, {"config": str(tmp_path / file)}, {}) == expected
 
 
-@pytest.mark.parametrize("value", ["a #b", "#a"])
-def test_a_password_is_not_cut_at_what_may_be_a_comment(value: str, tmp_path: Path) -> None:
+@pytest.mark.parametrize(("value", "cause"), [("a #b", "may begin a comment"), ("#a", "line 1"), ("", "no value")])
+def test_a_password_is_not_cut_or_lost(value: str, cause: str, tmp_path: Path) -> None:
     (tmp_path / "a.conf").write_text(f"redisRequirePass = {value}")
-    with pytest.raises(UsageError, match="line 1 may begin a comment"):
+    with pytest.raises(UsageError, match=cause):
         load({"config": str(tmp_path / "a.conf")}, {})
 
 

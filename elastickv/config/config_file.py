@@ -75,7 +75,8 @@ def _lines(path: Path, flags: Iterable[Flag]) -> Mapping[str, object]:
         flag = known.get(name)
         if value.startswith("#") or (comment and flag and flag.secret and value == unquoted(value)):
             raise ValueError(f"the # in line {number} may begin a comment or not; put the value in quotes")
-        pairs.append((flag.name if flag else name, unquoted(value)))
+        is_missing = flag and flag.secret and not value
+        pairs.append((flag.name if flag else name, None if is_missing else unquoted(value)))
     return _unique(pairs)
 
 

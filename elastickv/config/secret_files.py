@@ -18,12 +18,15 @@ _AS_SECRET: Final = "if it is a secret, put a tab before and after it"
 """Earlier releases strip the tabs, so they read the same secret. A comment has no tab at both ends."""
 
 
-def passwords(path: Path, *, only_first: bool = False) -> tuple[list[str], list[str]]:
+def passwords(path: Path, *, only_first: bool = False, may_begin_empty: bool = False) -> tuple[list[str], list[str]]:
     """Return the secrets that a node accepts, and notes about lines that may have been meant differently.
 
     Each line is a secret, with all its characters except the spaces around it.
     """
     lines = [(number, line) for number, line in enumerate(read_text(path).splitlines(), 1) if line.strip()]
+    if lines and lines[0][0] > 1 and not may_begin_empty:
+        # A template whose variable for the current password was empty leaves only the previous ones.
+        raise ValueError("its first line is empty; write the secret there, or remove the line")
     found, notes = [], []
     for number, line in lines:
         text = line.strip()

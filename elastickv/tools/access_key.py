@@ -111,7 +111,7 @@ def _read_secret(file: Path | None) -> str:
     if file is None:
         return ""
     try:
-        (secret, *more), _ = secret_files.passwords(file)
+        (secret, *more), _ = secret_files.passwords(file, may_begin_empty=True)
     except ValueError as error:
         hint = " (with docker exec, use the option -i)" if str(file) == "/dev/stdin" else ""
         raise UsageError(f'invalid value "{file}" for --secretFile: {error}{hint}') from None
