@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import threading
 from collections.abc import AsyncGenerator, Iterator
 from typing import Final
 
@@ -19,15 +18,12 @@ from elastickv.runtime.flushing import Flushing
 from elastickv.runtime.past_state import PastState, on_disk
 from elastickv.runtime.replica import Replica
 from elastickv.storage.backup_file import End, Header, encode_end, encode_header, encode_pair
-from elastickv.storage.file_systems import read_ahead
-from elastickv.storage.lmdb_env import DATA_FILE
 from elastickv.storage.log_archive import encode_entries
 from elastickv.transport.snapshot_files import on_thread
 
 _log = logging.getLogger(__name__)
 
 PART_BYTES: Final = 1 << 20
-_READ_AHEAD_FROM_BYTES: Final = 16 << 20
 _GUARD_SECONDS: Final = 0.1
 _LOG_PART_BYTES: Final = 128 << 10
 
@@ -48,9 +44,6 @@ async def backup(replica: Replica, flushing: Flushing) -> AsyncGenerator[bytes, 
     state = PastState(replica, flushing, header.index)
     guard = replica.loop.create_task(_end_when_space_is_needed(replica, flushing, state), name="backup guard")
     try:
-        if replica.engine.size_bytes() > _READ_AHEAD_FROM_BYTES:
-            file = replica.data_dir.state_dir / DATA_FILE
-            threading.Thread(target=read_ahead, args=(file, state.stop), name="read ahead", daemon=True).start()
         parts = _parts(header, state)
         while part := await on_thread(state.stop, next, parts, b""):
             for at in range(0, len(part), PART_BYTES):

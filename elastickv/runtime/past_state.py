@@ -65,13 +65,17 @@ class PastState:
         Raises KvError: COMPACTED, or OVERLOAD when the database was replaced meanwhile.
         """
         newer = _changes(self._log, self._first, self.index, self.stop)
-        pairs = merged([newer], self._flushed.scan(b"", b""), b"", b"", lambda _: None, reverse=False)
-        began = time.perf_counter()
-        while step := self._next(pairs):
+        pairs = merged([newer], self._flushed.everything(), b"", b"", lambda _: None, reverse=False)
+        while True:
+            # Only the processor's time counts: clients lose nothing while the disk or the receiver is awaited.
+            began = time.thread_time()
+            step = self._next(pairs)
+            used = time.thread_time() - began
+            if not step:
+                break
             yield step
-            if self.stop.wait(time.perf_counter() - began):
+            if self.stop.wait(2 * used):  # the caller needs about as long for a step
                 raise KvError(Fault.SHUTTING_DOWN)
-            began = time.perf_counter()
         if self.stop.is_set():  # the state may have been closed before its end
             raise KvError(Fault.SHUTTING_DOWN)
 

@@ -7,11 +7,8 @@ import errno
 import fcntl
 import os
 import sys
-import threading
 from contextlib import suppress
 from pathlib import Path
-
-from elastickv.observability.memory import memory
 
 _XFS = 0x58465342
 _BTRFS = 0x9123683E
@@ -81,16 +78,3 @@ def _kind(path: Path) -> int:
     figures = (ctypes.c_ulong * 512)()  # larger than `struct statfs`, which begins with the type
     _libc.statfs(os.fsencode(path), figures)
     return int(figures[0])
-
-
-def read_ahead(file: Path, stop: threading.Event) -> None:
-    """Load a file into the page cache, as far as it fits into the available memory, until `stop` is set.
-
-    LMDB's pages are not in the order of their keys, so a scan of a cold file waits for the disk for each of them.
-    """
-    buffer = bytearray(1 << 20)
-    with suppress(OSError), file.open("rb", buffering=0) as source:
-        os.posix_fadvise(source.fileno(), 0, 0, os.POSIX_FADV_SEQUENTIAL)
-        for _ in range(memory().available // len(buffer)):
-            if stop.is_set() or not source.readinto(buffer):
-                break

@@ -87,7 +87,7 @@ class LmdbEngine:
         self._get = fresh.get
 
     def snapshot(self) -> LmdbSnapshot:
-        return LmdbSnapshot(self._environment.begin(DATA), seek, seek_before, self._environment.in_use)
+        return LmdbSnapshot(self._environment.begin(DATA), seek, seek_before, self._environment, DATA)
 
     def _scan_up(self, start: bytes, end: bytes) -> Iterator[tuple[bytes, bytes]]:
         last: bytes | None = None

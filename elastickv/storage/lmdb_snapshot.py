@@ -12,7 +12,8 @@ from contextlib import AbstractContextManager
 import lmdb
 
 from elastickv.errors import Fault, KvError
-from elastickv.storage.lmdb_env import ReadTransaction
+from elastickv.storage.lmdb_env import DATA_FILE, LmdbEnvironment, ReadTransaction
+from elastickv.storage.lmdb_read_ahead import ReadAhead
 
 Seek = Callable[["lmdb.Cursor[bytes]", bytes], bool]
 
@@ -21,9 +22,11 @@ class LmdbSnapshot:
     """Implements `engine.Snapshot`."""
 
     def __init__(
-        self, transaction: ReadTransaction, seek: Seek, seek_before: Seek, in_use: AbstractContextManager[object]
+        self, transaction: ReadTransaction, seek: Seek, seek_before: Seek, environment: LmdbEnvironment, database: bytes
     ) -> None:
-        self.in_use = in_use
+        self.in_use: AbstractContextManager[object] = environment.in_use
+        self._environment = environment
+        self._database = database
         self._transaction = transaction
         self._seek = seek
         self._seek_before = seek_before
@@ -54,6 +57,19 @@ class LmdbSnapshot:
                         return
                     yield pair
         except lmdb.Error as error:
+            raise _invalid() from error
+
+    def everything(self) -> Iterator[tuple[bytes, bytes]]:
+        """Like a scan of all keys, but faster when the file is not in the page cache."""
+        try:
+            record = self._transaction.get(self._database, db=self._environment.handle(b""))
+            page_bytes = self._transaction.stat(self._environment.handle(self._database))["psize"]
+        except (lmdb.Error, KeyError) as error:
+            raise _invalid() from error
+        file = self._environment.directory / DATA_FILE
+        try:
+            yield from ReadAhead(file, record or b"", page_bytes).beside(self.scan(b"", b""))
+        except FileNotFoundError as error:
             raise _invalid() from error
 
     def close(self) -> None:

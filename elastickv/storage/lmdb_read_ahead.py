@@ -1,0 +1,112 @@
+"""Lets the kernel load the pages of an LMDB database shortly before a scan needs them.
+
+The pages are not in the order of their keys, so a scan of a cold file would wait for the disk for each of them. The
+branch pages of the tree say which pages come next. Only a few of these are requested at a time, so this also works for
+a file that is larger than the memory. It is only advice: a page that is not as expected ends it, and the scan goes on.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from itertools import islice
+from pathlib import Path
+from struct import Struct
+from struct import error as StructError
+from typing import Final
+
+WINDOW_BYTES: Final = 16 << 20
+_GAP_PAGES: Final = 4
+"""One request that includes so many unneeded pages is faster than two."""
+
+# MDB_db, MDB_page and MDB_node in mdb.c, on processors with 64 bits.
+_DATABASE: Final = Struct("=6xH8xQQ8xQ")
+"""The depth, the numbers of leaf pages and of overflow pages, and the root."""
+_PAGE: Final = Struct("=Q4xH2x")
+"""Its number, and the end of the offsets of its nodes, which follow."""
+_NODE: Final = Struct("=IHH")
+"""The child in a branch, or the size of the value and flags in a leaf; then the size of the key, which follows."""
+_PAGE_NUMBER: Final = Struct("=Q")
+_IN_OVERFLOW_PAGES: Final = 1
+
+Run = tuple[int, int]
+"""The first page, and the one after the last."""
+
+
+class ReadAhead:
+    def __init__(self, file: Path, database: bytes, page_bytes: int) -> None:
+        """`database` is the record that describes it, from a transaction that stays open during the scan."""
+        self._file = file
+        self._page_bytes = page_bytes
+        self._depth, leaves, overflow, self._root = _DATABASE.unpack(database)
+        # Only the leaves know the pages of large values, and reading them twice is not worth it for a few.
+        self._large_values = overflow * 10 > leaves
+
+    def beside(self, pairs: Iterator[tuple[bytes, bytes]]) -> Iterator[tuple[bytes, bytes]]:
+        """Yield the pairs of a scan of the whole database, and keep WINDOW_BYTES ahead of it."""
+        with self._file.open("rb", buffering=0) as file:
+            descriptor = file.fileno()
+            os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_RANDOM)
+            requests = self._requests(descriptor)
+            ahead: list[tuple[bytes, int]] = []
+            key = b""
+            while True:
+                ahead = [request for request in ahead if request[0] > key]
+                size = sum(request[1] for request in ahead)
+                while size < WINDOW_BYTES and (request := next(requests, None)):
+                    ahead.append(request)
+                    size += request[1]
+                # About a quarter of the window; or everything, if all pages have been requested.
+                until = ahead[len(ahead) // 4][0] if ahead else None
+                for pair in pairs:
+                    yield pair
+                    if until is not None and (key := pair[0]) >= until:
+                        break
+                else:
+                    return
+
+    def _requests(self, descriptor: int) -> Iterator[tuple[bytes, int]]:
+        """Request some pages in each step. Yield the key from which on they are no longer needed, and their size."""
+        try:
+            for key, runs in self._walk(descriptor, self._root, self._depth):
+                for first, end in runs:
+                    start, size = first * self._page_bytes, (end - first) * self._page_bytes
+                    os.posix_fadvise(descriptor, start, size, os.POSIX_FADV_WILLNEED)
+                yield key, sum(end - first for first, end in runs) * self._page_bytes
+        except (OSError, OverflowError, StructError, ValueError):
+            return
+
+    def _walk(self, descriptor: int, number: int, depth: int) -> Iterator[tuple[bytes, list[Run]]]:
+        if depth < 1:
+            return
+        page = os.pread(descriptor, self._page_bytes, number * self._page_bytes)
+        found, end = _PAGE.unpack_from(page)
+        if found != number:
+            raise ValueError(f"page {number} has another format")
+        children: list[int] = []
+        key = b""
+        for offset in memoryview(page)[_PAGE.size : end].cast("H"):
+            low, high, key_bytes = _NODE.unpack_from(page, offset)
+            key_end = offset + _NODE.size + key_bytes
+            key = page[offset + _NODE.size : key_end]
+            if depth > 1:
+                children.append(high << 32 | low)
+            elif high & _IN_OVERFLOW_PAGES:
+                (first,) = _PAGE_NUMBER.unpack_from(page, key_end)
+                yield key, [(first, first + (_PAGE.size + low - 1) // self._page_bytes + 1)]
+        if children:
+            yield (key if depth == 2 else b""), _runs(children)
+        if depth > 2 or self._large_values:
+            for child in children:
+                yield from self._walk(descriptor, child, depth - 1)
+
+
+def _runs(pages: list[int]) -> list[Run]:
+    pages = sorted(pages)
+    runs = [(pages[0], pages[0] + 1)]
+    for page in islice(pages, 1, None):
+        if page - runs[-1][1] <= _GAP_PAGES:
+            runs[-1] = (runs[-1][0], page + 1)
+        else:
+            runs.append((page, page + 1))
+    return runs
