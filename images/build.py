@@ -52,8 +52,7 @@ LAST_BUILT = f"{LOCAL_NAME}:checkout"
 BASE = "elastickv-base:bookworm"
 COMPILER = "elastickv-compiler:bookworm"
 COMPILER_CACHE = "elastickv-compiler-cache"
-ORIGIN = "debian:bookworm-slim"
-BOOTSTRAPPED = "elastickv-debian:bookworm"
+BOOTSTRAPPED = "elastickv-debian"
 INPUTS_LABEL = "org.elastickv.inputs"
 """Label with a hash of everything that the image was built from. The image is not built again while it is the same."""
 
@@ -144,53 +143,54 @@ def make_base(kind: str, *, fresh: bool) -> None:
     if not fresh and inputs_of(BASE).strip() == inputs:
         say(f"{BASE} is up to date (--fresh-base builds it with the latest Debian packages)")
         return
-    origin = _pulled(required=kind == "pull") if kind in ("auto", "pull") else ""
-    if not origin:
-        origin = _bootstrapped()
+    origin = debian("bookworm", kind)
     say(f"building {BASE} from {origin} with Debian's packages")
     with tempfile.TemporaryDirectory(prefix="elastickv-base-") as empty:
         # The cache would contain the packages of the previous build.
         docker_build(HERE / "base.Dockerfile", [f"{BASE}-layers"], Path(empty), inputs, ["--no-cache"], ORIGIN=origin)
     # Combine the layers. Otherwise, the image would still contain the files that the second one removes or replaces.
     _flatten(f"{BASE}-layers", BASE, inputs)
-    if origin == BOOTSTRAPPED:
-        succeeds("docker", "rmi", BOOTSTRAPPED)  # fails while another build uses it
+    if origin.startswith(BOOTSTRAPPED):
+        succeeds("docker", "rmi", origin)  # fails while another build uses it
 
 
-def _pulled(*, required: bool) -> str:
-    if succeeds("docker", "image", "inspect", ORIGIN):
-        return ORIGIN
-    say(f"pulling {ORIGIN}")
-    if succeeds("docker", "pull", "--quiet", ORIGIN, timeout=PULL_SECONDS):
-        return ORIGIN
-    if required:
-        raise BuildError(f"{ORIGIN} cannot be pulled; --base debootstrap creates a base from Debian's packages")
-    say("no registry is available")
-    return ""
+def debian(release: str, kind: str = "auto") -> str:
+    """Return the name of an image with a minimal Debian system."""
+    origin = f"debian:{release}-slim"
+    if kind != "debootstrap":
+        if succeeds("docker", "image", "inspect", origin):
+            return origin
+        say(f"pulling {origin}")
+        if succeeds("docker", "pull", "--quiet", origin, timeout=PULL_SECONDS):
+            return origin
+        if kind == "pull":
+            raise BuildError(f"{origin} cannot be pulled; --base debootstrap creates a base from Debian's packages")
+        say("no registry is available")
+    return _bootstrapped(release)
 
 
-def _bootstrapped() -> str:
+def _bootstrapped(release: str) -> str:
     """Create a minimal Debian system with debootstrap, which checks the signatures of the packages."""
     if os.geteuid() != 0:
-        raise BuildError(f"debootstrap needs root: run this as root once, or `docker load` {ORIGIN} first")
+        raise BuildError(f"debootstrap needs root: run this as root once, or `docker load` debian:{release}-slim first")
     missing = [tool for tool in ("debootstrap",) if shutil.which(tool) is None]
     if missing:
         dockerd.apt_install(*missing)
-    say("creating a minimal Debian 12 system with debootstrap")
+    say(f"creating a minimal Debian {release} with debootstrap")
     with tempfile.TemporaryDirectory(prefix="elastickv-debian-") as scratch:
         system = Path(scratch) / "system"
-        run("debootstrap", "--variant=minbase", "bookworm", str(system))
+        run("debootstrap", "--variant=minbase", release, str(system))
         sources = system / "etc/apt/sources.list"
         mirror = sources.read_text().split()[1]
-        lines = [f"deb {mirror} bookworm main", f"deb {mirror} bookworm-updates main"]
+        lines = [f"deb {mirror} {release} main", f"deb {mirror} {release}-updates main"]
         if mirror.rstrip("/").endswith("/debian"):
-            lines.append(f"deb {mirror.rstrip('/')}-security bookworm-security main")
+            lines.append(f"deb {mirror.rstrip('/')}-security {release}-security main")
         sources.write_text("\n".join(lines) + "\n")
         _exclude_documentation(system)
         archive = Path(scratch) / "system.tar"
         run("tar", "-C", str(system), "--exclude=./var/cache/apt/archives/*.deb", "-cf", str(archive), ".")
-        run("docker", "import", str(archive), BOOTSTRAPPED)
-    return BOOTSTRAPPED
+        run("docker", "import", str(archive), f"{BOOTSTRAPPED}:{release}")
+    return f"{BOOTSTRAPPED}:{release}"
 
 
 def _exclude_documentation(system: Path) -> None:
@@ -306,8 +306,8 @@ def pure_wheel(source: Path, directory: Path) -> Path:
     return directory / f"{NAME}-{version()}-py3-none-any.whl"
 
 
-def fill_context(*, python_only: bool) -> str:
-    """Copy everything that the Dockerfile needs to build/image, and return a hash of it."""
+def fill_context(*, python_only: bool) -> None:
+    """Copy everything that the Dockerfile needs to build/image."""
     if CONTEXT.exists():
         shutil.rmtree(CONTEXT)
     packages, store, programs = CONTEXT / "packages", CONTEXT / "store", CONTEXT / "bin"
@@ -326,7 +326,6 @@ def fill_context(*, python_only: bool) -> str:
     (programs / "grpcurl").chmod(0o755)
     shutil.copy2(HERE / "app", CONTEXT / "app")
     shutil.copy2(HERE / "health.py", CONTEXT / "health.py")
-    return digest(digest_of_files(CONTEXT).encode(), (HERE / "Dockerfile").read_bytes())
 
 
 def _trim(packages: Path) -> None:
@@ -363,11 +362,14 @@ def commit() -> tuple[str, str]:
 
 def make_image(tags: Sequence[str], *, python_only: bool) -> None:
     base = run("docker", "image", "inspect", "--format", "{{.Id}}", BASE).strip()
-    inputs = digest(fill_context(python_only=python_only).encode(), base.encode())
+    recipe = [file.read_bytes() for file in sorted(HERE.iterdir()) if file.is_file() and file.suffix != ".md"]
+    with sources() as source:
+        inputs = digest(base.encode(), digest_of_files(source).encode(), bytes([python_only]), *recipe)
     if inputs_of(tags[0]).strip() == inputs:
         say(f"{tags[0]} is up to date")
     else:
         say(f"building {tags[0]}")
+        fill_context(python_only=python_only)
         revision, created = commit()
         docker_build(
             HERE / "Dockerfile", tags, CONTEXT, inputs, BASE=BASE, VERSION=version(), REVISION=revision, CREATED=created

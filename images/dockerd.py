@@ -66,6 +66,8 @@ def ensure() -> str:
         raise NoDocker("no engine answers; start it, add yourself to the group docker, or run this as root")
     if shutil.which("dockerd") is None or shutil.which("docker") is None:
         apt_install("docker.io")
+    if shutil.which("docker") is None:
+        apt_install("docker-cli")  # a package of its own since Debian 13
     if Path("/run/systemd/system").is_dir():
         say("starting docker.service")
         subprocess.run(["systemctl", "start", "docker"], check=False, stdin=subprocess.DEVNULL, timeout=WAIT_SECONDS)

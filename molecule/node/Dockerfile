@@ -1,5 +1,5 @@
-# The image of the scenarios' machines: Debian with systemd, sshd, sudo and a Docker engine that is not running yet. It is
-# based on the base of the node image. The scenario `refusals` needs docker-registry and libfaketime, `disaster` restic, and
+# The image of the scenarios' machines: Debian with systemd, sshd, sudo and a Docker engine that is not running yet. BASE is
+# Debian 12 or 13. The scenario `refusals` needs docker-registry and libfaketime, `disaster` restic, and
 # `failover-5` Prometheus.
 ARG BASE
 FROM ${BASE}
@@ -13,7 +13,8 @@ RUN set -eu; \
     apt-get install -y -q --no-install-recommends \
         systemd systemd-sysv dbus openssh-server sudo iproute2 procps \
         python3 python3-requests docker.io iptables nftables ca-certificates \
-        docker-registry libfaketime restic prometheus prometheus-alertmanager; \
+        docker-registry libfaketime restic prometheus prometheus-alertmanager python3-apt; \
+    command -v docker || apt-get install -y -q --no-install-recommends docker-cli; \
     apt-get clean; \
     rm -rf /usr/sbin/policy-rc.d /var/lib/apt/lists/* /var/cache/apt/* /var/log/* /etc/ssh/ssh_host_*; \
     # The roles start the Docker engine.
@@ -26,7 +27,8 @@ RUN set -eu; \
 # The scenario mounts its SSH keys at /etc/molecule.
 RUN printf '%s\n' 'HostKey /etc/molecule/host_key' 'AuthorizedKeysFile /etc/molecule/login.pub' 'StrictModes no' \
         'UseDNS no' 'MaxSessions 100' 'MaxStartups 100' > /etc/ssh/sshd_config.d/molecule.conf
-COPY sitecustomize.py /etc/python3.11/
+COPY sitecustomize.py /tmp/
+RUN mv /tmp/sitecustomize.py /etc/python3.*/
 COPY init.sh /init.sh
 STOPSIGNAL SIGRTMIN+3
 CMD ["/bin/sh", "/init.sh"]

@@ -13,4 +13,5 @@ for hierarchy in /sys/fs/cgroup/*/; do
 done
 mount --bind /proc/sys/net /proc/sys/net
 mount -o remount,bind,rw /proc/sys/net
-exec /lib/systemd/systemd
+# Without this argument, Debian 13's systemd refuses cgroup version 1.
+exec /lib/systemd/systemd SYSTEMD_CGROUP_ENABLE_LEGACY_FORCE=1
