@@ -11,5 +11,8 @@
   roles:
     - role: elastickv.cluster.elastickv_backup
 
+- name: Show the status
+  ansible.builtin.import_playbook: status.yml
+
 - name: Finish the proof
   ansible.builtin.import_playbook: proof_finish.yml

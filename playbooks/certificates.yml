@@ -15,5 +15,8 @@
         elastickv_preflight_hosts: false
     - role: elastickv.cluster.elastickv_certificates
 
+- name: Show the status
+  ansible.builtin.import_playbook: status.yml
+
 - name: Finish the proof
   ansible.builtin.import_playbook: proof_finish.yml

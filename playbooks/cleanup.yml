@@ -1,18 +1,9 @@
 ---
-# Removes the containers. The data is kept, and playbooks/site.yml starts the cluster again. To remove the data, too:
-#   -e elastickv_cleanup_data=true -e elastickv_cleanup_cluster_id=<the cluster's ID, see playbooks/status.yml>
+# Removes the containers. The data is kept, and site.yml starts the cluster again. To remove the data, too:
+#   -e elastickv_cleanup_data=true -e elastickv_cleanup_cluster_id=<the cluster's ID, which status.yml shows>
 - name: Start the proof
   ansible.builtin.import_playbook: proof_start.yml
   vars: {elastickv_proof_title: Removal of nodes}
-
-- name: Check before anything is removed
-  hosts: elastickv
-  gather_facts: false
-  any_errors_fatal: true
-  roles:
-    - role: elastickv.cluster.elastickv_cleanup
-      vars:
-        _elastickv_cleanup_phase: preflight
 
 - name: Remove the cluster
   hosts: elastickv
@@ -20,8 +11,6 @@
   any_errors_fatal: true
   roles:
     - role: elastickv.cluster.elastickv_cleanup
-      vars:
-        _elastickv_cleanup_phase: run
 
 - name: Finish the proof
   ansible.builtin.import_playbook: proof_finish.yml

@@ -1,7 +1,7 @@
 ---
 # Runs your own tasks on one machine after the other, for example updates and a reboot, while clients use the cluster.
 # Before each machine, the cluster must be healthy, and the leadership is transferred to another node.
-#   ansible-playbook playbooks/maintain.yml -e elastickv_maintain_tasks=$PWD/patch.yml
+#   ansible-playbook elastickv.cluster.maintain -e elastickv_maintain_tasks=$PWD/patch.yml
 - name: Start the proof
   ansible.builtin.import_playbook: proof_start.yml
   vars: {elastickv_proof_title: Maintenance of the machines}
@@ -17,6 +17,9 @@
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv_node
         tasks_from: maintain
+
+- name: Show the status
+  ansible.builtin.import_playbook: status.yml
 
 - name: Finish the proof
   ansible.builtin.import_playbook: proof_finish.yml

@@ -11,3 +11,4 @@
         name: elastickv.cluster.elastickv_proof
         tasks_from: finish
       when: _elastickv_proof_on | default('') | length > 0
+      run_once: true

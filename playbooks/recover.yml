@@ -1,9 +1,12 @@
 ---
 # Continues a cluster that has lost the majority of its machines or disks for ever. The first run changes no data, and shows what is
 # left and how to continue:
-#   ansible-playbook playbooks/recover.yml
+#   ansible-playbook elastickv.cluster.recover
 # Exclude machines that cannot be reached any more:
-#   ansible-playbook playbooks/recover.yml --limit 'elastickv:!n4:!n5'
+#   ansible-playbook elastickv.cluster.recover --limit 'elastickv:!n4:!n5'
+- name: Check the inventory
+  ansible.builtin.import_playbook: parts/group.yml
+
 - name: Continue with the newest data
   hosts: elastickv
   gather_facts: false
@@ -28,7 +31,7 @@
     - name: Say what remains to be done
       ansible.builtin.debug:
         msg: >-
-          Not in the new cluster: {{ _elastickv_excluded | join(', ') }}. Replace these machines, enter their addresses in the inventory and run
-          playbooks/scale.yml; or remove them from the inventory
+          Not in the new cluster: {{ _elastickv_excluded | join(', ') }}. Remove these machines from the inventory; or replace them, enter
+          their addresses there, and add them: {{ _elastickv_ansible }} elastickv.cluster.scale
       run_once: true
       when: _elastickv_excluded | length > 0

@@ -1,25 +1,32 @@
 ---
 # Replaces the data of the cluster by a backup, and keeps the present data beside it. docs/backups.md describes the sources:
-#   ansible-playbook playbooks/restore.yml -e elastickv_restore_cluster_id=<ID> -e elastickv_restore_snapshot=latest
-- name: Prepare the machines
-  hosts: elastickv
-  gather_facts: false
-  any_errors_fatal: true
-  roles:
-    - role: elastickv.cluster.elastickv_docker_engine
-    - role: elastickv.cluster.elastickv_image
+#   ansible-playbook elastickv.cluster.restore -e elastickv_restore_cluster_id=<ID> -e elastickv_restore_snapshot=latest
+- name: Check the inventory
+  ansible.builtin.import_playbook: parts/group.yml
 
 - name: Restore the data on one host
   hosts: elastickv
   gather_facts: false
   any_errors_fatal: true
+  vars:
+    _elastickv_gathered: true
+  pre_tasks:
+    - name: Gather the facts of the hosts, and check the image
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv_image
+        tasks_from: preflight
+      vars:
+        _elastickv_gathered: false
   roles:
+    - role: elastickv.cluster.elastickv_docker_engine
+    - role: elastickv.cluster.elastickv_image
     - role: elastickv.cluster.elastickv_restore
 
 - name: Add the other nodes
   ansible.builtin.import_playbook: site.yml
   vars:
     _elastickv_scale: true
+    _elastickv_backup_timers: "{{ _elastickv_restore_own_repository }}"
 
 - name: Show how to go back
   hosts: elastickv[0]

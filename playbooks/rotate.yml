@@ -20,5 +20,8 @@
         name: elastickv.cluster.elastickv_node
         tasks_from: rotate
 
+- name: Show the status
+  ansible.builtin.import_playbook: status.yml
+
 - name: Finish the proof
   ansible.builtin.import_playbook: proof_finish.yml

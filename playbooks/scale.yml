@@ -1,10 +1,10 @@
 ---
-# Makes the cluster match the inventory while clients use it. Adds the hosts that are not members yet, one after the other:
-#   ansible-playbook playbooks/scale.yml
+# Makes the cluster match the inventory while clients use it. Adds the hosts that are not members yet:
+#   ansible-playbook elastickv.cluster.scale
 # Replaces nodes that have lost their data, for example because their machines are new:
-#   ansible-playbook playbooks/scale.yml -e elastickv_replace=n1
-# Removes members, also if their machines are dead or no longer in the inventory. This does nothing else:
-#   ansible-playbook playbooks/scale.yml -e elastickv_remove=n5
+#   ansible-playbook elastickv.cluster.scale -e elastickv_replace=n1
+# Removes members, also if their machines are dead. If the inventory has new hosts instead of them, these are added:
+#   ansible-playbook elastickv.cluster.scale -e elastickv_remove=n5
 - name: Start the proof
   ansible.builtin.import_playbook: proof_start.yml
   vars: {elastickv_proof_title: Change of the members}
@@ -13,20 +13,34 @@
   hosts: elastickv
   gather_facts: false
   any_errors_fatal: true
-  roles:
-    - role: elastickv.cluster.elastickv
   tasks:
     - name: Remove the named members
-      ansible.builtin.include_role:
-        name: elastickv.cluster.elastickv_members
-        tasks_from: remove
-      when: elastickv_remove | elastickv.cluster.elastickv_names | length > 0
+      when: elastickv_remove | default([]) | elastickv.cluster.elastickv_names | length > 0
+      block:
+        - name: Remove the named members
+          ansible.builtin.include_role:
+            name: elastickv.cluster.elastickv_members
+            tasks_from: remove
+            public: true
+
+        # A removed member that is still in the inventory must not be added again.
+        - name: Decide that no node is added
+          ansible.builtin.group_by:
+            key: elastickv_after_removal
+          changed_when: false
+          when: >-
+            ansible_check_mode or _elastickv_addresses | list | intersect(_elastickv_members_leaving) | length > 0
+            or _elastickv_chosen | map(attribute='id') | list is subset(_elastickv_status.members | map(attribute='id') | list)
 
 - name: Add and replace nodes
   ansible.builtin.import_playbook: site.yml
   vars:
     _elastickv_scale: true
-  when: elastickv_remove | default([]) | length == 0
+    _elastickv_site_hosts: "{{ 'elastickv:!all' if 'elastickv_after_removal' in groups else 'elastickv' }}"
 
-- name: Finish the proof
-  ansible.builtin.import_playbook: proof_finish.yml
+- name: Show the status of the remaining members
+  hosts: "{{ 'elastickv' if 'elastickv_after_removal' in groups else 'elastickv:!all' }}"
+  gather_facts: false
+  roles:
+    - role: elastickv.cluster.elastickv_report
+      _elastickv_gone: "{{ elastickv_remove | elastickv.cluster.elastickv_names }}"

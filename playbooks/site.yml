@@ -3,96 +3,91 @@
   ansible.builtin.import_playbook: proof_start.yml
   vars: {elastickv_proof_title: Update of the cluster}
 
-- name: Check the inventory and the hosts
-  hosts: elastickv
+- name: Create the cluster, or update it to match the inventory
+  hosts: "{{ _elastickv_site_hosts | default('elastickv') }}"
   gather_facts: false
   any_errors_fatal: true
+  vars:
+    _elastickv_gathered: "{{ ansible_skip_tags | intersect(['preflight', 'always']) | length == 0 }}"
+    _elastickv_preflight_image: "{{ 'containers' not in ansible_skip_tags }}"
   roles:
+    # These checks run with any tags, because nothing may be changed before. Only --skip-tags preflight disables them.
     - role: elastickv.cluster.elastickv_preflight
-  tasks:
-    - name: Check the image
-      ansible.builtin.import_role:
-        name: elastickv.cluster.elastickv_image
-        tasks_from: preflight
-      tags: [containers]
-  # These checks run with any tags, because nothing may be changed before. Only --skip-tags preflight disables them.
-  tags: [preflight, always]
-
-- name: Prepare the machines
-  hosts: elastickv
-  gather_facts: false
-  any_errors_fatal: true
-  tags: [containers]
-  roles:
+      tags: [preflight, always]
     - role: elastickv.cluster.elastickv_docker_engine
-      tags: [docker]
+      tags: [docker, containers]
     - role: elastickv.cluster.elastickv_image
-      tags: [image, node]
+      tags: [image, node, containers]
     - role: elastickv.cluster.elastickv_data_directory
-      tags: [node]
+      tags: [node, containers]
     - role: elastickv.cluster.elastickv_firewall
-      tags: [firewall]
+      tags: [firewall, containers]
   tasks:
     - name: Issue and renew the certificates of the nodes
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv_certificates
+        apply: {tags: [node]}
       # Check mode cannot create the keys that the other tasks need.
       when: _elastickv_tls_mode != 'off' and not ansible_check_mode
       tags: [node]
 
-- name: Run the nodes
-  hosts: elastickv
-  gather_facts: false
-  any_errors_fatal: true
-  roles:
-    - role: elastickv.cluster.elastickv_members
+    - name: Add and replace nodes
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv_members
+        apply: {tags: [node, containers]}
+      when: _elastickv_scale
       tags: [node, containers]
-    - role: elastickv.cluster.elastickv_node
+
+    - name: Start and update the nodes
+      ansible.builtin.import_role:
+        name: elastickv.cluster.elastickv_node
       tags: [node, containers]
-  tasks:
+
     - name: Start the nodes as processes
       ansible.builtin.import_role:
         name: elastickv.cluster.elastickv_node
         tasks_from: process_start
       tags: [processes, never]
 
-- name: Keep the backups working
-  hosts: elastickv
-  gather_facts: false
-  any_errors_fatal: true
-  tags: [backup, containers]
-  tasks:
-    - name: Update the timers and the archive
+    - name: Wait until the processes are a healthy cluster
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv
+        tasks_from: gate
+        apply: {tags: [processes]}
+      run_once: true
+      tags: [processes, never]
+
+    - name: Keep the timers for backups and the archive working
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv_backup
         tasks_from: update
         apply: {tags: [backup, containers]}
       when: elastickv_backup_repository | default('') | length > 0
+      tags: [backup, containers]
 
-- name: Verify the cluster
-  hosts: elastickv
-  gather_facts: false
-  any_errors_fatal: true
-  roles:
-    - role: elastickv.cluster.elastickv_verify
+    - name: Verify the cluster
+      ansible.builtin.import_role:
+        name: elastickv.cluster.elastickv_verify
       tags: [verify]
-    - role: elastickv.cluster.elastickv_report
+
+    - name: Show the status
+      ansible.builtin.import_role:
+        name: elastickv.cluster.elastickv_report
       tags: [report]
-  post_tasks:
+
     - name: Show what to try next
       vars:
         __elastickv_client: >-
           redis-cli{{ ' --askpass' if elastickv_redis_password else '' }}{{
-          ' --tls --cacert ' ~ elastickv_tls_authority ~ '/ca.crt' if elastickv_tls | bool and elastickv_tls_required | bool else '' }}
-        __elastickv_servers: >-
-          {{ _elastickv_nodes | selectattr('host', 'in', ansible_play_hosts) | map(attribute='redis')
-          | map('regex_replace', '^\[?(.*?)\]?:([0-9]+)$', '-h \1 -p \2') }}
+          ' --tls --cacert ' ~ (_elastickv_authority ~ '/ca.crt') | quote if _elastickv_tls_mode == 'require' else '' }}
       ansible.builtin.debug:
         msg:
           - "Write through one node and read through another:"
-          - "  {{ __elastickv_client }} {{ __elastickv_servers | first }} SET greeting hello"
-          - "  {{ __elastickv_client }} {{ __elastickv_servers | last }} GET greeting"
-          - "Then stop two nodes while a client works: playbooks/drill.yml (make cluster-drill)."
+          - "  {{ __elastickv_client }} -h {{ _elastickv_chosen[0].address }} -p {{ _elastickv_chosen[0].redis.rpartition(':')[2] }} SET greeting hello"
+          - "  {{ __elastickv_client }} -h {{ _elastickv_chosen[-1].address }} -p {{ _elastickv_chosen[-1].redis.rpartition(':')[2] }} GET greeting"
+          - "Then stop nodes while clients work:"
+          - "  {{ _elastickv_ansible }} elastickv.cluster.drill"
+      when: not _elastickv_scale
       run_once: true
       tags: [report]
 

@@ -20,17 +20,21 @@
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv
         tasks_from: status
+      when: _elastickv_chosen | length < _elastickv_quorum | int
+      run_once: true
 
+    # With --limit, the other nodes may be stopped as long as there is a quorum.
     - name: Wait until the cluster is healthy
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv
         tasks_from: gate
-      vars:
-        # With --limit, the other nodes may be stopped as long as there is a quorum.
-        _elastickv_absent: "{{ _elastickv_nodes | rejectattr('host', 'in', ansible_play_hosts_all) | map(attribute='id') }}"
       when: >-
-        groups['elastickv'] | length - (groups['elastickv'] | difference(ansible_play_hosts_all) | length) >= _elastickv_quorum | int
-        or _elastickv_status.answering | length >= _elastickv_quorum | int
+        _elastickv_chosen | length >= _elastickv_quorum | int
+        or _elastickv_chosen | map(attribute='id') | union(_elastickv_status.answering) | length >= _elastickv_quorum | int
+      run_once: true
+
+- name: Show the status
+  ansible.builtin.import_playbook: status.yml
 
 - name: Finish the proof
   ansible.builtin.import_playbook: proof_finish.yml

@@ -1,4 +1,7 @@
 ---
+- name: Check the inventory
+  ansible.builtin.import_playbook: parts/group.yml
+
 - name: Show the status of the cluster
   hosts: elastickv
   gather_facts: false

@@ -9,33 +9,49 @@
   gather_facts: false
   any_errors_fatal: true
   vars:
-    _elastickv_chosen: "{{ ansible_play_hosts_all }}"
-    _elastickv_chosen_nodes: "{{ _elastickv_nodes | selectattr('host', 'in', _elastickv_chosen) }}"
+    _elastickv_gathered: true
   roles:
     - role: elastickv.cluster.elastickv
   tasks:
+    - name: Gather the facts of the hosts
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv
+        tasks_from: gather
+        rolespec_validate: false
+
     - name: Check that the remaining nodes keep their quorum
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv
         tasks_from: keep_quorum
+      vars:
+        _elastickv_seen: "{{ _elastickv_facts }}"
+      run_once: true
 
-    - name: Stop one node
-      ansible.builtin.include_role:
-        name: elastickv.cluster.elastickv_node
-        tasks_from: stop
-      loop: >-
-        {{ (_elastickv_chosen_nodes | rejectattr('id', 'equalto', _elastickv_status.leader) | map(attribute='host'))
-        + (_elastickv_chosen_nodes | selectattr('id', 'equalto', _elastickv_status.leader) | map(attribute='host')) }}
-      loop_control:
-        loop_var: _elastickv_node_turn
-      when: inventory_hostname == _elastickv_node_turn
+    - name: Stop the containers
       tags: [containers]
+      block:
+        - name: Stop the followers
+          ansible.builtin.include_role:
+            name: elastickv.cluster.elastickv_node
+            tasks_from: stop
+          when: elastickv_id != _elastickv_status.leader
+
+        - name: Stop the leader
+          ansible.builtin.include_role:
+            name: elastickv.cluster.elastickv_node
+            tasks_from: stop
+          when: elastickv_id == _elastickv_status.leader
 
     - name: Stop the nodes that are processes
       ansible.builtin.import_role:
         name: elastickv.cluster.elastickv_node
         tasks_from: process_stop
       tags: [processes, never]
+
+    - name: Show the status of the remaining nodes
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv_report
+      when: _elastickv_excluded | length > 0
 
 - name: Finish the proof
   ansible.builtin.import_playbook: proof_finish.yml

@@ -1,4 +1,7 @@
 ---
+- name: Check the inventory
+  ansible.builtin.import_playbook: parts/group.yml
+
 - name: Verify that the cluster works
   hosts: elastickv
   gather_facts: false
@@ -8,6 +11,7 @@
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv
         tasks_from: gate
+      run_once: true
 
     - name: Follow steps 5 and 6 of the guide
       ansible.builtin.include_role:

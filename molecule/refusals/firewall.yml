@@ -106,6 +106,7 @@
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv
         tasks_from: gate
+      run_once: true
 
     - name: Check that the host outside the cluster cannot connect after the restart
       ansible.builtin.command:

@@ -10,6 +10,7 @@
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv
         tasks_from: gate
+      run_once: true
 
     - name: Follow steps 5 and 6 of the guide
       ansible.builtin.include_role:
@@ -40,7 +41,7 @@
           - "'no-new-privileges' in molecule_container.container.HostConfig.SecurityOpt"
           - molecule_container.container.Config.User.split(':') | first == elastickv_user_id | string
           - molecule_container.container.Config.Cmd | select('match', '--?raftBootstrap') | length == 0
-          - (molecule_marker.content | b64decode | from_json).cluster_id == __elastickv_gate.cluster_id
+          - (molecule_marker.content | b64decode | from_json).cluster_id == _elastickv_status.cluster_id
           - (molecule_marker.content | b64decode | from_json).node_id == elastickv_id
         quiet: true
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from pathlib import Path
 from typing import Any
 
 import yaml
@@ -23,6 +24,21 @@ extends_documentation_fragment:
 """
 
 SHOWN_ACTION = "ansible.builtin.debug"
+NO_WORK = ("include_tasks", "include_role", "validate_argument_spec", "set_fact", "assert", "meta")
+"""A role that only has such tasks to do is not shown."""
+
+
+def _parts(result: Any) -> tuple[Any, Any]:
+    """Return the task and its result, which have public names since ansible-core 2.19."""
+    return (result.task, result.result) if hasattr(result, "task") else (result._task, result._result)
+
+
+def _purpose(role: Any) -> str:
+    """Return the short description of the role's entry point."""
+    file = Path(role._role_path, "meta", "argument_specs.yml")
+    specs = yaml.safe_load(file.read_bytes())["argument_specs"] if file.exists() else {}
+    entry = specs.get(Path(role._from_files.get("tasks", "main")).stem, {})
+    return str(entry.get("short_description", role.get_name()))
 
 
 class _Log:
@@ -52,7 +68,7 @@ class CallbackModule(Default):  # type: ignore[misc]  # Ansible has no types
         self._display = _Log(self._screen)
         self._began = time.monotonic()
         self._title = ""
-        self._step = ""
+        self._roles: set[str] = set()
         self._message: Any = None
 
     def _show(self, text: str, color: str | None = None) -> None:
@@ -61,35 +77,43 @@ class CallbackModule(Default):  # type: ignore[misc]  # Ansible has no types
     def v2_playbook_on_play_start(self, play: Any) -> None:
         super().v2_playbook_on_play_start(play)
         self._title = play.get_name().strip()
+        self._roles.clear()
 
     def v2_playbook_on_task_start(self, task: Any, is_conditional: bool) -> None:
         super().v2_playbook_on_task_start(task, is_conditional)
         role = task._role.get_name().rpartition(".")[2] if task._role is not None else ""
-        if role == "elastickv" or (not role and self._step.startswith(self._title)):
-            return  # tasks of the common role and at the end of a play belong to the current step
-        step = f"{self._title}: {role.removeprefix('elastickv_').replace('_', ' ')}" if role else self._title
-        if step != self._step:
-            self._step = step
-            minutes, seconds = divmod(int(time.monotonic() - self._began), 60)
-            self._show(f"{minutes:3}:{seconds:02}  {step}")
+        if task.action.rpartition(".")[2] in NO_WORK:
+            return
+        if self._title:
+            self._show_step(self._title)
+            self._title = ""
+        if role not in ("", "elastickv", *self._roles):
+            self._roles.add(role)
+            self._show_step(f"  {_purpose(task._role)}")
+
+    def _show_step(self, text: str, color: str | None = None) -> None:
+        minutes, seconds = divmod(int(time.monotonic() - self._began), 60)
+        self._show(f"{minutes:3}:{seconds:02}  {text}", color)
 
     def v2_runner_on_ok(self, result: Any) -> None:
+        task, found = _parts(result)
+        message = found.get("msg") if task.action == SHOWN_ACTION else None
         super().v2_runner_on_ok(result)
-        message = result.result.get("msg") if result.task.action == SHOWN_ACTION else None
         if message and message != self._message:
             self._message = message
             self._show_indented(message)
 
     def v2_runner_on_failed(self, result: Any, ignore_errors: bool = False) -> None:
-        found = dict(result.result)
+        found = dict(_parts(result)[1])
         super().v2_runner_on_failed(result, ignore_errors)
         if not ignore_errors:
             self._show_failure(result, "failed", found)
 
     def v2_runner_on_unreachable(self, result: Any) -> None:
         super().v2_runner_on_unreachable(result)
-        if not result.task.ignore_unreachable:
-            self._show_failure(result, "unreachable", result.result)
+        task, found = _parts(result)
+        if not task.ignore_unreachable:
+            self._show_failure(result, "unreachable", found)
 
     def _handle_exception(self, result: dict[str, Any], use_stderr: bool = False) -> None:
         """Write the exception only to the log; `_show_failure` shows its message."""
@@ -97,7 +121,8 @@ class CallbackModule(Default):  # type: ignore[misc]  # Ansible has no types
             self._display.display(str(exception))
 
     def _show_failure(self, result: Any, how: str, found: dict[str, Any]) -> None:
-        self._show(f"{self.host_label(result)}: {how} at “{result.task.get_name().strip()}”", constants.COLOR_ERROR)
+        name = _parts(result)[0].get_name(include_role_fqcn=False).rpartition(" : ")[2].strip()
+        self._show(f"{self.host_label(result)}: {how} at “{name}”", constants.COLOR_ERROR)
         items = [item for item in found.get("results", ()) if item.get("failed")] or [found]
         for item in items:
             for member in ("msg", "stderr", "stdout"):
@@ -109,13 +134,12 @@ class CallbackModule(Default):  # type: ignore[misc]  # Ansible has no types
         if isinstance(message, list) and all(isinstance(line, str) for line in message):
             text = "\n".join(message)
         for line in text.rstrip("\n").split("\n"):
-            self._show(f"        {line}", color)
+            self._show(f"            {line}", color)
 
     def v2_playbook_on_stats(self, stats: Any) -> None:
         super().v2_playbook_on_stats(stats)
-        minutes, seconds = divmod(int(time.monotonic() - self._began), 60)
         hosts = sorted(stats.processed)
         changed = [host for host in hosts if stats.summarize(host)["changed"]]
         wrong = [host for host in hosts if stats.summarize(host)["failures"] or stats.summarize(host)["unreachable"]]
         end = f"failed on {', '.join(wrong)}" if wrong else f"done; changed: {', '.join(changed) or 'nothing'}"
-        self._show(f"{minutes:3}:{seconds:02}  {end}", constants.COLOR_ERROR if wrong else constants.COLOR_OK)
+        self._show_step(end, constants.COLOR_ERROR if wrong else constants.COLOR_OK)

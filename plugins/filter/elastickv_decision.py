@@ -27,9 +27,20 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import names
+
 FRESH, RUNNING, STOPPED, PARTIAL, INTERRUPTED, CONFLICT, UNKNOWN = (
     "FRESH", "RUNNING", "STOPPED", "PARTIAL", "INTERRUPTED", "CONFLICT", "UNKNOWN",
 )  # fmt: skip
+MEANINGS = {
+    FRESH: "there is no cluster yet",
+    INTERRUPTED: "a first deployment did not finish",
+    RUNNING: "the cluster is running",
+    STOPPED: "the whole cluster is stopped",
+    PARTIAL: "a part of the cluster is running",
+    CONFLICT: "the hosts contradict each other",
+    UNKNOWN: "not enough is known about the hosts",
+}
 
 Evidence = Mapping[str, Any]
 """The state of one node: host, id, address, reachable; data {state, node_id, cluster_id, format_0}; marker
@@ -65,8 +76,8 @@ def _decide(evidence: Sequence[Evidence], scale: bool, replace: str | Sequence[s
     if old := [node["host"] for node in running if node["data"].get("format_0")]:
         refusal = (
             f"{', '.join(old)}: run a release with data of format 0, which cannot be in one cluster with newer "
-            "releases. The whole cluster has to stop once: ansible-playbook playbooks/stop.yml. Then site.yml migrates "
-            "the data and starts it (docs/upgrades.md)"
+            "releases. The whole cluster has to stop once. Then this playbook migrates the data and starts it "
+            "(docs/upgrades.md). To stop it: ansible-playbook elastickv.cluster.stop"
         )
         return _decision(PARTIAL if missing else RUNNING, cluster_id, refusals=[refusal])
 
@@ -103,12 +114,12 @@ def _decide(evidence: Sequence[Evidence], scale: bool, replace: str | Sequence[s
         refusal = (
             f"{', '.join(lost_hosts)}: have lost their data. These are so many that the cluster cannot continue by "
             "itself. If their disks are only not mounted, mount them. If the data is lost for ever, see what the "
-            "others have, and how to continue: ansible-playbook playbooks/recover.yml"
+            "others have, and how to continue: ansible-playbook elastickv.cluster.recover"
         )
         return _decision(PARTIAL if running else STOPPED, cluster_id, refusals=[refusal])
     refusals = [
         f"{host}: has lost the data of cluster {cluster_id} and must not vote before it is replaced: "
-        f"ansible-playbook playbooks/scale.yml -e elastickv_replace={','.join(lost_hosts)}"
+        f"ansible-playbook elastickv.cluster.scale -e elastickv_replace={','.join(lost_hosts)}"
         for host in lost_hosts
         if host not in replaced
     ]
@@ -124,21 +135,23 @@ def _decide(evidence: Sequence[Evidence], scale: bool, replace: str | Sequence[s
     ]
     if not scale:
         refusals += [
-            f"{node['host']}: is not a member of cluster {cluster_id} yet; add it: ansible-playbook playbooks/scale.yml"
+            f"{node['host']}: is not a member of cluster {cluster_id} yet; add it: "
+            "ansible-playbook elastickv.cluster.scale"
             for node in new
         ]
         refusals += [
-            f"{node['host']}: is not a voter of cluster {cluster_id} any more; add it again: ansible-playbook "
-            "playbooks/scale.yml, or remove it from the inventory"
+            f"{node['host']}: is not a voter of cluster {cluster_id} any more; remove it from the inventory, or "
+            "add it again: ansible-playbook elastickv.cluster.scale"
             for node in removed
         ]
     refusals += [
         f"{node_id}: is a member of cluster {cluster_id} at {member['address']}, but not in the inventory; add its "
-        f"host there, or remove it from the cluster: ansible-playbook playbooks/scale.yml -e elastickv_remove={node_id}"
+        "host there, or remove it from the cluster: "
+        f"ansible-playbook elastickv.cluster.scale -e elastickv_remove={node_id}"
         for node_id, member in members.items()
         if node_id not in {node["id"] for node in evidence}
     ]
-    joining = [node["host"] for node in (*new, *removed)]
+    joining = [node["host"] for node in (*new, *removed) if node["reachable"]]
     replacing = [node["host"] for node in lost if node["host"] in replaced]
     start = [host for host in start if host not in (*joining, *replacing)]
     warnings = [f"{node['host']}: cannot be reached and is not changed" for node in unreachable]
@@ -149,7 +162,7 @@ def _decide(evidence: Sequence[Evidence], scale: bool, replace: str | Sequence[s
         ]
         refusals += [
             f"{host}: cannot be added while the whole cluster is stopped; start the others first: "
-            "ansible-playbook playbooks/start.yml"
+            "ansible-playbook elastickv.cluster.start"
             for host in (*joining, *replacing)
         ]
         return _decision(STOPPED, cluster_id, start=start, refusals=refusals)
@@ -257,32 +270,34 @@ def _conflicts(seen: Sequence[Evidence], ids: Mapping[str, Sequence[str]]) -> li
     return texts
 
 
-def names(text: str | Sequence[str]) -> list[str]:
-    """Return the names in a list, or in a text with commas, as `-e name=n1,n2` passes them."""
-    words = text.split(",") if isinstance(text, str) else text
-    return [str(word).strip() for word in words if str(word).strip()]
+def decide_for(
+    nodes: Sequence[Mapping[str, Any]], facts: Mapping[str, Any], status: Mapping[str, Any], scale: bool, replace: Any
+) -> dict[str, Any]:
+    """Decide with the results of elastickv_host (`facts`, by host) and of elastickv_info, and add `lines` to show.
 
-
-def evidence_of(
-    hosts: Sequence[str], hostvars: Mapping[str, Any], reports: Sequence[Mapping[str, Any]], visited: Sequence[str]
-) -> list[Any]:
-    """Combine the state of the hosts, which their tasks have stored in `_elastickv_evidence`, with the nodes' reports.
-
-    A host that --limit excludes is treated like one that cannot be reached.
+    A host without facts, which --limit excludes, is treated like one that cannot be reached.
     """
-    by_id = {report["id"]: dict(report) for report in reports}
-    joined = []
-    for host in hosts:
-        if host in visited:
-            node = dict(hostvars[host]["_elastickv_evidence"])
-        else:
-            node = {"host": host, "id": str(hostvars[host].get("elastickv_id") or host), "reachable": False,
-                    "data": {"state": "unknown"}, "marker": {}, "container": {"state": "unknown"}}  # fmt: skip
-        node["live"] = by_id.get(node["id"], {"reachable": False})
-        joined.append(node)
-    return joined
+    live = {report["id"]: report for report in status["nodes"]}
+    evidence = []
+    for node in nodes:
+        seen = facts.get(node["host"], {})
+        container = seen.get("container")
+        evidence.append(
+            {
+                **node,
+                "reachable": seen.get("reachable", False),
+                "data": seen.get("data", {"state": "unknown"}),
+                "marker": seen.get("marker", {}),
+                "container": {"state": "absent" if not container else "running" if container["running"] else "stopped"},
+                "live": live.get(node["id"], {"reachable": False}),
+            }
+        )
+    decision = decide(evidence, scale=scale, replace=replace)
+    cluster = f" ({decision['cluster_id']})" if decision["cluster_id"] else ""
+    verdict = f"{decision['verdict']}: {MEANINGS[decision['verdict']]}{cluster}"
+    return decision | {"lines": [verdict, *decision["warnings"]]}
 
 
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
-        return {"elastickv_decide": decide, "elastickv_evidence": evidence_of, "elastickv_names": names}
+        return {"elastickv_decide": decide, "elastickv_decide_for": decide_for}

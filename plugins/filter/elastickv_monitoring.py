@@ -13,7 +13,7 @@ def _address(own: Mapping[str, Any]) -> str:
 
 
 def _uses_tls(own: Mapping[str, Any]) -> bool:
-    return str(own.get("elastickv_tls", False)).lower() in ("true", "yes", "1")
+    return str(own.get("elastickv_tls", False)).lower() in ("true", "yes", "on", "1")
 
 
 def targets(hosts: Sequence[str], hostvars: Mapping[str, Any], cluster: str) -> list[dict[str, Any]]:

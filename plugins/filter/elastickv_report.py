@@ -22,13 +22,46 @@ def status_lines(
     ]
 
 
+def container_states(nodes: Sequence[Mapping[str, Any]], facts: Mapping[str, Any]) -> dict[str, str]:
+    """Return the state of each container by node ID, from the results of `elastickv_host` by host."""
+
+    def state(seen: Mapping[str, Any]) -> str:
+        if not seen["reachable"]:
+            return "the host cannot be reached"
+        if not (container := seen["container"]):
+            return "there is no container"
+        return f"{container['status']} ({container['health']})" if container["health"] else str(container["status"])
+
+    return {node["id"]: state(facts[node["host"]]) for node in nodes if node["host"] in facts}
+
+
 def _on_disk(hosts: Sequence[Mapping[str, Any]]) -> str:
     """Return the cluster ID from the data directories and markers."""
     places = [host.get(place, {}) for host in hosts for place in ("marker", "data")]
     ids = sorted({place["cluster_id"] for place in places if place.get("cluster_id")})
     if ids:
         return " and ".join(ids)
-    return "unknown: a host cannot be reached" if any(host.get("unreachable") for host in hosts) else "not created"
+    silent = any(host.get("unreachable") or not host.get("reachable", True) for host in hosts)
+    return "unknown: a host cannot be reached" if silent else "not created"
+
+
+def verify_problem(answers: Sequence[Mapping[str, Any]], nodes: Sequence[Mapping[str, Any]], hosts: Sequence[str]) -> str:
+    """Say what is wrong with the results of `elastickv_verify` on these hosts; empty when nothing is."""
+    if len(answers) != len(hosts):
+        return f"Only {len(answers)} of {len(hosts)} nodes were verified"
+    wanted = {node["id"]: node["raft"] for node in nodes if node["host"] in hosts}
+    # Hosts that --limit excludes may be members or not.
+    excluded = {node["id"] for node in nodes} - set(wanted)
+    for answer in answers:
+        if {voter: address for voter, address in answer["voters"].items() if voter not in excluded} != wanted:
+            return (
+                f"The voters are {dict(answer['voters'])}, but the inventory contains {wanted}; "
+                "add the missing nodes: ansible-playbook elastickv.cluster.scale"
+            )
+    leaders = {host: answer["leader"] or "no leader" for host, answer in zip(hosts, answers, strict=True)}
+    if len(set(leaders.values())) > 1 or answers[0]["leader"] not in [node["raft"] for node in nodes]:
+        return f"The nodes have different leaders: {leaders}; see why: ansible-playbook elastickv.cluster.status"
+    return ""
 
 
 def valid_credentials(keys: Sequence[str], has_password: bool, previous: int, excluded: Sequence[str]) -> list[str]:
@@ -96,9 +129,9 @@ def survivors(hosts: Sequence[str], hostvars: Mapping[str, Any], inspected: str,
             "want to continue with --limit, and run the command again"
         )
     elif not best:
-        refusal = "No host has usable data; restore a backup with playbooks/restore.yml"
+        refusal = "No host has usable data; restore a backup (docs/backups.md)"
     elif len(usable) > len(usable[best]["members"]) // 2 > 0:
-        refusal = "A majority of the nodes has its data, so nothing is lost: start them with playbooks/start.yml"
+        refusal = "A majority has its data, so nothing is lost. Start the nodes: ansible-playbook elastickv.cluster.start"
     if refusal:
         best = ""
     chosen = usable.get(best, {"cluster_id": "", "last_index": 0})
@@ -114,7 +147,9 @@ def survivors(hosts: Sequence[str], hostvars: Mapping[str, Any], inspected: str,
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {
+            "elastickv_container_states": container_states,
             "elastickv_status_lines": status_lines,
+            "elastickv_verify_problem": verify_problem,
             "elastickv_survivors": survivors,
             "elastickv_valid_credentials": valid_credentials,
         }

@@ -31,9 +31,14 @@ def query(module: AnsibleModule, words: list[str], secret: str = "") -> dict[str
     return result
 
 
+def output_of(module: AnsibleModule, words: list[str], secret: str = "") -> tuple[int, str, str]:
+    code, output, error = module.run_command([*program(module), *words], data=secret or None)
+    return code, output, error
+
+
 def run(module: AnsibleModule, words: list[str], secret: str = "") -> tuple[int, dict[str, Any], str]:
     """Run a subcommand, and return its exit code, its result and its error."""
-    code, output, error = module.run_command([*program(module), *words, "--json"], data=secret or None)
+    code, output, error = output_of(module, [*words, "--json"], secret)
     try:
         return code, json.loads(output), ""
     except ValueError:

@@ -27,7 +27,7 @@ short_description: Check which passwords and access keys an Elastickv node accep
 description:
   - Logs in to the Redis API with each password, and signs a DynamoDB request with each access key.
   - Fails if the node refuses one that should be valid, or accepts one that should not be valid any more.
-  - It changes nothing, and does the same in check mode.
+  - Without O(reload) it changes nothing, and does the same in check mode.
 options:
   host:
     description: Address of the node.
@@ -59,6 +59,9 @@ options:
     description: Secret access keys that must not be valid, by access key ID.
     type: dict
     default: {}
+  reload:
+    description: Container whose node first reads its secrets again.
+    type: str
   wait:
     description: How many seconds to wait until everything is as expected.
     type: float
@@ -154,11 +157,15 @@ def main() -> None:
             "access_keys": {"type": "dict", "default": {}, "no_log": True},
             "former_access_keys": {"type": "dict", "default": {}, "no_log": True},
             "wait": {"type": "float", "default": 0},
+            "reload": {"type": "str"},
             **TLS_OPTIONS,
         },
         supports_check_mode=True,
     )
     p = module.params
+    if p["reload"] and not module.check_mode:
+        # After `docker kill`, even with this signal, Docker would not start the container again after a reboot.
+        module.run_command(["docker", "exec", p["reload"], "sh", "-c", "kill -HUP 1"], check_rc=True)
     deadline = time.monotonic() + p["wait"]
     while True:
         try:

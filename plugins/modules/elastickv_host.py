@@ -10,6 +10,7 @@ import errno
 import importlib.util
 import json
 import os
+import re
 import resource
 import shutil
 import socket
@@ -17,6 +18,8 @@ import tempfile
 import time
 
 from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_docker as docker
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_paths import read
 
 DOCUMENTATION = r"""
 module: elastickv_host
@@ -50,6 +53,11 @@ options:
     description: Measure how long a small synchronous write takes.
     type: bool
     default: false
+  container: {description: Name of the node's container., type: str}
+  image: {description: Name of the node's image., type: str}
+  names: {description: Addresses of the nodes. The module resolves those that are names., type: list, elements: str}
+  files: {description: "Paths of small files to read, by any name.", type: dict, default: {}}
+  optional: {description: "If the host cannot be reached, only set RV(reachable) and RV(why).", type: bool}
 author: The Elastickv authors
 """
 
@@ -65,7 +73,22 @@ EXAMPLES = r"""
 
 RETURN = r"""
 now: {description: "The host's clock at the beginning, in seconds since 1970.", type: float, returned: always}
-finished: {description: The host's clock at the end., type: float, returned: always}
+ended: {description: The host's clock at the end., type: float, returned: always}
+finished: {description: The old name of RV(ended)., type: float, returned: "before ansible-core 2.21, which reserves it"}
+controller_clock: {description: The controller's clock before and after the module., type: list, returned: success}
+reachable: {description: Whether the host has answered., type: bool, returned: always}
+why: {description: Why the host cannot be reached., type: str, returned: with O(optional)}
+container: {description: "running, status, health, arguments, volumes, image; or empty.", type: dict, returned: always}
+archiver: {description: Whether there is a container that archives the node's cluster., type: bool, returned: always}
+image: {description: "id, content, architecture and digests; or empty.", type: dict, returned: always}
+resolved: {description: "The addresses of each name, the preferred one first.", type: dict, returned: always}
+files: {description: "The text of each file, or null.", type: dict, returned: always}
+architecture: {description: "The processor, as Docker calls it.", type: str, returned: always}
+debian: {description: "The release of Debian, such as 13; 0 on other systems.", type: int, returned: always}
+apparmor: {description: Whether the kernel uses AppArmor., type: bool, returned: always}
+programs: {description: "Whether docker, nft, restic and apparmor_parser exist.", type: dict, returned: always}
+docker_enabled: {description: Whether systemd starts the engine after a reboot., type: bool, returned: always}
+docker_outdated: {description: Whether daemon.json is newer than the engine's process., type: bool, returned: always}
 data:
   description:
     - State of the data directory (absent, empty, fresh, member, foreign).
@@ -74,7 +97,7 @@ data:
   type: dict
   returned: always
 marker: {description: Content of the marker; empty when there is none., type: dict, returned: always}
-ports: {description: "By name: free, own, taken (and by which program) or not_local.", type: dict, returned: always}
+ports: {description: "By name: free, own, taken (and by whom), not_local or unresolved.", type: dict, returned: always}
 peers: {description: "By node ID: open, refused, or why it could not be reached.", type: dict, returned: always}
 disk: {description: "free_bytes, and fsync_ms when it was measured.", type: dict, returned: always}
 memory_bytes: {description: Memory of the host., type: int, returned: always}
@@ -87,8 +110,7 @@ docker_usable: {description: Whether Ansible's Docker modules can be used., type
 nofile: {description: Limit for the open files of a process., type: int, returned: always}
 """
 
-# Ansible's Docker modules use the same variable.
-DOCKER_SOCKET = os.environ.get("DOCKER_HOST", "").removeprefix("unix://") or "/var/run/docker.sock"
+ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
 
 
 def data_state(path: str) -> dict[str, object]:
@@ -98,7 +120,8 @@ def data_state(path: str) -> dict[str, object]:
     if not os.path.isdir(path):
         return {"state": "foreign", "why": "it is not a directory"}
     # The role elastickv_members moves the data of former nodes to aside-<time>.
-    names = sorted(n for n in os.listdir(path) if n not in ("lost+found", "LOCK") and not n.startswith("aside-"))
+    ignored = ("lost+found", "LOCK", "playbooks.json")
+    names = sorted(name for name in os.listdir(path) if name not in ignored and not name.startswith("aside-"))
     if not names:
         return {"state": "empty"}
     if "identity.json" not in names:
@@ -200,6 +223,8 @@ def port_state(endpoint: str, node_id: str) -> dict[str, str]:
             probe.bind((address, port))
             probe.listen(1)
             return {"state": "free"}
+        except socket.gaierror:
+            return {"state": "unresolved"}
         except OSError as error:
             if error.errno == errno.EADDRNOTAVAIL:
                 return {"state": "not_local"}
@@ -217,6 +242,8 @@ def peer_state(endpoint: str) -> str:
             return "open"
     except ConnectionRefusedError:
         return "refused"  # the host can be reached, but the node does not run yet
+    except socket.gaierror:
+        return "unresolved"
     except TimeoutError:
         return "no answer within 2 s"
     except OSError as error:
@@ -249,14 +276,43 @@ def disk_state(path: str, measure: bool) -> dict[str, object]:
     return state
 
 
-def answers(path: str) -> bool:
-    with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as probe:
-        probe.settimeout(2)
-        try:
-            probe.connect(path)
-        except OSError:
-            return False
-        return True
+def resolve(name: str) -> list[str]:
+    try:
+        return list(dict.fromkeys(str(found[4][0]) for found in socket.getaddrinfo(name, None)))
+    except (OSError, UnicodeError):
+        return []
+
+
+def installed(program: str) -> bool:
+    return shutil.which(program, path=f"{os.environ.get('PATH', os.defpath)}:/sbin:/usr/sbin:/usr/local/bin") is not None
+
+
+def debian_release() -> int:
+    release = read("/etc/os-release") or ""
+    if not re.search(r"(?m)^ID=debian$", release):
+        return 0
+    found = re.search(r'(?m)^VERSION_ID="?(\d+)', release)
+    return int(found[1]) if found else 99  # testing and unstable have no number
+
+
+def engine_state(container: str | None, image: str | None) -> dict[str, object]:
+    answering, modules = docker.get("/_ping") is not None, importlib.util.find_spec("requests") is not None
+    systemd = os.path.isdir("/run/systemd/system")
+    options, started = (
+        os.path.getmtime(path) if os.path.exists(path) else 0 for path in ("/etc/docker/daemon.json", "/run/docker.pid")
+    )
+    return {
+        "systemd": systemd,
+        "docker_socket": answering,
+        "docker_installed": installed("dockerd"),
+        "docker_modules": modules,
+        "docker_usable": answering and modules,
+        "docker_enabled": os.path.lexists("/etc/systemd/system/multi-user.target.wants/docker.service"),
+        "docker_outdated": systemd and answering and 0 < started < options,
+        "container": docker.container(container) if container else {},
+        "archiver": bool(container and docker.container(f"{container}-archive")),
+        "image": docker.image(image) if image else {},
+    }
 
 
 def main() -> None:
@@ -268,30 +324,41 @@ def main() -> None:
             "data_path": {"type": "path", "required": True},
             "marker": {"type": "path", "required": True},
             "measure_disk": {"type": "bool", "default": False},
+            "container": {"type": "str"},
+            "image": {"type": "str"},
+            "names": {"type": "list", "elements": "str"},
+            "files": {"type": "dict", "default": {}},
+            "optional": {"type": "bool"},
         },
         supports_check_mode=True,
     )
     now = time.time()
     p = module.params
-    answering, modules = answers(DOCKER_SOCKET), importlib.util.find_spec("requests") is not None
-    module.exit_json(
-        changed=False,
-        now=now,
+    try:
+        engine = engine_state(p["container"], p["image"])
+    except OSError as error:
+        module.fail_json(msg=f"The state of the Docker engine cannot be read: {error}")
+    result = dict(
+        engine,
         data=data_state(p["data_path"]),
         marker=read_marker(p["marker"]),
         ports={name: port_state(endpoint, p["id"]) for name, endpoint in p["endpoints"].items()},
         peers={name: peer_state(endpoint) for name, endpoint in p["peers"].items()},
         disk=disk_state(p["data_path"], p["measure_disk"]),
         memory_bytes=os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES"),
-        systemd=os.path.isdir("/run/systemd/system"),
-        docker_socket=answering,
-        docker_installed=shutil.which("dockerd", path=f"{os.defpath}:/sbin:/usr/sbin:/usr/local/bin") is not None,
-        docker_modules=modules,
+        resolved={name: resolve(name) for name in p["names"] or () if not re.fullmatch(r"[0-9.]+|.*:.*", name)},
+        files={name: read(path) if os.access(path, os.R_OK) else None for name, path in p["files"].items()},
+        architecture=ARCHITECTURES.get(os.uname().machine, os.uname().machine),
+        debian=debian_release(),
+        apparmor=os.path.isdir("/sys/kernel/security/apparmor"),
+        programs={name: installed(name) for name in ("docker", "nft", "restic", "apparmor_parser")},
         certificate_modules=importlib.util.find_spec("cryptography") is not None,
-        docker_usable=answering and modules,
         nofile=resource.getrlimit(resource.RLIMIT_NOFILE)[1],
-        finished=time.time(),
+        ended=time.time(),
     )
+    if tuple(map(int, re.findall(r"\d+", module.ansible_version)[:2])) < (2, 21):
+        result["finished"] = result["ended"]
+    module.exit_json(changed=False, now=now, **result)
 
 
 if __name__ == "__main__":

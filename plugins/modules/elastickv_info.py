@@ -9,7 +9,12 @@ import time
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_program import run
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_docker as docker
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_program import (
+    output_of,
+    program,
+    run,
+)
 
 DOCUMENTATION = r"""
 module: elastickv_info
@@ -39,6 +44,18 @@ options:
     type: list
     elements: str
     default: []
+  container:
+    description:
+      - Instead of O(program), the container of a node. If it does not run, or the host cannot be reached, the module
+        only sets RV(ask_another) and RV(why).
+    type: str
+  id:
+    description: ID of the node in O(container). If it has a problem, the module sets RV(ask_another).
+    type: str
+  table:
+    description: Also return the status as text for people.
+    type: bool
+    default: false
   tolerate_silent:
     description: How many nodes may not answer during O(wait). This option is old; name the nodes in O(absent).
     type: int
@@ -81,6 +98,10 @@ answering: {description: IDs of the nodes that answered., type: list, elements: 
 intact: {description: IDs of the nodes that have their data and keep up., type: list, elements: str, returned: always}
 silent: {description: IDs of the nodes that did not answer., type: list, elements: str, returned: always}
 problems: {description: Why the cluster is not healthy., type: list, elements: str, returned: always}
+program: {description: The command that runs elastickv on this host., type: list, elements: str, returned: always}
+lines: {description: The status as text., type: list, elements: str, returned: with O(table)}
+ask_another: {description: Whether another node should be asked., type: bool, returned: with O(container)}
+why: {description: "Why the node cannot be asked, with the end of its log.", type: str, returned: with O(container)}
 nodes:
   description: Status of each node (id, address, reachable, state, leader_id, term, applied_index, lag, problem, ...).
   type: list
@@ -123,11 +144,26 @@ def ask_format_0(module: AnsibleModule, nodes: dict[str, str]) -> dict[str, Any]
     }
 
 
+def status_of(nodes: dict[str, str]) -> list[str]:
+    return ["status", "--nodes=" + ",".join(f"{node_id}={address}" for node_id, address in nodes.items())]
+
+
+def end_unless_running(module: AnsibleModule, container: str, error: str = "") -> None:
+    """`error` is that of a program that has just failed in the container, which may have restarted meanwhile."""
+    state = docker.container(container)
+    if state.get("running") and not error:
+        return
+    why = "there is no container"
+    if state:
+        _, output, log = module.run_command(["docker", "logs", "--tail", "3", container])
+        why = f"{error or 'the container is ' + state['status']}; the end of its log: {(output + log).strip()}"
+    module.exit_json(changed=False, ask_another=True, why=why)
+
+
 def ask(module: AnsibleModule, absent: list[str], wait: float) -> tuple[int, dict[str, Any], str]:
     p = module.params | {"wait": wait}
     words = [
-        "status",
-        "--nodes=" + ",".join(f"{node_id}={address}" for node_id, address in p["nodes"].items()),
+        *status_of(p["nodes"]),
         "--absent=" + ",".join(absent),
         *(f"--{name}={p[name]:f}s" for name in ("timeout", "wait", "stable")),
     ]
@@ -164,10 +200,17 @@ def main() -> None:
             "stable": {"type": "float", "default": 2},
             "absent": {"type": "list", "elements": "str", "default": []},
             "tolerate_silent": {"type": "int", "default": 0},
+            "container": {"type": "str"},
+            "id": {"type": "str"},
+            "table": {"type": "bool", "default": False},
         },
+        mutually_exclusive=[("program", "container")],
         supports_check_mode=True,
     )
     p = module.params
+    if p["container"]:
+        end_unless_running(module, p["container"])
+        p["program"] = ["docker", "exec", p["container"], "/app"]
     if p["tolerate_silent"]:
         module.warn("tolerate_silent is an old name; name the nodes in the option absent")
     if p["tolerate_silent"] and p["wait"] > 0:
@@ -177,11 +220,18 @@ def main() -> None:
     if code == USAGE_ERROR and "--nodes" in error and not p["wait"]:
         result = ask_format_0(module, p["nodes"])
     if not result:
+        if p["container"] and code != USAGE_ERROR:
+            end_unless_running(module, p["container"], error)
         module.fail_json(msg=error, rc=code)
     if result["problems"] and p["wait"] > 0:
         text = f"The cluster is not healthy after {p['wait']:g} s: {'; '.join(result['problems'])}"
         module.fail_json(msg=text, **result)
-    module.exit_json(changed=False, **result)
+    if p["container"] and not p["wait"]:
+        # A node that has lost its data, or was removed, may not be allowed to change the cluster.
+        result["ask_another"] = any(node["id"] == p["id"] and node.get("problem") for node in result["nodes"])
+    if p["table"]:
+        result["lines"] = output_of(module, status_of(p["nodes"]))[1].splitlines() or [result["message"]]
+    module.exit_json(changed=False, program=program(module), **result)
 
 
 if __name__ == "__main__":

@@ -6,7 +6,9 @@
 from __future__ import annotations
 
 import contextlib
+import hashlib
 import os
+import resource
 import signal
 import subprocess
 import time
@@ -19,6 +21,7 @@ module: elastickv_process
 short_description: Start or stop a node that is a process instead of a container
 description:
   - The process continues to run after the playbook. Nothing restarts it when it ends.
+  - A process whose flags, environment or limit differ is restarted. The bootstrap flags make no difference.
   - The module recognizes the process by the data directory on its command line.
 options:
   state:
@@ -37,6 +40,9 @@ options:
   log:
     description: File for the output of the process. Required to start it.
     type: path
+  environment: {description: Additional environment variables., type: dict, default: {}}
+  nofile: {description: Limit for open files. V(0) keeps the present one., type: int, default: 0}
+  restart: {description: "Restart the process in any case, for example for new secrets.", type: bool, default: false}
 author: The Elastickv authors
 """
 
@@ -58,6 +64,8 @@ pid: {description: ID of the process that runs or was stopped; 0 when there was 
 """
 
 STOP_SECONDS = 30
+SETTINGS = "ANSIBLE_ELASTICKV_SETTINGS"
+"""Environment variable of the process with a hash of its settings."""
 
 
 def running(data_path: str) -> int:
@@ -69,11 +77,24 @@ def running(data_path: str) -> int:
     return 0
 
 
-def start(command: list[str], data_path: str, log: str) -> int:
+def settings_of(command: list[str], environment: dict[str, str], nofile: int) -> str:
+    lasting = command[: command.index("--raftBootstrapMembers")] if "--raftBootstrapMembers" in command else command
+    return hashlib.sha256(repr((lasting, sorted(environment.items()), nofile)).encode()).hexdigest()
+
+
+def has_settings(pid: int, settings: str) -> bool:
+    with open(f"/proc/{pid}/environ", "rb") as file:
+        return f"{SETTINGS}={settings}".encode() in file.read().split(b"\0")
+
+
+def start(command: list[str], data_path: str, log: str, environment: dict[str, str], nofile: int) -> int:
     os.makedirs(data_path, exist_ok=True)
+    if nofile:
+        resource.setrlimit(resource.RLIMIT_NOFILE, (nofile, nofile))
+    environment = {**os.environ, **environment, SETTINGS: settings_of(command, environment, nofile)}
     with open(log, "ab") as output:
         process = subprocess.Popen(
-            command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True
+            command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True, env=environment
         )
     return process.pid
 
@@ -96,6 +117,9 @@ def main() -> None:
             "data_path": {"type": "path", "required": True},
             "command": {"type": "list", "elements": "str"},
             "log": {"type": "path"},
+            "environment": {"type": "dict", "default": {}},
+            "nofile": {"type": "int", "default": 0},
+            "restart": {"type": "bool", "default": False},
         },
         required_if=[("state", "started", ("command", "log"))],
         supports_check_mode=True,
@@ -103,11 +127,13 @@ def main() -> None:
     p = module.params
     pid = running(p["data_path"])
     changed = bool(pid) != (p["state"] == "started")
+    if pid and not changed:
+        changed = p["restart"] or not has_settings(pid, settings_of(p["command"], p["environment"], p["nofile"]))
     if changed and not module.check_mode:
         if pid:
             stop(pid, p["data_path"])
-        else:
-            pid = start(p["command"], p["data_path"], p["log"])
+        if p["state"] == "started":
+            pid = start(p["command"], p["data_path"], p["log"], p["environment"], p["nofile"])
     module.exit_json(changed=changed, pid=pid)
 
 

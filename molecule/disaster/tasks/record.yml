@@ -6,6 +6,7 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: gate
+  run_once: true
 
 - name: Check the data
   ansible.builtin.include_tasks: ../../shared/tasks/check_data.yml
@@ -25,7 +26,7 @@
     argv: [docker, exec, "{{ elastickv_container_name }}-archive", /app, restore, /archive, --list, --json]
   register: molecule_listed
   until: >-
-    molecule_ranges_now.ranges | default([]) | selectattr('cluster_id', 'equalto', __elastickv_gate.cluster_id)
+    molecule_ranges_now.ranges | default([]) | selectattr('cluster_id', 'equalto', _elastickv_status.cluster_id)
     | selectattr('last_ms', 'gt', molecule_written_at | float * 1000) | length > 0
   retries: 30
   delay: 2

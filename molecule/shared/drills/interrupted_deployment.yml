@@ -1,5 +1,5 @@
 ---
-# The first deployment starts only the nodes of molecule_started_phases and then fails, because the cluster does not become
+# The first deployment starts only the nodes in molecule_started and then fails, because the cluster does not become
 # healthy. The next run (converge) must complete the deployment.
 - name: Interrupt the first deployment
   hosts: elastickv
@@ -11,7 +11,7 @@
     - name: Run site.yml so that it only starts some nodes
       ansible.builtin.command:
         argv: >-
-          {{ molecule_run + ['-e', {'_elastickv_node_phases': molecule_started_phases, 'elastickv_gate_seconds': 6} | to_json,
+          {{ molecule_run + ['-e', {'_elastickv_node_starting': molecule_started, 'elastickv_gate_seconds': 6} | to_json,
           molecule_project ~ '/site.yml'] }}
       register: molecule_interrupted
       changed_when: true
@@ -34,7 +34,7 @@
           - _elastickv_decision.proceed
           - _elastickv_decision.refusals == []
           # When a quorum has run, the cluster exists and must not be bootstrapped again.
-          - _elastickv_decision.bootstrap == (molecule_started_phases | flatten | length < _elastickv_quorum | int)
+          - _elastickv_decision.bootstrap == (molecule_started | length < _elastickv_quorum | int)
         fail_msg: "{{ _elastickv_decision | to_json }}"
         quiet: true
       run_once: true
@@ -42,7 +42,7 @@
     - name: Write the result
       ansible.builtin.copy:
         content: >-
-          {{ {'drill': 'interrupted-deployment', 'fault': 'only ' ~ molecule_started_phases | flatten | join(', ') ~ ' started',
+          {{ {'drill': 'interrupted-deployment', 'fault': 'only ' ~ molecule_started | join(', ') ~ ' started',
           'verdict': _elastickv_decision.verdict, 'cluster_id': _elastickv_decision.cluster_id} | to_nice_json(indent=2) }}
         dest: "{{ molecule_build }}/results/interrupted-deployment.json"
         mode: "0644"

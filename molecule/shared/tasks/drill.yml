@@ -10,10 +10,11 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: gate
+  run_once: true
 
 - name: Store the status before the drill
   ansible.builtin.set_fact:
-    molecule_before: "{{ __elastickv_gate }}"
+    molecule_before: "{{ _elastickv_status }}"
   run_once: true
 
 - name: Store the hosts that the fault affects

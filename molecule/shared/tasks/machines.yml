@@ -4,8 +4,8 @@
 - name: Build the images if their inputs have changed
   ansible.builtin.command:
     argv: >-
-      {{ [ansible_playbook_python, molecule_project ~ '/molecule/node/make.py', '--archive'] + (['--upgrades'] if molecule_scenario == 'day2' else []) }}
-  register: molecule_images
+      {{ [ansible_playbook_python, molecule_project ~ '/molecule/node/make.py'] + (['--upgrades'] if molecule_scenario == 'day2' else [])
+      + groups['all'] | map('extract', hostvars, 'molecule_debian') | unique | list }}
   changed_when: true
 
 # The machines run without --privileged. systemd, Docker and nft need SYS_ADMIN and NET_ADMIN. Docker's health checks need
@@ -15,14 +15,16 @@
   community.docker.docker_container:
     name: "{{ molecule_prefix }}-{{ item }}"
     hostname: "{{ item }}"
-    image: "{{ (molecule_images.stdout | from_json).machine }}"
+    image: "molecule-node:{{ hostvars[item].molecule_debian }}"
     pull: never
     capabilities: [SYS_ADMIN, NET_ADMIN, SYS_PTRACE]
     security_opts: [seccomp=unconfined, apparmor=unconfined]
     cgroupns_mode: private
     tmpfs: [/run, /run/lock, /tmp]
     # In these scenarios, the data directory is a mount point, as with a disk of its own.
-    mounts: "{{ [{'type': 'volume', 'target': '/var/lib/elastickv'}] if molecule_scenario in ['day2', 'disaster'] else [] }}"
+    mounts: >-
+      {{ [{'type': 'volume', 'target': '/var/lib/containerd'}]
+      + ([{'type': 'volume', 'target': '/var/lib/elastickv'}] if molecule_scenario in ['day2', 'disaster'] else []) }}
     volumes:
       # A volume, because overlay2 does not work on the overlay file system of a container.
       - "{{ molecule_prefix }}-{{ item }}:/var/lib/docker"

@@ -33,3 +33,19 @@ elastickv_node_log_driver: local
 elastickv_node_log_options:
   max-size: "{{ elastickv_node_log_max_size | default('10m') }}"
   max-file: "{{ elastickv_node_log_max_file | default(5) | string }}"
+
+# The inputs of the entry points. Only roles and playbooks set them.
+_elastickv_gathered: false
+_elastickv_processes: false
+_elastickv_restic_file: "{{ elastickv_config_path }}/backup.env"
+_elastickv_probe: false
+_elastickv_optional: false
+_elastickv_seen: {}
+_elastickv_avoid: []
+_elastickv_gone: []
+_elastickv_table: false
+_elastickv_absent: []
+_elastickv_wait_seconds: "{{ elastickv_gate_seconds }}"
+_elastickv_stable_seconds: "{{ elastickv_gate_stable_seconds }}"
+_elastickv_scale: false
+_elastickv_replace: "{{ elastickv_replace }}"

@@ -155,21 +155,58 @@ argument_specs:
         description: >-
           Whether playbooks measure what clients notice (docs/proof.md). It must be set on the command line:
           C(-e elastickv_proof=true).
+      _elastickv_gathered:
+        type: bool
+        description: Whether this play has run C(gather) or C(observe). Otherwise each role does this itself.
+      _elastickv_processes:
+        type: bool
+        description: Whether the nodes are processes on the controller instead of containers.
+      _elastickv_restic_file:
+        type: path
+        description: File with the settings of restic.
+  gather:
+    short_description: Gather the facts of the host
+    description: "Sets C(_elastickv_host) to the result of the module elastickv_host. A role that changes these facts gathers them again."
+    options:
+      _elastickv_probe: {type: bool, description: "Also try the ports, the other nodes and the disk."}
+      _elastickv_optional: {type: bool, description: A host that cannot be reached is no failure.}
   observe:
     short_description: Determine the state of all nodes and decide which to start
-    description: "Sets C(_elastickv_decision) to FRESH, RUNNING, STOPPED, PARTIAL, INTERRUPTED, CONFLICT or UNKNOWN."
+    description: >-
+      Does C(gather) and C(status), and sets C(_elastickv_decision) to FRESH, RUNNING, STOPPED, PARTIAL, INTERRUPTED, CONFLICT or UNKNOWN.
+    options:
+      _elastickv_scale: {type: bool, description: Whether nodes may be added.}
+      _elastickv_replace: {type: raw, description: The hosts whose nodes are still to be replaced.}
+  status:
+    short_description: Get the status of the cluster
+    description: >-
+      Sets C(_elastickv_status) to the result of the module elastickv_info, and C(_elastickv_asked) to the host that has answered and
+      to the command that runs elastickv there.
+    options:
+      _elastickv_seen: {type: dict, description: "Current facts by host, with which hosts without a running node are not asked."}
+      _elastickv_avoid: {type: list, description: IDs of nodes that are only asked if no other one runs.}
+      _elastickv_gone: {type: list, description: "IDs of nodes that are in the inventory, but were just removed."}
+      _elastickv_table: {type: bool, description: Also get the status as text.}
+  find:
+    short_description: Find a host whose node runs; the same as status
     options: {}
   gate:
     short_description: Wait until the cluster is healthy, otherwise fail
-    options: {}
-  find:
-    short_description: Find a host whose node runs
-    description: "Sets C(_elastickv_asked) to the host and to the command that runs elastickv there."
-    options: {}
-  status:
-    short_description: Get the status of the cluster
-    description: "Sets C(_elastickv_status) to the result of the module elastickv_info."
-    options: {}
+    description: It has the inputs and the results of C(status), too.
+    options:
+      _elastickv_absent: {type: list, description: "IDs of nodes that need not be healthy, besides those that --limit excludes."}
+      _elastickv_wait_seconds: {type: float, description: Replaces O(elastickv_gate_seconds).}
+      _elastickv_stable_seconds: {type: float, description: Replaces O(elastickv_gate_stable_seconds).}
   keep_quorum:
     short_description: Fail if the hosts of this play cannot be stopped without the loss of the quorum
+    description: It has the inputs and the results of C(status).
     options: {}
+  packages:
+    short_description: Install packages
+    options:
+      _elastickv_packages: {type: list, required: true, description: Their names.}
+  refuse:
+    short_description: Show a list of problems once, and fail
+    options:
+      _elastickv_problems: {type: list, required: true, description: One line for each problem.}
+      _elastickv_outcome: {type: str, required: true, description: The message of the failure.}

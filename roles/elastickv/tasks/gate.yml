@@ -2,23 +2,18 @@
 - name: Wait until the cluster is healthy
   when: not ansible_check_mode
   block:
-    - name: Find a host whose node runs
-      ansible.builtin.include_tasks: find.yml
+    - name: Wait until the cluster is healthy
+      vars:
+        __elastickv_wait: "{{ _elastickv_wait_seconds }}"
+        __elastickv_absent: "{{ _elastickv_excluded + _elastickv_absent }}"
+      ansible.builtin.import_tasks: ask.yml
 
     - name: Check that a node runs
-      ansible.builtin.assert:
-        that: _elastickv_asked | length > 0
-        quiet: true
-        fail_msg: The cluster is not healthy, because no node runs on a host that can be reached; see playbooks/status.yml
-      run_once: true
-
-    - name: Wait until the cluster is healthy
-      elastickv.cluster.elastickv_info:
-        program: "{{ _elastickv_asked.program }}"
-        nodes: "{{ _elastickv_addresses }}"
-        absent: "{{ _elastickv_absent | default(_elastickv_excluded) }}"
-        wait: "{{ elastickv_gate_seconds }}"
-        stable: "{{ elastickv_gate_stable_seconds }}"
-      register: __elastickv_gate
-      delegate_to: "{{ _elastickv_asked.host | default(inventory_hostname) }}"
+      vars:
+        __elastickv_silent: "{{ __elastickv_answers.results | selectattr('why', 'defined') | list }}"
+      ansible.builtin.fail:
+        msg: >-
+          The cluster is not healthy, because no node runs on a host that can be reached.
+          {{ __elastickv_silent | map(attribute='item.host') | zip(__elastickv_silent | map(attribute='why')) | map('join', ': ') | join('. ') }}
+      when: not _elastickv_asked
       run_once: true

@@ -1,20 +1,17 @@
 ---
 - name: Get the status of the cluster
-  ansible.builtin.include_tasks: status.yml
+  ansible.builtin.import_tasks: ask.yml
 
 - name: Check that the remaining nodes keep their quorum
   vars:
-    __elastickv_chosen: "{{ _elastickv_nodes | selectattr('host', 'in', ansible_play_hosts_all) | map(attribute='id') }}"
-    __elastickv_voters: "{{ _elastickv_status.members | selectattr('suffrage', 'equalto', 'voter') | map(attribute='id') }}"
-    __elastickv_left: "{{ __elastickv_voters | intersect(_elastickv_status.intact) | difference(__elastickv_chosen) }}"
-  ansible.builtin.assert:
-    that: >-
-      __elastickv_chosen | length == groups['elastickv'] | length
-      or _elastickv_status.intact | intersect(__elastickv_chosen) | length == 0
-      or __elastickv_left | length >= _elastickv_status.quorum
-    quiet: true
-    fail_msg: >-
-      Nothing was stopped. Without {{ __elastickv_chosen | join(', ') }} only {{ __elastickv_left | length }}
-      of {{ __elastickv_voters | length }} voters would answer, and {{ _elastickv_status.quorum }} are needed;
-      start the missing ones first (playbooks/start.yml), or omit --limit to stop the whole cluster
+    __elastickv_stopped: "{{ _elastickv_chosen | map(attribute='id') | list }}"
+    __elastickv_problem: "{{ _elastickv_status | elastickv.cluster.elastickv_without(__elastickv_stopped) }}"
+  ansible.builtin.fail:
+    msg: >-
+      Nothing was stopped. {{ __elastickv_problem }}; omit --limit to stop the whole cluster, or first start the missing nodes:
+      {{ _elastickv_ansible }} elastickv.cluster.start
+  when:
+    - _elastickv_excluded | length > 0
+    - _elastickv_status.intact | intersect(__elastickv_stopped) | length > 0
+    - __elastickv_problem | length > 0
   run_once: true

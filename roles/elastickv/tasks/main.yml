@@ -1,5 +1,18 @@
 ---
-# Ansible has already checked the settings with the argument specs. It would drop the warnings of a task that is skipped.
-- name: Warn about variables with old names
+# Ansible has already checked the settings with the argument specs.
+- name: Store the nodes, and warn about variables with old names
   ansible.builtin.set_fact:
-    _elastickv_old_variables_used: "{{ query('ansible.builtin.varnames', '^elastickv_') | elastickv.cluster.elastickv_old_names(_elastickv_old_variables) }}"
+    _elastickv_nodes: "{{ groups['elastickv'] | default([]) | elastickv.cluster.elastickv_topology(hostvars) }}"
+    _elastickv_old_variables_used: >-
+      {{ (query('ansible.builtin.varnames', '^elastickv_') + ansible_play_hosts | map('extract', hostvars) | map('list') | flatten)
+      | elastickv.cluster.elastickv_old_names(_elastickv_old_variables) }}
+  run_once: true
+
+# Ansible ends a value of -e at a space, and puts the rest into _raw_params. A restore reads the time of day from there.
+- name: Check that no value of -e has lost a part
+  ansible.builtin.fail:
+    msg: >-
+      Nothing was changed. A value of -e contains a space, and Ansible has cut it off there; put it in two kinds of quotes:
+      -e 'name="two words"'
+  when: _raw_params is defined and not elastickv_restore_to | default('')
+  run_once: true

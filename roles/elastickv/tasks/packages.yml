@@ -1,5 +1,10 @@
 ---
-# Installs packages (_elastickv_packages) if they are missing.
+- name: Show what would be installed
+  ansible.builtin.debug:
+    msg: "{{ inventory_hostname }}: would install {{ _elastickv_packages | join(', ') }}"
+  changed_when: true
+  when: ansible_check_mode
+
 - name: Determine the package manager
   ansible.builtin.setup:
     gather_subset: ["!all", "!min", pkg_mgr]
@@ -12,10 +17,11 @@
     cache_valid_time: 3600
     install_recommends: false
     lock_timeout: 300
-  when: ansible_facts.pkg_mgr == 'apt'
+  # In check mode, the apt module does not work on a new host without package lists.
+  when: ansible_facts.pkg_mgr == 'apt' and not ansible_check_mode
 
 - name: Install packages on other systems
   ansible.builtin.package:
     name: "{{ _elastickv_packages }}"
     state: present
-  when: ansible_facts.pkg_mgr != 'apt'
+  when: ansible_facts.pkg_mgr != 'apt' and not ansible_check_mode

@@ -1,49 +1,36 @@
 ---
-# All values are derived from the inventory. Its first host creates the cluster.
+# All values are derived from the inventory. Its first host creates the cluster. main.yml stores the nodes, because this is slow.
 _elastickv_nodes: "{{ groups['elastickv'] | elastickv.cluster.elastickv_topology(hostvars) }}"
 _elastickv_node: "{{ _elastickv_nodes | selectattr('host', 'equalto', inventory_hostname) | first }}"
-_elastickv_addresses: "{{ dict(_elastickv_nodes | map(attribute='id') | zip(_elastickv_nodes | map(attribute='raft'))) }}"
-# Nodes that are not checked, because --limit excludes their hosts.
-_elastickv_excluded: "{{ _elastickv_nodes | rejectattr('host', 'in', ansible_play_hosts_all) | map(attribute='id') }}"
-# Docker kills a stopping node after this time. The node ends earlier, unless it must still write much data to the disk.
-_elastickv_stop_seconds: "{{ elastickv_drain_seconds | int + 60 }}"
-# The status of the cluster when no node runs.
-_elastickv_stopped:
-  message: No node runs on a host that can be reached
-  leader: ""
-  leader_address: ""
-  silent_leader: ""
-  term: 0
-  cluster_id: ""
-  cluster_ids: []
-  members: []
-  quorum: 0
-  can_lose: 0
-  answering: []
-  intact: []
-  silent: "{{ _elastickv_addresses.keys() | list }}"
-  nodes: []
-  problems: [no node runs]
+_elastickv_addresses: "{{ _elastickv_nodes | items2dict(key_name='id', value_name='raft') }}"
+# The nodes of this play, and the IDs of those that are not checked, because --limit excludes their hosts.
+_elastickv_chosen: "{{ _elastickv_nodes | selectattr('host', 'in', ansible_play_hosts_all) | list }}"
+_elastickv_excluded: "{{ _elastickv_nodes | rejectattr('host', 'in', ansible_play_hosts_all) | map(attribute='id') | list }}"
 _elastickv_quorum: "{{ groups['elastickv'] | length | elastickv.cluster.elastickv_quorum }}"
+# Several nodes may run on the same machine (inventories/local). Tasks for the machine are only executed for the first one.
+_elastickv_on_machine: "{{ _elastickv_chosen | selectattr('machine', 'equalto', elastickv_machine | string) | map(attribute='host') | list }}"
+_elastickv_keeps_machine: "{{ inventory_hostname == (_elastickv_on_machine | first) }}"
+# The results of gather.yml for all hosts of the play.
+_elastickv_facts: >-
+  {{ dict(ansible_play_hosts | zip(ansible_play_hosts | map('extract', hostvars) | map(attribute='_elastickv_host', default={}))) }}
+
+# Docker kills a stopping node after this time. The node ends earlier, unless it must still write much data to the disk.
+_elastickv_stop_seconds: "{{ 60 | elastickv.cluster.elastickv_stop_seconds }}"
+_elastickv_owner: "{{ '' if _elastickv_processes else elastickv_user_id }}"
+_elastickv_marker: "{{ elastickv_config_path }}/cluster.json"
+_elastickv_firewall_file: /etc/elastickv/firewall.nft
 _elastickv_tls_path: "{{ elastickv_config_path }}/tls"
 _elastickv_tls_mode: "{{ 'off' if not elastickv_tls | bool else 'require' if elastickv_tls_required | bool else 'prefer' }}"
-_elastickv_marker: "{{ elastickv_config_path }}/cluster.json"
-# Several nodes may run on the same machine (inventories/local). Tasks for the machine are only executed for the first one.
-_elastickv_on_machine: >-
-  {{ _elastickv_nodes | selectattr('machine', 'equalto', elastickv_machine) | map(attribute='host')
-  | select('in', ansible_play_hosts_all) | list }}
-_elastickv_keeps_machine: "{{ inventory_hostname == (_elastickv_on_machine | first) }}"
-# A restore sets _elastickv_restic_settings to a temporary file.
-_elastickv_restic_file: "{{ _elastickv_restic_settings | default(elastickv_config_path ~ '/backup.env') }}"
-# Runs restic with the settings that the role elastickv_backup has written. So no password is on a command line.
-_elastickv_restic:
-  - systemd-run
-  - --quiet
-  - --wait
-  - --pipe
-  - --collect
-  - "--property=EnvironmentFile={{ _elastickv_restic_file }}"
-  - /usr/bin/restic
+_elastickv_authority: "{{ elastickv_tls_authority | elastickv.cluster.elastickv_local_path }}"
+_elastickv_secrets: "{{ (elastickv_config_path ~ '/secrets') | elastickv.cluster.elastickv_secrets }}"
+# The beginning of every command that a message offers.
+_elastickv_ansible: >-
+  {{ ansible_inventory_sources | elastickv.cluster.elastickv_ansible_command }}{{ _elastickv_ansible_options | default('') }}
+
+# Runs a program with the settings that the role elastickv_backup has written for restic. So no password is on a command line.
+_elastickv_with_restic: [systemd-run, --quiet, --wait, --pipe, --collect, "--property=EnvironmentFile={{ _elastickv_restic_file }}"]
+_elastickv_restic: "{{ _elastickv_with_restic + ['/usr/bin/restic'] }}"
+
 # Variables of earlier releases (docs/compatibility.md). The default of the new variable reads the old one.
 _elastickv_old_variables:
   elastickv_rejoin_seconds: use elastickv_members_join_seconds

@@ -9,3 +9,4 @@ elastickv_backup_scratch_path: /var/tmp/elastickv-verify
 elastickv_backup_archive_path: ""
 elastickv_backup_archive_days: 7
 elastickv_backup_archive_seconds: 900
+_elastickv_backup_timers: true

@@ -71,4 +71,8 @@ argument_specs:
     options: {}
   update:
     short_description: Adapt the timers and the archive to the cluster, without making a backup
+    options:
+      _elastickv_backup_timers: {type: bool, description: Whether the timers are changed.}
+  restic:
+    short_description: Install restic, and write its settings
     options: {}

@@ -2,11 +2,11 @@
 - name: Set up backups and the archive
   ansible.builtin.include_tasks: update.yml
   vars:
-    _elastickv_backup_may_remove: true
+    __elastickv_backup_may_remove: true
 
 - name: Make and verify the first backup
   ansible.builtin.command:
-    argv: "{{ _elastickv_restic[:-1] + [_elastickv_backup_program, 'first'] + _elastickv_backup_options }}"
+    argv: "{{ _elastickv_with_restic + [_elastickv_backup_program, 'first'] + _elastickv_backup_options }}"
   register: __elastickv_backup_first
   changed_when: "'made the backup' in __elastickv_backup_first.stdout"
   run_once: true
@@ -22,8 +22,8 @@
     nodes: "{{ _elastickv_addresses }}"
   register: __elastickv_backup_status
   until: not __elastickv_backup_times or (__elastickv_backup_times | select | list + [0]) | max > now().timestamp() - 120
-  retries: "{{ elastickv_backup_archive_seconds | int // 5 }}"
-  delay: 5
+  retries: "{{ elastickv_backup_archive_seconds | int // 2 }}"
+  delay: 2
   run_once: true
   when:
     - elastickv_backup_archive_path | length > 0

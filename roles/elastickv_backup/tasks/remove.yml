@@ -1,7 +1,7 @@
 ---
 - name: Check whether the machine makes backups
   ansible.builtin.stat:
-    path: /etc/systemd/system/elastickv-backup-create.timer
+    path: "{{ _elastickv_backup_units }}-create.timer"
   register: __elastickv_backup_timer
 
 - name: Stop the timers
@@ -13,13 +13,11 @@
   when: __elastickv_backup_timer.stat.exists
 
 - name: Remove the units, the program and the settings
-  ansible.builtin.file:
-    path: "{{ item }}"
-    state: absent
-  loop:
-    - /etc/systemd/system/elastickv-backup-create.timer
-    - /etc/systemd/system/elastickv-backup-create.service
-    - /etc/systemd/system/elastickv-backup-verify.timer
-    - /etc/systemd/system/elastickv-backup-verify.service
-    - /usr/local/sbin/elastickv-backup
-    - "{{ elastickv_config_path }}/backup.env"
+  elastickv.cluster.elastickv_files:
+    files:
+      - {path: "{{ _elastickv_backup_units }}-create.service", state: absent}
+      - {path: "{{ _elastickv_backup_units }}-verify.service", state: absent}
+      - {path: "{{ _elastickv_backup_units }}-verify.timer", state: absent}
+      - {path: "{{ _elastickv_backup_program }}", state: absent}
+      - {path: "{{ _elastickv_restic_file }}", state: absent}
+      - {path: "{{ _elastickv_backup_units }}-create.timer", state: absent}

@@ -1,17 +1,9 @@
 ---
-# Installs restic and writes its settings. The roles elastickv_backup and elastickv_restore need both.
-- name: Create the directory for the settings
-  ansible.builtin.file:
-    path: "{{ elastickv_config_path }}"
-    state: directory
-    owner: root
-    group: root
-    mode: "0755"
-
-- name: Check whether restic is installed
-  ansible.builtin.stat:
-    path: /usr/bin/restic
-  register: __elastickv_backup_restic
+- name: Gather the facts of the host
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv
+    tasks_from: gather
+  when: not _elastickv_gathered
 
 - name: Install restic
   ansible.builtin.include_role:
@@ -19,15 +11,11 @@
     tasks_from: packages
   vars:
     _elastickv_packages: [restic]
-  when:
-    - not __elastickv_backup_restic.stat.exists
-    - not ansible_check_mode
+  when: not _elastickv_host.programs.restic
 
 - name: Write the settings of restic
-  ansible.builtin.template:
-    src: backup.env.j2
-    dest: "{{ _elastickv_restic_file }}"
-    owner: root
-    group: root
-    mode: "0600"
+  elastickv.cluster.elastickv_files:
+    files:
+      - {path: "{{ elastickv_config_path }}", state: directory}
+      - {path: "{{ _elastickv_restic_file }}", content: "{{ lookup('ansible.builtin.template', 'backup.env.j2') }}", mode: "0600"}
   no_log: true

@@ -1,37 +1,16 @@
 ---
 - name: Install restic
-  ansible.builtin.include_tasks: restic.yml
+  ansible.builtin.import_tasks: restic.yml
 
-- name: Create the directory for the verification
-  ansible.builtin.file:
-    path: "{{ elastickv_backup_scratch_path }}"
-    state: directory
-    owner: "{{ elastickv_user_id }}"
-    group: "{{ elastickv_user_id }}"
-    mode: "0700"
-
-- name: Write the program
-  ansible.builtin.copy:
-    src: elastickv_backup.py
-    dest: "{{ _elastickv_backup_program }}"
-    owner: root
-    group: root
-    mode: "0755"
-
-- name: Write the units
-  vars:
-    __elastickv_backup_wait: >-
-      {{ groups['elastickv'].index(inventory_hostname)
-      * (elastickv_backup_delay_seconds if item.1 == 'create' else elastickv_backup_verify_delay_seconds) }}
-  ansible.builtin.template:
-    src: "{{ item.0 }}.j2"
-    dest: "/etc/systemd/system/elastickv-backup-{{ item.1 }}.{{ item.0 }}"
-    owner: root
-    group: root
-    mode: "0644"
-  loop: "{{ ['service', 'timer'] | product(['create', 'verify']) }}"
-  loop_control:
-    label: "{{ item.1 }}.{{ item.0 }}"
+- name: Write the program and the units
+  elastickv.cluster.elastickv_files:
+    files:
+      - {path: "{{ elastickv_backup_scratch_path }}", state: directory, owner: "{{ elastickv_user_id }}", mode: "0700"}
+      - {path: "{{ _elastickv_backup_program }}", content: "{{ lookup('ansible.builtin.file', 'elastickv_backup.py', rstrip=false) }}", mode: "0755"}
+      - {path: "{{ _elastickv_backup_units }}-create.service", content: "{{ lookup('ansible.builtin.template', 'service.j2', template_vars={'job': 'create'}) }}"}
+      - {path: "{{ _elastickv_backup_units }}-verify.service", content: "{{ lookup('ansible.builtin.template', 'service.j2', template_vars={'job': 'verify'}) }}"}
+      - {path: "{{ _elastickv_backup_units }}-create.timer", content: "{{ lookup('ansible.builtin.template', 'timer.j2', template_vars={'job': 'create'}) }}"}
+      - {path: "{{ _elastickv_backup_units }}-verify.timer", content: "{{ lookup('ansible.builtin.template', 'timer.j2', template_vars={'job': 'verify'}) }}"}
 
 - name: Check whether the machine can read the repository
   ansible.builtin.command:
@@ -39,11 +18,10 @@
   register: __elastickv_backup_checked
   changed_when: false
   failed_when: false
-  when: not ansible_check_mode
 
 - name: Create the repository
   vars:
-    __elastickv_backup_answers: "{{ ansible_play_hosts | map('extract', hostvars) | map(attribute='__elastickv_backup_checked', default={}) }}"
+    __elastickv_backup_answers: "{{ ansible_play_hosts | map('extract', hostvars) | map(attribute='__elastickv_backup_checked', default={}) | list }}"
   ansible.builtin.command:
     argv: "{{ _elastickv_restic + ['init'] }}"
   changed_when: true
@@ -58,15 +36,13 @@
   ansible.builtin.command:
     argv: "{{ _elastickv_restic + ['cat', 'config', '--no-lock'] }}"
   changed_when: false
-  when:
-    - not ansible_check_mode
-    - __elastickv_backup_checked.rc != 0
+  when: not ansible_check_mode and __elastickv_backup_checked.rc != 0
 
 - name: Start the timers
   ansible.builtin.systemd_service:
     name: "elastickv-backup-{{ item }}.timer"
     enabled: true
     state: started
-    daemon_reload: true
+    daemon_reload: "{{ item == 'create' }}"
   loop: [create, verify]
   when: not ansible_check_mode

@@ -1,17 +1,9 @@
 ---
-- name: Check whether there is an authority
-  ansible.builtin.stat:
-    path: "{{ __elastickv_certificates_authority }}/ca.crt"
-  register: __elastickv_certificates_found
-  delegate_to: localhost
-  become: false
-  run_once: true
-
 - name: Create the authority
   delegate_to: localhost
   become: false
+  vars: {ansible_become: false}
   run_once: true
-  when: not __elastickv_certificates_found.stat.exists
   block:
     - name: Create its directory
       ansible.builtin.file:
@@ -30,6 +22,7 @@
       community.crypto.openssl_csr_pipe:
         privatekey_path: "{{ __elastickv_certificates_authority }}/ca.key"
         common_name: "Elastickv {{ __elastickv_certificates_authority | basename }}"
+        use_common_name_for_san: false
         basic_constraints: ["CA:TRUE", "pathlen:0"]
         basic_constraints_critical: true
         key_usage: [keyCertSign, cRLSign]

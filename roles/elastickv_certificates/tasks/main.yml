@@ -1,63 +1,53 @@
 ---
+- name: Gather the facts of the host
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv
+    tasks_from: gather
+  when: not _elastickv_gathered
+
 - name: Create missing authorities on the controller
   ansible.builtin.include_tasks: authority.yml
-  loop: "{{ [elastickv_tls_authority] + elastickv_certificates_trusted }}"
+  loop: "{{ _elastickv_certificates_files | reject('exists') | map('dirname') | list }}"
   loop_control:
     loop_var: __elastickv_certificates_authority
+  run_once: true
 
-- name: Check whether the host can create keys
-  elastickv.cluster.elastickv_host:
-    id: "{{ elastickv_id }}"
-    data_path: "{{ elastickv_data_path }}"
-    marker: "{{ _elastickv_marker }}"
-  register: __elastickv_certificates_host
+- name: Check that the nodes and clients can trust each other during the change
+  vars:
+    __elastickv_certificates_end: -----END CERTIFICATE-----
+    __elastickv_certificates_trusted: "{{ _elastickv_host.files.authorities or '' }}"
+  ansible.builtin.assert:
+    that: >-
+      not __elastickv_certificates_trusted
+      or (__elastickv_certificates_trusted.split(__elastickv_certificates_end) | first in _elastickv_certificates_authorities
+      and _elastickv_certificates_authorities.split(__elastickv_certificates_end) | first in __elastickv_certificates_trusted)
+    quiet: true
+    fail_msg: >-
+      No certificate was changed, because the nodes would not trust each other. Change the authority in three steps: add the new one to
+      elastickv_certificates_trusted; exchange the two; remove the old one (docs/tls.md). After each step:
+      {{ _elastickv_ansible }} elastickv.cluster.certificates
 
 - name: Install what Ansible needs to create keys
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: packages
   vars:
-    _elastickv_packages: "{{ elastickv_certificates_packages }}"
-  when: not __elastickv_certificates_host.certificate_modules
+    _elastickv_packages: "{{ elastickv_certificates_packages | elastickv.cluster.elastickv_names }}"
+  when: not _elastickv_host.certificate_modules
 
 - name: Create the directory for the certificate
-  ansible.builtin.file:
-    path: "{{ _elastickv_tls_path }}"
-    state: directory
-    owner: "{{ elastickv_user_id }}"
-    group: "{{ elastickv_user_id }}"
-    mode: "0500"
+  elastickv.cluster.elastickv_files:
+    files:
+      - {path: "{{ _elastickv_tls_path }}", state: directory, owner: "{{ _elastickv_owner }}", mode: "{{ '0700' if _elastickv_processes else '0500' }}"}
 
 - name: Create the private key
   community.crypto.openssl_privatekey:
     path: "{{ _elastickv_tls_path }}/node.key"
     type: ECC
     curve: secp256r1
-    owner: "{{ elastickv_user_id }}"
-    group: "{{ elastickv_user_id }}"
+    owner: "{{ _elastickv_owner or omit }}"
+    group: "{{ _elastickv_owner or omit }}"
     mode: "0400"
-
-- name: Read the present certificate and the trusted authorities
-  ansible.builtin.slurp:
-    src: "{{ _elastickv_tls_path }}/{{ item }}"
-  loop: [node.crt, ca.crt]
-  register: __elastickv_certificates_read
-  # A new host has neither of them.
-  failed_when: false
-
-- name: Check that the nodes and clients can trust each other during the change
-  vars:
-    __elastickv_certificates_end: -----END CERTIFICATE-----
-  ansible.builtin.assert:
-    that: >-
-      not _elastickv_certificates_present[1]
-      or (_elastickv_certificates_present[1].split(__elastickv_certificates_end) | first in _elastickv_certificates_authorities
-      and _elastickv_certificates_authorities.split(__elastickv_certificates_end) | first in _elastickv_certificates_present[1])
-    quiet: true
-    fail_msg: >-
-      No certificate was changed, because the nodes would not trust each other. Change the authority in three steps:
-      add the new one to elastickv_certificates_trusted and run playbooks/certificates.yml; exchange
-      the two and run it again; then remove the old one (docs/tls.md)
 
 - name: Create the request for the certificate
   community.crypto.openssl_csr_pipe:
@@ -70,23 +60,20 @@
   register: __elastickv_certificates_request
   changed_when: false
 
-- name: Determine whether the certificate must be renewed
-  community.crypto.x509_certificate_info:
-    content: "{{ _elastickv_certificates_present[0] }}"
-    valid_at: {renewal: "+{{ elastickv_certificates_renew_days }}d"}
-  register: __elastickv_certificates_info
-  delegate_to: localhost
-  become: false
-  when: _elastickv_certificates_present[0] | length > 0
-
 - name: Issue the certificate
+  vars:
+    ansible_become: false
+    __elastickv_certificates_lasts: >-
+      {{ _elastickv_host.files.certificate is not none and
+      (_elastickv_host.files.certificate | community.crypto.x509_certificate_info).not_after
+      > '%Y%m%d%H%M%SZ' | strftime(now().timestamp() + elastickv_certificates_renew_days | int * 86400, utc=true) }}
   community.crypto.x509_certificate_pipe:
     provider: ownca
     # If the names and the authority are still the same, the module returns the present certificate.
-    content: "{{ _elastickv_certificates_present[0] if (__elastickv_certificates_info.valid_at | default({})).renewal | default(false) else omit }}"
+    content: "{{ _elastickv_host.files.certificate if __elastickv_certificates_lasts else omit }}"
     csr_content: "{{ __elastickv_certificates_request.csr }}"
-    ownca_path: "{{ elastickv_tls_authority }}/ca.crt"
-    ownca_privatekey_path: "{{ elastickv_tls_authority }}/ca.key"
+    ownca_path: "{{ _elastickv_authority }}/ca.crt"
+    ownca_privatekey_path: "{{ _elastickv_authority }}/ca.key"
     # The clocks of clients may be slow.
     ownca_not_before: "-1d"
     ownca_not_after: "+{{ elastickv_certificates_days }}d"
@@ -95,19 +82,15 @@
   become: false
 
 - name: Write the certificate and the trusted authorities
-  ansible.builtin.copy:
-    content: "{{ item.value }}"
-    dest: "{{ _elastickv_tls_path }}/{{ item.key }}"
-    owner: "{{ elastickv_user_id }}"
-    group: "{{ elastickv_user_id }}"
-    mode: "0400"
-  loop: "{{ {'ca.crt': _elastickv_certificates_authorities, 'node.crt': __elastickv_certificates_issued.certificate} | dict2items }}"
-  loop_control:
-    label: "{{ item.key }}"
+  elastickv.cluster.elastickv_files:
+    files:
+      - {path: "{{ _elastickv_tls_path }}/ca.crt", content: "{{ _elastickv_certificates_authorities }}", owner: "{{ _elastickv_owner }}", mode: "0400"}
+      - {path: "{{ _elastickv_tls_path }}/node.crt", content: "{{ __elastickv_certificates_issued.certificate }}", owner: "{{ _elastickv_owner }}", mode: "0400"}
   register: __elastickv_certificates_written
 
 - name: Let the running node use the new files
   ansible.builtin.include_tasks: reload.yml
   when:
-    - __elastickv_certificates_written is changed
-    - not ansible_check_mode
+    - __elastickv_certificates_written is changed and not ansible_check_mode
+    - _elastickv_host.container.running | default(false)
+    - _elastickv_host.container.arguments | select('match', '--tls=') | list | length > 0

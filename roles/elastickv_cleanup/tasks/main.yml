@@ -1,3 +1,6 @@
 ---
-- name: Run the tasks of this phase
-  ansible.builtin.include_tasks: "{{ _elastickv_cleanup_phase }}.yml"
+- name: Check before anything is removed
+  ansible.builtin.import_tasks: preflight.yml
+
+- name: Remove the nodes
+  ansible.builtin.import_tasks: run.yml

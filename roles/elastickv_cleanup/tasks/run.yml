@@ -3,8 +3,7 @@
   community.docker.docker_container:
     name: "{{ elastickv_container_name }}{{ item }}"
     state: absent
-  loop: "{{ ['', '-archive'] if elastickv_cleanup_data | bool else [''] }}"
-  when: __elastickv_cleanup_host.docker_usable
+  loop: "{{ ([''] if _elastickv_host.container else []) + (['-archive'] if elastickv_cleanup_data | bool and _elastickv_host.archiver else []) }}"
   tags: [containers]
 
 - name: Stop the node if it is a process
@@ -16,50 +15,26 @@
 - name: Remove the data of this cluster
   when: elastickv_cleanup_data | bool
   block:
-    - name: Check the host again, now that the node is stopped
-      elastickv.cluster.elastickv_host:
-        id: "{{ elastickv_id }}"
-        data_path: "{{ elastickv_data_path }}"
-        marker: "{{ _elastickv_marker }}"
-      register: __elastickv_cleanup_last
-
-    - name: Check that the data does not belong to another cluster now
-      ansible.builtin.assert:
-        that: __elastickv_cleanup_last.data.cluster_id | default('') in ['', elastickv_cleanup_cluster_id]
-        quiet: true
-        fail_msg: >-
-          {{ inventory_hostname }}: {{ elastickv_data_path }} now contains {{ __elastickv_cleanup_last.data.cluster_id | default('') }};
-          its data was not removed
-
-    - name: List the content of the data directory
-      ansible.builtin.find:
-        paths: "{{ elastickv_data_path }}"
-        file_type: any
-        hidden: true
-      register: __elastickv_cleanup_files
-
     - name: Remove the content of the data directory
-      ansible.builtin.file:
-        path: "{{ item.path }}"
-        state: absent
-      loop: "{{ __elastickv_cleanup_files.files }}"
-      loop_control:
-        label: "{{ item.path }}"
+      elastickv.cluster.elastickv_data:
+        path: "{{ elastickv_data_path }}"
+        state: removed
+        cluster_id: "{{ elastickv_cleanup_cluster_id }}"
 
     - name: Remove the marker, the secrets and the certificate
-      ansible.builtin.file:
-        path: "{{ item }}"
-        state: absent
-      loop: ["{{ _elastickv_marker }}", "{{ elastickv_config_path }}/secrets", "{{ _elastickv_tls_path }}"]
+      elastickv.cluster.elastickv_files:
+        files:
+          - {path: "{{ _elastickv_marker }}", state: absent}
+          - {path: "{{ elastickv_config_path }}/secrets", state: absent}
+          - {path: "{{ _elastickv_tls_path }}", state: absent}
+          - {path: "{{ _elastickv_restic_file }}", state: absent}
 
-    - name: Remove the timers for backups
+    - name: Remove the timers for backups, and the firewall rules
       ansible.builtin.include_role:
-        name: elastickv.cluster.elastickv_backup
+        name: "elastickv.cluster.elastickv_{{ __elastickv_cleanup_part.key }}"
         tasks_from: remove
-      when: _elastickv_keeps_machine
-
-    - name: Remove the firewall rules
-      ansible.builtin.include_role:
-        name: elastickv.cluster.elastickv_firewall
-        tasks_from: remove
-      when: _elastickv_keeps_machine
+      loop: "{{ {'backup': _elastickv_host.files.timer, 'firewall': _elastickv_host.files.firewall} | dict2items | selectattr('value') | list }}"
+      loop_control:
+        loop_var: __elastickv_cleanup_part
+        label: "{{ __elastickv_cleanup_part.key }}"
+      when: _elastickv_keeps_machine and not _elastickv_processes

@@ -1,2 +1,3 @@
 ---
 elastickv_data_directory_mode: "0750"
+_elastickv_data_directory_replacement: ""

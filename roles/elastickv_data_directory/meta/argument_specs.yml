@@ -8,3 +8,7 @@ argument_specs:
         type: str
         default: "0750"
         description: Permissions of the data directory.
+  set_aside:
+    short_description: Move the data of a stopped node aside
+    options:
+      _elastickv_data_directory_replacement: {type: str, description: A directory in the data directory whose content becomes the data.}

@@ -14,7 +14,7 @@ argument_specs:
         type: list
         elements: str
         default: [docker.io, iptables, ca-certificates]
-        description: Packages for the engine.
+        description: Packages for the engine. With C(docker.io), the role adds C(docker-cli) on Debian 13, and C(apparmor) if the kernel uses it.
       elastickv_docker_engine_python_packages:
         type: list
         elements: str

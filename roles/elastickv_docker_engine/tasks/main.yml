@@ -1,13 +1,10 @@
 ---
-- name: Check, install, configure and start the engine once per machine
-  when: _elastickv_keeps_machine
-  block:
-    - name: Check whether there is an engine
-      ansible.builtin.include_tasks: preflight.yml
-    - name: Install the missing packages
-      ansible.builtin.include_tasks: install.yml
-    - name: Set the engine's options
-      ansible.builtin.include_tasks: configure.yml
-      when: elastickv_docker_engine_options | length > 0
-    - name: Start the engine
-      ansible.builtin.include_tasks: run.yml
+- name: Gather the facts of the host
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv
+    tasks_from: gather
+  when: not _elastickv_gathered
+
+- name: Install, configure and start the engine
+  ansible.builtin.include_tasks: change.yml
+  when: _elastickv_docker_engine_plan.needed

@@ -3,6 +3,7 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv_proof
     tasks_from: event
+  run_once: true
   vars:
     elastickv_proof_event: "{{ _elastickv_drill_fault }}"
     elastickv_proof_event_kind: fault
@@ -14,6 +15,7 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv_proof
     tasks_from: event
+  run_once: true
   vars:
     elastickv_proof_event: "{{ _elastickv_drill_away }}"
     elastickv_proof_event_kind: note
@@ -35,6 +37,7 @@
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv_proof
         tasks_from: event
+      run_once: true
       vars:
         elastickv_proof_event: "{{ elastickv_drill_alert }} raised"
         elastickv_proof_event_kind: note
@@ -44,6 +47,7 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv_proof
     tasks_from: event
+  run_once: true
   vars:
     elastickv_proof_event: "repair begins"
     elastickv_proof_event_kind: note

@@ -1,24 +1,18 @@
 ---
 - name: Check the hosts to stop
-  ansible.builtin.assert:
-    that:
-      - _elastickv_drill_targets | length > 0
-      - _elastickv_drill_targets | difference(groups['elastickv']) | length == 0
-      - _elastickv_drill_keeps_quorum or elastickv_drill_beyond_quorum | bool
-      - ansible_play_hosts_all | length == groups['elastickv'] | length
-    quiet: true
-    fail_msg: >-
-      Nothing was stopped. elastickv_drill_stop is {{ _elastickv_drill_targets }}, of {{ groups['elastickv'] | join(', ') }}:
-      {{ 'a drill needs all hosts, so omit --limit' if ansible_play_hosts_all | length != groups['elastickv'] | length else
-      ('this cluster tolerates no failure' if not _elastickv_drill_targets else
-      ('use hosts of the inventory' if _elastickv_drill_targets | difference(groups['elastickv']) else
-      'the cluster tolerates only ' ~ _elastickv_drill_tolerated ~ '; set elastickv_drill_beyond_quorum to test it without a quorum')) }}
+  vars:
+    __elastickv_drill_problem: >-
+      {{ _elastickv_drill_targets | elastickv.cluster.elastickv_drill_problem(groups['elastickv'], ansible_play_hosts_all, elastickv_drill_beyond_quorum | bool) }}
+  ansible.builtin.fail:
+    msg: "Nothing was stopped. elastickv_drill_stop is {{ _elastickv_drill_targets }}, of {{ groups['elastickv'] | join(', ') }}: {{ __elastickv_drill_problem }}"
+  when: __elastickv_drill_problem | length > 0
   run_once: true
 
 - name: Check that the cluster is healthy
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: gate
+  run_once: true
 
 - name: Check that there is a Prometheus that can raise the alert
   ansible.builtin.assert:

@@ -7,6 +7,7 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv_proof
     tasks_from: event
+  run_once: true
   vars:
     elastickv_proof_event: "{{ _elastickv_drill_repair }}"
     elastickv_proof_event_kind: repair
@@ -15,11 +16,13 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: gate
+  run_once: true
 
 - name: Record that the cluster is healthy
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv_proof
     tasks_from: event
+  run_once: true
   vars:
     elastickv_proof_event: "healthy"
     elastickv_proof_event_kind: note
@@ -36,6 +39,7 @@
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv_proof
         tasks_from: event
+      run_once: true
       vars:
         elastickv_proof_event: "{{ elastickv_drill_alert }} cleared"
         elastickv_proof_event_kind: note

@@ -10,6 +10,7 @@
     elastickv_proof_max_unknown: -1
     elastickv_proof_max_write_seconds: 0
     elastickv_proof_max_read_seconds: 0
+  run_once: true
 
 - name: Stop the nodes and start them again
   block:
@@ -25,6 +26,7 @@
     tasks_from: finish
   vars:
     elastickv_proof_seconds: "{{ elastickv_drill_before_seconds }}"
+  run_once: true
 
 - name: Check the requests while the nodes were stopped (step 7)
   vars:

@@ -4,4 +4,10 @@
     name: "{{ elastickv_container_name }}"
     state: started
     comparisons: {"*": ignore}
-  when: inventory_hostname in _elastickv_drill_targets
+  when: inventory_hostname in _elastickv_drill_targets and not _elastickv_processes
+
+- name: Start the processes
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv_node
+    tasks_from: process_start
+  when: inventory_hostname in _elastickv_drill_targets and _elastickv_processes

@@ -4,4 +4,10 @@
     name: "{{ elastickv_container_name }}"
     state: stopped
     comparisons: {"*": ignore}
-  when: inventory_hostname in _elastickv_drill_targets
+  when: inventory_hostname in _elastickv_drill_targets and not _elastickv_processes
+
+- name: Stop the processes
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv_node
+    tasks_from: process_stop
+  when: inventory_hostname in _elastickv_drill_targets and _elastickv_processes

@@ -38,3 +38,6 @@ argument_specs:
         type: float
         default: 20
         description: How long to wait for a healthy cluster with new rules before the previous ones are restored.
+  remove:
+    short_description: Remove the firewall rules and their service
+    options: {}

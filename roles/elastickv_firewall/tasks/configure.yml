@@ -1,99 +1,53 @@
 ---
-- name: Create the directory for the rules
-  ansible.builtin.file:
-    path: "{{ _elastickv_firewall_file | dirname }}"
-    state: directory
-    owner: root
-    group: root
-    mode: "0755"
-
-- name: Check whether nft is installed
-  ansible.builtin.stat:
-    path: /usr/sbin/nft
-  register: __elastickv_firewall_nft
-
 - name: Install nftables
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: packages
   vars:
     _elastickv_packages: [nftables]
-  when:
-    - not __elastickv_firewall_nft.stat.exists
-    # In check mode, the apt module does not work on a new host without package lists.
-    - not ansible_check_mode
+  when: not _elastickv_host.programs.nft
 
-- name: Read the active rules
-  ansible.builtin.command:
-    argv: [/usr/sbin/nft, list, table, inet, elastickv]
-  register: __elastickv_firewall_present
-  changed_when: false
-  failed_when: false
-  check_mode: false
-  when: __elastickv_firewall_nft.stat.exists or not ansible_check_mode
-
-- name: Read the rules of an earlier run
-  ansible.builtin.slurp:
-    path: "{{ _elastickv_firewall_file }}"
-  register: __elastickv_firewall_earlier
-  # Before the first run there are none, so enforce.yml would restore a table without rules.
-  failed_when: false
-
-- name: Resolve the names of members
-  ansible.builtin.command:
-    argv: [getent, ahosts, "{{ item }}"]
-  loop: "{{ _elastickv_firewall_names }}"
-  register: __elastickv_firewall_resolved
-  changed_when: false
-  check_mode: false
-
-- name: Write the rules
-  ansible.builtin.template:
-    src: firewall.nft.j2
-    dest: "{{ _elastickv_firewall_file }}"
-    owner: root
-    group: root
-    mode: "0644"
-    validate: "{{ omit if ansible_check_mode and not __elastickv_firewall_nft.stat.exists else '/usr/sbin/nft --check --file %s' }}"
-  register: __elastickv_firewall_rules
-
-- name: Determine whether the rules must be loaded
-  ansible.builtin.set_fact:
-    __elastickv_firewall_loads: >-
-      {{ __elastickv_firewall_rules is changed or __elastickv_firewall_present.rc | default(1) != 0 }}
+- name: Get the status of the cluster with the current rules
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv
+    tasks_from: status
+  vars:
+    _elastickv_seen: "{{ _elastickv_facts }}"
+  when: not _elastickv_gathered
+  run_once: true
 
 - name: Load the rules
-  ansible.builtin.include_tasks: enforce.yml
-  # All machines are included when one of them needs new rules, because the cluster is checked once for all of them.
-  when: ansible_play_hosts | map('extract', hostvars, '__elastickv_firewall_loads') | select('true') | length > 0
+  vars:
+    __elastickv_firewall_unknown: "{{ _elastickv_host.resolved.items() | rejectattr(1) | map('first') | list }}"
+  elastickv.cluster.elastickv_firewall:
+    path: "{{ _elastickv_firewall_file }}"
+    rules: >-
+      {{ undef(hint='these names do not resolve: ' ~ __elastickv_firewall_unknown | join(', ')) if __elastickv_firewall_unknown
+      else lookup('ansible.builtin.template', 'firewall.nft.j2') }}
+  register: __elastickv_firewall_rules
 
-- name: Check whether the host uses systemd
-  ansible.builtin.stat:
-    path: /run/systemd/system
-  register: __elastickv_firewall_systemd
-
-- name: Load the rules after a reboot
-  when: __elastickv_firewall_systemd.stat.exists
+# When the cluster was healthy before, but is not with the new rules, the previous rules are restored.
+- name: Check the cluster with the new rules
   block:
-    - name: Write the unit of the service
-      ansible.builtin.template:
-        src: elastickv-firewall.service.j2
-        dest: "{{ _elastickv_firewall_unit }}"
-        owner: root
-        group: root
-        mode: "0644"
-      register: __elastickv_firewall_service
+    - name: Wait until the cluster is healthy
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv
+        tasks_from: gate
+      vars:
+        _elastickv_wait_seconds: "{{ elastickv_firewall_gate_seconds }}"
+        _elastickv_absent: "{{ _elastickv_status.silent }}"
+      when:
+        - _elastickv_status.problems | reject('match', '(' ~ _elastickv_status.silent | map('regex_escape') | join('|') ~ ') ') | list | length == 0
+        - ansible_play_hosts | map('extract', hostvars) | map(attribute='__elastickv_firewall_rules.loaded', default=false) is any
+      run_once: true
+  rescue:
+    - name: Load the previous rules
+      elastickv.cluster.elastickv_firewall:
+        path: "{{ _elastickv_firewall_file }}"
+        rules: "{{ __elastickv_firewall_rules.previous }}"
 
-    # The [Install] section of a changed unit only takes effect when the service is enabled again.
-    - name: Enable the changed service
-      ansible.builtin.command: # noqa: command-instead-of-module no-handler the module cannot do this
-        argv: [systemctl, reenable, elastickv-firewall]
-      changed_when: true
-      when: __elastickv_firewall_service is changed and not ansible_check_mode
-
-    - name: Enable the service
-      ansible.builtin.systemd_service:
-        name: elastickv-firewall
-        enabled: true
-        daemon_reload: true
-      when: not ansible_check_mode
+    - name: Report why the previous rules were restored
+      ansible.builtin.fail:
+        msg: >-
+          {{ inventory_hostname }}: the previous rules were restored, because the cluster was not healthy with the new ones. Check
+          that the inventory has the addresses from which the members connect to each other

@@ -1,12 +1,10 @@
 ---
-- name: Configure the firewall
-  ansible.builtin.include_tasks: configure.yml
-  when:
-    - elastickv_firewall_enabled | bool
-    - _elastickv_keeps_machine
+- name: Gather the facts of the host
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv
+    tasks_from: gather
+  when: not _elastickv_gathered
 
-- name: Remove the firewall rules
-  ansible.builtin.include_tasks: remove.yml
-  when:
-    - not elastickv_firewall_enabled | bool
-    - _elastickv_keeps_machine
+- name: Configure or remove the firewall rules
+  ansible.builtin.include_tasks: "{{ 'configure' if elastickv_firewall_enabled | bool else 'remove' }}.yml"
+  when: _elastickv_keeps_machine and (elastickv_firewall_enabled | bool or _elastickv_host.files.firewall is not none)

@@ -1,8 +1,4 @@
 ---
-_elastickv_firewall_file: /etc/elastickv/firewall.nft
-_elastickv_firewall_unit: /etc/systemd/system/elastickv-firewall.service
-# Members whose address in the inventory is a name.
-_elastickv_firewall_names: "{{ _elastickv_nodes | map(attribute='address') | reject('match', '^[0-9.]+$') | reject('search', ':') | list }}"
+# Only IP addresses: after a reboot, the rules are loaded before the network is available to resolve names.
 _elastickv_firewall_members: >-
-  {{ (_elastickv_nodes | map(attribute='address') | reject('in', _elastickv_firewall_names) | list)
-  + (__elastickv_firewall_resolved.results | map(attribute='stdout_lines') | flatten | map('split') | map('first') | list) }}
+  {{ _elastickv_nodes | map(attribute='address') | reject('in', _elastickv_host.resolved) | list + _elastickv_host.resolved.values() | flatten }}

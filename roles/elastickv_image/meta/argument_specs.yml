@@ -3,7 +3,7 @@ argument_specs:
   main:
     short_description: Deliver the container image to every machine
     description:
-      - Also checks that the image has the same ID on all machines.
+      - Also checks that the image has the same content on all machines, and fits their processors.
     options:
       elastickv_image_source:
         type: str
@@ -17,7 +17,7 @@ argument_specs:
       elastickv_image_archive:
         type: path
         default: ""
-        description: Archive on the controller, for V(archive).
+        description: Archive on the controller, for V(archive). A relative path may begin in the current directory or beside the inventory.
       elastickv_image_archive_sha256:
         type: str
         default: ""
@@ -25,4 +25,7 @@ argument_specs:
       elastickv_image_staging_path:
         type: path
         default: /var/tmp/elastickv-image
-        description: Path for temporary copies of the archive on the controller and on the machines.
+        description: Path for temporary copies of the archive on the machines.
+  preflight:
+    short_description: Check that the image can be delivered
+    options: {}

@@ -1,67 +1,43 @@
 ---
-- name: Check whether the image exists on the controller
-  community.docker.docker_image_info:
-    name: "{{ elastickv_image }}"
-  register: __elastickv_image_here
+- name: Build the image on the controller if it is not there
   delegate_to: localhost
   run_once: true
-  when: not ansible_check_mode
+  # The controller's own Docker engine is used as the user who runs the playbook.
+  become: false
+  vars: {ansible_become: false}
+  block:
+    - name: Look for the image
+      elastickv.cluster.elastickv_host: &look
+        id: "{{ elastickv_id }}"
+        data_path: "{{ _elastickv_image_project }}/build/image"
+        marker: "{{ _elastickv_image_project }}/build/image/none"
+        image: "{{ elastickv_image }}"
+      register: __elastickv_image_here
 
-- name: Build the image
-  ansible.builtin.command:
-    argv: [make, image]
-    chdir: "{{ _elastickv_image_project }}"
-  changed_when: true
-  delegate_to: localhost
-  run_once: true
-  when:
-    - not ansible_check_mode
-    - __elastickv_image_here.images | length == 0
+    - name: Build the image
+      ansible.builtin.command:
+        argv: [make, image]
+        chdir: "{{ _elastickv_image_project }}"
+      changed_when: true
+      when: not __elastickv_image_here.image
 
-- name: Read the image's ID on the controller
-  community.docker.docker_image_info:
-    name: "{{ elastickv_image }}"
-  register: __elastickv_image_made
-  delegate_to: localhost
-  run_once: true
-  when: not ansible_check_mode
-
-- name: Read the image's ID on the machines
-  community.docker.docker_image_info:
-    name: "{{ elastickv_image }}"
-  register: __elastickv_image_there
-  when:
-    - _elastickv_keeps_machine
-    - not ansible_check_mode
+    - name: Describe the image
+      elastickv.cluster.elastickv_host: *look
+      register: __elastickv_image_here
 
 - name: Copy the image to the machines that do not have it
+  when: ansible_connection != 'local' and _elastickv_host.image.content | default('') != __elastickv_image_here.image.content | default('')
   vars:
-    __elastickv_image_lacking: >-
-      {{ not ansible_check_mode and _elastickv_keeps_machine
-      and (__elastickv_image_there.images | default([]) | map(attribute='Id') | list)
-      != (__elastickv_image_made.images | default([]) | map(attribute='Id') | list) }}
-  when: __elastickv_image_lacking
+    __elastickv_image_file: "{{ _elastickv_image_project }}/build/image.tar"
   block:
     - name: Write the image to a file on the controller
       community.docker.docker_image_export:
         names: ["{{ elastickv_image }}"]
-        path: "{{ elastickv_image_staging_path }}.controller.tar"
+        path: "{{ __elastickv_image_file }}"
       delegate_to: localhost
+      become: false
+      vars: {ansible_become: false}
       throttle: 1
 
-    - name: Copy the file
-      ansible.builtin.copy:
-        src: "{{ elastickv_image_staging_path }}.controller.tar"
-        dest: "{{ elastickv_image_staging_path }}.tar"
-        mode: "0600"
-
-    - name: Load the image
-      community.docker.docker_image_load:
-        path: "{{ elastickv_image_staging_path }}.tar"
-        # A busy disk may need more than the minute that is the default.
-        timeout: 900
-
-    - name: Remove the copy
-      ansible.builtin.file:
-        path: "{{ elastickv_image_staging_path }}.tar"
-        state: absent
+    - name: Copy and load the file
+      ansible.builtin.import_tasks: archive.yml

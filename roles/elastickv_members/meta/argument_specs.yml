@@ -12,6 +12,7 @@ argument_specs:
         type: int
         default: 300
         description: How many seconds a node may take to receive the data.
+      _elastickv_members_hosts: {type: list, description: The hosts whose nodes are added or replaced.}
   remove:
     short_description: Remove the members in elastickv_remove
     description:

@@ -3,20 +3,26 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: status
+  vars:
+    _elastickv_avoid: "{{ _elastickv_members_leaving }}"
+  run_once: true
+
+- name: Check that there is a leader
+  ansible.builtin.fail:
+    msg: >-
+      No member was removed. There is no leader, so members cannot be changed; first start the other nodes:
+      {{ _elastickv_ansible }} elastickv.cluster.start
+  when: not _elastickv_status.leader
+  run_once: true
 
 - name: Check that the named nodes are members
   vars:
-    __elastickv_members_unknown: "{{ _elastickv_members_leaving | difference(_elastickv_status.members | map(attribute='id')) }}"
-  ansible.builtin.assert:
-    that:
-      - _elastickv_status.leader | length > 0
-      - __elastickv_members_unknown | length == 0
-    quiet: true
-    fail_msg: >-
-      No member was removed. {{ 'There is no leader, so members cannot be changed; start the other nodes first (playbooks/start.yml)'
-      if not _elastickv_status.leader else
-      'elastickv_remove contains ' ~ __elastickv_members_unknown | join(', ') ~ ', but the members are '
-      ~ _elastickv_status.members | map(attribute='id') | join(', ') }}
+    __elastickv_members_ids: "{{ _elastickv_status.members | map(attribute='id') | list }}"
+  ansible.builtin.fail:
+    msg: >-
+      No member was removed. elastickv_remove contains {{ _elastickv_members_leaving | difference(__elastickv_members_ids) | join(', ') }},
+      but the members are {{ __elastickv_members_ids | join(', ') }}. If it was removed already, omit elastickv_remove
+  when: _elastickv_members_leaving is not subset(__elastickv_members_ids)
   run_once: true
 
 - name: Remove one member
@@ -27,12 +33,12 @@
 
 - name: Say what remains to be done
   vars:
-    __elastickv_members_left: "{{ _elastickv_nodes | selectattr('id', 'in', _elastickv_members_leaving) | map(attribute='host') }}"
+    __elastickv_members_left: "{{ _elastickv_nodes | selectattr('id', 'in', _elastickv_members_leaving) | map(attribute='host') | join(',') }}"
+    __elastickv_members_advice: >-
+      Remove {{ __elastickv_members_left }} from the inventory, too. The data is still there; to delete it first:
+      {{ _elastickv_ansible }} elastickv.cluster.cleanup --limit {{ __elastickv_members_left }} -e elastickv_cleanup_data=true
+      -e elastickv_cleanup_cluster_id={{ _elastickv_status.cluster_id }}
   ansible.builtin.debug:
-    msg: >-
-      {{ ['Removed from the cluster: ' ~ _elastickv_members_leaving | join(', ')]
-      + (['Remove ' ~ __elastickv_members_left | join(', ') ~ ' from the inventory, too. The data is still there; to delete it first, run '
-      ~ 'playbooks/cleanup.yml --limit ' ~ __elastickv_members_left | join(',') ~ ' -e elastickv_cleanup_data=true -e elastickv_cleanup_cluster_id='
-      ~ _elastickv_status.cluster_id] if __elastickv_members_left else []) }}
+    msg: "{{ ['Removed from the cluster: ' ~ _elastickv_members_leaving | join(', ')] + ([__elastickv_members_advice] if __elastickv_members_left else []) }}"
   run_once: true
   when: not ansible_check_mode

@@ -30,11 +30,6 @@
   any_errors_fatal: false
   when: elastickv_id == __elastickv_members_turn
 
-- name: Find a host whose node runs
-  ansible.builtin.include_role:
-    name: elastickv.cluster.elastickv
-    tasks_from: find
-
 - name: Remove the member
   elastickv.cluster.elastickv_member:
     program: "{{ _elastickv_asked.program }}"

@@ -8,6 +8,7 @@
     mode: "0600"
   delegate_to: localhost
   become: false
+  vars: {ansible_become: false}
   run_once: true
 
 - name: Create the request for the certificate
@@ -21,6 +22,7 @@
   changed_when: false
   delegate_to: localhost
   become: false
+  vars: {ansible_become: false}
   run_once: true
 
 - name: Issue the certificate
@@ -36,4 +38,5 @@
     mode: "0644"
   delegate_to: localhost
   become: false
+  vars: {ansible_become: false}
   run_once: true

@@ -11,13 +11,15 @@ _elastickv_monitoring_nodes: "{{ groups['elastickv'] | default([]) }}"
 # The settings of the nodes. This host is usually not one of them.
 _elastickv_monitoring_node: "{{ hostvars[_elastickv_monitoring_nodes | first] }}"
 _elastickv_monitoring_token: "{{ _elastickv_monitoring_node.elastickv_metrics_token | default('') }}"
-_elastickv_monitoring_authority: "{{ _elastickv_monitoring_node.elastickv_tls_authority | default(inventory_dir ~ '/authority') }}"
-_elastickv_monitoring_authorities: "{{ [_elastickv_monitoring_authority] + _elastickv_monitoring_node.elastickv_certificates_trusted | default([]) }}"
+_elastickv_monitoring_authority: "{{ _elastickv_monitoring_node.elastickv_tls_authority | default(inventory_dir ~ '/authority') | elastickv.cluster.elastickv_local_path }}"
+_elastickv_monitoring_authorities: >-
+  {{ [_elastickv_monitoring_authority] + _elastickv_monitoring_node.elastickv_certificates_trusted | default([])
+  | elastickv.cluster.elastickv_names | map('elastickv.cluster.elastickv_local_path') | list }}
 _elastickv_monitoring_uses_tls: "{{ _elastickv_monitoring_node.elastickv_tls | default(false) | bool }}"
 # Nodes with --tlsAuthClients=yes require a certificate from Prometheus, too.
 _elastickv_monitoring_certificate: >-
   {{ _elastickv_monitoring_uses_tls | bool
-  and (_elastickv_monitoring_node.elastickv_extra_flags | default({})).tlsAuthClients | default('no') == 'yes' }}
+  and (_elastickv_monitoring_node.elastickv_extra_flags | default({})).tlsAuthClients | default('no') | string | lower in ['yes', 'true', 'on', '1'] }}
 _elastickv_monitoring_tls: >-
   {{ ({'ca_file': _elastickv_monitoring_files ~ '/ca.crt'} if _elastickv_monitoring_uses_tls | bool else {})
   | combine({'cert_file': _elastickv_monitoring_files ~ '/client.crt', 'key_file': _elastickv_monitoring_files ~ '/client.key'}

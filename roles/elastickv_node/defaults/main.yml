@@ -2,3 +2,5 @@
 elastickv_node_environment: {}
 elastickv_node_nofile: 0
 elastickv_node_memory: ""
+_elastickv_node_bootstrap: false
+_elastickv_node_tls: "{{ (_elastickv_node_tls_steps | first)[inventory_hostname] }}"

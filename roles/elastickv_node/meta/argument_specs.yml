@@ -3,7 +3,7 @@ argument_specs:
   main:
     short_description: Start and update the containers of the nodes
     description:
-      - Determines the state of all nodes, starts the missing ones in the order of the guide, and waits until the cluster is
+      - Determines the state of all nodes, starts the missing ones, and waits until the cluster is
         healthy. Then it replaces containers with changed settings one at a time, the leader last.
       - The first node has the bootstrap flags only until the cluster is healthy for the first time.
     options:
@@ -29,3 +29,34 @@ argument_specs:
         type: path
         required: true
         description: File with the tasks, for example updates of packages and M(ansible.builtin.reboot).
+  preflight:
+    short_description: Determine the state of all nodes, and fail if it is not safe to start nodes
+    options: {}
+  check:
+    short_description: Let the program check the extra flags and the environment
+    options: {}
+  begin:
+    short_description: Start the node without waiting for it
+    options:
+      _elastickv_node_bootstrap: {type: bool, description: Whether the node gets the bootstrap flags.}
+      _elastickv_node_tls: {type: raw, description: "The value of --tls. By default, one that fits the running nodes."}
+  mark:
+    short_description: Write the marker with the cluster's ID
+    options:
+      _elastickv_node_cluster_id: {type: str, required: true, description: The ID.}
+  resume:
+    short_description: Start the existing container
+    options: {}
+  stop:
+    short_description: Stop the container
+    description: It needs the result of the entry point C(status) of the role elastickv.
+    options: {}
+  rotate:
+    short_description: Apply the passwords and access keys of the inventory
+    options: {}
+  process_start:
+    short_description: Start the node as a process on the controller
+    options: {}
+  process_stop:
+    short_description: Stop the node that is a process
+    options: {}

@@ -1,6 +1,9 @@
 ---
+- name: Check the flags
+  ansible.builtin.import_tasks: check.yml
+
 - name: Write the node's secrets
-  ansible.builtin.include_tasks: configure.yml
+  ansible.builtin.import_tasks: configure.yml
 
 - name: Start the node
-  ansible.builtin.include_tasks: container.yml
+  ansible.builtin.import_tasks: container.yml

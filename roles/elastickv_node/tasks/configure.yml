@@ -1,30 +1,12 @@
 ---
-- name: Create the directory for the secrets
-  ansible.builtin.file:
-    path: "{{ _elastickv_node_secrets }}"
-    state: directory
-    owner: "{{ elastickv_user_id }}"
-    group: "{{ elastickv_user_id }}"
-    mode: "0500"
-  when: _elastickv_node_secret_files | length > 0
-
-- name: Read the secrets that were valid until now
-  ansible.builtin.slurp:
-    src: "{{ _elastickv_node_secrets }}/{{ item }}"
-  loop: [redis-password, dynamo-credentials]
-  when: _elastickv_node_secret_files | length > 0
-  register: __elastickv_node_former
-  failed_when: false
-  no_log: true
-
 - name: Write the secrets
-  ansible.builtin.copy:
-    content: "{{ item.value }}\n"
-    # The node sees the whole directory, so it also sees files that Ansible has replaced.
-    dest: "{{ _elastickv_node_secrets }}/{{ item.key }}"
-    owner: "{{ elastickv_user_id }}"
-    group: "{{ elastickv_user_id }}"
-    mode: "0400"
-  loop: "{{ _elastickv_node_secret_files | dict2items }}"
+  vars:
+    __elastickv_node_owner: {owner: "{{ _elastickv_owner }}"}
+    __elastickv_node_directory: {path: "{{ elastickv_config_path }}/secrets", state: directory, mode: "{{ '0700' if _elastickv_processes else '0500' }}"}
+    __elastickv_node_files: "{{ _elastickv_secrets.files | dict2items(key_name='path', value_name='content') | map('combine', {'mode': '0400'}) | list }}"
+  # The node sees the whole directory, so it also sees files that were replaced.
+  elastickv.cluster.elastickv_files:
+    files: "{{ ([__elastickv_node_directory] + __elastickv_node_files) | map('combine', __elastickv_node_owner) | list }}"
+  when: _elastickv_secrets.files | length > 0
   no_log: true
   register: __elastickv_node_written

@@ -14,17 +14,20 @@
     read_only: true
     security_opts: [no-new-privileges]
     volumes: "{{ _elastickv_node_volumes }}"
-    command: >-
-      {{ _elastickv_node
-      | elastickv.cluster.elastickv_flags(_elastickv_node_settings | combine({'bootstrap': __elastickv_node_bootstrap | default(false)})) }}
+    command: "{{ ['/app'] + _elastickv_node_command }}"
     command_handling: correct
-    env: "{{ elastickv_node_environment if elastickv_node_environment else omit }}"
+    env: "{{ _elastickv_node_environment }}"
     log_driver: "{{ elastickv_node_log_driver }}"
     log_options: "{{ elastickv_node_log_options }}"
     ulimits: "{{ ['nofile:' ~ elastickv_node_nofile ~ ':' ~ elastickv_node_nofile] if elastickv_node_nofile | int else omit }}"
-    memory: "{{ elastickv_node_memory or omit }}"
+    memory: "{{ _elastickv_node_memory if _elastickv_node_memory | int else omit }}"
+    # The module overlooks removed settings, and Docker refuses most changes of the memory in place. A changed label replaces the container.
+    labels:
+      org.elastickv.settings: >-
+        memory={{ _elastickv_node_memory }} nofile={{ elastickv_node_nofile }} stop={{ _elastickv_stop_seconds }}
+        environment={{ elastickv_node_environment | sort | join(',') }} log={{ elastickv_node_log_options | sort | join(',') }}
   register: __elastickv_node_container
   check_mode: "{{ ansible_check_mode or __elastickv_node_only_look | default(false) }}"
   changed_when: __elastickv_node_container.changed and (ansible_check_mode or not __elastickv_node_only_look | default(false))
-  # Check mode cannot compare the container with an image that does not exist yet. The image role has reported this.
-  when: _elastickv_node_image_there | default(false) or _elastickv_image_id | default('') | length > 0
+  # Check mode cannot compare the container with an image that does not exist yet.
+  when: not ansible_check_mode or (_elastickv_host.image and _elastickv_host.docker_usable) is truthy

@@ -2,10 +2,10 @@
 # Data of format 0 have no cluster secret. Each node takes it from a file when it migrates its data (docs/upgrades.md).
 - name: Read the cluster secret that an earlier run has chosen
   ansible.builtin.slurp:
-    src: "{{ item.data.secret_file }}"
-  delegate_to: "{{ item.host }}"
+    src: "{{ item.value.data.secret_file }}"
+  delegate_to: "{{ item.key }}"
   register: __elastickv_node_chosen
-  loop: "{{ __elastickv_node_holders[:1] }}"
+  loop: "{{ (_elastickv_facts | dict2items | selectattr('value.data.secret_file', 'defined') | list)[:1] }}"
   run_once: true
   no_log: true
 
@@ -15,7 +15,7 @@
     __elastickv_node_text: "{{ __elastickv_node_file.content | b64decode }}"
   ansible.builtin.set_fact:
     __elastickv_node_cluster_secret: >-
-      {{ lookup('ansible.builtin.password', '/dev/null', chars=['hexdigits'], length=64) if not __elastickv_node_holders else
+      {{ lookup('ansible.builtin.password', '/dev/null', chars=['hexdigits'], length=64) if not __elastickv_node_chosen.results else
       (__elastickv_node_text | from_json).cluster_secret if __elastickv_node_file.source.endswith('.json') else __elastickv_node_text | trim }}
   run_once: true
   no_log: true

@@ -1,21 +1,29 @@
 ---
 - name: Decide which nodes to start
+  vars:
+    # The role elastickv_members has replaced the named nodes already.
+    _elastickv_replace: "{{ elastickv_replace if ansible_check_mode else [] }}"
   ansible.builtin.include_tasks: preflight.yml
+  when: not _elastickv_gathered or (_elastickv_decision.start + _elastickv_decision.add + _elastickv_decision.replace) | length > 0
+
+- name: Check the flags
+  ansible.builtin.import_tasks: check.yml
 
 - name: Write the node's secrets
-  ansible.builtin.include_tasks: configure.yml
-
-- name: Prepare data of format 0 for their migration
-  vars:
-    __elastickv_node_holders: >-
-      {{ ansible_play_hosts | map('extract', hostvars, '_elastickv_evidence') | selectattr('data.secret_file', 'defined') | list }}
-  ansible.builtin.include_tasks: format_0.yml
-  when: _elastickv_decision.migrate | length > 0
+  ansible.builtin.import_tasks: configure.yml
 
 - name: Start the missing nodes
   ansible.builtin.include_tasks: start.yml
+  when: _elastickv_decision.start | length > 0 or _elastickv_status.problems | length > 0
+
+- name: Write the marker
+  vars:
+    _elastickv_node_cluster_id: "{{ _elastickv_status.cluster_id or _elastickv_decision.cluster_id }}"
+  ansible.builtin.import_tasks: mark.yml
 
 - name: Replace containers with changed settings one at a time
+  vars:
+    _elastickv_node_tls: "{{ __elastickv_node_tls_step[inventory_hostname] }}"
   ansible.builtin.include_tasks: roll.yml
   loop: "{{ _elastickv_node_tls_steps }}"
   loop_control:
@@ -23,7 +31,4 @@
     label: "TLS: {{ __elastickv_node_tls_step.values() | unique | join(', ') }}"
 
 - name: Apply changed passwords and access keys to the running nodes
-  ansible.builtin.include_tasks: reload.yml
-  when:
-    - _elastickv_node_secret_files | length > 0
-    - not ansible_check_mode
+  ansible.builtin.import_tasks: reload.yml

@@ -2,7 +2,9 @@
 - name: Maintain the machine
   block:
     - name: Run the operator's tasks
-      ansible.builtin.include_tasks: "{{ elastickv_maintain_tasks }}"
+      ansible.builtin.include_tasks: "{{ __elastickv_node_tasks if __elastickv_node_tasks is exists else elastickv_maintain_tasks }}"
+      vars:
+        __elastickv_node_tasks: "{{ elastickv_maintain_tasks | elastickv.cluster.elastickv_local_path }}"
   always:
     - name: Start the container if it was stopped
       ansible.builtin.include_tasks: resume.yml

@@ -1,26 +1,27 @@
 ---
 # Where no container engine can run, `make cluster` starts the nodes of inventories/local as processes.
-- name: Check that the nodes need no secrets and certificates
-  ansible.builtin.assert:
-    that: not (elastickv_redis_password or elastickv_dynamo_credentials or elastickv_tls | bool)
-    quiet: true
-    fail_msg: >-
-      No node was started. Without a container engine, nodes would run without elastickv_redis_password,
-      elastickv_dynamo_credentials and elastickv_tls; remove these variables, or install Docker
+- name: Check that no setting needs a container
+  ansible.builtin.fail:
+    msg: No node was started. A process cannot have elastickv_node_memory; remove this variable, or install Docker
+  when: _elastickv_node_memory | int > 0
 
 - name: Start the process
   vars:
-    __elastickv_node_settings:
-      data_dir: "{{ elastickv_data_path }}"
-      members: "{{ _elastickv_nodes | elastickv.cluster.elastickv_member_list }}"
-      metrics_address: "{{ elastickv_metrics_address }}"
-      extra: "{{ elastickv_extra_flags }}"
-      bootstrap: "{{ _elastickv_decision.bootstrap | default(false) and inventory_hostname == groups['elastickv'] | first }}"
-  elastickv.cluster.elastickv_process:
-    data_path: "{{ elastickv_data_path }}"
-    # The first word is the program in the image.
-    command: "{{ [ansible_playbook_python, '-m', 'elastickv'] + (_elastickv_node | elastickv.cluster.elastickv_flags(__elastickv_node_settings))[1:] }}"
-    log: "{{ elastickv_config_path }}/log"
-  environment: "{{ elastickv_node_environment | default({}) }}"
-  # A drill starts only the nodes that it has stopped.
-  when: inventory_hostname in _elastickv_drill_targets | default(groups['elastickv'])
+    _elastickv_processes: true
+    _elastickv_node_tls: "{{ _elastickv_tls_mode }}"
+    _elastickv_node_bootstrap: "{{ _elastickv_decision is defined and _elastickv_node_founder }}"
+  block:
+    - name: Check the flags
+      ansible.builtin.import_tasks: check.yml
+
+    - name: Write the node's secrets
+      ansible.builtin.import_tasks: configure.yml
+
+    - name: Start the process
+      elastickv.cluster.elastickv_process:
+        data_path: "{{ elastickv_data_path }}"
+        command: "{{ [ansible_playbook_python, '-m', 'elastickv'] + _elastickv_node_command }}"
+        environment: "{{ _elastickv_node_environment }}"
+        nofile: "{{ elastickv_node_nofile }}"
+        restart: "{{ __elastickv_node_written is changed }}"
+        log: "{{ elastickv_config_path }}/log"

@@ -1,19 +1,16 @@
 ---
-- name: Get the state of the container
-  community.docker.docker_container_info:
-    name: "{{ elastickv_container_name }}"
-  register: __elastickv_node_resuming
+- name: Gather the facts of the host
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv
+    tasks_from: gather
 
 - name: Check that there is a container
-  ansible.builtin.assert:
-    that: __elastickv_node_resuming.exists
-    quiet: true
-    fail_msg: "{{ inventory_hostname }}: there is no container {{ elastickv_container_name }}; create it with playbooks/site.yml"
-  when: not ansible_check_mode
+  ansible.builtin.fail:
+    msg: "{{ inventory_hostname }}: there is no container {{ elastickv_container_name }}; create it: {{ _elastickv_ansible }} elastickv.cluster.site"
+  when: not _elastickv_host.container and not ansible_check_mode
 
 - name: Start the existing container
-  community.docker.docker_container:
-    name: "{{ elastickv_container_name }}"
-    state: started
-    comparisons: {"*": ignore}
-  when: __elastickv_node_resuming.exists
+  ansible.builtin.command:
+    argv: [docker, start, "{{ elastickv_container_name }}"]
+  changed_when: true
+  when: _elastickv_host.container | length > 0 and not _elastickv_host.container.running

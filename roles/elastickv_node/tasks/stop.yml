@@ -1,21 +1,20 @@
 ---
+- name: Gather the facts of the host
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv
+    tasks_from: gather
+  when: not _elastickv_gathered
+
 - name: Transfer the leadership to another node
   elastickv.cluster.elastickv_leader:
     program: [docker, exec, "{{ elastickv_container_name }}", /app]
     nodes: "{{ _elastickv_addresses }}"
     away_from: "{{ elastickv_id }}"
-  when:
-    - _elastickv_status.leader == elastickv_id
-    - _elastickv_chosen | length < groups['elastickv'] | length
-
-- name: Get the state of the container
-  community.docker.docker_container_info:
-    name: "{{ elastickv_container_name }}"
-  register: __elastickv_node_stopping
+  when: _elastickv_status.leader == elastickv_id and _elastickv_excluded | length > 0
 
 - name: Stop the container
   community.docker.docker_container:
     name: "{{ elastickv_container_name }}"
     state: stopped
     comparisons: {"*": ignore}
-  when: __elastickv_node_stopping.exists
+  when: _elastickv_host.container.status | default('') in ['running', 'restarting', 'paused']

@@ -1,19 +1,25 @@
 ---
 - name: Sort the nodes, broken ones first and the leader last
-  vars:
-    __elastickv_node_first: "{{ _elastickv_nodes | selectattr('id', 'in', _elastickv_node_broken) | map(attribute='host') }}"
-    __elastickv_node_leader: "{{ _elastickv_nodes | selectattr('id', 'equalto', __elastickv_gate.leader | default('')) | map(attribute='host') }}"
   ansible.builtin.set_fact:
     _elastickv_node_turns: >-
-      {{ _elastickv_node_chosen | intersect(__elastickv_node_first)
-      + _elastickv_node_chosen | difference(__elastickv_node_first + __elastickv_node_leader)
-      + _elastickv_node_chosen | intersect(__elastickv_node_leader) | difference(__elastickv_node_first) }}
+      {{ _elastickv_nodes | selectattr('host', 'in', __elastickv_node_chosen) | list | elastickv.cluster.elastickv_turns(_elastickv_status) }}
+  run_once: true
+
+# Each turn ends with a healthy cluster, so only the first one needs this.
+- name: Wait until the other nodes are healthy
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv
+    tasks_from: gate
+  vars:
+    # This node itself may be broken: perhaps it is changed for this reason.
+    _elastickv_absent: ["{{ _elastickv_node_turns[0].id }}"]
+    _elastickv_stable_seconds: "{{ elastickv_gate_stable_seconds if _elastickv_status.problems else 0 }}"
   run_once: true
 
 - name: Change one node
   ansible.builtin.include_tasks: turn.yml
   loop: "{{ _elastickv_node_turns }}"
   loop_control:
-    loop_var: _elastickv_node_turn
-  vars:
-    _elastickv_node_turn_id: "{{ _elastickv_nodes | selectattr('host', 'equalto', _elastickv_node_turn) | map(attribute='id') | first }}"
+    loop_var: __elastickv_node_turn
+    index_var: __elastickv_node_done
+    label: "{{ __elastickv_node_turn.host }}"

@@ -3,7 +3,7 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv_docker_engine
     tasks_from: restart
-  when: _elastickv_docker_engine_must_restart | default(false)
+  when: _elastickv_host.docker_outdated and elastickv_docker_engine_options | default({}) | length > 0
 
 - name: Replace the container
-  ansible.builtin.include_tasks: container.yml
+  ansible.builtin.import_tasks: container.yml

@@ -25,3 +25,4 @@ argument_specs:
         type: float
         default: 100
         description: How long a small synchronous write may take (the median of five).
+      _elastickv_preflight_image: {type: bool, description: "Whether the image is checked, too."}

@@ -1,7 +1,36 @@
 ---
-- name: Check the inventory
-  ansible.builtin.include_tasks: inventory.yml
+- name: Find mistakes in the variables
+  ansible.builtin.set_fact:
+    _elastickv_preflight_found: >-
+      {{ query('ansible.builtin.varnames', '^elastickv_') | elastickv.cluster.elastickv_variable_problems(_elastickv_old_variables) }}
+
+- name: Find mistakes in the IDs, addresses and paths
+  ansible.builtin.set_fact:
+    _elastickv_preflight_static: "{{ groups['elastickv'] | elastickv.cluster.elastickv_node_problems(hostvars) }}"
+    _elastickv_preflight_warnings: "{{ groups['elastickv'] | elastickv.cluster.elastickv_static_warnings(hostvars) }}"
+  run_once: true
+
+- name: Show warnings
+  ansible.builtin.debug:
+    msg: "WARNING: {{ _elastickv_preflight_warnings | join('; ') }}"
+  run_once: true
+  when: _elastickv_preflight_warnings | length > 0
 
 - name: Check the hosts
   ansible.builtin.include_tasks: hosts.yml
-  when: elastickv_preflight_hosts | bool
+  when: elastickv_preflight_hosts | bool and not _elastickv_preflight_static
+
+- name: Report all problems
+  vars:
+    __elastickv_preflight_examined: "{{ elastickv_preflight_hosts | bool and not _elastickv_preflight_static }}"
+    _elastickv_problems: >-
+      {{ (ansible_play_hosts | map('extract', hostvars, '_elastickv_preflight_found') | flatten + _elastickv_preflight_static)
+      | elastickv.cluster.elastickv_grouped }}
+    _elastickv_outcome: >-
+      Nothing was changed. {{ 'Verdict ' ~ _elastickv_decision.verdict if __elastickv_preflight_examined else 'The inventory has mistakes' }};
+      solve the problems above first
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv
+    tasks_from: refuse
+  when: _elastickv_problems | length > 0
+  run_once: true

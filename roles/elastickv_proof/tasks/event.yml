@@ -1,10 +1,4 @@
 ---
 - name: Record the event
-  ansible.builtin.command:
-    argv: >-
-      {{ _elastickv_proof_drill + ['mark', '--out', _elastickv_proof_out, '--kind', elastickv_proof_event_kind,
-      '--text', elastickv_proof_event] }}
-  changed_when: false
-  delegate_to: "{{ _elastickv_proof_on }}"
-  become: "{{ false if _elastickv_proof_local else omit }}"
-  run_once: true
+  ansible.builtin.import_tasks: there.yml
+  vars: {__elastickv_proof_tasks: mark.yml}

@@ -3,6 +3,7 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: status
+  run_once: true
 
 - name: Check that there is a cluster
   ansible.builtin.assert:
@@ -21,6 +22,7 @@
   failed_when: false
   delegate_to: localhost
   become: false
+  vars: {ansible_become: false}
   run_once: true
 
 - name: Check whether a container can run elastickv
@@ -54,7 +56,6 @@
 
 - name: Store where the clients run
   ansible.builtin.set_fact:
-    _elastickv_proof_report: "{{ elastickv_proof_report_path }}/{{ now(utc=true).strftime('%Y%m%dT%H%M%SZ') }}"
+    _elastickv_proof_report: "{{ elastickv_proof_report_path | elastickv.cluster.elastickv_local_path }}/{{ now(utc=true).strftime('%Y%m%dT%H%M%SZ') }}"
     _elastickv_proof_on: "{{ 'localhost' if __elastickv_proof_controller.rc == 0 else _elastickv_proof_container_host }}"
-    _elastickv_proof_address: "{{ _elastickv_status.leader_address }}"
   run_once: true

@@ -20,7 +20,8 @@
       - hostvars[elastickv_rejoin_host].__elastickv_rejoin_image.images | length > 0
     quiet: true
     fail_msg: >-
-      Nothing was changed. {{ elastickv_rejoin_host ~ ' lacks the image ' ~ elastickv_image ~ '; deliver it with playbooks/site.yml --tags image'
+      Nothing was changed. {{ elastickv_rejoin_host ~ ' lacks the image ' ~ elastickv_image ~ '; deliver it: '
+      ~ _elastickv_ansible ~ ' elastickv.cluster.site --tags image'
       if elastickv_rejoin_host in ansible_play_hosts else
       'elastickv_rejoin_host is "' ~ elastickv_rejoin_host ~ '"; use one of ' ~ ansible_play_hosts | join(', ') }}
   run_once: true
@@ -30,15 +31,14 @@
     name: elastickv.cluster.elastickv_node
     tasks_from: preflight
   vars:
-    elastickv_replace: "{{ elastickv_rejoin_host }}"
+    _elastickv_replace: "{{ elastickv_rejoin_host }}"
     _elastickv_scale: true
-    _elastickv_members_replaced: false
 
 - name: Check that there is a cluster to join
   ansible.builtin.assert:
     that: _elastickv_status.leader | length > 0
     quiet: true
-    fail_msg: Nothing was changed. There is no leader, so no node can be added; start the others first (playbooks/start.yml)
+    fail_msg: "Nothing was changed. There is no leader, so no node can be added; start the others first: {{ _elastickv_ansible }} elastickv.cluster.start"
   run_once: true
 
 - name: Create the directories of the node
@@ -55,14 +55,12 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv_members
   vars:
-    _elastickv_members_turns: ["{{ elastickv_rejoin_host }}"]
-    _elastickv_node_image_there: true
+    _elastickv_members_hosts: ["{{ elastickv_rejoin_host }}"]
 
 - name: Write the marker with the cluster's ID
-  ansible.builtin.copy:
-    content: "{{ {'cluster_id': _elastickv_decision.cluster_id, 'node_id': elastickv_id} | to_nice_json(indent=2) }}\n"
-    dest: "{{ _elastickv_marker }}"
-    owner: root
-    group: root
-    mode: "0644"
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv_node
+    tasks_from: mark
+  vars:
+    _elastickv_node_cluster_id: "{{ _elastickv_decision.cluster_id }}"
   when: inventory_hostname == elastickv_rejoin_host

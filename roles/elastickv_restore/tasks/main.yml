@@ -1,41 +1,39 @@
 ---
 - name: Check what would be replaced
-  ansible.builtin.include_tasks: preflight.yml
-
-- name: Choose the host that begins the new cluster
-  ansible.builtin.set_fact:
-    _elastickv_restore_host: "{{ ansible_play_hosts | first }}"
+  ansible.builtin.import_tasks: preflight.yml
 
 - name: Show what would change
   ansible.builtin.debug:
-    msg: "{{ _elastickv_restore_host }} would restore the backup and begin a new cluster; check mode does not read the backup"
+    msg: "{{ ansible_play_hosts | first }} would restore the backup and begin a new cluster; check mode does not read the backup"
   changed_when: true
   run_once: true
   when: ansible_check_mode
 
 - name: Replace the data
   when: not ansible_check_mode
+  vars:
+    _elastickv_restore_host: "{{ ansible_play_hosts_all | first }}"
   block:
-    # While the cluster still runs, so that a damaged backup or a wrong password causes no outage.
+    # While the cluster still runs, so that a damaged backup, a wrong password or a wrong flag causes no outage.
+    - name: Check the flags
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv_node
+        tasks_from: check
+      when: (elastickv_extra_flags or elastickv_node_environment | default({})) | length > 0
+
     - name: Restore the backup beside the present data
       ansible.builtin.include_tasks: source.yml
       when: inventory_hostname == _elastickv_restore_host
 
     - name: Stop all nodes
-      ansible.builtin.include_tasks: stop.yml
+      ansible.builtin.import_tasks: stop.yml
 
-    - name: Move the present data aside
+    - name: Move the present data aside, and use the restored data
       ansible.builtin.include_role:
-        name: elastickv.cluster.elastickv_members
+        name: elastickv.cluster.elastickv_data_directory
         tasks_from: set_aside
-      when: __elastickv_restore_state.data.state not in ['absent', 'empty']
-
-    - name: Use the restored data
-      ansible.builtin.command:
-        argv: [sh, -c, "mv aside-restored/* . && rmdir aside-restored"]
-        chdir: "{{ elastickv_data_path }}"
-      changed_when: true
-      when: inventory_hostname == _elastickv_restore_host
+      vars:
+        _elastickv_data_directory_replacement: "{{ 'aside-restored' if inventory_hostname == _elastickv_restore_host else '' }}"
 
     - name: Begin the new cluster
-      ansible.builtin.include_tasks: begin.yml
+      ansible.builtin.import_tasks: begin.yml

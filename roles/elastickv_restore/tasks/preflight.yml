@@ -3,6 +3,7 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: status
+  run_once: true
   when: _elastickv_excluded | length > 0
 
 - name: Check that no excluded node answers
@@ -13,22 +14,19 @@
     quiet: true
     fail_msg: >-
       No data was changed, because these excluded nodes still answer: {{ __elastickv_restore_running | join(', ') }}. They could continue the old
-      cluster beside the new one. Omit --limit, or first stop the whole cluster with playbooks/stop.yml
+      cluster beside the new one. Omit --limit, or first stop the whole cluster: {{ _elastickv_ansible }} elastickv.cluster.stop
   run_once: true
   when: _elastickv_excluded | length > 0
 
-- name: Check the host
-  elastickv.cluster.elastickv_host:
-    id: "{{ elastickv_id }}"
-    data_path: "{{ elastickv_data_path }}"
-    marker: "{{ _elastickv_marker }}"
-  register: __elastickv_restore_state
+- name: Gather the facts of the host
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv
+    tasks_from: gather
+  when: not _elastickv_gathered
 
 - name: Compare the given cluster ID with the one on the hosts
   vars:
-    __elastickv_restore_found: >-
-      {{ ansible_play_hosts | map('extract', hostvars, '__elastickv_restore_state')
-      | map('combine', {}) | map(attribute='data') | map(attribute='cluster_id', default='') | select | unique | sort }}
+    __elastickv_restore_found: "{{ _elastickv_facts.values() | map(attribute='data') | map(attribute='cluster_id', default='') | select | unique | sort }}"
   ansible.builtin.assert:
     that: __elastickv_restore_found | difference([elastickv_restore_cluster_id]) | length == 0
     quiet: true
@@ -44,7 +42,7 @@
     elastickv_restore_to: not given
   ansible.builtin.set_fact:
     # It may be the repository of another cluster, which the timers of this one must not use.
-    _elastickv_backup_keep_timers: "{{ elastickv_backup_repository != 'not given' }}"
+    _elastickv_restore_own_repository: "{{ elastickv_backup_repository == 'not given' }}"
     _elastickv_restore_time_given: "{{ elastickv_restore_to != 'not given' }}"
 
 - name: Check that there is one source

@@ -8,17 +8,16 @@
       elastickv_restore_cluster_id, the playbook changes no data and only shows what each host has
   run_once: true
 
-- name: Check whether the host can be reached
-  ansible.builtin.ping:
-  register: __elastickv_restore_ping
-  timeout: 60
-  ignore_unreachable: true
+- name: Gather the facts of the host
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv
+    tasks_from: gather
+  vars:
+    _elastickv_optional: true
 
 - name: Check that all hosts can be reached
   vars:
-    __elastickv_restore_silent: >-
-      {{ ansible_play_hosts | reject('in', ansible_play_hosts | map('extract', hostvars) | selectattr('__elastickv_restore_ping.ping', 'defined')
-      | map(attribute='inventory_hostname')) }}
+    __elastickv_restore_silent: "{{ _elastickv_facts.items() | rejectattr('1.reachable') | map('first') | list }}"
   ansible.builtin.assert:
     that: __elastickv_restore_silent | length == 0
     quiet: true
@@ -31,27 +30,23 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: status
+  run_once: true
 
 - name: Check that the cluster has lost its quorum
   ansible.builtin.assert:
     that: _elastickv_status.leader | length == 0 and (_elastickv_status.intact | length < _elastickv_status.quorum or _elastickv_status.quorum == 0)
     quiet: true
     fail_msg: >-
-      Nothing was changed, because a majority of the nodes answers and has its data: {{ _elastickv_status.message }}. To replace a dead machine, run
-      playbooks/scale.yml -e elastickv_replace=...
+      Nothing was changed, because a majority of the nodes answers and has its data: {{ _elastickv_status.message }}. docs/members.md says how to replace
+      a dead machine
   run_once: true
-
-- name: Get the state of the container
-  community.docker.docker_container_info:
-    name: "{{ elastickv_container_name }}"
-  register: __elastickv_restore_container
 
 - name: Stop the node, which cannot serve anyway
   community.docker.docker_container:
     name: "{{ elastickv_container_name }}"
     state: stopped
     comparisons: {"*": ignore}
-  when: __elastickv_restore_container.exists
+  when: _elastickv_host.container | length > 0
 
 - name: Look at the data
   ansible.builtin.command:
@@ -60,17 +55,10 @@
   changed_when: false
   failed_when: false
 
-- name: Check the data directory
-  elastickv.cluster.elastickv_host:
-    id: "{{ elastickv_id }}"
-    data_path: "{{ elastickv_data_path }}"
-    marker: "{{ _elastickv_marker }}"
-  register: __elastickv_restore_state
-
 - name: Compare the nodes
   ansible.builtin.set_fact:
     _elastickv_restore_survivors: >-
-      {{ ansible_play_hosts | elastickv.cluster.elastickv_survivors(hostvars, '__elastickv_restore_inspected', '__elastickv_restore_state') }}
+      {{ ansible_play_hosts | elastickv.cluster.elastickv_survivors(hostvars, '__elastickv_restore_inspected', '_elastickv_host') }}
   run_once: true
 
 - name: Show what the nodes have
@@ -84,14 +72,14 @@
     state: started
     comparisons: {"*": ignore}
   when:
-    - __elastickv_restore_container.exists
+    - _elastickv_host.container | length > 0
     - _elastickv_restore_survivors.refusal | length > 0 or elastickv_restore_cluster_id != _elastickv_restore_survivors.cluster_id
 
 - name: Check that the newest data is known, and that the cluster cannot continue by itself
   ansible.builtin.assert:
     that: _elastickv_restore_survivors.refusal | length == 0
     quiet: true
-    fail_msg: "No data was changed. {{ _elastickv_restore_survivors.refusal }}"
+    fail_msg: "No data was changed. {{ _elastickv_restore_survivors.refusal | replace(': ansible-playbook ', ': ' ~ _elastickv_ansible ~ ' ') }}"
   run_once: true
 
 - name: Check that the cluster is recovered on purpose
@@ -105,23 +93,17 @@
       -e elastickv_restore_cluster_id={{ _elastickv_restore_survivors.cluster_id }}
   run_once: true
 
-- name: Choose the host that begins the new cluster
-  ansible.builtin.set_fact:
-    _elastickv_restore_host: "{{ _elastickv_restore_survivors.host }}"
-
 - name: Remove the containers
   ansible.builtin.include_tasks: stop.yml
 
 - name: Move the data of the other nodes aside
   ansible.builtin.include_role:
-    name: elastickv.cluster.elastickv_members
+    name: elastickv.cluster.elastickv_data_directory
     tasks_from: set_aside
-  when:
-    - inventory_hostname != _elastickv_restore_host
-    - __elastickv_restore_state.data.state not in ['absent', 'empty']
+  when: inventory_hostname != _elastickv_restore_survivors.host
 
 - name: Begin a new cluster with the newest data
-  when: inventory_hostname == _elastickv_restore_host
+  when: inventory_hostname == _elastickv_restore_survivors.host
   block:
     - name: Create a directory for a copy of the data
       ansible.builtin.file:
@@ -146,3 +128,5 @@
 
 - name: Start the new cluster
   ansible.builtin.include_tasks: begin.yml
+  vars:
+    _elastickv_restore_host: "{{ _elastickv_restore_survivors.host }}"

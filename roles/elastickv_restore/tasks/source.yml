@@ -1,22 +1,15 @@
 ---
-- name: Create the data directory, and one for the backup
-  ansible.builtin.file:
-    path: "{{ item }}"
-    state: directory
-    owner: "{{ elastickv_user_id }}"
-    group: "{{ elastickv_user_id }}"
-    mode: "0700"
-  loop: ["{{ elastickv_data_path }}", "{{ _elastickv_restore_path }}"]
-
-- name: Remove what an interrupted run has restored
-  ansible.builtin.file:
-    path: "{{ elastickv_data_path }}/aside-restored"
-    state: absent
+- name: Create the data directory and one for the backup, and remove what an interrupted run has restored
+  elastickv.cluster.elastickv_files:
+    files:
+      - {path: "{{ elastickv_data_path }}", state: directory, owner: "{{ elastickv_user_id }}", mode: "0700"}
+      - {path: "{{ _elastickv_restore_path }}", state: directory, owner: "{{ elastickv_user_id }}", mode: "0700"}
+      - {path: "{{ elastickv_data_path }}/aside-restored", state: absent}
 
 - name: Restore the backup
   vars:
     # The repository may be that of another cluster, so the timers of this one must keep their own settings.
-    _elastickv_restic_settings: /run/elastickv-restore.env
+    _elastickv_restic_file: /run/elastickv-restore.env
   block:
     - name: Install restic
       ansible.builtin.include_role:
@@ -25,8 +18,10 @@
       when: elastickv_restore_snapshot | length > 0
 
     - name: Copy the backup to the host
+      vars:
+        __elastickv_restore_file: "{{ elastickv_restore_file | elastickv.cluster.elastickv_local_path }}"
       ansible.builtin.copy:
-        src: "{{ elastickv_restore_file }}"
+        src: "{{ __elastickv_restore_file if __elastickv_restore_file is exists else elastickv_restore_file }}"
         dest: "{{ _elastickv_restore_path }}/elastickv.backup"
         mode: "0400"
         owner: "{{ elastickv_user_id }}"
@@ -79,7 +74,5 @@
         msg: "{{ __elastickv_restore_restored.stdout_lines }}"
   always:
     - name: Remove the copy of the backup, and the settings of restic
-      ansible.builtin.file:
-        path: "{{ item }}"
-        state: absent
-      loop: ["{{ _elastickv_restore_path }}", "{{ _elastickv_restic_settings }}"]
+      elastickv.cluster.elastickv_files:
+        files: [{path: "{{ _elastickv_restore_path }}", state: absent}, {path: "{{ _elastickv_restic_file }}", state: absent}]

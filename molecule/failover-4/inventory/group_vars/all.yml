@@ -4,8 +4,8 @@ molecule_scenario: failover-4
 molecule_net: 10.213.64
 molecule_base: four_nodes
 molecule_witness: n1
-# The nodes that the interrupted deployment starts, by phase. They are a quorum, so the cluster is created.
-molecule_started_phases: [[n1], [n2, n3]]
+# The nodes that the interrupted deployment starts. They are a quorum, so the cluster is created.
+molecule_started: [n1, n2, n3]
 # In the order of molecule.yml. Each of them writes a result, and verify.yml fails if one is missing.
 molecule_drills:
   - interrupted-deployment

@@ -3,8 +3,8 @@ molecule_scenario: failover-5
 # First three parts of the addresses: .1 is the controller, .2 the registry, and the nodes start at .11.
 molecule_net: 10.213.65
 molecule_base: five_nodes
-# The nodes that the interrupted deployment starts, by phase. They are not a quorum, so the cluster is not created yet.
-molecule_started_phases: [[n1]]
+# The nodes that the interrupted deployment starts. They are not a quorum, so the cluster is not created yet.
+molecule_started: [n1]
 # In the order of molecule.yml. Each of them writes a result, and verify.yml fails if one is missing.
 molecule_drills:
   - interrupted-deployment

@@ -5,6 +5,7 @@ molecule_build: "{{ molecule_project }}/build/molecule/{{ molecule_scenario }}"
 molecule_prefix: "molecule-{{ molecule_scenario }}"
 molecule_keys: "{{ molecule_build }}/keys"
 molecule_gateway: "{{ molecule_net }}.1"
+molecule_debian: "{{ 'trixie' if inventory_hostname is search('[24]') else 'bookworm' }}"
 # Runs a playbook in a process of its own, as an operator does.
 molecule_run: >-
   {{ [ansible_playbook_python | dirname ~ '/ansible-playbook',

@@ -24,8 +24,7 @@
     name: elastickv.cluster.elastickv_node
     tasks_from: begin
   vars:
-    __elastickv_node_bootstrap: true
-    _elastickv_node_image_there: true
+    _elastickv_node_bootstrap: true
   when: inventory_hostname == molecule_disk_host and inventory_hostname == groups['elastickv'] | first
 
 - name: Start the existing container of any other node
@@ -53,6 +52,7 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: status
+  run_once: true
 
 - name: Check that there is only one cluster, and that the node without data reports a problem
   vars:
@@ -80,7 +80,7 @@
       - _elastickv_decision.verdict == 'PARTIAL'
       - _elastickv_decision.refusals | length == 1
       - "_elastickv_decision.refusals | first is match(molecule_disk_host ~ ': has lost the data of cluster')"
-      - _elastickv_decision.refusals | first is search('scale.yml -e elastickv_replace=' ~ molecule_disk_host)
+      - _elastickv_decision.refusals | first is search('cluster.scale -e elastickv_replace=' ~ molecule_disk_host)
     fail_msg: "{{ _elastickv_decision | to_json }}"
     quiet: true
   run_once: true

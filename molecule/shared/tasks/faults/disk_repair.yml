@@ -9,5 +9,3 @@
 - name: Replace the node
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv_members
-  vars:
-    _elastickv_node_image_there: true

@@ -7,11 +7,6 @@
   become: false
   run_once: true
 
-- name: Close the old SSH connections
-  ansible.builtin.meta: reset_connection
-
 # The Docker engine, the firewall and the containers must start without a playbook.
-- name: Wait for the SSH connection
-  ansible.builtin.wait_for_connection:
-    timeout: 60
-    sleep: 1
+- name: Wait until the machines are ready
+  ansible.builtin.include_tasks: "{{ molecule_faults }}../ready.yml"

@@ -1,0 +1,183 @@
+# Copyright the Elastickv authors
+# SPDX-License-Identifier: Apache-2.0
+"""Turns the variables of a host into the command and the secret files of its node, for containers and processes."""
+
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import Any, NamedTuple
+
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_tls import TLS_FILES
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import (
+    mapping,
+    member_list,
+    names,
+    raft_map,
+)
+from jinja2 import pass_context
+
+Node = Mapping[str, Any]
+
+
+class Setting(NamedTuple):
+    variable: str
+    flag: str
+    key: str
+    """Its name in the settings of the filter elastickv_flags."""
+    file: str = ""
+    """A secret is written to this file, and the flag gets the path."""
+    unit: str = ""
+    """A number gets this unit."""
+
+
+SETTINGS = (
+    Setting("elastickv_raft_redis_map", "raftRedisMap", "redis_map"),
+    Setting("elastickv_raft_dynamo_map", "raftDynamoMap", "dynamo_map"),
+    Setting("elastickv_metrics_address", "metricsAddress", "metrics_address"),
+    Setting("elastickv_redis_password", "redisRequirePassFile", "password_file", file="redis-password"),
+    Setting("elastickv_dynamo_credentials", "dynamoCredentialsFile", "credentials_file", file="dynamo-credentials"),
+    Setting("elastickv_grpc_tokens", "grpcTokensFile", "tokens_file", file="grpc-tokens"),
+    Setting("elastickv_metrics_token", "metricsTokenFile", "token_file", file="metrics-token"),
+    Setting("elastickv_drain_seconds", "drainTime", "drain_time", unit="s"),
+)
+"""The variables that become flags. An empty value or 0 leaves the flag out."""
+
+OF_THE_NODE = {"address": "raft", "redisAddress": "redis", "dynamoAddress": "dynamo", "raftId": "id"}
+SET_BY_ROLE = (
+    *OF_THE_NODE,
+    *(setting.flag for setting in SETTINGS),
+    *(f"tls{name.title()}File" for name in TLS_FILES),
+    *("raftDataDir", "raftBootstrap", "raftBootstrapMembers", "redisRequirePass", "metricsToken", "tls"),
+)
+"""The flags that elastickv_extra_flags must not contain."""
+
+
+@pass_context
+def command(
+    variables: Any, node: Node, nodes: Sequence[Node], tls: str, bootstrap: bool = False, process: bool = False
+) -> list[str]:
+    """Return the flags of a node. `tls` is the value of --tls. A process has no mounts, so its paths differ."""
+    root = node["config_path"] if process else "/run"
+    settings = {
+        "data_dir": node["data_path"] if process else "/var/lib/elastickv",
+        "tls": tls,
+        "tls_dir": f"{root}/tls",
+        "client_networks": names(variables.get("elastickv_firewall_client_networks")),
+        "bootstrap": bootstrap,
+        "members": member_list(nodes),
+    }
+    extra = {str(name).lstrip("-"): value for name, value in mapping(variables, "elastickv_extra_flags").items()}
+    for setting in SETTINGS:
+        value = variables.get(setting.variable)
+        if not value or (setting.unit and not float(value)):
+            continue
+        if setting.file:
+            value = f"{root}/secrets/{setting.file}"
+        elif value == "auto" and setting.key.endswith("_map"):
+            value = raft_map(nodes, setting.key.removesuffix("_map"))
+        settings[setting.key] = f"{value}{setting.unit}"
+        extra.pop(setting.flag, None)
+    return flags(node, settings | {"extra": extra})[1:]
+
+
+def flags(node: Node, settings: Mapping[str, Any]) -> list[str]:
+    """Return the command of the container, with the flags in the order of the guide."""
+    words = ["/app", *(word for flag, key in OF_THE_NODE.items() for word in (f"--{flag}", node[key]))]
+    words += ["--raftDataDir", settings["data_dir"]]
+    for setting in SETTINGS:
+        if settings.get(setting.key):
+            words += [f"--{setting.flag}", settings[setting.key]]
+    if settings.get("tls", "off") != "off":
+        directory = settings.get("tls_dir", "/run/tls")
+        words.append(f"--tls={settings['tls']}")
+        words += [f"--tls{name.title()}File={directory}/{file}" for name, file in TLS_FILES.items()]
+    elif settings.get("client_networks"):
+        words.append("--remoteClients=true")
+    words += [f"--{name}={value}" for name, value in sorted(texts(settings.get("extra") or {}).items())]
+    if settings.get("bootstrap"):
+        words += ["--raftBootstrapMembers", settings["members"], "--raftBootstrap"]
+    return words
+
+
+def texts(values: Mapping[str, Any]) -> dict[str, str]:
+    """Return the values as a program expects them in flags and environment variables, whatever YAML has made of them."""
+
+    def text(value: Any) -> str:
+        if isinstance(value, bool):
+            return str(value).lower()
+        return str(value) if value is not None and is_one(value) else ",".join(names(value))
+
+    return {str(name): text(value) for name, value in values.items()}
+
+
+def passwords(variables: Any) -> list[str]:
+    """Return the valid passwords of the default Redis user, the current one first."""
+    current = variables.get("elastickv_redis_password")
+    previous = variables.get("elastickv_redis_previous_passwords") or []
+    return [str(one) for one in (current, *([previous] if is_one(previous) else previous))] if current else []
+
+
+def is_one(value: Any) -> bool:
+    """Report whether this is a number or a text, also one from a vault, and not a list."""
+    return not isinstance(value, Iterable) or hasattr(value, "strip")
+
+
+@pass_context
+def secrets(variables: Any, directory: str) -> dict[str, Any]:
+    """Return the text of the `files` with secrets by their paths in this directory, the Redis `passwords`, and the
+    text of a file for clients, `passwords_oldest_first`."""
+    files = {}
+    for setting in SETTINGS:
+        value = variables.get(setting.variable) if setting.file else None
+        if not value:
+            continue
+        if isinstance(value, Mapping):
+            lines = [f"{key} {value[key]}" for key in sorted(value, key=str)]
+        else:
+            lines = passwords(variables) if setting.variable == "elastickv_redis_password" else [str(value)]
+        files[f"{directory}/{setting.file}"] = "".join(f"{line}\n" for line in lines)
+    oldest_first = "".join(reversed(files.get(f"{directory}/redis-password", "").splitlines(keepends=True)))
+    return {"files": files, "passwords": passwords(variables), "passwords_oldest_first": oldest_first}
+
+
+def former_secrets(before: Mapping[str, str], files: Mapping[str, str]) -> dict[str, Any]:
+    """Return the `passwords` and `access_keys` that were in the files `before`, and are not any more."""
+
+    def gone(name: str) -> list[str]:
+        paths = [path for path in before if path.endswith(f"/{name}")]
+        return [line for p in paths for line in before[p].splitlines() if line and line not in files[p].splitlines()]
+
+    keys = dict(line.split(" ", 1) for line in gone("dynamo-credentials") if " " in line)
+    return {"passwords": gone("redis-password"), "access_keys": keys}
+
+
+@pass_context
+def stop_seconds(variables: Any, to_end: int) -> int:
+    """Return how long Docker must wait for a stopping node, which first drains and then needs `to_end` seconds."""
+    drain = float(variables.get("elastickv_drain_seconds") or 0)
+    parts = re.findall(r"(\d*\.?\d+) *(h|ms|m|)", str(mapping(variables, "elastickv_extra_flags").get("drainTime")))
+    units = {"h": 3600, "m": 60, "ms": 0.001}
+    return to_end + math.ceil(drain or sum(float(number) * units.get(unit, 1) for number, unit in parts))
+
+
+def size_in_bytes(text: Any) -> int:
+    """Read a size as Docker does, such as 2g, 2GB or 2 GiB. An empty text is 0."""
+    found = re.fullmatch(r"(\d*\.?\d+) *(?:([kmgt])i?)?b?", str(text or 0).strip().lower())
+    if not found:
+        raise ValueError(f'"{text}" is not a size; write it like 2g or 512m')
+    return int(float(found[1]) * 1024 ** " kmgt".index(found[2] or " "))
+
+
+class FilterModule:
+    def filters(self) -> dict[str, Callable[..., Any]]:
+        return {
+            "elastickv_command": command,
+            "elastickv_flags": flags,
+            "elastickv_texts": texts,
+            "elastickv_secrets": secrets,
+            "elastickv_former_secrets": former_secrets,
+            "elastickv_stop_seconds": stop_seconds,
+            "elastickv_bytes": size_in_bytes,
+        }

@@ -1,0 +1,143 @@
+# Copyright the Elastickv authors
+# SPDX-License-Identifier: Apache-2.0
+"""Judges a host by the result of the module elastickv_host: its problems, and what its Docker engine lacks."""
+
+from __future__ import annotations
+
+import ipaddress
+import json
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
+
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import names
+from jinja2 import pass_context
+
+Node = Mapping[str, Any]
+
+
+def host_problems(
+    node: Node, seen: Mapping[str, Any], limits: Mapping[str, Any], window: Sequence[float] = ()
+) -> list[str]:
+    """Return the problems of one host, from the result of `elastickv_host`."""
+    host = node["host"]
+    texts = []
+    for api, port in seen["ports"].items():
+        endpoint = node[api]
+        if port["state"] == "not_local":
+            texts.append(
+                f"{host}: the host does not have the address {node['address']}; correct ansible_host or "
+                "elastickv_address, or configure the address on the host"
+            )
+        elif port["state"] == "taken":
+            texts.append(
+                f"{host}: {endpoint} is in use by another program ({port['by']}); "
+                f"stop it or choose another elastickv_{api}_port"
+            )
+    for peer, state in seen["peers"].items():
+        if state not in ("open", "refused", "unresolved"):
+            texts.append(f"{host}: cannot reach {peer} ({state}); check the routes and firewalls between them")
+    free, least = int(seen["disk"]["free_bytes"]), int(limits["disk_bytes"])
+    if free < least:
+        texts.append(
+            f"{host}: {free >> 20} MiB are free for {node['data_path']}, {least >> 20} are needed; free some space"
+        )
+    if seen["disk"].get("unwritable"):
+        texts.append(
+            f"{host}: {seen['disk']['measured_at']} is not writable ({seen['disk']['unwritable']}); mount it read-write"
+        )
+    slow = float(seen["disk"].get("fsync_ms") or 0)
+    if slow > float(limits["fsync_ms"]):
+        texts.append(
+            f"{host}: a synchronous write to {seen['disk']['measured_at']} takes {slow:g} ms, "
+            f"{limits['fsync_ms']} are allowed; use a faster disk, or increase elastickv_preflight_fsync_ms"
+        )
+    memory, wanted = int(seen["memory_bytes"]), int(limits["memory_bytes"])
+    if memory < wanted:
+        texts.append(f"{host}: {memory >> 20} MiB of memory, {wanted >> 20} are needed; give the host more")
+    if window:
+        begin, end = window
+        # The module takes seconds when other nodes do not answer. So only times outside of the window show a
+        # difference.
+        difference = max(begin - seen["now"], seen.get("ended", seen.get("finished")) - end, 0.0)
+        if difference > float(limits["clock_seconds"]):
+            texts.append(
+                f"{host}: its clock differs by {difference:.1f} s from the controller's, {limits['clock_seconds']} are "
+                "allowed; synchronize both (systemd-timesyncd or chrony)"
+            )
+    return list(dict.fromkeys(texts))
+
+
+@pass_context
+def preflight(variables: Any, node: Node, seen: Mapping[str, Any], decision: Mapping[str, Any]) -> list[str]:
+    """Return the problems of one host, with the limits in its variables."""
+    host = node["host"]
+    if not seen["reachable"]:
+        remedy = f"repair the connection, or exclude the host with --limit 'elastickv:!{host}'"
+        return [f"{host}: cannot be reached ({seen['why']})" + ("" if decision["refusals"] else f"; {remedy}")]
+    if host in (*decision["add"], *decision["replace"]):
+        seen = {**seen, "peers": {}}  # the firewalls of the members do not know new machines yet
+    limits = {
+        name: variables[f"elastickv_preflight_{name}"]
+        for name in ("disk_bytes", "memory_bytes", "fsync_ms", "clock_seconds")
+    }
+    return host_problems(node, seen, limits, seen["controller_clock"])
+
+
+def name_problems(nodes: Sequence[Node], facts: Mapping[str, Any]) -> list[str]:
+    """Return the addresses that are names, and with which the nodes could not reach each other."""
+    resolved = {host: seen["resolved"] for host, seen in facts.items() if seen.get("reachable")}
+    several = len({node["machine"] for node in nodes}) > 1
+    texts = []
+    for node in nodes:
+        host, name = node["host"], node["address"]
+        answers = {where: found[name] for where, found in resolved.items() if name in found}
+        local = {where: found[0] for where, found in answers.items() if several and found and _is_loopback(found[0])}
+        usable = [found[0] for found in answers.values() if found and not _is_loopback(found[0])]
+        remedy = f"set elastickv_address={usable[0]} for this host" if usable else "set elastickv_address to its address"
+        if missing := [where for where, found in answers.items() if not found]:
+            texts.append(f'{host}: address "{name}" does not resolve on {", ".join(missing)}; correct it, or {remedy}')
+        texts += [
+            f"{host}: {name} resolves to {address} on {'this machine' if where == host else where}, which other "
+            f"machines cannot reach; {remedy}, or remove the name from that line of /etc/hosts"
+            for where, address in local.items()
+        ]
+    return texts
+
+
+def _is_loopback(address: str) -> bool:
+    return ipaddress.ip_address(address).is_loopback
+
+
+@pass_context
+def engine_plan(variables: Any, seen: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the `packages` to install, the text of new `options` for daemon.json, and whether to `start` Docker."""
+    from ansible.utils.vars import merge_hash
+
+    programs, packages = seen["programs"], []
+    if not seen["docker_socket"] and not seen["docker_installed"]:
+        packages += names(variables["elastickv_docker_engine_packages"])
+    if seen["debian"] >= 13 and ("docker.io" in packages or (seen["docker_installed"] and not programs["docker"])):
+        packages += ["docker-cli"]  # docker.io only recommends it
+    if "docker.io" in packages and seen["apparmor"] and not programs["apparmor_parser"]:
+        packages += ["apparmor"]  # the same; without it, Docker starts no container
+    if not seen["docker_modules"]:
+        packages += names(variables["elastickv_docker_engine_python_packages"])
+    wanted, options = variables["elastickv_docker_engine_options"], ""
+    if wanted:
+        before = json.loads(seen["files"]["docker_options"] or "{}")
+        after = merge_hash(before, dict(wanted))
+        # A different order or indentation of the same options must not restart the engine.
+        options = json.dumps(after, indent=2, sort_keys=True) + "\n" if after != before else ""
+    start = not seen["docker_socket"] or (seen["systemd"] and seen["docker_installed"] and not seen["docker_enabled"])
+    needed = packages or options or start or (wanted and seen["docker_outdated"])
+    return {"packages": list(dict.fromkeys(packages)), "options": options, "start": start, "needed": bool(needed)}
+
+
+class FilterModule:
+    def filters(self) -> dict[str, Callable[..., Any]]:
+        return {
+            "elastickv_host_problems": host_problems,
+            "elastickv_preflight": preflight,
+            "elastickv_name_problems": name_problems,
+            "elastickv_engine_plan": engine_plan,
+        }

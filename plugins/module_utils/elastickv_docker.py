@@ -1,0 +1,64 @@
+# Copyright the Elastickv authors
+# SPDX-License-Identifier: Apache-2.0
+"""Reads the state of containers and images from the Docker engine, with only Python's standard library."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+import socket
+from typing import Any
+from urllib.parse import quote
+
+# Ansible's Docker modules use the same variable.
+SOCKET = os.environ.get("DOCKER_HOST", "").removeprefix("unix://") or "/var/run/docker.sock"
+
+
+def get(path: str) -> bytes | None:
+    """Return the engine's answer; empty when the object does not exist, and None when there is no engine."""
+    with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as engine:
+        engine.settimeout(60)
+        try:
+            engine.connect(SOCKET)
+        except OSError:
+            return None
+        engine.sendall(f"GET {quote(path, safe='/:@')} HTTP/1.0\r\n\r\n".encode())
+        head, _, body = engine.makefile("rb").read().partition(b"\r\n\r\n")
+    status = head.split()[1:2]
+    if status not in ([b"200"], [b"404"]):
+        raise OSError(f"Docker does not answer GET {path}: {body.decode(errors='replace').strip()}")
+    return body if status == [b"200"] else b""
+
+
+def container(name: str) -> dict[str, Any]:
+    """Return the state of a container; empty when there is none."""
+    found = json.loads(get(f"/containers/{name}/json") or "{}")
+    if not found:
+        return {}
+    state = found["State"]
+    return {
+        # Docker also calls a container running that ends again and again, for example because of an invalid flag.
+        "running": bool(state["Running"] and not state["Restarting"]),
+        "status": state["Status"],
+        "health": (state.get("Health") or {}).get("Status", ""),
+        "arguments": found["Args"],
+        "volumes": found["HostConfig"].get("Binds") or [],
+        "image": found["Image"],
+    }
+
+
+def image(name: str) -> dict[str, Any]:
+    """Return the description of an image; empty when there is none."""
+    found = json.loads(get(f"/images/{name}/json") or "{}")
+    if not found:
+        return {}
+    settings = [found["Config"].get(key) or None for key in ("Entrypoint", "Cmd", "Env", "Labels", "User")]
+    content = json.dumps([found["RootFS"].get("Layers"), settings], sort_keys=True)
+    return {
+        "id": found["Id"],
+        # The ID is a hash of the configuration in Docker's old image store, and one of the manifest in containerd's.
+        "content": f"sha256:{hashlib.sha256(content.encode()).hexdigest()}",
+        "architecture": found["Architecture"],
+        "digests": [digest.rpartition("@")[2] for digest in found.get("RepoDigests") or ()],
+    }

@@ -1,0 +1,96 @@
+#!/usr/bin/python
+# Copyright the Elastickv authors
+# SPDX-License-Identifier: Apache-2.0
+"""See DOCUMENTATION."""
+
+from __future__ import annotations
+
+import json
+import os
+import tempfile
+import time
+
+from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_paths as paths
+
+DOCUMENTATION = r"""
+module: elastickv_data
+short_description: Move the data of a stopped node aside, or remove it
+description:
+  - The data directory itself stays, because it may be a mount point.
+options:
+  path:
+    description: Data directory.
+    type: path
+    required: true
+  state:
+    description:
+      - V(aside) moves the data to the new directory C(aside-<time>) in the data directory.
+      - V(removed) removes it, together with all former data.
+    type: str
+    choices: [aside, removed]
+    required: true
+  cluster_id:
+    description: Required for V(removed). The data of another cluster is refused.
+    type: str
+  replacement:
+    description: A directory in the data directory whose content then becomes the data.
+    type: str
+author: The Elastickv authors
+"""
+
+EXAMPLES = r"""
+- name: Keep what is left of the data
+  elastickv.cluster.elastickv_data:
+    path: /var/lib/elastickv
+    state: aside
+"""
+
+RETURN = r"""
+aside: {description: The directory with the former data; empty when there was none., type: str, returned: success}
+"""
+
+
+def move(source: str, names: list[str], target: str) -> None:
+    # If this is interrupted, no directory has an identity without its data.
+    for name in sorted(names, key=lambda name: name == "identity.json"):
+        os.rename(os.path.join(source, name), os.path.join(target, name))
+
+
+def main() -> None:
+    module = AnsibleModule(
+        argument_spec={
+            "path": {"type": "path", "required": True},
+            "state": {"type": "str", "choices": ["aside", "removed"], "required": True},
+            "cluster_id": {"type": "str"},
+            "replacement": {"type": "str"},
+        },
+        required_if=[("state", "removed", ["cluster_id"])],
+        supports_check_mode=True,
+    )
+    p = module.params
+    path, aside = p["path"], ""
+    names = os.listdir(path) if os.path.isdir(path) else []
+    if p["state"] == "removed":
+        found = json.loads(paths.read(os.path.join(path, "identity.json")) or "{}").get("cluster_id")
+        if found and found != p["cluster_id"]:
+            module.fail_json(msg=f"{path} now contains {found}; its data was not removed")
+        for name in sorted(names, key=lambda name: name == "identity.json"):
+            paths.remove(module, os.path.join(path, name))
+    else:
+        names = [name for name in names if name != "lost+found" and not name.startswith("aside-")]
+        if names and not module.check_mode:
+            aside = os.path.join(path, time.strftime("aside-%Y%m%dT%H%M%SZ", time.gmtime()))
+            if os.path.lexists(aside):
+                aside = tempfile.mkdtemp(prefix=f"{aside}-")
+            os.makedirs(aside, 0o700, exist_ok=True)
+            move(path, names, aside)
+    if p["replacement"] and not module.check_mode:
+        source = os.path.join(path, p["replacement"])
+        move(source, os.listdir(source), path)
+        os.rmdir(source)
+    module.exit_json(changed=bool(names or p["replacement"]), aside=aside)
+
+
+if __name__ == "__main__":
+    main()

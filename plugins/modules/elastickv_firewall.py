@@ -1,0 +1,122 @@
+#!/usr/bin/python
+# Copyright the Elastickv authors
+# SPDX-License-Identifier: Apache-2.0
+"""See DOCUMENTATION."""
+
+from __future__ import annotations
+
+import os
+
+from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_paths as paths
+
+DOCUMENTATION = r"""
+module: elastickv_firewall
+short_description: Load or remove the nftables table of Elastickv
+description:
+  - Checks, writes and loads the rules. With systemd, they are also loaded before Docker starts, and whenever the
+    machine's own service C(nftables) has removed all rules.
+options:
+  path:
+    description: File for the rules.
+    type: path
+    required: true
+  rules:
+    description: The rules, which replace the table C(inet elastickv). If this is empty, everything is removed.
+    type: str
+    default: ""
+author: The Elastickv authors
+"""
+
+EXAMPLES = r"""
+- name: Remove the rules
+  elastickv.cluster.elastickv_firewall:
+    path: /etc/elastickv/firewall.nft
+"""
+
+RETURN = r"""
+loaded: {description: Whether the active rules have changed., type: bool, returned: success}
+previous: {description: The former rules; empty when there were none., type: str, returned: success}
+"""
+
+NFT = "/usr/sbin/nft"
+TABLE = ["table", "inet", "elastickv"]
+SERVICE = "elastickv-firewall.service"
+UNITS = "/etc/systemd/system"
+
+UNIT = """\
+# Ansible managed
+# Like Debian's nftables.service, this starts before the network, so it must not have the default dependencies.
+[Unit]
+Description=Firewall rules for the Elastickv node
+DefaultDependencies=no
+Wants=network-pre.target
+After=nftables.service
+Before=network-pre.target docker.service shutdown.target
+Conflicts=shutdown.target
+
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart={load}
+
+[Install]
+# Docker starts the node after a reboot. It must not do so without these rules, because all ports would be open.
+RequiredBy=docker.service
+"""
+
+BESIDE_NFTABLES = """\
+# Ansible managed
+# This service removes all tables when it starts, reloads and stops. With PartOf=, Docker would restart each time.
+[Service]
+ExecStartPost=-{load}
+ExecReload=-{load}
+ExecStopPost=-{load}
+"""
+
+
+def set_services(module: AnsibleModule, load: str) -> bool:
+    """Let systemd run the command `load`, or remove the units if it is empty."""
+    unit, addition = f"{UNITS}/{SERVICE}", f"{UNITS}/nftables.service.d/elastickv.conf"
+    link = f"{UNITS}/docker.service.requires/{SERVICE}"
+    if load:
+        changes = [
+            paths.make_directory(module, os.path.dirname(addition)),
+            paths.write(module, addition, BESIDE_NFTABLES.format(load=load)),
+            paths.write(module, unit, UNIT.format(load=load)),
+            not os.path.lexists(link),
+        ]
+    else:
+        changes = [paths.remove(module, path) for path in (link, addition, unit)]
+    if any(changes) and not module.check_mode:
+        module.run_command(["systemctl", *(["reenable", SERVICE] if load else ["daemon-reload"])], check_rc=True)
+    return any(changes)
+
+
+def main() -> None:
+    module = AnsibleModule(
+        argument_spec={"path": {"type": "path", "required": True}, "rules": {"type": "str", "default": ""}},
+        supports_check_mode=True,
+    )
+    path, rules = module.params["path"], module.params["rules"]
+    previous = paths.read(path) or ""
+    active = os.path.exists(NFT) and module.run_command([NFT, "list", *TABLE])[0] == 0
+    loaded = rules != previous or active != bool(rules)
+    if loaded and not module.check_mode:
+        # nft applies all rules or none, so the file only gets rules that can be loaded after a reboot.
+        if rules:
+            module.run_command([NFT, "--file", "-"], data=rules, check_rc=True)
+        elif active:
+            module.run_command([NFT, "delete", *TABLE], check_rc=True)
+    changes = [loaded]
+    if rules:
+        changes += [paths.make_directory(module, os.path.dirname(path)), paths.write(module, path, rules)]
+    if os.path.isdir("/run/systemd/system"):
+        changes.append(set_services(module, f"{NFT} --file {path}" if rules else ""))
+    if not rules:
+        changes.append(paths.remove(module, path))
+    module.exit_json(changed=any(changes), loaded=loaded, previous=previous, diff={"before": previous, "after": rules})
+
+
+if __name__ == "__main__":
+    main()

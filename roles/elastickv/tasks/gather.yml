@@ -1,0 +1,22 @@
+---
+- name: Gather the facts of the host
+  elastickv.cluster.elastickv_host:
+    id: "{{ elastickv_id }}"
+    data_path: "{{ elastickv_data_path }}"
+    marker: "{{ _elastickv_marker }}"
+    container: "{{ elastickv_container_name }}"
+    image: "{{ elastickv_image }}"
+    names: "{{ _elastickv_nodes | map(attribute='address') | list }}"
+    files:
+      archive: "{{ elastickv_image_staging_path | default('/var/tmp/elastickv-image') }}.sha256"
+      authorities: "{{ _elastickv_tls_path }}/ca.crt"
+      certificate: "{{ _elastickv_tls_path }}/node.crt"
+      docker_options: /etc/docker/daemon.json
+      firewall: "{{ _elastickv_firewall_file }}"
+      playbooks: "{{ elastickv_data_path }}/playbooks.json"
+      timer: /etc/systemd/system/elastickv-backup-create.timer
+    endpoints: "{{ dict(_elastickv_node.items() | selectattr(0, 'in', ['raft', 'redis', 'dynamo'])) if _elastickv_probe else {} }}"
+    peers: "{{ dict(_elastickv_addresses.items() | rejectattr(0, 'in', _elastickv_excluded + [elastickv_id])) if _elastickv_probe else {} }}"
+    measure_disk: "{{ _elastickv_probe and not ansible_check_mode }}"
+    optional: "{{ _elastickv_optional }}"
+  register: _elastickv_host

@@ -1,0 +1,2 @@
+---
+_elastickv_docker_engine_plan: "{{ _elastickv_host | elastickv.cluster.elastickv_engine_plan }}"

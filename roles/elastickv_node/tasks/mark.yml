@@ -1,0 +1,16 @@
+---
+- name: Write the marker with the cluster's ID
+  vars:
+    __elastickv_node_marker: {cluster_id: "{{ _elastickv_node_cluster_id }}", node_id: "{{ elastickv_id | string }}"}
+    # With this, `elastickv status` and the console offer commands that work as they are.
+    __elastickv_node_playbooks: >-
+      {{ {'command': _elastickv_ansible, 'hosts': _elastickv_nodes | items2dict(key_name='id', value_name='host')} | to_json | string }}
+  elastickv.cluster.elastickv_files:
+    files:
+      - {path: "{{ _elastickv_marker }}", content: "{{ __elastickv_node_marker | to_nice_json(indent=2) }}\n"}
+      - {path: "{{ elastickv_data_path }}/playbooks.json", content: "{{ __elastickv_node_playbooks | string }}"}
+  # Another controller or inventory is no change of the cluster.
+  changed_when: __elastickv_node_marker != _elastickv_host.marker
+  when:
+    - _elastickv_node_cluster_id | length > 0
+    - __elastickv_node_marker != _elastickv_host.marker or __elastickv_node_playbooks | string != _elastickv_host.files.playbooks

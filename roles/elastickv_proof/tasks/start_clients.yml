@@ -1,0 +1,36 @@
+---
+# Only the changes of the cluster count, so no task here reports one.
+- name: Start the clients
+  block:
+    - name: Create the directory for the report, and a temporary file with the passwords
+      elastickv.cluster.elastickv_files:
+        files:
+          - {path: "{{ _elastickv_proof_directory }}", state: directory}
+          # The current password comes last, because it is not valid yet when rotate.yml begins.
+          - {path: "{{ _elastickv_proof_directory }}/password", content: "{{ _elastickv_secrets.passwords_oldest_first }}", mode: "0600"}
+      no_log: true
+      changed_when: false
+
+    - name: Start the clients
+      vars:
+        # Before they end, the clients check their history and delete their keys.
+        __elastickv_proof_docker_options: [--name, elastickv-proof, --stop-timeout, "120"]
+      ansible.builtin.command:
+        argv: >-
+          {{ _elastickv_proof_drill + ['run'] + _elastickv_proof_flags.items() | map('join', '=') | list
+          + (_elastickv_proof_local_flags if _elastickv_proof_local else []) }}
+      async: "{{ elastickv_proof_most_seconds | int + 300 }}"
+      poll: 0
+      register: __elastickv_proof_job
+      changed_when: false
+
+    - name: Wait until the clients run
+      ansible.builtin.wait_for:
+        path: "{{ _elastickv_proof_directory }}/run.json"
+        timeout: 60
+        msg: "The clients have not started; see {{ __elastickv_proof_job.results_file }} on {{ _elastickv_proof_on }}"
+  always:
+    - name: Remove the temporary file with the passwords
+      elastickv.cluster.elastickv_files:
+        files: [{path: "{{ _elastickv_proof_directory }}/password", state: absent}]
+      changed_when: false
