@@ -64,7 +64,7 @@ class CallbackModule(Default):  # type: ignore[misc]  # Ansible has no types
 
     def __init__(self) -> None:
         super().__init__()
-        self._screen = self._display
+        self._screen: Any = self._display  # type: ignore[has-type]  # of the base class
         self._display = _Log(self._screen)
         self._began = time.monotonic()
         self._title = ""

@@ -6,11 +6,12 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_tls import TLS_FILES
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import (
+    is_one,
     mapping,
     member_list,
     names,
@@ -68,7 +69,7 @@ def command(
         "bootstrap": bootstrap,
         "members": member_list(nodes),
     }
-    extra = {str(name).lstrip("-"): value for name, value in mapping(variables, "elastickv_extra_flags").items()}
+    extra = extra_flags(variables)
     for setting in SETTINGS:
         value = variables.get(setting.variable)
         if not value or (setting.unit and not float(value)):
@@ -80,6 +81,11 @@ def command(
         settings[setting.key] = f"{value}{setting.unit}"
         extra.pop(setting.flag, None)
     return flags(node, settings | {"extra": extra})[1:]
+
+
+def extra_flags(variables: Any) -> dict[str, Any]:
+    """Return elastickv_extra_flags without the dashes that people write before the names."""
+    return {str(name).lstrip("-"): value for name, value in mapping(variables, "elastickv_extra_flags").items()}
 
 
 def flags(node: Node, settings: Mapping[str, Any]) -> list[str]:
@@ -102,7 +108,7 @@ def flags(node: Node, settings: Mapping[str, Any]) -> list[str]:
 
 
 def texts(values: Mapping[str, Any]) -> dict[str, str]:
-    """Return the values as a program expects them in flags and environment variables, whatever YAML has made of them."""
+    """Return the values as a program expects them in flags and in its environment, whatever YAML has made of them."""
 
     def text(value: Any) -> str:
         if isinstance(value, bool):
@@ -119,9 +125,9 @@ def passwords(variables: Any) -> list[str]:
     return [str(one) for one in (current, *([previous] if is_one(previous) else previous))] if current else []
 
 
-def is_one(value: Any) -> bool:
-    """Report whether this is a number or a text, also one from a vault, and not a list."""
-    return not isinstance(value, Iterable) or hasattr(value, "strip")
+def pairs(variables: Any, name: str) -> dict[str, str]:
+    """Return access keys or tokens without the line break with which a text from a vault or a file often ends."""
+    return {str(key).strip(): "" if one is None else str(one).strip() for key, one in mapping(variables, name).items()}
 
 
 @pass_context
@@ -134,9 +140,11 @@ def secrets(variables: Any, directory: str) -> dict[str, Any]:
         if not value:
             continue
         if isinstance(value, Mapping):
-            lines = [f"{key} {value[key]}" for key in sorted(value, key=str)]
+            lines = [" ".join(pair) for pair in sorted(pairs(variables, setting.variable).items())]
         else:
-            lines = passwords(variables) if setting.variable == "elastickv_redis_password" else [str(value)]
+            found = passwords(variables) if setting.variable == "elastickv_redis_password" else [str(value).strip()]
+            # Without the tabs, the node may read such a line as a comment (docs/credentials.md).
+            lines = [f"\t{secret}\t" if secret.startswith("#") else secret for secret in found]
         files[f"{directory}/{setting.file}"] = "".join(f"{line}\n" for line in lines)
     oldest_first = "".join(reversed(files.get(f"{directory}/redis-password", "").splitlines(keepends=True)))
     return {"files": files, "passwords": passwords(variables), "passwords_oldest_first": oldest_first}
@@ -145,9 +153,11 @@ def secrets(variables: Any, directory: str) -> dict[str, Any]:
 def former_secrets(before: Mapping[str, str], files: Mapping[str, str]) -> dict[str, Any]:
     """Return the `passwords` and `access_keys` that were in the files `before`, and are not any more."""
 
+    def lines(of: Mapping[str, str], name: str) -> list[str]:
+        return [line.strip() for path in of if path.endswith(f"/{name}") for line in of[path].splitlines()]
+
     def gone(name: str) -> list[str]:
-        paths = [path for path in before if path.endswith(f"/{name}")]
-        return [line for p in paths for line in before[p].splitlines() if line and line not in files[p].splitlines()]
+        return [line for line in lines(before, name) if line and line not in lines(files, name)]
 
     keys = dict(line.split(" ", 1) for line in gone("dynamo-credentials") if " " in line)
     return {"passwords": gone("redis-password"), "access_keys": keys}
@@ -157,9 +167,11 @@ def former_secrets(before: Mapping[str, str], files: Mapping[str, str]) -> dict[
 def stop_seconds(variables: Any, to_end: int) -> int:
     """Return how long Docker must wait for a stopping node, which first drains and then needs `to_end` seconds."""
     drain = float(variables.get("elastickv_drain_seconds") or 0)
-    parts = re.findall(r"(\d*\.?\d+) *(h|ms|m|)", str(mapping(variables, "elastickv_extra_flags").get("drainTime")))
-    units = {"h": 3600, "m": 60, "ms": 0.001}
-    return to_end + math.ceil(drain or sum(float(number) * units.get(unit, 1) for number, unit in parts))
+    environment = mapping(variables, "elastickv_node_environment")
+    duration = extra_flags(variables).get("drainTime", environment.get("ELASTICKV_DRAIN_TIME"))
+    units = {"w": 604800, "d": 86400, "h": 3600, "ms": 1e-3, "mil": 1e-3, "m": 60, "s": 1}
+    parts = re.findall(rf"(\d*\.?\d+)\.?\s*({'|'.join(units)})", str(duration).lower().replace("_", ""))
+    return to_end + math.ceil(drain or sum(float(number) * units[unit] for number, unit in parts))
 
 
 def size_in_bytes(text: Any) -> int:

@@ -93,7 +93,7 @@ def name_problems(nodes: Sequence[Node], facts: Mapping[str, Any]) -> list[str]:
         answers = {where: found[name] for where, found in resolved.items() if name in found}
         local = {where: found[0] for where, found in answers.items() if several and found and _is_loopback(found[0])}
         usable = [found[0] for found in answers.values() if found and not _is_loopback(found[0])]
-        remedy = f"set elastickv_address={usable[0]} for this host" if usable else "set elastickv_address to its address"
+        remedy = "set elastickv_address" + (f"={usable[0]} for this host" if usable else " to its address")
         if missing := [where for where, found in answers.items() if not found]:
             texts.append(f'{host}: address "{name}" does not resolve on {", ".join(missing)}; correct it, or {remedy}')
         texts += [

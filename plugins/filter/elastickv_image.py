@@ -82,6 +82,8 @@ def _archive_problems(file: Mapping[str, str], name: str, facts: Facts) -> list[
 
     path, expected = file["path"], file["sha256"]
     start = f"elastickv_image_archive {path}:"
+    if not path:
+        return ['elastickv_image_source is "archive"; set elastickv_image_archive to the file of `docker save`']
     if not os.path.isfile(path):
         return [f"{start} does not exist; use an archive that `docker save` has written"]
     whole = hashlib.sha256()

@@ -45,7 +45,9 @@ def _on_disk(hosts: Sequence[Mapping[str, Any]]) -> str:
     return "unknown: a host cannot be reached" if silent else "not created"
 
 
-def verify_problem(answers: Sequence[Mapping[str, Any]], nodes: Sequence[Mapping[str, Any]], hosts: Sequence[str]) -> str:
+def verify_problem(
+    answers: Sequence[Mapping[str, Any]], nodes: Sequence[Mapping[str, Any]], hosts: Sequence[str]
+) -> str:
     """Say what is wrong with the results of `elastickv_verify` on these hosts; empty when nothing is."""
     if len(answers) != len(hosts):
         return f"Only {len(answers)} of {len(hosts)} nodes were verified"
@@ -131,7 +133,7 @@ def survivors(hosts: Sequence[str], hostvars: Mapping[str, Any], inspected: str,
     elif not best:
         refusal = "No host has usable data; restore a backup (docs/backups.md)"
     elif len(usable) > len(usable[best]["members"]) // 2 > 0:
-        refusal = "A majority has its data, so nothing is lost. Start the nodes: ansible-playbook elastickv.cluster.start"
+        refusal = "Most nodes have their data, so nothing is lost. Start them: ansible-playbook elastickv.cluster.start"
     if refusal:
         best = ""
     chosen = usable.get(best, {"cluster_id": "", "last_index": 0})

@@ -44,11 +44,16 @@ def mapping(variables: Mapping[str, Any], name: str) -> Mapping[str, Any]:
     return value if isinstance(value, Mapping) else {}
 
 
+def is_one(value: Any) -> bool:
+    """Report whether this is a number or a text, also one from a vault, and not a list."""
+    return not isinstance(value, Iterable) or hasattr(value, "strip")
+
+
 def names(text: Any) -> list[str]:
     """Return the entries of a list, or of a text with commas, as `-e name=n1,n2` and INI files pass them."""
     if text is None:
         return []
-    if isinstance(text, str | int | float):
+    if is_one(text):
         text = str(text).strip()
         inner = text[1:-1] if text.startswith("[") and text.endswith("]") else text
         text = [word.strip().strip("'\"") for word in inner.split(",")]

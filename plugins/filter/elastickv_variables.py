@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import ipaddress
 import os
+import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from glob import escape, glob
 from typing import Any
@@ -17,11 +18,11 @@ import yaml
 from ansible.module_utils.common.validation import check_type_float, check_type_int
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_flags import (
     SET_BY_ROLE,
-    is_one,
+    pairs,
     passwords,
     size_in_bytes,
 )
-from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import mapping, names
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import is_one, mapping, names
 from jinja2 import pass_context
 
 ROLES = os.path.join(os.path.dirname(os.path.realpath(__file__)), "..", "..", "roles")
@@ -37,18 +38,23 @@ _OLD_WAYS = {
 }
 """Extra flags and environment variables in inventories of earlier releases, and the variables that replace them."""
 
+GRPC_ROLES = ("read", "write", "admin")
+
+_NOT_A_KEY_ID = re.compile(r"#|.*[=:,]$|aws_(access_key_id|secret_access_key|session_token)\b", re.IGNORECASE)
+"""The node would read such a line as a comment, as a line of ~/.aws/credentials, or not at all."""
+
 _NO_TOKEN = "elastickv_metrics_address {} is not on loopback, so the node needs elastickv_metrics_token; set it"
 
 
 def specs_of(roles: str = ROLES) -> dict[str, Any]:
-    """Return the argument spec of each variable of all roles."""
+    """Return the argument spec of each public variable of all roles."""
     found: dict[str, Any] = {}
     for path in glob(f"{escape(roles)}/*/meta/argument_specs.yml"):
         with open(path, encoding="utf-8") as file:
             entries = yaml.load(file, getattr(yaml, "CSafeLoader", yaml.SafeLoader))["argument_specs"]
         for entry in entries.values():
             found |= entry.get("options") or {}
-    return found
+    return {name: spec for name, spec in found.items() if not name.startswith("_")}
 
 
 def known_options(roles: str) -> list[str]:
@@ -59,14 +65,15 @@ def known_options(roles: str) -> list[str]:
 @pass_context
 def variable_problems(variables: Any, used: Iterable[str], old_names: Iterable[str]) -> list[str]:
     """Return the mistakes in the variables of the present host. `used` are the names of those that are set."""
-    return value_problems(variables, variables["inventory_hostname"], used, dict.fromkeys(old_names, {}) | specs_of())
+    specs = {name: {} for name in old_names} | specs_of()
+    return value_problems(variables, variables["inventory_hostname"], used, specs)
 
 
 def value_problems(own: Any, host: str, used: Iterable[str], specs: Mapping[str, Any]) -> list[str]:
-    texts = []
+    texts: list[str] = []
     for name in sorted(str(name) for name in used if str(name).startswith("elastickv_")):
         texts += _wrong_type(own, name, specs[name]) if name in specs else [_unknown(name, specs)]
-    texts += [*_networks(own), *_flags(own), *_secrets(own)]
+    texts += [*_networks(own), *_flags(own), *_secrets(own), *_keys_and_tokens(own)]
     listener = str(own.get("elastickv_metrics_address") or "")
     has_token = own.get("elastickv_metrics_token") or any("token" in name.lower() for name in old_ways(own))
     if listener and not listener.startswith(("127.", "localhost:", "[::1]")) and not has_token:
@@ -113,15 +120,16 @@ def _networks(own: Any) -> Iterator[str]:
 
 
 def old_ways(own: Any) -> dict[str, str]:
-    """Return the warning for each old way that a host uses. Together with the new way, a secret is a mistake instead."""
+    """Return the warning for each old way that a host uses. For a secret, both ways together are a mistake."""
     found = {
         name: f"{name} in {place} is an old way, and `docker inspect` shows its value; use {new}"
         for place in ("elastickv_extra_flags", "elastickv_node_environment")
         for name, new in _OLD_WAYS.items()
         if name in mapping(own, place) and not own.get(new)
     }
-    if "drainTime" in mapping(own, "elastickv_extra_flags"):
-        found["drainTime"] = "drainTime in elastickv_extra_flags is an old way; use elastickv_drain_seconds"
+    for name in mapping(own, "elastickv_extra_flags"):
+        if str(name).lstrip("-") == "drainTime":
+            found[name] = "drainTime in elastickv_extra_flags is an old way; use elastickv_drain_seconds"
     return found
 
 
@@ -147,14 +155,37 @@ def _secrets(own: Any) -> Iterator[str]:
             "elastickv_redis_previous_passwords may be one password or several; write a list: "
             """-e '{"elastickv_redis_previous_passwords": ["one", "two"]}'"""
         )
-    if (previous and not passwords(own)) or any(one.splitlines() != [one.strip()] for one in passwords(own)):
+    missing = (previous and not passwords(own)) or (not is_one(previous) and None in previous)
+    if missing or not all(map(_is_line, passwords(own))):
         yield (
             "elastickv_redis_password or one of elastickv_redis_previous_passwords is empty, has a line break, or "
             "begins or ends with a space; correct it"
         )
-    for name, what in (("elastickv_dynamo_credentials", "key or secret"), ("elastickv_grpc_tokens", "token or role")):
-        if any(len(str(word).split()) != 1 for pair in mapping(own, name).items() for word in pair):
-            yield f"{name} has an empty {what}, or one with a space; correct it"
+    if (token := own.get("elastickv_metrics_token")) and not _is_line(str(token).strip()):
+        yield "elastickv_metrics_token has only spaces, or has a line break; correct it"
+
+
+def _is_line(text: str) -> bool:
+    """Report whether the node reads this text unchanged from a file, in which it also looks for signs of UTF-16."""
+    return text.splitlines() == [text.strip()] and not text.startswith("\ufeff") and "\0" not in text
+
+
+def _keys_and_tokens(own: Any) -> Iterator[str]:
+    keys, tokens = pairs(own, "elastickv_dynamo_credentials"), pairs(own, "elastickv_grpc_tokens")
+    for name, what, found in (("dynamo_credentials", "key or secret", keys), ("grpc_tokens", "token or role", tokens)):
+        if any(len(word.split()) != 1 or not _is_line(word) for word in (*found, *found.values())):
+            yield f"elastickv_{name} has an empty {what}, or one with a space; correct it"
+    if any(map(_NOT_A_KEY_ID.match, keys)):
+        yield (
+            "elastickv_dynamo_credentials has an access key ID that begins with #, ends with one of =:, or is the name "
+            "of a setting of AWS; write `ID: secret`, with an ID of letters and digits"
+        )
+    if "=" in keys.values():
+        yield 'elastickv_dynamo_credentials has the secret "=", which the node reads as a separator; choose another'
+    if any(token.startswith("#") for token in tokens):
+        yield "elastickv_grpc_tokens has a token that begins with #, which the node reads as a comment; choose another"
+    if any(role and role.lower() not in GRPC_ROLES for role in tokens.values()):
+        yield f"elastickv_grpc_tokens has an unknown role; write `token: role`, with one of {', '.join(GRPC_ROLES)}"
 
 
 def grouped(texts: Iterable[str]) -> list[str]:

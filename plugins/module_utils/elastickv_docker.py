@@ -12,7 +12,7 @@ from typing import Any
 from urllib.parse import quote
 
 # Ansible's Docker modules use the same variable.
-SOCKET = os.environ.get("DOCKER_HOST", "").removeprefix("unix://") or "/var/run/docker.sock"
+SOCKET = os.environ.get("DOCKER_HOST", "").partition("unix://")[2] or "/var/run/docker.sock"
 
 
 def get(path: str) -> bytes | None:

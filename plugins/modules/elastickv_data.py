@@ -34,7 +34,7 @@ options:
     description: Required for V(removed). The data of another cluster is refused.
     type: str
   replacement:
-    description: A directory in the data directory whose content then becomes the data.
+    description: Name of a directory C(aside-<name>) in the data directory, whose content then becomes the data.
     type: str
 author: The Elastickv authors
 """
@@ -52,7 +52,7 @@ aside: {description: The directory with the former data; empty when there was no
 
 
 def move(source: str, names: list[str], target: str) -> None:
-    # If this is interrupted, no directory has an identity without its data.
+    # If this is interrupted, the target has no identity without its data.
     for name in sorted(names, key=lambda name: name == "identity.json"):
         os.rename(os.path.join(source, name), os.path.join(target, name))
 
@@ -71,8 +71,14 @@ def main() -> None:
     p = module.params
     path, aside = p["path"], ""
     names = os.listdir(path) if os.path.isdir(path) else []
+    source = os.path.join(path, p["replacement"]) if p["replacement"] and not module.check_mode else ""
+    if source and not (p["state"] == "aside" and p["replacement"].startswith("aside-") and os.path.isdir(source)):
+        module.fail_json(msg=f"{source} is not a directory aside-<name> that can replace the data; nothing was changed")
     if p["state"] == "removed":
-        found = json.loads(paths.read(os.path.join(path, "identity.json")) or "{}").get("cluster_id")
+        try:
+            found = json.loads(paths.read(os.path.join(path, "identity.json")) or "{}").get("cluster_id")
+        except (ValueError, AttributeError):
+            found = "an identity.json that cannot be read"
         if found and found != p["cluster_id"]:
             module.fail_json(msg=f"{path} now contains {found}; its data was not removed")
         for name in sorted(names, key=lambda name: name == "identity.json"):
@@ -85,8 +91,7 @@ def main() -> None:
                 aside = tempfile.mkdtemp(prefix=f"{aside}-")
             os.makedirs(aside, 0o700, exist_ok=True)
             move(path, names, aside)
-    if p["replacement"] and not module.check_mode:
-        source = os.path.join(path, p["replacement"])
+    if source:
         move(source, os.listdir(source), path)
         os.rmdir(source)
     module.exit_json(changed=bool(names or p["replacement"]), aside=aside)

@@ -74,7 +74,7 @@ EXAMPLES = r"""
 RETURN = r"""
 now: {description: "The host's clock at the beginning, in seconds since 1970.", type: float, returned: always}
 ended: {description: The host's clock at the end., type: float, returned: always}
-finished: {description: The old name of RV(ended)., type: float, returned: "before ansible-core 2.21, which reserves it"}
+finished: {description: The old name of RV(ended). ansible-core 2.21 reserves it., type: float, returned: before 2.21}
 controller_clock: {description: The controller's clock before and after the module., type: list, returned: success}
 reachable: {description: Whether the host has answered., type: bool, returned: always}
 why: {description: Why the host cannot be reached., type: str, returned: with O(optional)}
@@ -284,7 +284,8 @@ def resolve(name: str) -> list[str]:
 
 
 def installed(program: str) -> bool:
-    return shutil.which(program, path=f"{os.environ.get('PATH', os.defpath)}:/sbin:/usr/sbin:/usr/local/bin") is not None
+    path = f"{os.environ.get('PATH', os.defpath)}:/sbin:/usr/sbin:/usr/local/bin"
+    return shutil.which(program, path=path) is not None
 
 
 def debian_release() -> int:

@@ -12,7 +12,6 @@ import resource
 import signal
 import subprocess
 import time
-from itertools import pairwise
 
 from ansible.module_utils.basic import AnsibleModule
 
@@ -43,6 +42,7 @@ options:
   environment: {description: Additional environment variables., type: dict, default: {}}
   nofile: {description: Limit for open files. V(0) keeps the present one., type: int, default: 0}
   restart: {description: "Restart the process in any case, for example for new secrets.", type: bool, default: false}
+  stop_seconds: {description: How long the process may take to end before it is killed., type: float, default: 30}
 author: The Elastickv authors
 """
 
@@ -63,7 +63,6 @@ RETURN = r"""
 pid: {description: ID of the process that runs or was stopped; 0 when there was none., type: int, returned: always}
 """
 
-STOP_SECONDS = 30
 SETTINGS = "ANSIBLE_ELASTICKV_SETTINGS"
 """Environment variable of the process with a hash of its settings."""
 
@@ -72,7 +71,7 @@ def running(data_path: str) -> int:
     """Return the ID of the node's process, or 0 when it does not run."""
     for pid in filter(str.isdigit, os.listdir("/proc")):
         with contextlib.suppress(OSError), open(f"/proc/{pid}/cmdline", "rb") as file:
-            if ("--raftDataDir", data_path) in pairwise(os.fsdecode(file.read()).split("\0")):
+            if f"\0--raftDataDir\0{data_path}\0" in os.fsdecode(file.read()):
                 return int(pid)
     return 0
 
@@ -99,11 +98,11 @@ def start(command: list[str], data_path: str, log: str, environment: dict[str, s
     return process.pid
 
 
-def stop(pid: int, data_path: str) -> None:
+def stop(pid: int, data_path: str, seconds: float) -> None:
     for number in (signal.SIGTERM, signal.SIGKILL):
         with contextlib.suppress(ProcessLookupError):
             os.kill(pid, number)
-        deadline = time.monotonic() + STOP_SECONDS
+        deadline = time.monotonic() + seconds
         while time.monotonic() < deadline:
             if running(data_path) != pid:
                 return
@@ -120,18 +119,20 @@ def main() -> None:
             "environment": {"type": "dict", "default": {}},
             "nofile": {"type": "int", "default": 0},
             "restart": {"type": "bool", "default": False},
+            "stop_seconds": {"type": "float", "default": 30},
         },
         required_if=[("state", "started", ("command", "log"))],
         supports_check_mode=True,
     )
     p = module.params
+    p["environment"] = {name: str(value) for name, value in p["environment"].items()}
     pid = running(p["data_path"])
     changed = bool(pid) != (p["state"] == "started")
     if pid and not changed:
         changed = p["restart"] or not has_settings(pid, settings_of(p["command"], p["environment"], p["nofile"]))
     if changed and not module.check_mode:
         if pid:
-            stop(pid, p["data_path"])
+            stop(pid, p["data_path"], p["stop_seconds"])
         if p["state"] == "started":
             pid = start(p["command"], p["data_path"], p["log"], p["environment"], p["nofile"])
     module.exit_json(changed=changed, pid=pid)

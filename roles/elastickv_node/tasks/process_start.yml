@@ -24,4 +24,5 @@
         environment: "{{ _elastickv_node_environment }}"
         nofile: "{{ elastickv_node_nofile }}"
         restart: "{{ __elastickv_node_written is changed }}"
+        stop_seconds: "{{ _elastickv_stop_seconds }}"
         log: "{{ elastickv_config_path }}/log"

@@ -3,3 +3,4 @@
   elastickv.cluster.elastickv_process:
     data_path: "{{ elastickv_data_path }}"
     state: stopped
+    stop_seconds: "{{ _elastickv_stop_seconds }}"
