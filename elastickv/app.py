@@ -252,7 +252,7 @@ class Node:
     def _facts(self) -> dict[str, str]:
         """Facts that `elastickv status` and the consoles of all nodes use."""
         expires = self.tls.expires if self.tls is not None else 0
-        archived_ms = self.replica.archives.restorable_ms
+        archived_ms = self.replica.archives.restorable_ms(self.data_dir.cluster_id)
         return {
             "certificate_expires": str(expires),
             "backup_verified": str(self._backup_ms / 1000),
@@ -265,7 +265,7 @@ class Node:
 
     def _make_console(self) -> Console:
         settings = self.settings
-        cluster = Cluster(self.store, self.control, self.grpc.console)
+        cluster = Cluster(self.store, self.control, self.grpc.console, self.data_dir.path)
         console = Console(
             Sessions(self.redis.hub, self.replica.clock, lambda: self.metrics_server.token),
             cluster,
@@ -360,7 +360,7 @@ class Node:
             yield m.STORAGE_DISK_BYTES(space[1], 1)
 
     def _archive(self) -> Iterator[m.Point]:
-        if (unix_ms := self.replica.archives.restorable_ms) is not None:
+        if (unix_ms := self.replica.archives.restorable_ms(self.data_dir.cluster_id)) is not None:
             yield m.ARCHIVE_RESTORABLE(unix_ms / 1000)
 
     def _redis_errors(self) -> Iterator[m.Point]:

@@ -151,7 +151,7 @@ class AdminClient:
             result: Answer = run(request, timeout=self._timeout, metadata=self._metadata(path))
             return result
         except grpc.RpcError as error:
-            raise _error(error) from None
+            raise _error(error, sent_secret=bool(self._secret)) from None
 
     def stream(self, request: Message, answer: type[Answer]) -> Iterator[Answer]:
         """Call a method that returns a stream. `timeout` is for the whole stream."""
@@ -160,7 +160,7 @@ class AdminClient:
         try:
             yield from run(request, timeout=self._timeout, metadata=self._metadata(path))
         except grpc.RpcError as error:
-            raise _error(error) from None
+            raise _error(error, sent_secret=bool(self._secret)) from None
 
     def _metadata(self, path: str) -> tuple[tuple[str, str], ...]:
         return (("authorization", f"Bearer {token(self._secret, path)}"),) if self._secret else ()
@@ -228,8 +228,14 @@ def _number(text: str) -> float | None:
     return float(text) if text else None
 
 
-def _error(error: Any) -> AdminError:
+def _error(error: Any, sent_secret: bool = False) -> AdminError:
     reason = _reason(error)
+    refusal, stranger, _ = reason.partition(" is refused to strangers: ")
+    if stranger and sent_secret:
+        reason = (
+            f"{refusal}{stranger}the data directory (--raftDataDir) does not have the secret of this cluster. It "
+            "belongs to another one, such as that before a restore. Use the directory of a present member"
+        )
     return NoAnswer(reason) if reason == LATE else AdminError(reason)
 
 

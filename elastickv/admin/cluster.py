@@ -39,7 +39,11 @@ def ask_members(addresses: Sequence[str], timeout: float) -> list[Report]:
     answers = [report for report in first.values() if report["reachable"]]
     if not answers:
         kind = NoAnswer if any(report["error"] == LATE for report in first.values()) else AdminError
-        raise kind("; ".join(f"{address}: {report['error']}" for address, report in first.items()))
+        reasons = [f"{address}: {report['error']}" for address, report in first.items()]
+        if any(report["error"] == "not reachable" for report in first.values()):
+            # To a client, a node that refuses the handshake looks like one that does not run.
+            reasons.append("if the nodes run, the cause may be TLS: check --tlsCaFile, --tlsCertFile and --tlsKeyFile")
+        raise kind("; ".join(reasons))
     newest = max(answers, key=lambda report: report["configuration_index"])
     nodes = {member["id"]: member["address"] for member in newest["members"]}
     for report in answers:

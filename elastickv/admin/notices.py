@@ -14,6 +14,7 @@ from typing import Final
 
 from elastickv.admin.client import Report
 from elastickv.admin.cluster import leader_of, stuck_members, upgrade_of
+from elastickv.admin.playbooks import PLAIN, Playbooks
 
 PROBLEM, WARNING = "problem", "warning"
 
@@ -32,6 +33,12 @@ LAG_ENTRIES: Final = 10_000
 
 
 @dataclass(frozen=True, slots=True)
+class Alternative:
+    remedy: str
+    command: str
+
+
+@dataclass(frozen=True, slots=True)
 class Notice:
     level: str
     """PROBLEM or WARNING."""
@@ -40,30 +47,38 @@ class Notice:
     """A sentence, if more than the text has to be said."""
     command: str = ""
     """The command that fixes it. Empty if it depends on the cause, or nothing has to be done."""
+    alternatives: tuple[Alternative, ...] = ()
+    """What to do instead, if the command cannot help."""
 
 
-SITE: Final = "ansible-playbook -i inventories/mine site.yml"
-PLAYBOOK: Final = "ansible-playbook -i inventories/mine playbooks/"
-_START: Final = f"{PLAYBOOK}start.yml"
+_PLAYBOOK: Final = "elastickv.cluster."
+_START: Final = f"{_PLAYBOOK}start"
+_REPLACE: Final = f"{_PLAYBOOK}scale -e elastickv_replace={{host}}"
 _MOVED: Final = re.compile(r" runs at \S+, but the cluster knows it at ")
 
-REMEDIES: Final = (
+REMEDIES: Final[tuple[tuple[str, str, str, *tuple[tuple[str, str], ...]], ...]] = (
     (
         r"(?P<node>\S+) at \S+ does not answer: ",
-        "Start the node. If its machine is lost for ever, replace or remove the node.",
-        f"{_START} --limit {{node}}",
+        "Start the node.",
+        f"{_START} --limit {{host}}",
+        ("If it has lost its data, or a new machine has its name in the inventory, replace it.", _REPLACE),
+        (
+            "If its machine is lost for ever, delete it from the inventory and remove it. This also adds a host with a "
+            "new name that has taken its place there.",
+            f"{_PLAYBOOK}scale -e elastickv_remove={{node}}",
+        ),
     ),
     (
         r"there is no leader$",
-        "A majority of the voters must run and reach each other. Start the missing nodes. If most machines are "
-        "lost for ever, use playbooks/recover.yml.",
+        "A majority of the voters must run and reach each other. Start the missing nodes.",
         _START,
+        ("If most machines are lost for ever, this shows what is left, and how to continue.", f"{_PLAYBOOK}recover"),
     ),
     (r"the leader \S+ does not answer$", "The other nodes elect a new leader within seconds.", ""),
     (
         r"(?P<node>\S+) reports: amnesiac: ",
         "Replace the node: it receives all data again.",
-        f"{PLAYBOOK}scale.yml -e elastickv_replace={{node}}",
+        _REPLACE,
     ),
     (
         r"\S+ reports: (disk full: |the disk refused )",
@@ -106,20 +121,20 @@ REMEDIES: Final = (
         "",
     ),
     (r"\S+ reports: waiting for a majority of the ", "Start the other nodes of the new cluster.", _START),
-    (r"(?P<node>\S+) reports: removed: ", "Stop the node, or add it again.", f"{PLAYBOOK}scale.yml"),
+    (r"(?P<node>\S+) reports: removed: ", "Stop the node, or add it again.", f"{_PLAYBOOK}scale"),
     (
         r"\S+ reports: wrong_version: ",
         "Start the node with the release that the message names.",
-        SITE,
+        f"{_PLAYBOOK}site",
     ),
     (r"\S+ reports: wrong_cluster: ", "Correct the addresses, or the data directory of the node.", ""),
-    (r"(?P<node>\S+) does not belong to a cluster yet$", "Add the node.", f"{PLAYBOOK}scale.yml"),
+    (r"(?P<node>\S+) does not belong to a cluster yet$", "Add the node.", f"{_PLAYBOOK}scale"),
     (r"clock: ", "", "timedatectl set-ntp true"),
     (
         r"passwords and data are sent without encryption, ",
         "Set `elastickv_tls: true` in the inventory, and run this command. When all clients use TLS, run it again "
         "without -e.",
-        f"{SITE} -e elastickv_tls_required=false",
+        f"{_PLAYBOOK}site -e elastickv_tls_required=false",
     ),
     (
         r"the cluster secret can be calculated ",
@@ -127,41 +142,54 @@ REMEDIES: Final = (
         "openssl rand -hex 32",
     ),
 )
-"""What to do about a problem or warning whose text begins like this."""
+"""What to do about a problem or warning whose text begins like this: the remedy, its command, and alternatives."""
 
 
-def notice(level: str, text: str, nodes: Sequence[str] = ()) -> Notice:
+def notice(level: str, text: str, nodes: Sequence[str] = (), playbooks: Playbooks = PLAIN) -> Notice:
     """Add the remedy to the text. `nodes` have reported it, if it does not name the node itself."""
     shown = f"{', '.join(nodes)}: {text}" if nodes else text
-    for pattern, remedy, command in REMEDIES:
+    for pattern, remedy, command, *others in REMEDIES:
         if found := re.match(pattern, text):
-            return Notice(level, shown, remedy, command.format_map(found.groupdict()))
+            node = found.groupdict().get("node", "")
+            alternatives = tuple(Alternative(when, _complete(other, node, playbooks)) for when, other in others)
+            return Notice(level, shown, remedy, _complete(command, node, playbooks), alternatives)
     return Notice(level, shown)
+
+
+def _complete(command: str, node: str, playbooks: Playbooks) -> str:
+    if not command.startswith(_PLAYBOOK):
+        return command
+    playbook, _, options = command.removeprefix(_PLAYBOOK).partition(" ")
+    return playbooks.command(playbook, options, node)
 
 
 def notice_lines(found: Sequence[Notice]) -> list[str]:
     """Format notices for a terminal."""
     lines = []
     for each in found:
-        lines += [f"{each.level}: {each.text}", *(f"  {line}" for line in (each.remedy, each.command) if line)]
+        lines.append(f"{each.level}: {each.text}")
+        for way in (Alternative(each.remedy, each.command), *each.alternatives):
+            lines += [f"  {line}" for line in (way.remedy, way.command) if line]
     return lines
 
 
-def notices(reports: Sequence[Report], problems: Sequence[str], now: float) -> list[Notice]:
+def notices(
+    reports: Sequence[Report], problems: Sequence[str], now: float, playbooks: Playbooks = PLAIN
+) -> list[Notice]:
     """Return all notices about a cluster, the most important first. `problems` are those of `cluster.problems`, and
     `now` is Unix time."""
     answers = [report for report in reports if report["reachable"]]
-    found = [notice(PROBLEM, text) for text in problems]
+    found = [notice(PROBLEM, text, (), playbooks) for text in problems]
     by_text: dict[str, list[str]] = {}
     for report in answers:
         for text in report.get("warnings", ()):
             by_text.setdefault(text, []).append(report["id"])
-    found += [notice(WARNING, text, nodes) for text, nodes in by_text.items()]
+    found += [notice(WARNING, text, nodes, playbooks) for text, nodes in by_text.items()]
     if any(_MOVED.search(each.text) for each in found):
         # Nodes that seem to be down may run at other addresses. The notice about these has the remedy.
         found = [Notice(each.level, each.text) if _START in each.command else each for each in found]
     found += _space(answers)
-    found += _certificates(answers, now)
+    found += _certificates(answers, now, playbooks)
     leader = leader_of(reports)
     for report in answers if leader else ():
         if (report["lag"] or 0) > LAG_ENTRIES and report["id"] not in stuck_members(reports):
@@ -170,7 +198,7 @@ def notices(reports: Sequence[Report], problems: Sequence[str], now: float) -> l
     upgrade = upgrade_of(reports)
     if upgrade:
         found.append(Notice(WARNING, upgrade, command="" if "cannot" in upgrade else "elastickv finalize"))
-    return found + _archive(answers, now) + _backup(answers, now)
+    return found + _archive(answers, now) + _backup(answers, now, playbooks)
 
 
 def _space(answers: Sequence[Report]) -> list[Notice]:
@@ -186,14 +214,14 @@ def _space(answers: Sequence[Report]) -> list[Notice]:
     ]
 
 
-def _certificates(answers: Sequence[Report], now: float) -> list[Notice]:
+def _certificates(answers: Sequence[Report], now: float, playbooks: Playbooks) -> list[Notice]:
     found = []
     for report in answers:
         expires = report.get("certificate_expires")
         if expires and expires - now < CERTIFICATE_SECONDS:
             left = _days(expires - now)
             text = f"the certificate of {report['id']} " + (f"expires in {left}" if expires > now else "has expired")
-            found.append(Notice(WARNING, text, command=f"{PLAYBOOK}certificates.yml"))
+            found.append(Notice(WARNING, text, command=playbooks.command("certificates")))
     return found
 
 
@@ -222,7 +250,7 @@ def _archive(answers: Sequence[Report], now: float) -> list[Notice]:
     return [Notice(WARNING, text, remedy, "docker logs --tail 20 elastickv-archive")]
 
 
-def _backup(answers: Sequence[Report], now: float) -> list[Notice]:
+def _backup(answers: Sequence[Report], now: float, playbooks: Playbooks) -> list[Notice]:
     known = [made for report in answers if (made := report.get("backup_verified")) is not None]
     if not known or now - max(known) < BACKUP_SECONDS:
         return []
@@ -231,7 +259,7 @@ def _backup(answers: Sequence[Report], now: float) -> list[Notice]:
     text = (
         f"the newest verified backup is {_days(now - max(known))} old" if max(known) else "no backup was verified yet"
     )
-    return [Notice(WARNING, text, command=f"{PLAYBOOK}backup.yml")]
+    return [Notice(WARNING, text, command=playbooks.command("backup"))]
 
 
 def _days(seconds: float) -> str:

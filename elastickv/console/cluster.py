@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import time
+from pathlib import Path
 from typing import Any, Final
 
 import orjson
@@ -14,6 +15,7 @@ import orjson
 from elastickv.admin.client import AdminError, Report, report_of
 from elastickv.admin.cluster import problems, summary, with_lag
 from elastickv.admin.notices import ARCHIVE_SECONDS, BACKUP_SECONDS, CERTIFICATE_SECONDS, notices
+from elastickv.admin.playbooks import PLAIN, Playbooks, read_playbooks
 from elastickv.grpc_api.console_carrier import ConsoleCarrier
 from elastickv.kv.ports import ClusterControl, Leader, Store
 from elastickv.pb import console_pb2 as pb
@@ -26,12 +28,15 @@ MAX_LAG: Final = 1000
 
 
 class Cluster:
-    def __init__(self, store: Store, control: ClusterControl, carrier: ConsoleCarrier) -> None:
+    def __init__(self, store: Store, control: ClusterControl, carrier: ConsoleCarrier, data_dir: Path) -> None:
         self._store = store
         self._control = control
         self._carrier = carrier
         self._members: dict[str, str] = {}
         """The address of each member by its ID, from the newest configuration that a node has reported."""
+        self._data_dir = data_dir
+        self._playbooks = PLAIN
+        self._reading: asyncio.Future[Playbooks] | None = None
 
     async def observe(self, request: pb.ObserveRequest) -> tuple[list[Report], dict[str, orjson.Fragment]]:
         """Ask all members. Return their reports, and the figures of those that have answered by ID."""
@@ -62,12 +67,13 @@ class Cluster:
 
     async def state(self, seconds: int) -> dict[str, Any]:
         """Return what the page shows first, with the samples of the last seconds."""
-        reports, figures = await self.observe(pb.ObserveRequest(seconds=seconds))
+        (reports, figures), _ = await asyncio.gather(self.observe(pb.ObserveRequest(seconds=seconds)), self._read())
         now = time.time()
         return {
             "now": round(now * 1000),
             "summary": summary(reports),
-            "notices": notices(reports, problems(reports), now),
+            "notices": notices(reports, problems(reports), now, self._playbooks),
+            "drill_command": self._playbooks.command("drill"),
             "warning_seconds": {
                 "archive": ARCHIVE_SECONDS,
                 "backup": BACKUP_SECONDS,
@@ -75,6 +81,13 @@ class Cluster:
             },
             "figures": figures,
         }
+
+    async def _read(self) -> None:
+        """Read how the playbooks are run. A stalled disk occupies one thread, and the page still shows the problem."""
+        if self._reading is None or self._reading.done():
+            self._reading = reading = asyncio.get_running_loop().run_in_executor(None, read_playbooks, self._data_dir)
+            if (await asyncio.wait([reading], timeout=ANSWER_SECONDS))[0]:
+                self._playbooks = reading.result()
 
     async def transfer_leadership(self, target: str, timeout: float) -> None:
         """Let this member become the leader. Raises KvError."""

@@ -39,10 +39,13 @@ class Archives:
     def use(self, record: bytes | None) -> None:
         self._reports = _reports_in(record)
 
-    @property
-    def restorable_ms(self) -> int | None:
-        """The newest time that any archive can restore; None when the cluster has no archive."""
-        return max((report.restorable_ms for report in self._reports.values()), default=None)
+    def restorable_ms(self, cluster_id: str) -> int | None:
+        """Return the newest time of this cluster that any archive can restore; None when it has no archive.
+
+        If only the former cluster has reports, this is 0: an archive is expected, and has nothing yet.
+        """
+        times = [one.restorable_ms if one.cluster_id == cluster_id else 0 for one in self._reports.values()]
+        return max(times, default=None)
 
     def needed(self, cluster_id: str) -> list[int]:
         """Return the first log entry that each archive needs."""

@@ -3,6 +3,7 @@
     LOCK             locked with flock by the process that uses the directory
     identity.json    node ID, instance ID, cluster ID and secret, format version; readable only for the node's user
     cluster-secret   optional, from the operator: replaces the cluster secret at the next start, and is deleted then
+    playbooks.json   optional, from the playbooks: how they were run (`admin.playbooks`)
     log/             the Raft log
     state/           the applied state (LMDB)
     snapshots/       the snapshots of this node

@@ -16,6 +16,7 @@ from elastickv.tools.settings import SecretSettings
 if TYPE_CHECKING:
     from elastickv.admin.client import Report
     from elastickv.admin.notices import Notice
+    from elastickv.admin.playbooks import Playbooks
 
 SLOW_DISK_SECONDS: Final = 0.1
 """Warn when 1 % of the writes to the log take longer."""
@@ -45,13 +46,15 @@ code is 1 if there is a problem, and 0 if there are only warnings.
 def _doctor(call: Call[DoctorSettings]) -> int:
     from elastickv.admin.cluster import ask_members, problems, summary
     from elastickv.admin.notices import PROBLEM, notice_lines, notices
+    from elastickv.admin.playbooks import read_playbooks
     from elastickv.tools.load import ask_load
 
     settings, secret = call.settings, call.use_credentials()
     reports = ask_members(settings.address_texts, settings.timeout)
     figures, errors = ask_load(reports, settings.timeout, secret)
-    found = notices(reports, problems(reports), time.time())
-    found += [*about_members(reports), *about_machines(figures)]
+    playbooks = read_playbooks(settings.secret_dir)
+    found = notices(reports, problems(reports), time.time(), playbooks)
+    found += [*about_members(reports, playbooks), *about_machines(figures)]
     lines = [summary(reports)["message"], *notice_lines(found)]
     lines += [f"the machine of {node_id} was not examined: {error}" for node_id, error in errors.items()]
     text = "\n".join(lines if found or errors else [*lines, "Nothing needs attention."])
@@ -59,12 +62,12 @@ def _doctor(call: Call[DoctorSettings]) -> int:
     return FAILED if any(each.level == PROBLEM for each in found) else OK
 
 
-def about_members(reports: Sequence[Report]) -> Iterator[Notice]:
+def about_members(reports: Sequence[Report], playbooks: Playbooks) -> Iterator[Notice]:
     """Yield what is wrong with the choice of the members."""
     from elastickv.admin.cluster import summary
-    from elastickv.admin.notices import PLAYBOOK, SITE, WARNING, Notice
+    from elastickv.admin.notices import WARNING, Notice
 
-    add = f"{PLAYBOOK}scale.yml"
+    add = playbooks.command("scale")
     voters = [member for member in summary(reports)["members"] if member["suffrage"] == "voter"]
     if 0 < len(voters) < 3:
         text = "the cluster does not tolerate the loss of any node"
@@ -79,7 +82,7 @@ def about_members(reports: Sequence[Report]) -> Iterator[Notice]:
     versions = {report["version"] for report in reports if report["reachable"]}
     if len(versions) > 1:
         text = f"the nodes run different releases: {', '.join(sorted(versions))}"
-        yield Notice(WARNING, text, "Finish the upgrade.", SITE)
+        yield Notice(WARNING, text, "Finish the upgrade.", playbooks.command("site"))
 
 
 def about_machines(figures: Mapping[str, Mapping[str, Any]]) -> Iterator[Notice]:

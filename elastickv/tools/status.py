@@ -69,6 +69,7 @@ def _status(call: Call[StatusSettings]) -> int:
         wait_until_healthy,
     )
     from elastickv.admin.notices import age_text, archived_until, notice_lines, notices
+    from elastickv.admin.playbooks import read_playbooks
 
     settings, show = call.settings, call.show
     if "address" in call.given and settings.nodes:
@@ -107,7 +108,7 @@ def _status(call: Call[StatusSettings]) -> int:
         if digests and not differences:
             each = next(iter(digests.values()))
             compared = f"{', '.join(digests)} have the same {each.keys} keys at index {each.index}: {each.digest}"
-    found = notices(reports, wrong, time.time())
+    found = notices(reports, wrong, time.time(), read_playbooks(settings.secret_dir))
     facts["notices"] = [dataclasses.asdict(each) for each in found]
     if settings.as_json:
         show(json.dumps(facts | {"members": [_with_status(each, reports) for each in facts["members"]]}, indent=2))

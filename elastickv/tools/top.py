@@ -23,6 +23,7 @@ from elastickv.tools.settings import SecretSettings
 
 if TYPE_CHECKING:
     from elastickv.admin.client import Report
+    from elastickv.admin.playbooks import Playbooks
     from elastickv.tools.load import Figures
 
 HOT_KEYS_SECONDS: Final = 2.0
@@ -52,6 +53,7 @@ KEYS: Final = "c cluster   s slow log   k most used keys   q quit"
 def _top(call: Call[TopSettings]) -> int:
     from elastickv.admin.client import AdminError
     from elastickv.admin.cluster import ask_members, summary
+    from elastickv.admin.playbooks import read_playbooks
     from elastickv.tools.load import ask_load
 
     settings, show, secret = call.settings, call.show, call.use_credentials()
@@ -64,6 +66,9 @@ def _top(call: Call[TopSettings]) -> int:
             raise AdminError("; ".join(f"{node_id}: {error}" for node_id, error in errors.items()))
         return reports, figures
 
+    def cluster(reports: Sequence[Report], figures: Mapping[str, Figures]) -> list[str]:
+        return _cluster(reports, figures, read_playbooks(settings.secret_dir))
+
     interactive = sys.stdin.isatty() and sys.stdout.isatty() and not settings.as_json
     if not interactive:
         call.warn_unused("with --json or without a terminal", "delay")
@@ -71,11 +76,11 @@ def _top(call: Call[TopSettings]) -> int:
         reports, figures = look("c")
         show(json.dumps(summary(reports) | {"figures": figures}, indent=2))
         return OK
-    lines = _cluster(*look("c"))  # an error at the beginning ends the program
+    lines = cluster(*look("c"))  # an error at the beginning ends the program
     if not interactive:
         show("\n".join(lines))
         return OK
-    pages = {"c": _cluster, "s": _slow_log, "k": _hot_keys}
+    pages = {"c": cluster, "s": _slow_log, "k": _hot_keys}
     page = "c"
     with _screen() as draw:
         draw([*lines, "", KEYS])
@@ -92,7 +97,7 @@ def _top(call: Call[TopSettings]) -> int:
 # ---- pages ----------------------------------------------------------------------------------------------------------
 
 
-def _cluster(reports: Sequence[Report], figures: Mapping[str, Figures]) -> list[str]:
+def _cluster(reports: Sequence[Report], figures: Mapping[str, Figures], playbooks: Playbooks) -> list[str]:
     from elastickv.admin.cluster import columns, problems, summary
     from elastickv.admin.notices import notice_lines, notices
     from elastickv.tools.load import busy, requests
@@ -115,7 +120,7 @@ def _cluster(reports: Sequence[Report], figures: Mapping[str, Figures]) -> list[
     for name, each in requests(figures.values()).items():
         times = [_time(each.quantile(fraction)) for fraction in (0.5, 0.99, 0.999)]
         apis.append([name.replace("redis", "Redis").replace("dynamodb", "DynamoDB"), f"{each.per_second:,.0f}", *times])
-    attention = notice_lines(notices(reports, problems(reports), time.time()))
+    attention = notice_lines(notices(reports, problems(reports), time.time(), playbooks))
     idle = ["No client has sent a request in the last ten seconds."]
     return [
         summary(reports)["message"],

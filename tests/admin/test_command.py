@@ -154,8 +154,13 @@ def test_status_with_an_unreachable_member(
     assert "n1 is the leader in term 3; 2 of 3 nodes answer; 0 more may fail\n" in said
     assert said.endswith(
         "\nproblem: n3 at 127.0.0.1:1 does not answer: not reachable\n"
-        "  Start the node. If its machine is lost for ever, replace or remove the node.\n"
-        "  ansible-playbook -i inventories/mine playbooks/start.yml --limit n3\n"
+        "  Start the node.\n"
+        "  ansible-playbook elastickv.cluster.start --limit n3\n"
+        "  If it has lost its data, or a new machine has its name in the inventory, replace it.\n"
+        "  ansible-playbook elastickv.cluster.scale -e elastickv_replace=n3\n"
+        "  If its machine is lost for ever, delete it from the inventory and remove it. This also adds a host with a "
+        "new name that has taken its place there.\n"
+        "  ansible-playbook elastickv.cluster.scale -e elastickv_remove=n3\n"
     )
     assert cli.main(["status", "--absent=n3", "--address", f"127.0.0.1:1,{two_nodes[0].address}"]) == 0
 
@@ -180,7 +185,10 @@ def test_status_of_a_node_that_waits(
 
 def test_status_of_an_unreachable_node(capsys: pytest.CaptureFixture[str]) -> None:
     assert cli.main(["status", "--address", "127.0.0.1:1"]) == 1
-    assert capsys.readouterr().err == "elastickv: 127.0.0.1:1: not reachable\n"
+    assert capsys.readouterr().err == (
+        "elastickv: 127.0.0.1:1: not reachable; "
+        "if the nodes run, the cause may be TLS: check --tlsCaFile, --tlsCertFile and --tlsKeyFile\n"
+    )
 
 
 def test_status_compares_the_members_with_the_expected_nodes(

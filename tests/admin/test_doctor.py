@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from elastickv.admin.client import Member
+from elastickv.admin.playbooks import PLAIN
 from elastickv.tools import top
 from elastickv.tools.doctor import about_machines, about_members
 from elastickv.tools.load import busy, requests
@@ -37,11 +38,11 @@ def voters(*addresses: str) -> list[Member]:
 )
 def test_the_choice_of_the_members(addresses: list[str], text: str | None) -> None:
     reports = three(n1=report("n1", members=voters(*addresses)))
-    assert [each.text for each in about_members(reports)] == ([text] if text else [])
+    assert [each.text for each in about_members(reports, PLAIN)] == ([text] if text else [])
 
 
 def test_different_releases() -> None:
-    assert [each.text for each in about_members(three(n2=report("n2", version="1.1")))] == [
+    assert [each.text for each in about_members(three(n2=report("n2", version="1.1")), PLAIN)] == [
         "the nodes run different releases: 1.0, 1.1"
     ]
 
@@ -89,7 +90,7 @@ def test_the_load_of_the_last_seconds() -> None:
 
 def test_the_pages_of_top() -> None:
     reports = three(n1=report("n1", disk_free_bytes=80e9), n2=report("n2", disk_free_bytes=80e9), n3=silent("n3"))
-    lines = "\n".join(top._cluster(reports, {"n1": NODE}))
+    lines = "\n".join(top._cluster(reports, {"n1": NODE}, PLAIN))
     assert "n1 is the leader in term 3; 2 of 3 nodes answer; 0 more may fail" in lines
     assert "n1    leader     25 %  85 MB   1.4 GB  80 GB      7      0         0    1.0" in lines
     assert "n2    follower   -     -       -       80 GB      -      -         0    1.0" in lines

@@ -56,15 +56,15 @@ def test_a_dead_node() -> None:
     (found,) = notices(three(n3=silent("n3")), problems(three(n3=silent("n3"))), NOW)
     assert found.level == PROBLEM
     assert found.text == "n3 at c:1 does not answer: not reachable"
-    assert found.command == "ansible-playbook -i inventories/mine playbooks/start.yml --limit n3"
+    assert found.command == "ansible-playbook elastickv.cluster.start --limit n3"
 
 
 @pytest.mark.parametrize(
     ("changes", "text", "command"),
     [
-        ({"certificate_expires": NOW + 3.5 * DAY}, "the certificate of n2 expires in 3 days", "certificates.yml"),
-        ({"certificate_expires": NOW - DAY}, "the certificate of n2 has expired", "certificates.yml"),
-        ({"backup_verified": 0, "applied_index": 12_345}, "no backup was verified yet", "backup.yml"),
+        ({"certificate_expires": NOW + 3.5 * DAY}, "the certificate of n2 expires in 3 days", ".certificates"),
+        ({"certificate_expires": NOW - DAY}, "the certificate of n2 has expired", ".certificates"),
+        ({"backup_verified": 0, "applied_index": 12_345}, "no backup was verified yet", ".backup"),
         (
             {"archive_restorable": NOW - 600},
             "the archive cannot restore the last 10 minutes",
@@ -75,7 +75,7 @@ def test_a_dead_node() -> None:
             "the archive cannot restore anything before its first backup is complete",
             "elastickv-archive",
         ),
-        ({"backup_verified": NOW - 3 * DAY}, "the newest verified backup is 3 days old", "backup.yml"),
+        ({"backup_verified": NOW - 3 * DAY}, "the newest verified backup is 3 days old", ".backup"),
         ({"disk_bytes": 10**11, "disk_free_bytes": 8 * 10**9}, "n2 has 8.0 GB of free disk space, 8 % of the disk", ""),
         ({"lag": 12_345}, "n2 has not applied the last 12,345 entries of the log yet", ""),
         ({"warnings": ["clock: it is wrong"]}, "n2: clock: it is wrong", "timedatectl set-ntp true"),
@@ -115,4 +115,4 @@ def test_nodes_without_tls_cause_one_warning_with_the_first_step_to_tls() -> Non
     reports = three(**{name: report(name, warnings=[WITHOUT_TLS]) for name in ("n2", "n3")})
     (found,) = notices(reports, [], NOW)
     assert "`elastickv_tls: true` in the inventory" in found.remedy
-    assert found.command.endswith("site.yml -e elastickv_tls_required=false")
+    assert found.command.endswith("elastickv.cluster.site -e elastickv_tls_required=false")

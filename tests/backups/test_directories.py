@@ -110,6 +110,16 @@ async def test_a_damaged_backup_leaves_nothing_behind(nodes: GroupCluster, tmp_p
     assert [path.name for path in (tmp_path / "n1").iterdir()] == []
 
 
+async def test_the_file_of_the_playbooks_is_no_data(nodes: GroupCluster, tmp_path: Path) -> None:
+    data, path = await backup(await nodes.leader()), tmp_path / "n1"
+    path.mkdir()
+    (path / "playbooks.json").write_text("{}")
+    restore(reader(data), path, "n1", "127.0.0.1:1")
+    recover(path, "127.0.0.1:1")
+    assert inspect(path).node_id == "n1"
+    assert (path / "playbooks.json").read_text() == "{}"
+
+
 async def test_a_directory_with_data_is_not_overwritten(nodes: GroupCluster, tmp_path: Path) -> None:
     data = await backup(await nodes.leader())
     (tmp_path / "n1").mkdir()

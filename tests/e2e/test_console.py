@@ -327,7 +327,7 @@ def test_failures(page: Page, cluster: LocalCluster) -> None:
 
     target.kill()
     expect(page.get_by_role("heading", name="1 problem to solve")).to_be_visible()
-    expect(page.get_by_text(f"playbooks/start.yml --limit {target.id}")).to_be_visible()
+    expect(page.get_by_text(f"elastickv.cluster.start --limit {target.id}")).to_be_visible()
     expect(row(page, target)).to_contain_text("no answer")
     expect(page.locator(".tile.problem b")).to_have_text(["2 of 3"])
 

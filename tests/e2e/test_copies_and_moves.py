@@ -75,7 +75,7 @@ def test_a_node_that_has_moved_says_so_and_the_remedy_works(make_cluster: Cluste
         assert shown.returncode == 1
         assert f"runs at {node.address}, but the cluster knows it at {former}" in shown.stdout
         assert f"elastickv member add {node.id} {node.address}" in shown.stdout
-        assert "start.yml" not in shown.stdout
+        assert "cluster.start" not in shown.stdout
     added = elastickv("member", "add", node.id, node.address, "--address", leader.address)
     assert added.returncode == 0, added.stderr
     assert elastickv("status", "--wait", "60s", "--address", node.address).returncode == 0
@@ -90,7 +90,7 @@ def test_when_all_nodes_have_moved_they_say_so_and_one_recovers_the_data(make_cl
         client.set("k", "kept")
     move(cluster, *cluster.nodes)
     shown = elastickv("status", "--address", leader.address)
-    assert (shown.returncode, "elastickv recover" in shown.stdout, "start.yml" in shown.stdout) == (1, True, False)
+    assert (shown.returncode, "elastickv recover" in shown.stdout, "cluster.start" in shown.stdout) == (1, True, False)
     cluster.stop()
     recovered = elastickv("recover", cluster_id, "--raftDataDir", leader.data_dir, "--address", leader.address)
     assert recovered.returncode == 0, recovered.stderr

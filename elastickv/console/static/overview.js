@@ -33,7 +33,9 @@ function attention({notices, summary}) {
       <i class="sign ${notice.level}" role="img" aria-label=${notice.level}></i>
       <div><strong>${prose(sentence(notice.text, summary.nodes))}</strong>
         ${notice.remedy ? html`<p>${prose(notice.remedy)}</p>` : nothing}
-        ${notice.command ? command(notice.command) : nothing}</div></li>`)}</ul>` : nothing}
+        ${notice.command ? command(notice.command) : nothing}
+        ${(notice.alternatives ?? []).map((other) => html`<p>${prose(other.remedy)}</p>
+          ${other.command ? command(other.command) : nothing}`)}</div></li>`)}</ul>` : nothing}
   </section>`;
 }
 
@@ -42,7 +44,7 @@ const sentence = (text, nodes) =>
   (nodes.some(({id}) => text.startsWith(id)) ? text : text[0].toUpperCase() + text.slice(1));
 
 /** Show `code`, flags and names of files as code. The documentation has no address that a link could lead to. */
-const prose = (text) => text.split(/(`[^`]+`|(?<!\S)(?:--?[a-z]\w*|docs\/[\w-]+\.md|playbooks\/\w+\.yml))/).map((part, index) =>
+const prose = (text) => text.split(/(`[^`]+`|(?<!\S)(?:--?[a-z]\w*|docs\/[\w-]+\.md))/).map((part, index) =>
   (index % 2 ? html`<code>${part.replaceAll("`", "")}</code>${part.startsWith("docs/") ? " in Elastickv's repository" : nothing}` : part));
 
 const tile = (name, value, remark, level = "") => html`<div class="tile ${level}">

@@ -2,7 +2,7 @@
 
 import {html, nothing} from "./vendor/lit-html.js";
 import {call} from "./api.js";
-import {confirm, failure, loader, table, waiting} from "./parts.js";
+import {command, confirm, failure, loader, table, waiting} from "./parts.js";
 import {age, count, moment, span} from "./format.js";
 
 let reports = null;
@@ -17,7 +17,7 @@ function start(app) {
 }
 
 export function view(app) {
-  const {newest_report: newest, drill, now, user} = app.state;
+  const {newest_report: newest, drill, drill_command: drillCommand, now, user} = app.state;
   reports ??= loader(app, () => call("reports"));
   const {data, error} = reports.get(newest);
   const began = (now - drill.began) / 1000;
@@ -34,6 +34,6 @@ export function view(app) {
         html`<a href="reports/${report.began_ms}">${report.title}</a> <small class="soft">${moment(report.began_ms / 1000)}</small>`,
         html`<span class="role ${report.passed ? "passed" : "silent"}" title=${report.failures.join("\n")}>${report.passed ? "passed" : "failed"}</span>`,
         age(report.seconds), count(report.requests.failed + report.requests.unknown), span(report.write_interruption)]))
-      : html`<p>There are no reports yet. <code>elastickv drill</code>, <code>playbooks/drill.yml</code> and playbooks with
-        <code>-e elastickv_proof=true</code> add one when they have finished.</p>`}</section>`;
+      : html`<p>There are no reports yet. <code>elastickv drill</code>, playbooks with <code>-e elastickv_proof=true</code>
+        and this command add one when they have finished.</p>${command(drillCommand)}`}</section>`;
 }

@@ -18,6 +18,7 @@ from typing import Final
 
 import orjson
 
+from elastickv.admin.playbooks import PLAYBOOKS_FILE
 from elastickv.formats import SUPPORTED, newer
 from elastickv.kv.keyspace import expiry_key, read_u64, u64
 from elastickv.kv.layers import Layer, Puts
@@ -135,7 +136,8 @@ def _batches(pairs: Iterable[tuple[bytes, bytes]]) -> Iterator[Puts]:
 def _require_empty(path: Path) -> None:
     names = {child.name for child in path.iterdir()} if path.exists() else set()
     names -= {name for name in _PLACES if (path / name).is_dir() and not has_data(path / name)}
-    present = sorted(name for name in names - {"lost+found", "LOCK", _DRAFT} if not name.startswith("aside-"))
+    names -= {"lost+found", "LOCK", PLAYBOOKS_FILE, _DRAFT}
+    present = sorted(name for name in names if not name.startswith("aside-"))
     if present:
         raise DataDirectoryError(
             f"data directory {path} is not empty: it contains {', '.join(present[:5])}; move its content away first"

@@ -1,0 +1,50 @@
+"""Commands that run a playbook with the inventory of this cluster, so that they work as they are pasted."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Final
+
+PLAYBOOKS_FILE: Final = "playbooks.json"
+"""In a data directory, the playbooks note here how they were run. It is not part of the data."""
+_SPECIAL: Final = re.compile(r"^[-@~!&]|[{,*?\s]")
+"""Ansible would read a name with this as an option, a file, a pattern, a list or a template."""
+
+
+@dataclass(frozen=True, slots=True)
+class Playbooks:
+    program: str = "ansible-playbook"
+    """With its options, quoted for the shell."""
+    hosts: Mapping[str, str] = field(default_factory=dict)
+    """The name in the inventory, by node ID."""
+
+    def command(self, playbook: str, options: str = "", node: str = "") -> str:
+        """Return the command. In `options`, {node} is the ID of the node and {host} its name in the inventory.
+
+        IDs come from the network. There is no command for one that Ansible would take for more than a name.
+        """
+        names = {"node": node, "host": self.hosts.get(node, node)}
+        if any(_SPECIAL.search(name) or not name.isprintable() for name in names.values()):
+            return ""
+        words = [f"elastickv.cluster.{playbook}", *(word.format_map(names) for word in options.split())]
+        return f"{self.program} {shlex.join(words)}"
+
+
+PLAIN: Final = Playbooks()
+
+
+def read_playbooks(data_dir: Path | None) -> Playbooks:
+    """Return what the playbooks have noted in a data directory; PLAIN if there is nothing, or it is damaged."""
+    try:
+        found = json.loads((data_dir / PLAYBOOKS_FILE).read_bytes()) if data_dir else None
+    except (OSError, ValueError):
+        return PLAIN
+    match found:
+        case {"command": str(program), "hosts": dict(hosts)} if program and program.isprintable():
+            return Playbooks(program, {node: host for node, host in hosts.items() if isinstance(host, str) and host})
+    return PLAIN

@@ -1,0 +1,58 @@
+"""What an operator learns about an archive that does not work."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import grpc
+import orjson
+import pytest
+
+from elastickv.admin.client import AdminError
+from elastickv.admin.notices import notices
+from elastickv.kv.archives import Archives, Report
+from elastickv.tools.backups.archiver import Archiver
+from elastickv.tools.backups.follower import Follower, Schedule
+from tests.admin.test_cluster import report, three
+
+
+def test_the_archive_of_the_former_cluster_restores_nothing_of_this_one() -> None:
+    archives = Archives()
+    assert archives.restorable_ms("new") is None
+    former = {"a": Report("former", 42_000, 7, 42_000)}
+    archives.use(orjson.dumps(former))
+    assert (archives.restorable_ms("former"), archives.restorable_ms("new")) == (42_000, 0)
+    (warning,) = notices(three(n1=report("n1", archive_restorable=archives.restorable_ms("new"))), [], 1e9)
+    assert warning.text.startswith("the archive cannot restore anything")
+    archives.use(orjson.dumps(former | {"b": Report("new", 41_000, 9, 43_000)}))
+    assert archives.restorable_ms("new") == 41_000
+
+
+def test_tls_is_named_when_no_node_can_be_reached(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+    """To a client without TLS, a node that requires it looks like a closed port."""
+    Archiver(tmp_path, ["127.0.0.1:1"], Schedule(1, 1), str)._archive_until_error()
+    assert "127.0.0.1:1: not reachable; if the nodes run, the cause may be TLS: check --tlsCaFile" in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("secret", "reason"),
+    [("former", r"the data directory \(--raftDataDir\) does not have the secret of this cluster"), ("", "send the")],
+)
+def test_the_secret_of_another_cluster(secret: str, reason: str, tmp_path: Path) -> None:
+    def entries(request: bytes, context: grpc.ServicerContext) -> Iterator[bytes]:
+        context.set_trailing_metadata((("fault", "PERMISSION_DENIED"),))
+        context.abort(grpc.StatusCode.PERMISSION_DENIED, "Entries is refused to strangers: send the metadata")
+
+    methods = {"Entries": grpc.unary_stream_rpc_method_handler(entries)}
+    server = grpc.server(ThreadPoolExecutor(1), [grpc.method_handlers_generic_handler("RaftAdmin", methods)])
+    port = server.add_insecure_port("127.0.0.1:0")
+    server.start()
+    archiver = Archiver(tmp_path, [], Schedule(1, 1), str)
+    archiver._secret = secret
+    try:
+        with pytest.raises(AdminError, match=f"^Entries is refused to strangers: {reason}"):
+            archiver.follow(Follower(tmp_path / "c", Schedule(1, 1)), f"127.0.0.1:{port}")
+    finally:
+        server.stop(None)

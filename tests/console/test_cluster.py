@@ -1,0 +1,53 @@
+"""The commands that the console offers."""
+
+from __future__ import annotations
+
+import threading
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from elastickv.admin.playbooks import PLAIN, Playbooks
+from elastickv.console import cluster as module
+from elastickv.pb import console_pb2 as pb
+from tests.admin.test_cluster import silent, three
+from tests.admin.test_playbooks import FOR_A_DEAD_NODE, PROGRAM, note_playbooks
+
+
+class WithDeadNode(module.Cluster):
+    def __init__(self, data_dir: Path) -> None:
+        super().__init__(None, None, None, data_dir)  # type: ignore[arg-type]
+
+    async def observe(self, request: pb.ObserveRequest) -> Any:
+        return three(n3=silent("n3")), {}
+
+
+async def test_commands_follow_the_file_of_the_playbooks(tmp_path: Path) -> None:
+    cluster = WithDeadNode(tmp_path)
+    assert (await cluster.state(0))["drill_command"] == "ansible-playbook elastickv.cluster.drill"
+    note_playbooks(tmp_path)
+    state = await cluster.state(0)
+    (notice,) = state["notices"]
+    assert [way.command for way in (notice, *notice.alternatives)] == FOR_A_DEAD_NODE
+    assert state["drill_command"] == f"{PROGRAM} elastickv.cluster.drill"
+
+
+async def test_a_stalled_disk_does_not_stop_the_page(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    recovered, readers = threading.Event(), []
+
+    def stall(_: Path) -> Playbooks:
+        readers.append(threading.current_thread())
+        recovered.wait(60)
+        return PLAIN
+
+    monkeypatch.setattr(module, "read_playbooks", stall)
+    monkeypatch.setattr(module, "ANSWER_SECONDS", 0.05)
+    cluster = WithDeadNode(tmp_path)
+    try:
+        for _ in range(3):
+            assert len((await cluster.state(0))["notices"]) == 1
+        assert len(readers) <= 1
+        assert threading.current_thread() not in readers
+    finally:
+        recovered.set()
