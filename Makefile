@@ -31,7 +31,9 @@ ARCHIVE ?=
 # COMPILE=1 lets `make cluster` compile the hot modules, as `make image` does. Only inventories/local does without them.
 COMPILE ?= $(if $(LOCAL),,1)
 # Scenarios that `make molecule` runs. If none is chosen, it also runs `make local-clusters`.
-SCENARIO ?= default refusals failover-5 failover-4 day2 disaster
+# The longest come first, because AT_ONCE of them run at the same time. They wait much, for alerts and timeouts.
+SCENARIO ?= disaster day2 failover-5 refusals failover-4 first-day default
+AT_ONCE ?= 2
 # Ansible inventory for `make cluster`, `make cluster-status` and so on.
 INVENTORY ?= inventories/local
 # ID of the cluster whose data `make cluster-remove` removes.
@@ -86,7 +88,8 @@ lint: $(READY) ## run ruff
 .PHONY: types
 types: $(READY) ## run mypy --strict
 	@mypy
-	@MYPYPATH=images:release mypy images/*.py release/*.py molecule/node/make.py molecule/node/python/*.py molecule/shared/summary.py
+	@MYPYPATH=images:release mypy images/*.py release/*.py molecule/node/make.py molecule/node/python/*.py molecule/shared/summary.py \
+		molecule/first-day/*.py
 
 .PHONY: imports
 imports: $(READY) ## check which packages import which
@@ -99,7 +102,7 @@ generated: $(READY)
 .PHONY: playbooks-lint
 playbooks-lint: $(READY) ## run ansible-lint and yamllint, and check the READMEs of the roles
 	@ansible-lint --offline -q
-	@yamllint -s .ansible-lint .yamllint .config site.yml playbooks/*.yml roles inventories molecule monitoring
+	@yamllint -s .ansible-lint .yamllint .config site.yml playbooks/*.yml playbooks/parts roles inventories molecule monitoring
 	@$(PYTHON) -m tests.ansible.role_docs --check
 
 .PHONY: alerts
@@ -149,14 +152,15 @@ installation: $(READY) ## make a release, install it in all documented ways, and
 
 .PHONY: molecule
 molecule: $(READY) ## test the playbooks on containers that act as machines; SCENARIO="default day2 ..."
-	@for scenario in $(SCENARIO); do \
-		MOLECULE_COMMAND_BORDERS=false molecule test -s $$scenario; \
-		echo "$$scenario: passed after $$SECONDS s"; \
-	done
+	@mkdir -p build/molecule && $(PYTHON) images/dockerd.py start
+	@$(MAKE) -k -j $(AT_ONCE) $(SCENARIO:%=scenario-%) $(if $(filter file,$(origin SCENARIO)),local-clusters)
 	@$(PYTHON) molecule/shared/summary.py --show $(SCENARIO:%=build/molecule/%)
-ifeq ($(origin SCENARIO),file)
-	@$(MAKE) local-clusters
-endif
+
+scenario-%:
+	@echo "$*: its output is in build/molecule/$*.log"
+	@NO_COLOR=1 MOLECULE_COMMAND_BORDERS=false molecule test -s $* >build/molecule/$*.log 2>&1 </dev/null \
+		|| { grep -m 3 -B 10 -A 30 -E '^(fatal|failed):' build/molecule/$*.log; echo "$*: FAILED after $$SECONDS s"; exit 1; }
+	@echo "$*: passed after $$SECONDS s"
 
 .PHONY: soak
 soak: $(READY) ## run the simulation with new seeds for MINUTES_OF_SOAK=30 minutes, then a long failover test

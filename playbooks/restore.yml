@@ -33,13 +33,15 @@
   gather_facts: false
   tasks:
     - name: Show how to go back
+      vars:
+        __elastickv_ansible: "{{ ansible_inventory_sources | elastickv.cluster.elastickv_ansible_command }}"
       ansible.builtin.debug:
         msg:
           - "The former data is in aside-<time> in the data directory of each machine. To go back to it:"
-          - "1. Run stop.yml, and then cleanup.yml without elastickv_cleanup_data."
+          - "1. {{ __elastickv_ansible }} elastickv.cluster.stop elastickv.cluster.cleanup"
           - "2. On each machine, replace everything else in the data directory by the content of aside-<time>, and delete
             {{ elastickv_config_path | default('/etc/elastickv') }}/cluster.json."
-          - "3. Run site.yml."
+          - "3. {{ __elastickv_ansible }} elastickv.cluster.site"
       when:
         - elastickv_restore_cluster_id | default('') | length > 0
         - not ansible_check_mode

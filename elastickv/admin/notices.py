@@ -197,8 +197,8 @@ def notices(
             found.append(Notice(WARNING, text, "It catches up by itself, unless its disk or network is too slow."))
     upgrade = upgrade_of(reports)
     if upgrade:
-        found.append(Notice(WARNING, upgrade, command="" if "cannot" in upgrade else "elastickv finalize"))
-    return found + _archive(answers, now) + _backup(answers, now, playbooks)
+        found.append(Notice(WARNING, upgrade, command="" if "cannot" in upgrade else playbooks.tool("finalize")))
+    return found + _archive(answers, now, playbooks) + _backup(answers, now, playbooks)
 
 
 def _space(answers: Sequence[Report]) -> list[Notice]:
@@ -237,7 +237,7 @@ def age_text(seconds: float) -> str:
     )
 
 
-def _archive(answers: Sequence[Report], now: float) -> list[Notice]:
+def _archive(answers: Sequence[Report], now: float, playbooks: Playbooks) -> list[Notice]:
     until = archived_until(answers)
     if until is None or now - until < ARCHIVE_SECONDS:
         return []
@@ -246,8 +246,9 @@ def _archive(answers: Sequence[Report], now: float) -> list[Notice]:
         if until
         else "the archive cannot restore anything before its first backup is complete"
     )
-    remedy = "Its log says why. If the cluster is no longer meant to have an archive, run `elastickv archive --forget`."
-    return [Notice(WARNING, text, remedy, "docker logs --tail 20 elastickv-archive")]
+    forget = playbooks.tool("archive --forget")
+    remedy = f"Its log says why. If the cluster is no longer meant to have an archive, run `{forget}`."
+    return [Notice(WARNING, text, remedy, f"docker logs --tail 20 {playbooks.container or 'elastickv'}-archive")]
 
 
 def _backup(answers: Sequence[Report], now: float, playbooks: Playbooks) -> list[Notice]:

@@ -22,6 +22,13 @@ class Playbooks:
     """With its options, quoted for the shell."""
     hosts: Mapping[str, str] = field(default_factory=dict)
     """The name in the inventory, by node ID."""
+    container: str = ""
+    """The name of this node's container."""
+
+    def tool(self, arguments: str) -> str:
+        """Return the command for a subcommand of elastickv on this machine."""
+        program = f"docker exec {shlex.quote(self.container)} /app" if self.container else "elastickv"
+        return f"{program} {arguments}"
 
     def command(self, playbook: str, options: str = "", node: str = "") -> str:
         """Return the command. In `options`, {node} is the ID of the node and {host} its name in the inventory.
@@ -46,5 +53,7 @@ def read_playbooks(data_dir: Path | None) -> Playbooks:
         return PLAIN
     match found:
         case {"command": str(program), "hosts": dict(hosts)} if program and program.isprintable():
-            return Playbooks(program, {node: host for node, host in hosts.items() if isinstance(host, str) and host})
+            names = {node: host for node, host in hosts.items() if isinstance(host, str) and host}
+            container = str(found.get("container", ""))
+            return Playbooks(program, names, container if re.fullmatch(r"\w[\w.-]*", container) else "")
     return PLAIN

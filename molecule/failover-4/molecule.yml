@@ -1,7 +1,7 @@
 ---
 ansible:
   env:
-    # prepare.yml installs the collection elastickv.cluster there.
+    # install_collection.yml installs the collection elastickv.cluster there.
     ANSIBLE_COLLECTIONS_PATH: ${MOLECULE_PROJECT_DIRECTORY}/build/molecule/failover-4/collections
   executor:
     args:
@@ -10,7 +10,7 @@ ansible:
         - --inventory=${MOLECULE_PROJECT_DIRECTORY}/molecule/shared/inventory
         - --inventory=${MOLECULE_SCENARIO_DIRECTORY}/inventory
   playbooks:
-    prepare: prepare.yml
+    prepare: ../shared/install_collection.yml
     converge: converge.yml
 scenario:
   test_sequence:

@@ -76,7 +76,7 @@
           - Nothing was changed. Verdict CONFLICT
           - "n1: {{ molecule_net }}.11:6379 is in use by another program (/usr/bin/python3 -m http.server"
           - "n2: the host does not have the address {{ molecule_net }}.99"
-          - "n1: cannot reach n2"
+          - "n1, n3, n4, n5: cannot reach n2"
           - "n3: its clock differs by 3"
           - "n3: /var/lib/elastickv is not a data directory of Elastickv (it contains holiday.jpg"
           - "n4: its data belongs to node n9"

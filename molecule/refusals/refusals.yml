@@ -45,7 +45,7 @@
           - -e
           - elastickv_image_source=present
           - "{{ molecule_project }}/site.yml"
-        molecule_expected_messages: [Nothing was changed, "The machines do not have the same differs:1.", "n1: sha256:", "n5: sha256:"]
+        molecule_expected_messages: [Nothing was changed, "The machines do not have the same differs:1.", "n1, n2, n3, n4: sha256:", "n5: sha256:"]
 
     - name: Remove the images
       ansible.builtin.command:

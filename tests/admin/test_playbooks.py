@@ -93,3 +93,9 @@ def test_a_name_is_one_word_for_the_shell(name: str) -> None:
 @pytest.mark.parametrize("name", ["{{lookup('pipe','id')}}", "n1,n2", "n*", "@file", "--help", "n3\x1b[2J", "a b=c"])
 def test_there_is_no_command_for_a_name_that_ansible_would_interpret(name: str) -> None:
     assert PLAIN.command("scale", "-e elastickv_remove={node}", name) == ""
+
+
+@pytest.mark.parametrize(("container", "program"), [("kv-n1", "docker exec kv-n1 /app"), ("--rm", "elastickv")])
+def test_a_subcommand_is_offered_for_the_container_of_the_node(tmp_path, container, program):
+    (tmp_path / "playbooks.json").write_text(json.dumps({"command": "x", "hosts": {}, "container": container}))
+    assert read_playbooks(tmp_path).tool("finalize") == f"{program} finalize"

@@ -35,7 +35,7 @@ def expected(scenario: Path) -> list[str]:
 
 
 def test_all_scenarios_are_found() -> None:
-    assert NAMES == ["day2", "default", "disaster", "failover-4", "failover-5", "refusals"]
+    assert NAMES == ["day2", "default", "disaster", "failover-4", "failover-5", "first-day", "refusals"]
 
 
 @pytest.mark.parametrize("scenario", SCENARIOS, ids=NAMES)
@@ -62,8 +62,8 @@ def test_a_sequence_verifies_the_cluster_and_removes_it(scenario: Path) -> None:
     steps = [step.split()[0] for step in sequence(scenario)]
     assert steps[0] == steps[-1] == "destroy"
     assert {"create", "converge", "verify"} <= set(steps)
-    # The scenario refusals checks instead that the refused playbooks change nothing.
-    assert "idempotence" in steps or scenario.name == "refusals"
+    # These check instead that the refused playbooks change nothing.
+    assert "idempotence" in steps or scenario.name in ("first-day", "refusals")
 
 
 def test_every_drill_is_part_of_a_sequence() -> None:

@@ -14,7 +14,6 @@
     name: "{{ _elastickv_packages }}"
     state: present
     update_cache: true
-    cache_valid_time: 3600
     install_recommends: false
     lock_timeout: 300
   # In check mode, the apt module does not work on a new host without package lists.

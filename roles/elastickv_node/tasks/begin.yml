@@ -1,5 +1,6 @@
 ---
 - name: Check the flags
+  vars: {__elastickv_node_alone: true}
   ansible.builtin.import_tasks: check.yml
 
 - name: Write the node's secrets

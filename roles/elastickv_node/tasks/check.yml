@@ -19,6 +19,7 @@
   check_mode: false
   when:
     - (elastickv_extra_flags or elastickv_node_environment) | length > 0
+    - __elastickv_node_alone | default(false) or inventory_hostname in ansible_play_hosts | elastickv.cluster.elastickv_unlike(hostvars)
     - _elastickv_processes or not ansible_check_mode or _elastickv_host.image | length > 0
     - >-
       elastickv_node_environment | length > 0 or __elastickv_node_running.arguments | default([]) != ['/app'] + _elastickv_node_command

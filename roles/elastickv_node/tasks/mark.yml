@@ -4,7 +4,8 @@
     __elastickv_node_marker: {cluster_id: "{{ _elastickv_node_cluster_id }}", node_id: "{{ elastickv_id | string }}"}
     # With this, `elastickv status` and the console offer commands that work as they are.
     __elastickv_node_playbooks: >-
-      {{ {'command': _elastickv_ansible, 'hosts': _elastickv_nodes | items2dict(key_name='id', value_name='host')} | to_json | string }}
+      {{ {'command': _elastickv_ansible, 'container': elastickv_container_name,
+      'hosts': _elastickv_nodes | items2dict(key_name='id', value_name='host')} | to_json | string }}
   elastickv.cluster.elastickv_files:
     files:
       - {path: "{{ _elastickv_marker }}", content: "{{ __elastickv_node_marker | to_nice_json(indent=2) }}\n"}

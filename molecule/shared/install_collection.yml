@@ -1,5 +1,5 @@
 ---
-# In this scenario, the cluster is deployed from the installed collection, not from this directory.
+# For scenarios that deploy the cluster from the installed collection, not from this directory.
 - name: Install the collection from its archive
   hosts: localhost
   gather_facts: false
@@ -21,6 +21,7 @@
     - name: Check that Ansible uses the installed collection
       ansible.builtin.command:
         argv: ["{{ ansible_playbook_python | dirname }}/ansible-doc", --list_files, elastickv.cluster]
+      environment: {ANSIBLE_COLLECTIONS_PATH: "{{ molecule_build }}/collections"}
       register: molecule_files
       changed_when: false
       failed_when: molecule_build ~ '/collections/' not in molecule_files.stdout
