@@ -130,9 +130,7 @@ class CallbackModule(Default):  # type: ignore[misc]  # Ansible has no types
                     self._show_indented(item[member], constants.COLOR_ERROR)
 
     def _show_indented(self, message: Any, color: str | None = None) -> None:
-        text = message if isinstance(message, str) else yaml.safe_dump(message, allow_unicode=True, width=110)
-        if isinstance(message, list) and all(isinstance(line, str) for line in message):
-            text = "\n".join(message)
+        text = "\n".join(map(str, message)) if isinstance(message, list) else str(message)
         for line in text.rstrip("\n").split("\n"):
             self._show(f"            {line}", color)
 

@@ -174,6 +174,16 @@ def stop_seconds(variables: Any, to_end: int) -> int:
     return to_end + math.ceil(drain or sum(float(number) * units[unit] for number, unit in parts))
 
 
+def unlike(hosts: Sequence[str], hostvars: Mapping[str, Any]) -> list[str]:
+    """Return the first of each group of hosts that have the same extra flags and environment."""
+    first: dict[str, str] = {}
+    for host in hosts:
+        own = hostvars[host]
+        settings = [texts(mapping(own, name)) for name in ("elastickv_extra_flags", "elastickv_node_environment")]
+        first.setdefault(repr(settings), host)
+    return list(first.values())
+
+
 def size_in_bytes(text: Any) -> int:
     """Read a size as Docker does, such as 2g, 2GB or 2 GiB. An empty text is 0."""
     found = re.fullmatch(r"(\d*\.?\d+) *(?:([kmgt])i?)?b?", str(text or 0).strip().lower())
@@ -191,5 +201,6 @@ class FilterModule:
             "elastickv_secrets": secrets,
             "elastickv_former_secrets": former_secrets,
             "elastickv_stop_seconds": stop_seconds,
+            "elastickv_unlike": unlike,
             "elastickv_bytes": size_in_bytes,
         }

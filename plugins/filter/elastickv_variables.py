@@ -167,7 +167,7 @@ def _secrets(own: Any) -> Iterator[str]:
 
 def _is_line(text: str) -> bool:
     """Report whether the node reads this text unchanged from a file, in which it also looks for signs of UTF-16."""
-    return text.splitlines() == [text.strip()] and not text.startswith("\ufeff") and "\0" not in text
+    return text.splitlines() == [text] == [text.strip()] and not text.startswith("\ufeff") and "\0" not in text
 
 
 def _keys_and_tokens(own: Any) -> Iterator[str]:

@@ -242,9 +242,9 @@ def peer_state(endpoint: str) -> str:
             return "open"
     except ConnectionRefusedError:
         return "refused"  # the host can be reached, but the node does not run yet
-    except socket.gaierror:
+    except (socket.gaierror, UnicodeError):
         return "unresolved"
-    except TimeoutError:
+    except socket.timeout:  # noqa: UP041 - in Python 3.9, this is no TimeoutError
         return "no answer within 2 s"
     except OSError as error:
         return error.strerror or str(error)

@@ -2,13 +2,19 @@
 
 from __future__ import annotations
 
+import importlib.metadata
 import importlib.util
+import io
+import json
 import sys
+from contextlib import redirect_stdout, suppress
 from pathlib import Path
 from types import ModuleType
+from typing import Any
 
 PROJECT = Path(__file__).resolve().parents[2]
 PLUGINS = PROJECT / "plugins"
+COLLECTION = "ansible_collections.elastickv.cluster"
 
 
 def load(path: Path, name: str) -> ModuleType:
@@ -21,15 +27,37 @@ def load(path: Path, name: str) -> ModuleType:
     return module
 
 
+def use_checkout(checkout: Path) -> None:
+    """Let plugins import each other from this checkout, by the names that they have in Ansible."""
+    for name in [name for name in sys.modules if name.startswith(f"{COLLECTION}.")]:
+        del sys.modules[name]
+    sys.modules[COLLECTION] = ModuleType(COLLECTION)
+    sys.modules[COLLECTION].__path__ = [str(checkout)]
+
+
+def _plugin(name: str) -> ModuleType:
+    if COLLECTION not in sys.modules:
+        use_checkout(PROJECT)
+    return importlib.import_module(f"{COLLECTION}.plugins.{name}")
+
+
 def filters(name: str) -> ModuleType:
-    return load(PLUGINS / "filter" / f"{name}.py", f"tests_{name}")
+    return _plugin(f"filter.{name}")
 
 
 def module(name: str) -> ModuleType:
-    """Import a module, and provide module_utils as Ansible does."""
-    for file in (PLUGINS / "module_utils").glob("*.py"):
-        load(file, f"ansible_collections.elastickv.cluster.plugins.module_utils.{file.stem}")
-    return load(PLUGINS / "modules" / f"{name}.py", f"tests_{name}")
+    return _plugin(f"modules.{name}")
+
+
+def run_module(name: str, check_mode: bool = False, **parameters: Any) -> dict[str, Any]:
+    """Run a module in this process, with Ansible's own check of the parameters, and return its result."""
+    from ansible.module_utils.testing import patch_module_args
+
+    version = importlib.metadata.version("ansible-core")
+    arguments = {"_ansible_check_mode": check_mode, "_ansible_no_log": True, "_ansible_version": version} | parameters
+    with patch_module_args(arguments), redirect_stdout(io.StringIO()) as output, suppress(SystemExit):
+        module(name).main()
+    return dict(json.loads(output.getvalue()))
 
 
 def this_collection(tmp_path: Path) -> Path:

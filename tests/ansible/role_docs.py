@@ -54,10 +54,11 @@ def readme(role: Path) -> str:
         lines += [f"{plain(spec['short_description'])}.", ""]
         for paragraph in paragraphs(spec.get("description")):
             lines += [paragraph, ""]
-        if not spec.get("options"):
+        options = {name: option for name, option in (spec.get("options") or {}).items() if not name.startswith("_")}
+        if not options:
             continue
         lines += ["| variable | type | default | meaning |", "|---|---|---|---|"]
-        for name, option in spec["options"].items():
+        for name, option in options.items():
             kind = option["type"] + (f" of {option['elements']}" if "elements" in option else "")
             meaning = " ".join(paragraphs(option["description"]))
             if "choices" in option:

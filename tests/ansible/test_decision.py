@@ -181,7 +181,7 @@ def test_without_the_data_of_a_majority_only_a_recovery_helps(make: Any) -> None
         assert found["proceed"] is False
         (refusal,) = found["refusals"]
         assert refusal.startswith("n2, n4, n5: have lost their data.")
-        assert refusal.endswith("playbooks/recover.yml")
+        assert refusal.endswith(": ansible-playbook elastickv.cluster.recover")
 
 
 def test_all_lost_nodes_are_replaced_with_one_command() -> None:
@@ -268,7 +268,8 @@ def test_a_node_that_was_removed_is_only_added_again_on_request(container: str) 
     found = decide(*nodes)
     assert (found["proceed"], found["start"]) == (False, [])
     (refusal,) = found["refusals"]
-    assert refusal.startswith(f"n5: is not a voter of cluster {ID} any more; add it again: ansible-playbook playbooks/")
+    assert refusal.startswith(f"n5: is not a voter of cluster {ID} any more; ")
+    assert refusal.endswith("add it again: ansible-playbook elastickv.cluster.scale")
     found = decide(*nodes, scale=True)
     assert (found["proceed"], found["add"], found["start"]) == (True, ["n5"], [])
 
@@ -348,7 +349,8 @@ def test_no_cluster_is_created_when_there_is_a_cluster_id() -> None:
 
 def test_evidence_joins_hosts_and_nodes_and_does_not_guess_about_hosts_left_out() -> None:
     hostvars = {"n1": {"_elastickv_evidence": node("n1")}, "n2": {}}
-    joined = decision.evidence_of(["n1", "n2"], hostvars, [{"id": "n1", "reachable": True, "cluster_id": ID}], ["n1"])
+    reports = [{"id": "n1", "reachable": True, "cluster_id": ID}]
+    joined = filters("elastickv_old_names").evidence_of(["n1", "n2"], hostvars, reports, ["n1"])
     assert joined[0]["live"]["cluster_id"] == ID
     assert (joined[1]["reachable"], joined[1]["live"]) == (False, {"reachable": False})
 
@@ -363,6 +365,6 @@ def test_data_of_format_0_are_migrated_only_when_none_of_their_nodes_runs():
     found = decision.decide(cluster("stopped", "running", "stopped"))
     assert (found["start"], found["migrate"]) == ([], [])
     assert found["refusals"][0].startswith("n2: run a release with data of format 0")
-    assert "playbooks/stop.yml" in found["refusals"][0]
+    assert ": ansible-playbook elastickv.cluster.stop" in found["refusals"][0]
     assert decision.decide(cluster("stopped", "stopped", "stopped"))["migrate"] == ["n1", "n2", "n3"]
     assert decision.decide(cluster("new", "new", "stopped"))["migrate"] == ["n3"]

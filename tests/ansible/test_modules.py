@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 import json
 import os
 import socket
@@ -13,16 +14,17 @@ from typing import Any
 from unittest.mock import Mock, patch
 
 import pytest
+import yaml
 
 from elastickv import format_0
 from elastickv.storage.data_dir import DataDirectory
-from tests.ansible.plugins import PLUGINS, filters, load, module
+from tests.ansible.plugins import PLUGINS, filters, load, module, run_module
 from tests.formats import released
-from tests.kit.eventually import eventually
 
 # ---- the modules that run the program -------------------------------------------------------------------------------
 
 NODES = {"n1": "a:1", "n2": "b:1"}
+PROGRAM = ["docker", "exec", "elastickv", "/app"]
 
 
 def run(name: str, answer: str, error: str = "", **parameters: Any) -> Any:
@@ -34,7 +36,7 @@ def run(name: str, answer: str, error: str = "", **parameters: Any) -> Any:
 
     def create(argument_spec: dict[str, dict[str, Any]], **_: Any) -> Any:
         ansible.params = {option: spec.get("default") for option, spec in argument_spec.items()}
-        ansible.params |= {"program": ["docker", "exec", "elastickv", "/app"], "nodes": NODES} | parameters
+        ansible.params |= {"program": PROGRAM, "nodes": NODES} | parameters
         return ansible
 
     with patch.object(loaded, "AnsibleModule", create), pytest.raises(StopIteration):
@@ -47,7 +49,9 @@ def test_the_status_comes_from_the_program() -> None:
     unhealthy = json.dumps({"leader": "", "problems": ["there is no leader"]})
     words, ansible = run("elastickv_info", unhealthy, absent=["n3"])
     assert words.startswith("docker exec elastickv /app status --nodes=n1=a:1,n2=b:1 --absent=n3 --timeout=5.0")
-    ansible.exit_json.assert_called_once_with(changed=False, leader="", problems=["there is no leader"])
+    ansible.exit_json.assert_called_once_with(
+        changed=False, program=PROGRAM, leader="", problems=["there is no leader"]
+    )
     words, ansible = run("elastickv_info", unhealthy, wait=60)
     assert "--wait=60.0" in words
     assert "there is no leader" in ansible.fail_json.call_args.kwargs["msg"]
@@ -234,6 +238,7 @@ def test_peers() -> None:
         assert state(endpoint) == "refused"
         there.listen(1)
         assert state(endpoint) == "open"
+    assert state("db..example:50051") == "unresolved"
 
 
 def test_disks(tmp_path: Path) -> None:
@@ -241,6 +246,34 @@ def test_disks(tmp_path: Path) -> None:
     assert found["measured_at"] == str(tmp_path)
     assert found["fsync_ms"] >= 0
     assert os.listdir(tmp_path) == []
+
+
+@pytest.mark.parametrize(("version", "returned"), [("2.17.14", True), ("2.20.1", True), ("2.21.0rc1", False)])
+def test_the_result_finished_is_left_out_where_ansible_reserves_it(tmp_path, monkeypatch, version, returned):
+    monkeypatch.setattr(module("elastickv_host").docker, "SOCKET", str(tmp_path / "none"))
+    (tmp_path / "file").write_text("text")
+    found = run_module(
+        "elastickv_host",
+        _ansible_version=version,
+        id="n1",
+        data_path=str(tmp_path / "data"),
+        marker=str(tmp_path / "marker"),
+        names=["localhost", "10.0.0.1", "::1"],
+        files={"there": str(tmp_path / "file"), "missing": str(tmp_path / "none")},
+    )
+    assert found["now"] <= found["ended"]
+    assert found.get("finished") == (found["ended"] if returned else None)
+    assert list(found["resolved"]) == ["localhost"]
+    assert (found["files"], found["docker_socket"]) == ({"there": "text", "missing": None}, False)
+
+
+@pytest.mark.parametrize(
+    ("text", "release"),
+    [('ID=debian\nVERSION_ID="13"\n', 13), ("ID=debian\n", 99), ('ID=ubuntu\nID_LIKE=debian\nVERSION_ID="24.04"\n', 0)],
+)
+def test_the_release_of_debian(monkeypatch, text, release):
+    monkeypatch.setattr(module("elastickv_host"), "read", lambda path: text)
+    assert module("elastickv_host").debian_release() == release
 
 
 # ---- the status -----------------------------------------------------------------------------------------------------
@@ -265,38 +298,17 @@ def test_containers_that_do_not_run_are_named() -> None:
     assert lines == ["the table", "n2: running (unhealthy)", "n3: the host cannot be reached"]
 
 
-@pytest.mark.filterwarnings("ignore:subprocess .* is still running:ResourceWarning")
-async def test_a_process_is_found_by_its_data_directory(tmp_path: Path) -> None:
-    process = module("elastickv_process")
-    path = str(tmp_path / "data")
-    waits = [sys.executable, "-c", "print('started', flush=True); import time; time.sleep(600)", "--raftDataDir", path]
-    assert process.running(path) == 0
-    pid = process.start(waits, path, str(tmp_path / "log"))
-    try:
-        await eventually(lambda: (tmp_path / "log").read_text() == "started\n")
-        assert process.running(path) == pid
-        assert process.running(str(tmp_path)) == 0
-    finally:
-        process.stop(pid, path)
-    assert process.running(path) == 0
+MODULES = sorted(PLUGINS.glob("modules/*.py"))
 
 
-@pytest.mark.parametrize(
-    "name",
-    [
-        "elastickv_access_key",
-        "elastickv_info",
-        "elastickv_leader",
-        "elastickv_member",
-        "elastickv_host",
-        "elastickv_process",
-    ],
-)
+@pytest.mark.parametrize("file", [*MODULES, *sorted(PLUGINS.glob("module_utils/*.py"))], ids=lambda file: file.stem)
+def test_modules_have_the_syntax_of_the_oldest_python_on_hosts(file):
+    tree = ast.parse(file.read_text(encoding="utf-8"), feature_version=(3, 9))
+    assert "from __future__ import annotations" in map(ast.unparse, tree.body)
+
+
+@pytest.mark.parametrize("name", [file.stem for file in MODULES])
 def test_modules_document_what_they_accept(name: str) -> None:
-    import ast
-
-    import yaml
-
     loaded = module(name)
     documentation = yaml.safe_load(loaded.DOCUMENTATION)
     options = documentation["options"]
@@ -307,10 +319,9 @@ def test_modules_document_what_they_accept(name: str) -> None:
         options = yaml.safe_load(shared.DOCUMENTATION)["options"] | options
     assert yaml.safe_load(loaded.RETURN)
     assert yaml.safe_load(loaded.EXAMPLES)
-    tree = ast.parse(Path(loaded.__file__ or "").read_text(encoding="utf-8"))
-    keywords = [keyword for call in ast.walk(tree) if isinstance(call, ast.Call) for keyword in call.keywords]
-    [spec] = [keyword.value for keyword in keywords if keyword.arg == "argument_spec"]
-    accepted = ast.literal_eval(spec)
+    with patch.object(loaded, "AnsibleModule", side_effect=InterruptedError) as new, pytest.raises(InterruptedError):
+        loaded.main()
+    accepted = new.call_args.kwargs["argument_spec"]
     assert set(accepted) == set(options)
     for option, described in options.items():
         for key in ("type", "required", "default", "choices"):

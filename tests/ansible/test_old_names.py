@@ -16,6 +16,8 @@ import yaml
 from tests.ansible.plugins import PROJECT, filters, this_collection
 from tests.kit.local_cluster import LocalCluster
 
+topology, old_names = filters("elastickv_topology"), filters("elastickv_old_names")
+
 OLD_VARIABLES = {
     "elastickv_rejoin_seconds": 123,
     "elastickv_node_log_max_size": "7m",
@@ -120,12 +122,50 @@ def test_modules_work_without_a_program_and_with_their_short_names(tmp_path: Pat
     ],
 )
 def test_an_old_way_to_a_secret_is_only_refused_beside_the_new_one(place: str, name: str, new: str, value: Any) -> None:
-    topology = filters("elastickv_topology")
+    checks = filters("elastickv_inventory")
     own = {"ansible_host": "10.0.0.1", place: {name: "planted"}}
-    assert topology.static_problems(["n1"], {"n1": own}, [place]) == []
-    warning = topology.static_warnings(["n1"], {"n1": own})[-1]
+    assert checks.static_problems(["n1"], {"n1": own}, [place]) == []
+    warning = checks.static_warnings(["n1"], {"n1": own})[-1]
     assert warning.startswith(name)
     assert warning.endswith(f"use {new}")
-    [problem] = topology.static_problems(["n1"], {"n1": own | {new: value}}, [place, new])
+    [problem] = checks.static_problems(["n1"], {"n1": own | {new: value}}, [place, new])
     assert name in problem
     assert "planted" not in warning + problem
+
+
+def test_the_cluster_is_queried_where_a_node_runs() -> None:
+    hostvars = {name: {"elastickv_container_name": f"c{name}"} for name in ("n1", "n2", "n3", "n4", "n5")}
+    nodes = topology.topology(list(hostvars), hostvars)
+    assert old_names.running(nodes, hostvars) == []
+    states: dict[str, Any] = {
+        "n1": {"unreachable": True},
+        "n2": {"exists": False, "container": None},
+        "n3": {"container": {"State": {"Running": True, "Health": {"Status": "unhealthy"}}}},
+        "n4": {"container": {"State": {"Running": True, "Health": {"Status": "healthy"}}}},
+        "n5": {"container": {"State": {"Running": False, "Health": {"Status": "healthy"}}}},
+    }
+    seen = {host: own | {"__elastickv_own": states[host]} for host, own in hostvars.items()}
+    chosen = [{"host": host, "program": ["docker", "exec", f"c{host}", "/app"]} for host in ("n4", "n3")]
+    assert old_names.running(nodes, seen) == chosen
+    assert old_names.running(nodes, seen, healthy=True) == chosen[:1]
+    excluded = [{"item": node, **states[node["host"]]} for node in nodes]
+    assert old_names.running(nodes, hostvars, excluded) == chosen
+
+
+def test_during_an_upgrade_the_program_of_the_new_image_is_used() -> None:
+    running = {"container": {"Image": "sha256:old", "State": {"Running": True}}}
+    hostvars = {"n1": {"_elastickv_image_id": "sha256:new", "__elastickv_own": running}}
+    nodes = topology.topology(["n1"], hostvars)
+    [chosen] = old_names.running(nodes, hostvars)
+    assert chosen["program"][:2] == ["docker", "run"]
+    assert chosen["program"][-2:] == ["sha256:new", "/app"]
+    running["container"]["Image"] = "sha256:new"
+    assert old_names.running(nodes, hostvars) == [{"host": "n1", "program": ["docker", "exec", "elastickv", "/app"]}]
+
+
+def test_the_program_of_another_image_uses_the_certificate_of_the_node() -> None:
+    container = {"Image": "sha256:old", "Args": ["--tls=require"], "State": {"Running": True}}
+    hostvars = {"n1": {"_elastickv_image_id": "sha256:new", "__elastickv_own": {"container": container}}}
+    [chosen] = old_names.running(topology.topology(["n1"], hostvars), hostvars)
+    assert "/etc/elastickv/tls:/run/tls:ro" in chosen["program"]
+    assert "ELASTICKV_TLS_KEY_FILE=/run/tls/node.key" in chosen["program"]

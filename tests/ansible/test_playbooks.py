@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import shlex
 import socket
 import subprocess
 import sys
@@ -42,15 +43,21 @@ def hosts(tmp_path: Path, count: int = 3, **changes: dict[str, Any]) -> dict[str
 
 
 def run(
-    tmp_path: Path, inventory: dict[str, dict[str, Any]], playbook: str = "site.yml", *more: str
+    tmp_path: Path, inventory: dict[str, dict[str, Any]] | str, playbook: str = "site.yml", *more: str, **settings: str
 ) -> tuple[int, str]:
-    """Run a playbook and return its exit code and output. Line breaks in the output are replaced with spaces."""
-    file = tmp_path / "hosts.yml"
-    file.write_text(json.dumps({"elastickv": {"hosts": inventory}}))
-    environment = {k: v for k, v in os.environ.items() if not k.startswith("ANSIBLE_")}
+    """Run a playbook with these hosts, or with the text of an INI file."""
+    file = tmp_path / ("hosts.ini" if isinstance(inventory, str) else "hosts.yml")
+    file.write_text(inventory if isinstance(inventory, str) else json.dumps({"elastickv": {"hosts": inventory}}))
+    return execute(tmp_path, [*PLAYBOOK, "-i", file.name, str(PROJECT / playbook), *more], **settings)
+
+
+def execute(tmp_path: Path, command: list[str], **settings: str) -> tuple[int, str]:
+    """Return the exit code and the output, in which line breaks are replaced with spaces."""
+    environment = {k: v for k, v in os.environ.items() if not k.startswith("ANSIBLE_")} | settings
     environment["ANSIBLE_COLLECTIONS_PATH"] = str(this_collection(tmp_path))
+    environment["DOCKER_HOST"] = f"unix://{tmp_path}/no-engine"
     done = subprocess.run(
-        [*PLAYBOOK, "-i", str(file), str(PROJECT / playbook), *more],
+        command,
         capture_output=True,
         text=True,
         timeout=240,
@@ -60,8 +67,8 @@ def run(
     return done.returncode, re.sub(r"\s+", " ", done.stdout + done.stderr)
 
 
-def refused(tmp_path: Path, inventory: dict[str, dict[str, Any]], *words: str) -> str:
-    code, output = run(tmp_path, inventory, "site.yml", "--tags", "preflight")
+def refused(tmp_path, inventory, *words, more=(), **settings):
+    code, output = run(tmp_path, inventory, "site.yml", "--tags", "preflight", *more, **settings)
     assert code != 0, output
     assert "Nothing was changed" in output
     for word in words:
@@ -77,7 +84,7 @@ BAD: dict[str, tuple[dict[str, Any], list[str]]] = {
     "duplicate addresses": ({"n2": {"ansible_host": "127.0.88.1"}}, ["n1 and n2: the address 127.0.88.1:50051"]),
     "every interface": ({"n2": {"elastickv_address": "0.0.0.0"}}, ["n2: other nodes cannot", "private address"]),
     "localhost": ({"n2": {"elastickv_address": "localhost"}}, ["n2: other nodes cannot connect", "private address"]),
-    "no such name": ({"n2": {"elastickv_address": "db2.invalid"}}, ['n2: address "db2.invalid" does not resolve']),
+    "no such name": ({"n2": {"elastickv_address": "db2..invalid"}}, ['n2: address "db2..invalid" does not resolve']),
     "map without a member": (
         {"n2": {"elastickv_raft_redis_map": "127.0.88.1:50051=127.0.88.1:6379,127.0.88.2:50051=127.0.88.2:6379"}},
         ["n2: elastickv_raft_redis_map lacks n3 (127.0.88.3:50051)", "leave the variable empty"],
@@ -91,10 +98,6 @@ BAD: dict[str, tuple[dict[str, Any], list[str]]] = {
                 "elastickv_firewall_client_networks": ["{{ hostvars['n1'].ansible_host }}/33"]}},
         ['n2: elastickv_firewall_client_networks has "127.0.88.1/33"'],
     ),
-    "not the host's address": ({"n2": {"ansible_host": "192.0.2.7", "elastickv_machine": "other"},
-                                "n1": {"ansible_host": "192.0.2.8", "elastickv_machine": "another"},
-                                "n3": {"ansible_host": "192.0.2.9"}},
-                               ["n2: the host does not have the address 192.0.2.7", "elastickv_address"]),
 }  # fmt: skip
 
 
@@ -102,6 +105,71 @@ BAD: dict[str, tuple[dict[str, Any], list[str]]] = {
 def test_bad_input_stops_before_anything_changes(tmp_path: Path, name: str) -> None:
     changes, words = BAD[name]
     refused(tmp_path, hosts(tmp_path, **changes), *words)
+
+
+def test_an_address_that_the_host_does_not_have(tmp_path):
+    inventory = hosts(tmp_path, 1, n1={"ansible_host": "192.0.2.7"})
+    refused(tmp_path, inventory, "n1: the host does not have the address 192.0.2.7", "elastickv_address")
+
+
+def ini(tmp_path, variables, group="elastickv"):
+    lines = [" ".join([host, *(f"{k}={v}" for k, v in own.items())]) for host, own in hosts(tmp_path).items()]
+    return "\n".join([f"[{group}]", *lines, "[all:vars]", variables])
+
+
+AS_TYPED = """
+elastickv_redis_port="6380"
+elastickv_firewall_enabled=yes
+elastickv_firewall_admin_networks=127.0.88.0/28
+elastickv_firewall_client_networks=127.0.88.1/32,127.0.89.0/24
+elastickv_node_memory=2GB
+elastickv_tls=no
+elastickv_redis_password=pä$$ w"o'rd #1 ñ
+"""
+
+
+def test_an_ini_file_has_only_its_real_mistake_and_the_short_output_shows_it_once(tmp_path):
+    inventory = ini(tmp_path, AS_TYPED + "elastickv_metrics_tokn=planted")
+    more = ("-e", "elastickv_redis_previous_passwords=old-one")
+    output = refused(tmp_path, inventory, more=more, ANSIBLE_STDOUT_CALLBACK="elastickv.cluster.elastickv_progress")
+    assert re.findall(r"(?:n\d, )*n\d: \w+ \w+", output) == ["n1, n2, n3: unknown variable", "n1: failed at"]
+    assert (output.count("did you mean elastickv_metrics_token?"), output.count("Nothing was changed")) == (1, 1)
+
+
+def test_a_value_that_ansible_has_cut_off(tmp_path):
+    refused(tmp_path, hosts(tmp_path, 1), "contains a space", more=("-e", "elastickv_redis_password=two words"))
+
+
+def test_another_name_for_the_group(tmp_path):
+    refused(tmp_path, ini(tmp_path, "", "db"), "no host in the group elastickv", "[elastickv:children]")
+
+
+AUTHORITY = """
+- hosts: n1
+  gather_facts: false
+  vars: {elastickv_tls: true, elastickv_tls_authority: authority, _elastickv_processes: true}
+  roles: [elastickv.cluster.elastickv_certificates]
+  tasks:
+    - name: Run without the variable
+      ansible.builtin.ping:
+      delegate_to: localhost
+      become: false
+"""
+
+
+def test_the_controller_needs_no_sudo_when_all_hosts_do(tmp_path):
+    sudo = tmp_path / "bin" / "sudo"
+    sudo.parent.mkdir()
+    sudo.write_text("#!/bin/sh\necho 'sudo: a password is required' >&2\nexit 1\n")
+    sudo.chmod(0o755)
+    # The nodes are this machine, too, so they are exempt. For the user root, Ansible might not run sudo.
+    inventory = ini(tmp_path, "ansible_become=yes\nansible_become_user=nobody\n[elastickv:vars]\nansible_become=no")
+    playbook = tmp_path / "authority.yml"
+    playbook.write_text(AUTHORITY)
+    code, output = run(tmp_path, inventory, str(playbook), PATH=f"{sudo.parent}:{os.environ['PATH']}")
+    assert code != 0
+    assert re.search(r"TASK \[Run without the variable\].* sudo: a password is required", output), output
+    assert (tmp_path / "authority" / "ca.crt").exists()
 
 
 def test_a_proof_needs_a_running_cluster(tmp_path: Path) -> None:
@@ -131,11 +199,18 @@ def test_a_port_in_use_by_another_program(tmp_path: Path) -> None:
         refused(tmp_path, hosts(tmp_path), "n2: 127.0.88.2:6379 is in use by another program", "elastickv_redis_port")
 
 
-def test_processes_are_not_started_without_the_password_of_the_inventory(tmp_path: Path) -> None:
-    inventory = hosts(tmp_path, 1, n1={"elastickv_redis_password": "secret"})
+@pytest.mark.parametrize(
+    ("variables", "cause"),
+    [
+        ({"elastickv_node_memory": "2g"}, "No node was started. A process cannot have elastickv_node_memory"),
+        ({"elastickv_extra_flags": {"loglevl": "debug"}}, "logLevel"),
+    ],
+)
+def test_no_process_is_started_with_a_setting_that_it_cannot_have(tmp_path, variables, cause):
+    inventory = hosts(tmp_path, 1, n1=variables)
     code, output = run(tmp_path, inventory, "site.yml", "--tags", "processes", "--skip-tags", "containers,preflight")
     assert code != 0
-    assert "No node was started" in output
+    assert cause in output
     assert not (tmp_path / "data").exists()
 
 
@@ -164,12 +239,13 @@ def rewrite(file: Path, **changes: str) -> None:
     file.write_text(json.dumps(json.loads(file.read_text()) | changes))
 
 
-def judged(tmp_path: Path, *words: str) -> None:
+def judged(tmp_path: Path, *words: str) -> str:
     code, output = run(tmp_path, hosts(tmp_path), "site.yml", "--tags", "preflight")
     assert code != 0, output
     for word in words:
         assert word in output, f"{word!r} is not in: {output}"
     assert not re.search(r"changed=[1-9]", output)
+    return output
 
 
 def test_the_data_of_another_cluster(tmp_path: Path, identities: Path) -> None:
@@ -192,7 +268,12 @@ def test_a_lost_disk_is_not_a_new_cluster(tmp_path: Path, identities: Path) -> N
     marker.parent.mkdir(parents=True)
     marker.write_text(json.dumps({"cluster_id": "c" * 32, "node_id": "n1"}))
     (identities / "n1" / "identity.json").unlink()
-    judged(tmp_path, "STOPPED", "n1: has lost the data", "elastickv_replace=n1")
+    output = judged(tmp_path, "STOPPED", "n1: has lost the data")
+    [offered] = re.findall(r"before it is replaced: (.*? -e elastickv_replace=n1)", output)
+    code, output = execute(tmp_path, ["env", "--chdir=/", *shlex.split(offered), "--list-hosts"])
+    assert code == 0, output
+    assert "playbooks/scale.yml" in output
+    assert "hosts (3)" in output
 
 
 def test_the_status_of_a_stopped_cluster_has_its_id(tmp_path: Path, identities: Path) -> None:
@@ -208,7 +289,7 @@ def test_a_clock_that_differs(tmp_path: Path) -> None:
         tmp_path, hosts(tmp_path), "site.yml", "--tags", "preflight", "-e", '{"elastickv_preflight_clock_seconds": -1}'
     )
     assert code != 0
-    assert "n1: its clock differs by" in output
+    assert "n1, n2, n3: its clock differs by" in output
     assert "synchronize" in output
 
 
@@ -216,7 +297,7 @@ def test_a_disk_that_is_slow_and_small(tmp_path: Path) -> None:
     limits = {"elastickv_preflight_fsync_ms": 0, "elastickv_preflight_disk_bytes": 1 << 60}
     code, output = run(tmp_path, hosts(tmp_path), "site.yml", "--tags", "preflight", "-e", json.dumps(limits))
     assert code != 0
-    assert "n1: a synchronous write" in output
+    assert re.search(r"n1[, n\d]*: a synchronous write", output)
     assert "free some space" in output
 
 
@@ -237,13 +318,12 @@ def test_four_nodes_are_accepted_with_a_warning(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("name", ["local", "five_nodes", "four_nodes", "hardened"])
-@pytest.mark.parametrize("playbook", sorted(p.name for p in (PROJECT / "playbooks").glob("*.yml")))
-def test_playbooks_and_inventories_fit_together(name: str, playbook: str) -> None:
+def test_playbooks_and_inventories_fit_together(name: str) -> None:
     done = subprocess.run(
-        [*PLAYBOOK, "--syntax-check", "-i", str(PROJECT / "inventories" / name), str(PROJECT / "playbooks" / playbook)],
+        [*PLAYBOOK, "--syntax-check", "-i", PROJECT / "inventories" / name, *sorted(PROJECT.glob("playbooks/*.yml"))],
         capture_output=True,
         text=True,
-        timeout=60,
+        timeout=240,
         cwd="/",
     )
     assert done.returncode == 0, done.stderr
@@ -290,14 +370,17 @@ def test_a_node_that_trusts_no_machine_accepts_changes_from_its_container(tmp_pa
         cluster.wait_for_leader(unlike=leader)
 
 
+def hosts_of(tmp_path, cluster):
+    return hosts(tmp_path, **{node.id: {"elastickv_data_path": str(node.data_dir)} for node in cluster.nodes})
+
+
 def test_verification_does_not_show_the_password(tmp_path: Path) -> None:
-    inventory = hosts(tmp_path)
     flags = ["--redisRequirePass=planted-password"]
     with LocalCluster(tmp_path, base="127.0.88.1", extra_flags=flags, nodes=3) as cluster:
         cluster.wait_until_ready()
-        extra = tmp_path / "extra.json"
+        inventory, extra = hosts_of(tmp_path, cluster), tmp_path / "extra.json"
         without_containers = {
-            "_elastickv_asked": {"host": "n1", "program": [sys.executable, "-m", "elastickv"]},
+            "_elastickv_processes": True,
             "elastickv_verify_host": "localhost",
             "elastickv_verify_grpcurl": str(Path(sys.executable).parent / "grpcurl"),
         }
@@ -327,16 +410,19 @@ RESTORE = """
 def test_a_restore_refuses_to_leave_excluded_nodes_running(tmp_path: Path) -> None:
     playbook = tmp_path / "restore.yml"
     playbook.write_text(RESTORE)
-    asked = json.dumps({"_elastickv_asked": {"host": "n1", "program": [sys.executable, "-m", "elastickv"]}})
-    arguments = [str(playbook), "--check", "--limit", "n1", "-e", asked, "-e", "elastickv_restore_file=backup"]
+    variables = {"_elastickv_processes": True, "elastickv_restore_file": "backup"}
     with LocalCluster(tmp_path, base="127.0.88.1", nodes=3) as cluster:
         cluster.wait_until_ready()
-        code, output = run(tmp_path, hosts(tmp_path), *arguments)
+        variables["elastickv_restore_cluster_id"] = json.loads((cluster["n1"].data_dir / "identity.json").read_bytes())[
+            "cluster_id"
+        ]
+        arguments = [str(playbook), "--check", "--limit", "n1", "-e", json.dumps(variables)]
+        code, output = run(tmp_path, hosts_of(tmp_path, cluster), *arguments)
         assert code != 0
         assert "these excluded nodes still answer: n2, n3" in output
         cluster["n2"].kill()
         cluster["n3"].kill()
-        code, output = run(tmp_path, hosts(tmp_path), *arguments)
+        code, output = run(tmp_path, hosts_of(tmp_path, cluster), *arguments)
         assert code == 0, output
 
 

@@ -1,4 +1,4 @@
-"""Which node continues a cluster that has lost its quorum."""
+"""Which node continues a cluster that has lost its quorum, and what the verification and the status report."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from tests.ansible.inventories import nodes_of
 from tests.ansible.plugins import filters
 
 report = filters("elastickv_report")
@@ -61,7 +62,7 @@ def test_the_logs_of_different_clusters_are_not_compared() -> None:
 
 
 def test_a_majority_needs_no_recovery() -> None:
-    assert "A majority of the nodes has its data" in survivors(*[host(1, 1)] * 4)["refusal"]
+    assert "Most nodes have their data" in survivors(*[host(1, 1)] * 4)["refusal"]
 
 
 def test_nodes_with_empty_disks_are_not_a_majority() -> None:
@@ -73,3 +74,44 @@ def test_nobody_has_survived() -> None:
     found = survivors(failed(125, "No such image", "absent"), host(0, 0))
     assert (found["host"], found["cluster_id"]) == ("", "")
     assert "No host has usable data" in found["refusal"]
+
+
+NODES = nodes_of()
+VOTERS = {node["id"]: node["raft"] for node in NODES}
+ANSWER = {"voters": VOTERS, "leader": VOTERS["n3"]}
+
+
+@pytest.mark.parametrize(
+    ("last", "problem"),
+    [
+        ([], "Only 2 of 3 nodes were verified"),
+        ([ANSWER | {"voters": {"n1": VOTERS["n1"]}}], ": ansible-playbook elastickv.cluster.scale"),
+        ([ANSWER | {"voters": VOTERS | {"n9": "a:1"}}], "'n9': 'a:1'}, but the inventory contains"),
+        ([ANSWER | {"voters": VOTERS | {"n1": "a:1"}}], "The voters are {'n1': 'a:1'"),
+        ([ANSWER | {"leader": VOTERS["n1"]}], "different leaders"),
+        ([ANSWER | {"leader": ""}], "'n3': 'no leader'"),
+    ],
+)
+def test_one_wrong_answer_fails_the_verification(last, problem):
+    assert report.verify_problem([ANSWER] * 3, NODES, list(VOTERS)) == ""
+    assert problem in report.verify_problem([ANSWER, ANSWER, *last], NODES, list(VOTERS))
+
+
+def test_nodes_that_agree_on_having_no_leader_fail_the_verification():
+    assert "no leader" in report.verify_problem([ANSWER | {"leader": ""}] * 3, NODES, list(VOTERS))
+
+
+def test_an_excluded_host_may_be_a_member_or_not():
+    assert report.verify_problem([ANSWER] * 2, NODES, ["n1", "n2"]) == ""
+    two = {"voters": {name: VOTERS[name] for name in ("n1", "n2")}, "leader": VOTERS["n1"]}
+    assert report.verify_problem([two] * 2, NODES, ["n1", "n2"]) == ""
+
+
+def test_the_states_of_containers():
+    facts = {
+        "n1": {"reachable": True, "container": {"status": "running", "health": "healthy"}},
+        "n2": {"reachable": True, "container": {}},
+        "n3": {"reachable": False},
+    }
+    states = {"n1": "running (healthy)", "n2": "there is no container", "n3": "the host cannot be reached"}
+    assert report.container_states(nodes_of(4), facts) == states

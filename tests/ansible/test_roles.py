@@ -13,7 +13,7 @@ import pytest
 import yaml
 
 from tests.ansible import role_docs
-from tests.ansible.plugins import PROJECT
+from tests.ansible.plugins import PROJECT, filters
 
 ROLES = role_docs.roles()
 FOLDERS = ("roles", "playbooks", "inventories")
@@ -24,14 +24,42 @@ def names(values: list[Path]) -> list[str]:
     return [str(value.relative_to(PROJECT)) for value in values]
 
 
+def specs_of(role: Path) -> dict[str, Any]:
+    return dict(role_docs.load(role / "meta" / "argument_specs.yml")["argument_specs"])
+
+
+def options_of(*roles: Path) -> dict[str, Any]:
+    entries = [entry for role in roles for entry in specs_of(role).values()]
+    return {name: option for entry in entries for name, option in (entry.get("options") or {}).items()}
+
+
+def tasks(found: list[dict[str, Any]], outer: dict[str, Any]) -> Iterator[dict[str, Any]]:
+    """Return the tasks of a file or a play, each with the `vars` and the `delegate_to` of its blocks."""
+    for own in found:
+        task = outer | own | {"vars": outer.get("vars", {}) | own.get("vars", {})}
+        yield task
+        for part in ("block", "rescue", "always", "tasks", "pre_tasks", "post_tasks"):
+            yield from tasks(own.get(part) or [], {key: task[key] for key in ("vars", "delegate_to") if key in task})
+
+
+TEXTS = {file: file.read_text(encoding="utf-8") for file in YAML}
+TASKS = [
+    (file, task)
+    for file in YAML
+    if isinstance(loaded := yaml.load(TEXTS[file], yaml.CSafeLoader), list)
+    for task in tasks(loaded, {})
+]
+
+
+def place(file: Path, task: dict[str, Any]) -> str:
+    return f"{file.relative_to(PROJECT)}: {task.get('name')}"
+
+
 @pytest.mark.parametrize("role", ROLES, ids=names(ROLES))
 def test_defaults_and_specs_agree(role: Path) -> None:
     """Every default has a spec, every optional spec has a default, and the values are the same."""
     defaults = role_docs.load(role / "defaults" / "main.yml") or {}
-    specs = role_docs.load(role / "meta" / "argument_specs.yml")["argument_specs"]
-    options: dict[str, Any] = {}
-    for entry in specs.values():
-        options |= entry.get("options") or {}
+    options = options_of(role)
     assert set(defaults) == {name for name, option in options.items() if not option.get("required")}
     for name, option in options.items():
         assert option.get("description"), name
@@ -44,10 +72,50 @@ def test_defaults_and_specs_agree(role: Path) -> None:
 
 
 @pytest.mark.parametrize("role", ROLES, ids=names(ROLES))
-def test_every_entry_point_has_a_spec(role: Path) -> None:
-    specs = role_docs.load(role / "meta" / "argument_specs.yml")["argument_specs"]
-    for entry in specs:
+def test_every_spec_has_its_tasks(role: Path) -> None:
+    for entry in specs_of(role):
         assert (role / "tasks" / f"{entry}.yml").exists()
+
+
+INCLUDES = [
+    (place(file, task), task[action], task["vars"])
+    for file, task in TASKS
+    for action in ("ansible.builtin.include_role", "ansible.builtin.import_role")
+    if action in task
+]
+
+
+def test_every_entry_point_has_a_spec():
+    entries = {role.name: specs_of(role) for role in ROLES}
+    assert INCLUDES
+    for where, include, _ in INCLUDES:
+        assert include.get("tasks_from", "main") in entries[include["name"].rpartition(".")[2]], where
+
+
+def test_roles_get_their_inputs_through_declared_variables():
+    """A name with two underscores belongs to the task."""
+    declared = options_of(*ROLES)
+    given = [(where, name) for where, _, variables in INCLUDES for name in variables if name.startswith("_elastickv")]
+    assert given
+    assert [(where, name) for where, name in given if name not in declared] == []
+
+
+def test_lists_may_be_text_with_commas():
+    """Only the filter elastickv_names makes a list of such a text. Plugins call it by themselves."""
+    lists = [name for name, option in options_of(*ROLES).items() if option["type"] == "list" and name[0] != "_"]
+    unfiltered = re.compile(
+        rf"(?<![\w.'\"])({'|'.join(lists)})\b(?!( \| default\([^)]*\))?\s+\|\s+elastickv\.cluster\.elastickv_names)"
+    )
+    files = [*PROJECT.glob("roles/*/templates/*"), *(file for file in YAML if "meta" not in file.parts)]
+    found = []
+    for file in files:
+        expressions = re.findall(r"(?s){{.*?}}|{%.*?%}", file.read_text(encoding="utf-8"))
+        expressions += [str(task.get("when")) for where, task in TASKS if where == file]
+        found += [
+            f"{file.relative_to(PROJECT)}: {name}" for text in expressions for name, _ in unfiltered.findall(text)
+        ]
+    assert lists
+    assert found == []
 
 
 def test_readmes_are_current() -> None:
@@ -55,9 +123,7 @@ def test_readmes_are_current() -> None:
 
 
 def test_every_variable_of_an_inventory_is_known() -> None:
-    from tests.ansible.plugins import filters
-
-    known = set(filters("elastickv_topology").known_options(str(PROJECT / "roles")))
+    known = set(filters("elastickv_variables").known_options(str(PROJECT / "roles")))
     for file in (PROJECT / "inventories").rglob("*.yml"):
         for name in re.findall(r"^\s*(elastickv_\w+):", file.read_text(encoding="utf-8"), re.MULTILINE):
             assert name in known, f"{file}: {name}"
@@ -76,20 +142,25 @@ def test_every_task_has_a_name() -> None:
             assert task.get("name"), file
 
 
-def test_tasks_that_cannot_fail_register_their_result() -> None:
-    """Later tasks must check the result of a task with `failed_when: false`."""
-    for file in (PROJECT / "roles").rglob("tasks/*.yml"):
-        text = file.read_text(encoding="utf-8")
-        assert text.count("failed_when: false") <= text.count("register:"), file
+def test_the_result_of_a_task_that_cannot_fail_is_read_later():
+    for number, (file, task) in enumerate(TASKS):
+        if task.get("failed_when") is False:
+            assert "register" in task, place(file, task)
+            others = [text for other, text in TEXTS.items() if other != file and other.parents[1] == file.parents[1]]
+            later = [str(one | {"register": "", "block": ""}) for where, one in TASKS[number + 1 :] if where == file]
+            assert re.search(rf"\b{task['register']}\b", " ".join(later + others)), place(file, task)
 
 
-def tasks(found: list[dict[str, Any]], delegated: str = "") -> Iterator[tuple[dict[str, Any], str]]:
-    """Return the tasks of a file or a play, with the host to which each one is delegated."""
-    for task in found:
-        host = str(task.get("delegate_to", delegated))
-        yield task, host
-        for part in ("block", "rescue", "always", "tasks", "pre_tasks", "post_tasks"):
-            yield from tasks(task.get(part) or [], host)
+def is_on_the_controller(task: dict[str, Any]) -> bool:
+    host = str(task.get("delegate_to", ""))
+    return "localhost" in host or "127.0.0.1" in host or task.get("connection") == "local" or "local_action" in task
+
+
+def test_the_controller_needs_no_sudo():
+    """The variable ansible_become of an inventory has precedence over `become: false`."""
+    delegated = [(file, task) for file, task in TASKS if is_on_the_controller(task)]
+    assert delegated
+    assert [place(file, task) for file, task in delegated if task["vars"].get("ansible_become") is not False] == []
 
 
 FOR_THE_CONTROLLER = {
@@ -100,16 +171,12 @@ FOR_THE_CONTROLLER = {
 }
 
 
-@pytest.mark.parametrize("file", YAML, ids=names(YAML))
-def test_the_controller_does_not_connect_to_nodes(file: Path) -> None:
+def test_the_controller_does_not_connect_to_nodes():
     """It may be behind a bastion host, so questions to the cluster are answered by a host whose node runs."""
-    loaded = role_docs.load(file)
-    if not isinstance(loaded, list) or set(FOR_THE_CONTROLLER) & set(file.parts):
-        return
-    for task, host in tasks(loaded):
-        local = {"ansible.builtin.copy", "ansible.builtin.file"}
-        if "localhost" in host or "127.0.0.1" in host or task.get("connection") == "local" or "local_action" in task:
-            assert local & set(task), f"{task.get('name')}: delegate it to _elastickv_asked.host (roles/elastickv)"
+    for file, task in TASKS:
+        if is_on_the_controller(task) and not set(FOR_THE_CONTROLLER) & set(file.parts):
+            local = {"ansible.builtin.copy", "ansible.builtin.file", "elastickv.cluster.elastickv_files", "block"}
+            assert local & set(task), f"{place(file, task)}: delegate it to _elastickv_asked.host (roles/elastickv)"
 
 
 def test_a_later_backup_does_not_replace_the_one_of_the_same_day() -> None:

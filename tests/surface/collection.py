@@ -5,13 +5,14 @@ from __future__ import annotations
 import configparser
 from collections.abc import Iterator
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Any
 from unittest.mock import patch
 
 import yaml
 
-from tests.ansible.plugins import load
+from tests.ansible.plugins import load, use_checkout
 from tests.surface.signatures import parameters
 
 
@@ -66,21 +67,24 @@ def variables(checkout: Path) -> Iterator[str]:
     for file in checkout.glob("roles/*/meta/argument_specs.yml"):
         for entry in _yaml(file)["argument_specs"].values():
             for name, option in (entry.get("options") or {}).items():
-                yield name
-                yield from (f"{name} = {choice}" for choice in option.get("choices", ()))
+                if not name.startswith("_"):
+                    yield name
+                    yield from (f"{name} = {choice}" for choice in option.get("choices", ()))
     yield from _yaml(checkout / "roles" / "elastickv" / "vars" / "main.yml").get("_elastickv_old_variables", ())
 
 
 def filters(checkout: Path) -> Iterator[str]:
+    use_checkout(checkout)
     for prefix, directory in _places(checkout, "plugins/filter", "filter_plugins", "filter_plugins"):
         for file in directory.glob("*.py"):
             for name, function in load(file, f"surface_{file.stem}").FilterModule().filters().items():
-                yield prefix + name + ("" if "/" in prefix else parameters(function))
+                # Jinja itself passes the first argument to such a function.
+                called = partial(function, None) if hasattr(function, "jinja_pass_arg") else function
+                yield prefix + name + ("" if "/" in prefix else parameters(called))
 
 
 def modules(checkout: Path) -> Iterator[str]:
-    for file in checkout.glob("plugins/module_utils/*.py"):
-        load(file, f"ansible_collections.elastickv.cluster.plugins.module_utils.{file.stem}")
+    use_checkout(checkout)
     for file in checkout.glob("playbooks/module_utils/*.py"):
         load(file, f"ansible.module_utils.{file.stem}")
     for prefix, directory in _places(checkout, "plugins/modules", "library", "library"):

@@ -1,0 +1,65 @@
+"""Tests variables as people write them in YAML, in INI files and with -e."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.ansible.plugins import filters
+
+checks = filters("elastickv_variables")
+SPECS = checks.specs_of()
+
+
+def problems(**variables):
+    own = {f"elastickv_{name}": value for name, value in variables.items()}
+    return checks.value_problems(own, "n1", list(own), SPECS)
+
+
+def test_values_may_be_text():
+    found = problems(
+        redis_port="6380",
+        tls="no",
+        firewall_enabled="yes",
+        firewall_admin_networks="10.213.77.0/28",
+        firewall_client_networks="10.213.77.1/32,10.213.78.0/24",
+        node_memory="2GB",
+        redis_password="new",
+        redis_previous_passwords="old-one",
+    )
+    assert found == []
+
+
+@pytest.mark.parametrize(
+    ("variables", "words"),
+    [
+        ({"firewall_enabled": "yes", "firewall_admin_networks": "10.0.0.0/8,10.0.0.0/33"}, 'has "10.0.0.0/33"'),
+        ({"tls": "y"}, 'elastickv_tls is "y"; write true or false'),
+        ({"image_source": "pigeon"}, 'is "pigeon"; write one of'),
+        ({"drain_seconds": "5s"}, "number without a unit"),
+        ({"extra_flags": "logLevel=debug"}, "elastickv_extra_flags is not a mapping"),
+        ({"extra_flags": {"--raftId": "n2"}}, "contains --raftId, which the roles set themselves"),
+        ({"node_memory": "much"}, "write it like 2g"),
+        ({"metrics_address": "0.0.0.0:9090"}, "needs elastickv_metrics_token"),
+        ({"redis_pasword": "planted"}, "did you mean elastickv_redis_password?"),
+    ],
+)
+def test_a_mistake_is_one_line(variables, words):
+    [problem] = problems(**variables)
+    assert problem.startswith("n1: ")
+    assert words in problem
+
+
+def test_an_internal_variable_is_not_suggested():
+    assert "_elastickv_processes" not in problems(processes=True)[0]
+
+
+@pytest.mark.parametrize("name", ["drainTime", "--drainTime"])
+def test_the_extra_flag_for_draining_works_with_a_warning(name):
+    assert problems(extra_flags={name: "90s"}) == []
+    [warning] = checks.old_ways({"elastickv_extra_flags": {name: "90s"}}).values()
+    assert warning.endswith("use elastickv_drain_seconds")
+
+
+def test_equal_problems_of_several_hosts_are_one_line():
+    texts = ["n1: a: b", "n1: c", "n2: a: b", "n2: a: b", "n1 and n2: d", "No machine has it", "n3: a: b"]
+    assert checks.grouped(texts) == ["n1, n2, n3: a: b", "n1: c", "n1 and n2: d", "No machine has it"]
