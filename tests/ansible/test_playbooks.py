@@ -52,7 +52,7 @@ def run(
 
 
 def execute(tmp_path: Path, command: list[str], **settings: str) -> tuple[int, str]:
-    """Return the exit code and the output, in which line breaks are replaced with spaces."""
+    """Return the exit code and the output, with spaces for line breaks, and without JSON's escapes for quotes."""
     environment = {k: v for k, v in os.environ.items() if not k.startswith("ANSIBLE_")} | settings
     environment["ANSIBLE_COLLECTIONS_PATH"] = str(this_collection(tmp_path))
     environment["DOCKER_HOST"] = f"unix://{tmp_path}/no-engine"
@@ -64,7 +64,7 @@ def execute(tmp_path: Path, command: list[str], **settings: str) -> tuple[int, s
         cwd=tmp_path,  # the playbooks must also work without ansible.cfg
         env=environment | {"NO_COLOR": "1", "ANSIBLE_LOCAL_TEMP": str(tmp_path / "tmp"), "COLUMNS": "10000"},
     )
-    return done.returncode, re.sub(r"\s+", " ", done.stdout + done.stderr)
+    return done.returncode, re.sub(r"\s+", " ", done.stdout + done.stderr).replace('\\"', '"')
 
 
 def refused(tmp_path, inventory, *words, more=(), **settings):
@@ -183,13 +183,9 @@ def test_all_mistakes_come_in_one_report(tmp_path: Path) -> None:
     changes: dict[str, Any] = {
         "n1": {"elastickv_colour": "red"}, "n2": {"elastickv_address": "0.0.0.0"}, "n3": {"elastickv_raft_port": 0},
     }  # fmt: skip
-    refused(
-        tmp_path,
-        hosts(tmp_path, **changes),
-        "n1: unknown",
-        "n2: other nodes cannot connect",
-        "n3: elastickv_raft_port is 0",
-    )
+    mistakes = ["n1: unknown", "n2: other nodes cannot connect", "n3: elastickv_raft_port is 0"]
+    output = refused(tmp_path, hosts(tmp_path, **changes))
+    assert [output.count(mistake) for mistake in mistakes] == [1, 1, 1]
 
 
 def test_a_port_in_use_by_another_program(tmp_path: Path) -> None:

@@ -10,9 +10,10 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+import yaml
 
 from tests.ansible.plugins import PROJECT
-from tests.kit.tools import redis_cli
+from tests.kit.tools import program, redis_cli
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
@@ -39,6 +40,10 @@ class Checkout:
         )
         hosts = (PROJECT / "inventories" / "local" / "hosts.yml").read_text().partition("    n4:")[0]
         (local / "hosts.yml").write_text(hosts.replace("127.0.0.", NETWORK))
+
+    def configure(self, **variables: object) -> None:
+        settings = {f"elastickv_{name}": value for name, value in variables.items()}
+        (self.root / "inventories" / "local" / "group_vars" / "all.yml").write_text(yaml.safe_dump(settings))
 
     def make(self, *arguments: str) -> str:
         modules = os.pathsep.join([str(PROJECT), os.environ["PYTHONPATH"]])
@@ -79,6 +84,31 @@ def test_a_cluster_of_processes(checkout: Checkout) -> None:
     [cluster_id] = re.findall(r"^ +cluster ([0-9a-f]{32})$", output, re.MULTILINE)
     checkout.make("cluster-remove", f"CLUSTER_ID={cluster_id}")
     assert not (checkout.root / "nodes").exists()
+
+
+def test_processes_get_the_password_the_grpc_tokens_and_tls(checkout):
+    checkout.configure(tls=True, redis_password="#planted-old", grpc_tokens={"planted-token": "read"})
+    assert "3 of 3 nodes answer" in checkout.make("cluster")
+    authority = str(checkout.root / "inventories" / "local" / "authority" / "ca.crt")
+
+    def redis(*words):
+        return redis_cli(f"{NETWORK}12", 6379, "--tls", "--cacert", authority, "--no-auth-warning", *words)
+
+    def raw_get(*options):
+        command = [program("grpcurl"), "-cacert", authority, *options, "-d", '{"key": "YQ=="}']
+        return subprocess.run([*command, f"{NETWORK}12:50051", "RawKV/RawGet"], capture_output=True, timeout=60)
+
+    assert redis("GET", "kept").startswith("NOAUTH")
+    assert redis("-a", "#planted-old", "SET", "kept", "yes") == "OK"
+    assert redis_cli(f"{NETWORK}12", 6379, "AUTH", "#planted-old") != "OK"
+    assert b"the role read is needed" in raw_get().stderr
+    assert raw_get("-H", "authorization: Bearer planted-token").returncode == 0
+
+    checkout.configure(tls=True, redis_password="planted-new", grpc_tokens={"planted-token": "read"})
+    checkout.make("cluster")
+    assert redis("AUTH", "#planted-old").startswith("WRONGPASS")
+    assert redis("-a", "planted-new", "GET", "kept") == "yes"
+    assert "planted" not in (checkout.root / "build" / "ansible.log").read_text()
 
 
 def test_the_old_targets_start_new_nodes_each_time(checkout: Checkout) -> None:

@@ -34,12 +34,12 @@ def options_of(*roles: Path) -> dict[str, Any]:
 
 
 def tasks(found: list[dict[str, Any]], outer: dict[str, Any]) -> Iterator[dict[str, Any]]:
-    """Return the tasks of a file or a play, each with the `vars` and the `delegate_to` of its blocks."""
+    """Return the tasks of a file or a play, each with the `delegate_to` of its blocks, and their `vars` in `sees`."""
     for own in found:
-        task = outer | own | {"vars": outer.get("vars", {}) | own.get("vars", {})}
+        task = outer | own | {"sees": outer.get("sees", {}) | own.get("vars", {})}
         yield task
         for part in ("block", "rescue", "always", "tasks", "pre_tasks", "post_tasks"):
-            yield from tasks(own.get(part) or [], {key: task[key] for key in ("vars", "delegate_to") if key in task})
+            yield from tasks(own.get(part) or [], {key: task[key] for key in ("sees", "delegate_to") if key in task})
 
 
 TEXTS = {file: file.read_text(encoding="utf-8") for file in YAML}
@@ -78,7 +78,7 @@ def test_every_spec_has_its_tasks(role: Path) -> None:
 
 
 INCLUDES = [
-    (place(file, task), task[action], task["vars"])
+    (place(file, task), task[action], task.get("vars", {}))
     for file, task in TASKS
     for action in ("ansible.builtin.include_role", "ansible.builtin.import_role")
     if action in task
@@ -86,10 +86,14 @@ INCLUDES = [
 
 
 def test_every_entry_point_has_a_spec():
-    entries = {role.name: specs_of(role) for role in ROLES}
+    entries = {role: specs_of(role) for role in ROLES}
     assert INCLUDES
     for where, include, _ in INCLUDES:
-        assert include.get("tasks_from", "main") in entries[include["name"].rpartition(".")[2]], where
+        entry = include.get("tasks_from", "main")
+        pattern = re.sub(r"{{.*}}", "*", include["name"]).rpartition(".")[2]
+        files = list(role_docs.ROLES.glob(f"{pattern}/tasks/{entry}.yml"))
+        assert files, where
+        assert all(entry in entries[file.parents[1]] for file in files), where
 
 
 def test_roles_get_their_inputs_through_declared_variables():
@@ -160,7 +164,7 @@ def test_the_controller_needs_no_sudo():
     """The variable ansible_become of an inventory has precedence over `become: false`."""
     delegated = [(file, task) for file, task in TASKS if is_on_the_controller(task)]
     assert delegated
-    assert [place(file, task) for file, task in delegated if task["vars"].get("ansible_become") is not False] == []
+    assert [place(file, task) for file, task in delegated if task["sees"].get("ansible_become") is not False] == []
 
 
 FOR_THE_CONTROLLER = {
