@@ -1,7 +1,7 @@
 ---
 # `make cluster` adds these variables to inventories/local where no container engine can run.
 _elastickv_processes: true
-_elastickv_ansible_options: " -e @{{ inventory_dir | dirname }}/processes.yml --tags all,processes --skip-tags containers"
+_elastickv_ansible_options: " --tags all,processes --skip-tags containers"
 elastickv_data_path: "{{ elastickv_config_path }}/data"
 elastickv_config_path: "{{ inventory_dir | dirname | dirname }}/nodes/{{ inventory_hostname }}"
 # There is no container with this name.

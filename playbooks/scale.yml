@@ -43,4 +43,5 @@
   gather_facts: false
   roles:
     - role: elastickv.cluster.elastickv_report
-      _elastickv_gone: "{{ elastickv_remove | elastickv.cluster.elastickv_names }}"
+      vars:
+        _elastickv_gone: "{{ elastickv_remove | elastickv.cluster.elastickv_names }}"

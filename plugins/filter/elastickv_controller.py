@@ -39,6 +39,9 @@ def ansible_command(inventories: Sequence[str]) -> str:
     # `make` uses a virtual environment that the operator's shell may not know.
     words = [program if sys.prefix != sys.base_prefix and os.path.exists(program) else "ansible-playbook"]
     words += [word for inventory in inventories for word in ("-i", inventory)]
+    # Files of variables may have the secrets. Other values of -e are meant for one run, or must not be shown.
+    files = [one[1:] for one in context.CLIARGS.get("extra_vars") or () if one.startswith("@")]
+    words += [word for file in files for word in ("-e", f"@{os.path.abspath(os.path.expanduser(file))}")]
     words += [switch for name, switch in {**_SWITCHES, "become": "--become"}.items() if context.CLIARGS.get(name)]
     for name, option in _OPTIONS.items():
         value = context.CLIARGS.get(name) or ()

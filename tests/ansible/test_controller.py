@@ -27,10 +27,10 @@ def test_a_relative_path_is_looked_for_here_then_beside_the_inventory_and_the_pl
 
 def test_the_offered_command_reaches_the_hosts_as_this_one_did(monkeypatch):
     options = {"become": True, "ask_pass": False, "remote_user": "admin", "vault_password_files": ("/a", "/b")}
-    monkeypatch.setattr(controller.context, "CLIARGS", options | {"extra_vars": ("password=planted",)})
+    monkeypatch.setattr(controller.context, "CLIARGS", options | {"extra_vars": ("password=planted", "@/secrets.yml")})
     program, *words = shlex.split(controller.ansible_command(["/my hosts.ini", "/more"]))
     assert Path(shutil.which(program)).name == "ansible-playbook"
     assert words == [
-        "-i", "/my hosts.ini", "-i", "/more", "--become", "--user=admin",
+        "-i", "/my hosts.ini", "-i", "/more", "-e", "@/secrets.yml", "--become", "--user=admin",
         "--vault-password-file=/a", "--vault-password-file=/b",
     ]  # fmt: skip

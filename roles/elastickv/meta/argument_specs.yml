@@ -1,4 +1,5 @@
 ---
+# No option has no_log: it hides nothing here, and with it, ansible-core 2.17 refuses values from `!vault`.
 argument_specs:
   main:
     short_description: Settings that several roles share
@@ -30,7 +31,6 @@ argument_specs:
           require O(elastickv_metrics_token).
       elastickv_metrics_token:
         type: str
-        no_log: true
         default: ""
         description: Bearer token for the metrics; store it in a vault. The node reads it from a file.
       elastickv_machine:
@@ -54,7 +54,6 @@ argument_specs:
         description: Image of the node. The default is the one in the archive of this release. In a registry, use a version or a digest.
       elastickv_redis_password:
         type: str
-        no_log: true
         default: ""
         description: >-
           Password of the default Redis user on all nodes; store it in a vault. The node reads it from a file. An empty
@@ -62,12 +61,10 @@ argument_specs:
       elastickv_redis_previous_passwords:
         type: list
         elements: str
-        no_log: true
         default: []
         description: Other passwords of this user that remain valid, until all clients use the current one.
       elastickv_dynamo_credentials:
         type: dict
-        no_log: true
         default: {}
         description: >-
           Secret access keys for the DynamoDB API by access key ID; store them in a vault. The node reads them from a file.
@@ -75,7 +72,6 @@ argument_specs:
           changes them without an outage.
       elastickv_grpc_tokens:
         type: dict
-        no_log: true
         default: {}
         description: >-
           Tokens of gRPC clients, each with its role, which is V(read), V(write) or V(admin); store them in a vault. When this is

@@ -1,4 +1,5 @@
 ---
+# Include this with run_once only outside of blocks: after a failure, Ansible would run `rescue` and `always` for only one host.
 - name: Wait until the cluster is healthy
   when: not ansible_check_mode
   block:

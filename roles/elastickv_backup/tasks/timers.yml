@@ -7,10 +7,14 @@
     files:
       - {path: "{{ elastickv_backup_scratch_path }}", state: directory, owner: "{{ elastickv_user_id }}", mode: "0700"}
       - {path: "{{ _elastickv_backup_program }}", content: "{{ lookup('ansible.builtin.file', 'elastickv_backup.py', rstrip=false) }}", mode: "0755"}
-      - {path: "{{ _elastickv_backup_units }}-create.service", content: "{{ lookup('ansible.builtin.template', 'service.j2', template_vars={'job': 'create'}) }}"}
-      - {path: "{{ _elastickv_backup_units }}-verify.service", content: "{{ lookup('ansible.builtin.template', 'service.j2', template_vars={'job': 'verify'}) }}"}
-      - {path: "{{ _elastickv_backup_units }}-create.timer", content: "{{ lookup('ansible.builtin.template', 'timer.j2', template_vars={'job': 'create'}) }}"}
-      - {path: "{{ _elastickv_backup_units }}-verify.timer", content: "{{ lookup('ansible.builtin.template', 'timer.j2', template_vars={'job': 'verify'}) }}"}
+      - path: "{{ _elastickv_backup_units }}-create.service"
+        content: "{{ lookup('ansible.builtin.template', 'service.j2', template_vars={'job': 'create'}) }}"
+      - path: "{{ _elastickv_backup_units }}-verify.service"
+        content: "{{ lookup('ansible.builtin.template', 'service.j2', template_vars={'job': 'verify'}) }}"
+      - path: "{{ _elastickv_backup_units }}-create.timer"
+        content: "{{ lookup('ansible.builtin.template', 'timer.j2', template_vars={'job': 'create'}) }}"
+      - path: "{{ _elastickv_backup_units }}-verify.timer"
+        content: "{{ lookup('ansible.builtin.template', 'timer.j2', template_vars={'job': 'verify'}) }}"
 
 - name: Check whether the machine can read the repository
   ansible.builtin.command:

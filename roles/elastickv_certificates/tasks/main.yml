@@ -85,7 +85,10 @@
   elastickv.cluster.elastickv_files:
     files:
       - {path: "{{ _elastickv_tls_path }}/ca.crt", content: "{{ _elastickv_certificates_authorities }}", owner: "{{ _elastickv_owner }}", mode: "0400"}
-      - {path: "{{ _elastickv_tls_path }}/node.crt", content: "{{ __elastickv_certificates_issued.certificate }}", owner: "{{ _elastickv_owner }}", mode: "0400"}
+      - path: "{{ _elastickv_tls_path }}/node.crt"
+        content: "{{ __elastickv_certificates_issued.certificate }}"
+        owner: "{{ _elastickv_owner }}"
+        mode: "0400"
   register: __elastickv_certificates_written
 
 - name: Let the running node use the new files

@@ -3,7 +3,7 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv_proof
     tasks_from: event
-  run_once: true
+    rolespec_validate: false
   vars:
     elastickv_proof_event: "{{ _elastickv_drill_fault }}"
     elastickv_proof_event_kind: fault
@@ -15,7 +15,7 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv_proof
     tasks_from: event
-  run_once: true
+    rolespec_validate: false
   vars:
     elastickv_proof_event: "{{ _elastickv_drill_away }}"
     elastickv_proof_event_kind: note
@@ -37,7 +37,7 @@
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv_proof
         tasks_from: event
-      run_once: true
+        rolespec_validate: false
       vars:
         elastickv_proof_event: "{{ elastickv_drill_alert }} raised"
         elastickv_proof_event_kind: note
@@ -47,7 +47,7 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv_proof
     tasks_from: event
-  run_once: true
+    rolespec_validate: false
   vars:
     elastickv_proof_event: "repair begins"
     elastickv_proof_event_kind: note

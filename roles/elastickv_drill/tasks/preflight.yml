@@ -2,9 +2,12 @@
 - name: Check the hosts to stop
   vars:
     __elastickv_drill_problem: >-
-      {{ _elastickv_drill_targets | elastickv.cluster.elastickv_drill_problem(groups['elastickv'], ansible_play_hosts_all, elastickv_drill_beyond_quorum | bool) }}
+      {{ _elastickv_drill_targets
+      | elastickv.cluster.elastickv_drill_problem(groups['elastickv'], ansible_play_hosts_all, elastickv_drill_beyond_quorum | bool) }}
   ansible.builtin.fail:
-    msg: "Nothing was stopped. elastickv_drill_stop is {{ _elastickv_drill_targets }}, of {{ groups['elastickv'] | join(', ') }}: {{ __elastickv_drill_problem }}"
+    msg: >-
+      Nothing was stopped. elastickv_drill_stop is {{ _elastickv_drill_targets }}, of {{ groups['elastickv'] | join(', ') }}:
+      {{ __elastickv_drill_problem }}
   when: __elastickv_drill_problem | length > 0
   run_once: true
 

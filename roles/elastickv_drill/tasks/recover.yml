@@ -7,7 +7,7 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv_proof
     tasks_from: event
-  run_once: true
+    rolespec_validate: false
   vars:
     elastickv_proof_event: "{{ _elastickv_drill_repair }}"
     elastickv_proof_event_kind: repair
@@ -16,13 +16,13 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: gate
-  run_once: true
+    rolespec_validate: false
 
 - name: Record that the cluster is healthy
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv_proof
     tasks_from: event
-  run_once: true
+    rolespec_validate: false
   vars:
     elastickv_proof_event: "healthy"
     elastickv_proof_event_kind: note
@@ -39,7 +39,7 @@
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv_proof
         tasks_from: event
-      run_once: true
+        rolespec_validate: false
       vars:
         elastickv_proof_event: "{{ elastickv_drill_alert }} cleared"
         elastickv_proof_event_kind: note

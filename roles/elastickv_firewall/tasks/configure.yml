@@ -39,7 +39,6 @@
       when:
         - _elastickv_status.problems | reject('match', '(' ~ _elastickv_status.silent | map('regex_escape') | join('|') ~ ') ') | list | length == 0
         - ansible_play_hosts | map('extract', hostvars) | map(attribute='__elastickv_firewall_rules.loaded', default=false) is any
-      run_once: true
   rescue:
     - name: Load the previous rules
       elastickv.cluster.elastickv_firewall:

@@ -11,7 +11,8 @@ _elastickv_monitoring_nodes: "{{ groups['elastickv'] | default([]) }}"
 # The settings of the nodes. This host is usually not one of them.
 _elastickv_monitoring_node: "{{ hostvars[_elastickv_monitoring_nodes | first] }}"
 _elastickv_monitoring_token: "{{ _elastickv_monitoring_node.elastickv_metrics_token | default('') }}"
-_elastickv_monitoring_authority: "{{ _elastickv_monitoring_node.elastickv_tls_authority | default(inventory_dir ~ '/authority') | elastickv.cluster.elastickv_local_path }}"
+_elastickv_monitoring_authority: >-
+  {{ _elastickv_monitoring_node.elastickv_tls_authority | default(inventory_dir ~ '/authority') | elastickv.cluster.elastickv_local_path }}
 _elastickv_monitoring_authorities: >-
   {{ [_elastickv_monitoring_authority] + _elastickv_monitoring_node.elastickv_certificates_trusted | default([])
   | elastickv.cluster.elastickv_names | map('elastickv.cluster.elastickv_local_path') | list }}

@@ -14,6 +14,7 @@
 - name: Change one node after the other
   ansible.builtin.include_tasks: turns.yml
   vars:
-    __elastickv_node_chosen: "{{ ansible_play_hosts | map('extract', hostvars) | selectattr('_elastickv_node_differs') | map(attribute='inventory_hostname') | list }}"
+    __elastickv_node_chosen: >-
+      {{ ansible_play_hosts | map('extract', hostvars) | selectattr('_elastickv_node_differs') | map(attribute='inventory_hostname') | list }}
     __elastickv_node_work: update.yml
   when: not ansible_check_mode and __elastickv_node_chosen | length > 0

@@ -19,7 +19,6 @@
         __elastickv_node_started: "{{ _elastickv_nodes | selectattr('host', 'in', _elastickv_decision.start) | map(attribute='id') | list }}"
         # Nodes that were already broken may be repaired by the new settings, which are applied next.
         _elastickv_absent: "{{ _elastickv_status | elastickv.cluster.elastickv_broken | difference(__elastickv_node_started) }}"
-      run_once: true
   rescue:
     - name: Stop here
       vars:

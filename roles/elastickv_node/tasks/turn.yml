@@ -38,7 +38,6 @@
         rolespec_validate: false
       vars:
         _elastickv_avoid: ["{{ __elastickv_node_turn.id }}"]
-      run_once: true
   rescue:
     - name: Stop here
       vars:

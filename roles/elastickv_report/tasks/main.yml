@@ -18,7 +18,8 @@
 - name: Show the status
   vars:
     __elastickv_report_facts: "{{ _elastickv_facts if _elastickv_status.problems else {} }}"
-    __elastickv_report_containers: "{{ {} if _elastickv_processes else _elastickv_nodes | elastickv.cluster.elastickv_container_states(__elastickv_report_facts) }}"
+    __elastickv_report_containers: >-
+      {{ {} if _elastickv_processes else _elastickv_nodes | elastickv.cluster.elastickv_container_states(__elastickv_report_facts) }}
   ansible.builtin.debug:
     msg: >-
       {{ _elastickv_status.lines | elastickv.cluster.elastickv_status_lines(__elastickv_report_containers, __elastickv_report_facts.values() | list) }}

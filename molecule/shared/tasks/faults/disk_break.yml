@@ -52,7 +52,6 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: status
-  run_once: true
 
 - name: Check that there is only one cluster, and that the node without data reports a problem
   vars:
