@@ -38,7 +38,7 @@
     _elastickv_scale: true
     _elastickv_site_hosts: "{{ 'elastickv:!all' if 'elastickv_after_removal' in groups else 'elastickv' }}"
 
-- name: Show the status of the remaining members
+- name: Show the status of the cluster
   hosts: "{{ 'elastickv' if 'elastickv_after_removal' in groups else 'elastickv:!all' }}"
   gather_facts: false
   roles:

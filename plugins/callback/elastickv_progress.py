@@ -24,7 +24,7 @@ extends_documentation_fragment:
 """
 
 SHOWN_ACTION = "ansible.builtin.debug"
-NO_WORK = ("include_tasks", "include_role", "validate_argument_spec", "set_fact", "assert", "meta")
+NO_WORK = ("include_tasks", "include_role", "validate_argument_spec", "set_fact", "assert", "group_by", "meta")
 """A role that only has such tasks to do is not shown."""
 
 
@@ -84,12 +84,13 @@ class CallbackModule(Default):  # type: ignore[misc]  # Ansible has no types
         role = task._role.get_name().rpartition(".")[2] if task._role is not None else ""
         if task.action.rpartition(".")[2] in NO_WORK:
             return
-        if self._title:
+        if not self._roles:
+            self._roles.add("")
             self._show_step(self._title)
-            self._title = ""
-        if role not in ("", "elastickv", *self._roles):
+        if role not in ("elastickv", *self._roles):
             self._roles.add(role)
-            self._show_step(f"  {_purpose(task._role)}")
+            if (purpose := _purpose(task._role)) != self._title:
+                self._show_step(f"  {purpose}")
 
     def _show_step(self, text: str, color: str | None = None) -> None:
         minutes, seconds = divmod(int(time.monotonic() - self._began), 60)

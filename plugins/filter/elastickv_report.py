@@ -17,9 +17,8 @@ def status_lines(
     When no node runs, `status` is empty. Then the cluster ID comes from `hosts`, the results of `elastickv_host`.
     """
     lines = list(status) or ["No node runs on a host that can be reached", f"cluster {_on_disk(hosts)}"]
-    return lines + [
-        f"{node_id}: {state}" for node_id, state in containers.items() if state not in ("running", "running (healthy)")
-    ]
+    fine = ("running", "running (healthy)", "running (starting)")
+    return lines + [f"{node_id}: {state}" for node_id, state in containers.items() if state not in fine]
 
 
 def container_states(nodes: Sequence[Mapping[str, Any]], facts: Mapping[str, Any]) -> dict[str, str]:

@@ -36,7 +36,7 @@ argument_specs:
     short_description: Let the program check the extra flags and the environment
     options: {}
   begin:
-    short_description: Start nodes that are not members yet
+    short_description: Start new nodes
     options:
       _elastickv_node_bootstrap: {type: bool, description: Whether the node gets the bootstrap flags.}
       _elastickv_node_tls: {type: raw, description: "The value of --tls. By default, one that fits the running nodes."}
