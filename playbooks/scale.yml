@@ -14,6 +14,11 @@
   gather_facts: false
   any_errors_fatal: true
   tasks:
+    - name: Forget the decision of an earlier run
+      ansible.builtin.set_fact:
+        _elastickv_only_removed: false
+      run_once: true
+
     - name: Remove the named members
       when: elastickv_remove | default([]) | elastickv.cluster.elastickv_names | length > 0
       block:
@@ -25,9 +30,9 @@
 
         # A removed member that is still in the inventory must not be added again.
         - name: Decide that no node is added
-          ansible.builtin.group_by:
-            key: elastickv_after_removal
-          changed_when: false
+          ansible.builtin.set_fact:
+            _elastickv_only_removed: true
+          run_once: true
           when: >-
             ansible_check_mode or _elastickv_addresses | list | intersect(_elastickv_members_leaving) | length > 0
             or _elastickv_chosen | map(attribute='id') | list is subset(_elastickv_status.members | map(attribute='id') | list)
@@ -36,10 +41,12 @@
   ansible.builtin.import_playbook: site.yml
   vars:
     _elastickv_scale: true
-    _elastickv_site_hosts: "{{ 'elastickv:!all' if 'elastickv_after_removal' in groups else 'elastickv' }}"
+    _elastickv_site_hosts: >-
+      {{ 'elastickv:!all' if (hostvars | default({})).values() | map(attribute='_elastickv_only_removed', default=false) is any else 'elastickv' }}
 
 - name: Show the status of the cluster
-  hosts: "{{ 'elastickv' if 'elastickv_after_removal' in groups else 'elastickv:!all' }}"
+  hosts: >-
+    {{ 'elastickv' if (hostvars | default({})).values() | map(attribute='_elastickv_only_removed', default=false) is any else 'elastickv:!all' }}
   gather_facts: false
   roles:
     - role: elastickv.cluster.elastickv_report

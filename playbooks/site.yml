@@ -8,7 +8,7 @@
   gather_facts: false
   any_errors_fatal: true
   vars:
-    _elastickv_gathered: "{{ ansible_skip_tags | intersect(['preflight', 'always']) | length == 0 }}"
+    _elastickv_gathered: "{{ elastickv_preflight_hosts | bool and ansible_skip_tags | intersect(['preflight', 'always']) | length == 0 }}"
     _elastickv_preflight_image: "{{ 'containers' not in ansible_skip_tags }}"
   roles:
     # These checks run with any tags, because nothing may be changed before. Only --skip-tags preflight disables them.

@@ -8,6 +8,6 @@
     - name: Check that the inventory has the group elastickv
       ansible.builtin.fail:
         msg: >-
-          Nothing was changed. The inventory has no host in the group elastickv (its groups are {{ groups | join(', ') }}); rename
-          yours, or make it a child of elastickv, in an INI file with [elastickv:children]
+          Nothing was changed. The inventory has no host in the group elastickv (its groups are {{ groups | join(', ') }}); check the path
+          after -i. If your group has another name, rename it, or make it a child of elastickv, in an INI file with [elastickv:children]
       run_once: true

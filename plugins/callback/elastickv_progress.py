@@ -24,7 +24,7 @@ extends_documentation_fragment:
 """
 
 SHOWN_ACTION = "ansible.builtin.debug"
-NO_WORK = ("include_tasks", "include_role", "validate_argument_spec", "set_fact", "assert", "group_by", "meta")
+NO_WORK = ("include_tasks", "include_role", "validate_argument_spec", "set_fact", "assert", "meta")
 """A role that only has such tasks to do is not shown."""
 
 

@@ -129,8 +129,9 @@ def engine_plan(variables: Any, seen: Mapping[str, Any]) -> dict[str, Any]:
         # A different order or indentation of the same options must not restart the engine.
         options = json.dumps(after, indent=2, sort_keys=True) + "\n" if after != before else ""
     start = not seen["docker_socket"] or (seen["systemd"] and seen["docker_installed"] and not seen["docker_enabled"])
-    needed = packages or options or start or (wanted and seen["docker_outdated"])
-    return {"packages": list(dict.fromkeys(packages)), "options": options, "start": start, "needed": bool(needed)}
+    plan = {"packages": list(dict.fromkeys(packages)), "options": options, "start": start}
+    plan["outdated"] = bool(wanted and seen["docker_outdated"])
+    return plan | {"needed": any(plan.values())}
 
 
 class FilterModule:

@@ -101,6 +101,8 @@ def _address(node: Node, nodes: Sequence[Node], resolve: Callable[[str], Any] | 
     try:
         literal = ipaddress.ip_address(address)
     except ValueError:
+        if re.fullmatch(r"[0-9.]+|.*[:\s].*", address):
+            return [f'{host}: "{address}" is neither an IP address nor a name; write it without a port, or {remedy}']
         if resolve is None:
             return []  # the machines resolve the name
         try:

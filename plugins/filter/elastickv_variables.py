@@ -76,10 +76,13 @@ def value_problems(own: Any, host: str, used: Iterable[str], specs: Mapping[str,
     texts += [*_networks(own), *_flags(own), *_secrets(own), *_keys_and_tokens(own)]
     listener = str(own.get("elastickv_metrics_address") or "")
     has_token = own.get("elastickv_metrics_token") or any("token" in name.lower() for name in old_ways(own))
-    if listener and not listener.startswith(("127.", "localhost:", "[::1]")) and not has_token:
+    if listener and ":" not in listener:
+        texts.append(f'elastickv_metrics_address is "{listener}"; write an address and a port, such as 127.0.0.1:9090')
+    elif listener and not listener.startswith(("127.", "localhost:", "[::1]")) and not has_token:
         texts += [] if "config" in mapping(own, "elastickv_extra_flags") else [_NO_TOKEN.format(listener)]
     try:
-        size_in_bytes(own.get("elastickv_node_memory"))
+        if 0 < size_in_bytes(own.get("elastickv_node_memory")) < 6 << 20:  # Docker's minimum
+            texts.append("elastickv_node_memory is less than 6 MB; add a unit, such as 512m")
     except ValueError as error:
         texts.append(f"elastickv_node_memory: {error}")
     return [f"{host}: {text}" for text in texts]
@@ -147,8 +150,8 @@ def _secrets(own: Any) -> Iterator[str]:
     ):
         if name in mapping(own, "elastickv_node_environment") and name not in old_ways(own):
             yield f"elastickv_node_environment contains {name}, which `docker inspect` shows; use {variable} instead"
-    if isinstance(own.get("elastickv_redis_password"), int | float):
-        yield "elastickv_redis_password is read as a number or a boolean, which may change it; put it in quotes"
+    if isinstance(password := own.get("elastickv_redis_password", ""), int | float) or not is_one(password):
+        yield "elastickv_redis_password is read as a number, a boolean or a list, which may change it; put it in quotes"
     previous = own.get("elastickv_redis_previous_passwords") or []
     if is_one(previous) and ("," in str(previous) or str(previous).startswith("[")):
         yield (
@@ -175,7 +178,7 @@ def _keys_and_tokens(own: Any) -> Iterator[str]:
     for name, what, found in (("dynamo_credentials", "key or secret", keys), ("grpc_tokens", "token or role", tokens)):
         if any(len(word.split()) != 1 or not _is_line(word) for word in (*found, *found.values())):
             yield f"elastickv_{name} has an empty {what}, or one with a space; correct it"
-    if any(map(_NOT_A_KEY_ID.match, keys)):
+    if any(map(_NOT_A_KEY_ID.match, keys)) or "secret_access_key" in keys:
         yield (
             "elastickv_dynamo_credentials has an access key ID that begins with #, ends with one of =:, or is the name "
             "of a setting of AWS; write `ID: secret`, with an ID of letters and digits"

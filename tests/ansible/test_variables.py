@@ -40,6 +40,10 @@ def test_values_may_be_text():
         ({"extra_flags": {"--raftId": "n2"}}, "contains --raftId, which the roles set themselves"),
         ({"node_memory": "much"}, "write it like 2g"),
         ({"metrics_address": "0.0.0.0:9090"}, "needs elastickv_metrics_token"),
+        ({"metrics_address": 9090}, "write an address and a port"),
+        ({"node_memory": 512}, "add a unit"),
+        ({"redis_password": ["planted"]}, "put it in quotes"),
+        ({"dynamo_credentials": {"access_key_id": "AK", "secret_access_key": "planted"}}, "write `ID: secret`"),
         ({"redis_pasword": "planted"}, "did you mean elastickv_redis_password?"),
     ],
 )
@@ -47,6 +51,18 @@ def test_a_mistake_is_one_line(variables, words):
     [problem] = problems(**variables)
     assert problem.startswith("n1: ")
     assert words in problem
+
+
+@pytest.mark.parametrize("address", ["10.0.0.12:22", "10.0.0.312", "db 1"])
+def test_an_address_that_no_machine_could_resolve(address):
+    [problem] = filters("elastickv_inventory").node_problems(["n1"], {"n1": {"ansible_host": address}})
+    assert "is neither an IP address nor a name" in problem
+
+
+def test_one_host_checks_the_flags_for_all_that_have_the_same():
+    debug = {"elastickv_extra_flags": {"logLevel": "debug"}}
+    hostvars = {"n1": debug, "n2": {}, "n3": debug, "n4": {"elastickv_node_environment": {"TZ": "UTC"}}}
+    assert filters("elastickv_flags").unlike(list(hostvars), hostvars) == ["n1", "n2", "n4"]
 
 
 def test_an_internal_variable_is_not_suggested():

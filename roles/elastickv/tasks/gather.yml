@@ -11,7 +11,8 @@
       archive: "{{ elastickv_image_staging_path | default('/var/tmp/elastickv-image') }}.sha256"
       authorities: "{{ _elastickv_tls_path }}/ca.crt"
       certificate: "{{ _elastickv_tls_path }}/node.crt"
-      docker_options: /etc/docker/daemon.json
+      # It may have the password of a proxy.
+      docker_options: "{{ '/etc/docker/daemon.json' if elastickv_docker_engine_options | default({}) else '/dev/null' }}"
       firewall: "{{ _elastickv_firewall_file }}"
       playbooks: "{{ elastickv_data_path }}/playbooks.json"
       timer: /etc/systemd/system/elastickv-backup-create.timer

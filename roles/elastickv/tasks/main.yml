@@ -13,6 +13,6 @@
   ansible.builtin.fail:
     msg: >-
       Nothing was changed. A value of -e contains a space, and Ansible has cut it off there; put it in two kinds of quotes:
-      -e 'name="two words"'
-  when: _raw_params is defined and not elastickv_restore_to | default('')
+      -e 'name="two words"'. Or it is the name of a file, which needs an @: -e @variables.yml
+  when: _raw_params is defined and not (elastickv_restore_to | default('') and _raw_params is match('[0-9]+[:.][0-9]+|UTC|Z|[-+][0-9]'))
   run_once: true

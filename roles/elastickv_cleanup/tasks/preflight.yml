@@ -19,6 +19,7 @@
       {{ elastickv_data_path }} contains {{ __elastickv_cleanup_found | join(' and ') or _elastickv_host.data.state }};
       set it to the ID of the cluster whose data should be removed
   when: elastickv_cleanup_data | bool
+  any_errors_fatal: true
 
 - name: Check that the remaining nodes keep their quorum
   ansible.builtin.include_role:

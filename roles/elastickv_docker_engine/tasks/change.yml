@@ -13,10 +13,12 @@
   when: _elastickv_keeps_machine and _elastickv_docker_engine_plan.options | length > 0
 
 - name: Start and enable the engine with systemd
+  vars:
+    __elastickv_docker_engine_outdated: "{{ _elastickv_docker_engine_plan.options | length > 0 or _elastickv_docker_engine_plan.outdated }}"
   ansible.builtin.systemd_service:
     name: docker
     # A restart would stop a running node, so the role elastickv_node restarts such engines one at a time.
-    state: "{{ 'restarted' if elastickv_docker_engine_options and not _elastickv_host.container.running | default(false) else 'started' }}"
+    state: "{{ 'restarted' if __elastickv_docker_engine_outdated and not _elastickv_host.container.running | default(false) else 'started' }}"
     enabled: true
   when:
     - _elastickv_keeps_machine and _elastickv_host.systemd

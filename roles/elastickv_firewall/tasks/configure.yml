@@ -16,19 +16,19 @@
   when: not _elastickv_gathered
   run_once: true
 
-- name: Load the rules
-  vars:
-    __elastickv_firewall_unknown: "{{ _elastickv_host.resolved.items() | rejectattr(1) | map('first') | list }}"
-  elastickv.cluster.elastickv_firewall:
-    path: "{{ _elastickv_firewall_file }}"
-    rules: >-
-      {{ undef(hint='these names do not resolve: ' ~ __elastickv_firewall_unknown | join(', ')) if __elastickv_firewall_unknown
-      else lookup('ansible.builtin.template', 'firewall.nft.j2') }}
-  register: __elastickv_firewall_rules
-
 # When the cluster was healthy before, but is not with the new rules, the previous rules are restored.
-- name: Check the cluster with the new rules
+- name: Load the rules, and check the cluster with them
   block:
+    - name: Load the rules
+      vars:
+        __elastickv_firewall_unknown: "{{ _elastickv_host.resolved.items() | rejectattr(1) | map('first') | list }}"
+      elastickv.cluster.elastickv_firewall:
+        path: "{{ _elastickv_firewall_file }}"
+        rules: >-
+          {{ undef(hint='these names do not resolve: ' ~ __elastickv_firewall_unknown | join(', ')) if __elastickv_firewall_unknown
+          else lookup('ansible.builtin.template', 'firewall.nft.j2') }}
+      register: __elastickv_firewall_rules
+
     - name: Wait until the cluster is healthy
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv
@@ -44,9 +44,10 @@
       elastickv.cluster.elastickv_firewall:
         path: "{{ _elastickv_firewall_file }}"
         rules: "{{ __elastickv_firewall_rules.previous }}"
+      when: __elastickv_firewall_rules.previous is defined
 
     - name: Report why the previous rules were restored
       ansible.builtin.fail:
         msg: >-
-          {{ inventory_hostname }}: the previous rules were restored, because the cluster was not healthy with the new ones. Check
-          that the inventory has the addresses from which the members connect to each other
+          {{ inventory_hostname }}: the previous rules were restored, because the new ones could not be loaded, or the cluster was not
+          healthy with them. Check that the inventory has the addresses from which the members connect to each other

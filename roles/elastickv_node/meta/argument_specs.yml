@@ -33,7 +33,7 @@ argument_specs:
     short_description: Determine the state of all nodes, and fail if it is not safe to start nodes
     options: {}
   check:
-    short_description: Let the program check the extra flags and the environment
+    short_description: Let the program check the flags and the environment
     options: {}
   begin:
     short_description: Start new nodes

@@ -1,26 +1,28 @@
 ---
-# The roles make correct flags of their variables, so only the operator's own flags need the time for this check.
-- name: Let the program check the extra flags and the environment
+- name: Let the program check the flags and the environment
   vars:
+    __elastickv_node_config: "{{ 'config' in elastickv_extra_flags or 'ELASTICKV_CONFIG' in elastickv_node_environment }}"
+    # The environment may have secrets, so it must not be on a command line.
     __elastickv_node_container: >-
-      {{ ['docker', 'run', '--rm', '--pull', 'never', '--network', 'none', '--user', elastickv_user_id | string]
-      + ['--env'] | product(_elastickv_node_environment) | flatten + [elastickv_image] }}
+      {{ ['docker', 'run', '--rm', '--pull=never', '--network=none', '--user=' ~ elastickv_user_id, '--env-file=/dev/stdin']
+      + (['--volume=' ~ elastickv_data_path ~ ':/var/lib/elastickv:ro'] if __elastickv_node_config else []) + [elastickv_image] }}
     __elastickv_node_running: "{{ (_elastickv_host | default({})).container | default({}) }}"
   ansible.builtin.command:
     argv: >-
       {{ ([ansible_playbook_python, '-m', 'elastickv'] if _elastickv_processes else __elastickv_node_container)
       + ['serve', '--dryRun'] + _elastickv_node_command }}
+    stdin: "# variables\n{{ _elastickv_node_environment.items() | map('join', '=') | join('\n') }}"
     expand_argument_vars: false
-  environment: "{{ _elastickv_node_environment }}"
+  environment: "{{ _elastickv_node_environment if _elastickv_processes else {} }}"
   register: __elastickv_node_checked
   changed_when: false
   # Releases before 0.2.0 cannot check flags.
-  failed_when: __elastickv_node_checked.rc != 0 and '-dryRun' not in __elastickv_node_checked.stderr.partition('\n')[0]
+  failed_when: __elastickv_node_checked.rc != 0 and '-dryRun' not in __elastickv_node_checked.stderr_lines | first | default('')
   check_mode: false
+  any_errors_fatal: true
   when:
-    - (elastickv_extra_flags or elastickv_node_environment) | length > 0
-    - __elastickv_node_alone | default(false) or inventory_hostname in ansible_play_hosts | elastickv.cluster.elastickv_unlike(hostvars)
-    - _elastickv_processes or not ansible_check_mode or _elastickv_host.image | length > 0
     - >-
       elastickv_node_environment | length > 0 or __elastickv_node_running.arguments | default([]) != ['/app'] + _elastickv_node_command
       or __elastickv_node_running.image != _elastickv_host.image.id | default('')
+    - _elastickv_processes or not ansible_check_mode or _elastickv_host.image | length > 0
+    - __elastickv_node_alone | default(false) or inventory_hostname in ansible_play_hosts | elastickv.cluster.elastickv_unlike(hostvars)

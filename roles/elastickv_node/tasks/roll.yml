@@ -7,9 +7,7 @@
 
 - name: Determine whether the node must be changed
   ansible.builtin.set_fact:
-    _elastickv_node_differs: >-
-      {{ __elastickv_node_container.actions | default([]) | length > 0
-      or (_elastickv_host.docker_outdated and _elastickv_keeps_machine and elastickv_docker_engine_options | default({}) | length > 0) }}
+    _elastickv_node_differs: "{{ __elastickv_node_container.actions | default([]) | length > 0 or _elastickv_node_restarts_engine }}"
 
 - name: Change one node after the other
   ansible.builtin.include_tasks: turns.yml

@@ -5,6 +5,11 @@
     tasks_from: gather
   when: not _elastickv_gathered
 
+- name: Check that the engine answers
+  ansible.builtin.fail:
+    msg: "{{ inventory_hostname }}: the Docker engine does not answer, so its node may still run, or start with it; start the engine first"
+  when: _elastickv_host.docker_installed and not _elastickv_host.docker_socket
+
 - name: Transfer the leadership to another node
   elastickv.cluster.elastickv_leader:
     program: [docker, exec, "{{ elastickv_container_name }}", /app]

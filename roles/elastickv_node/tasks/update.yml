@@ -3,7 +3,7 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv_docker_engine
     tasks_from: restart
-  when: _elastickv_host.docker_outdated and elastickv_docker_engine_options | default({}) | length > 0
+  when: _elastickv_node_restarts_engine
 
 - name: Replace the container
   ansible.builtin.import_tasks: container.yml

@@ -11,3 +11,7 @@ _elastickv_node_volumes: >-
 _elastickv_node_tls_steps: "{{ groups['elastickv'] | elastickv.cluster.elastickv_tls_plan(_elastickv_facts, _elastickv_tls_mode) }}"
 _elastickv_node_starting: "{{ _elastickv_decision.start }}"
 _elastickv_node_founder: "{{ _elastickv_decision.bootstrap | default(false) and inventory_hostname == groups['elastickv'] | first }}"
+# The role elastickv_docker_engine does not restart an engine on which a node runs.
+_elastickv_node_restarts_engine: >-
+  {{ _elastickv_host.docker_outdated and _elastickv_keeps_machine and elastickv_docker_engine_options | default({}) | length > 0
+  and 'docker' not in ansible_skip_tags }}

@@ -19,7 +19,6 @@
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv_node
         tasks_from: check
-      when: (elastickv_extra_flags or elastickv_node_environment | default({})) | length > 0
 
     - name: Restore the backup beside the present data
       ansible.builtin.include_tasks: source.yml
