@@ -159,8 +159,8 @@ molecule: $(READY) ## test the playbooks on containers that act as machines; SCE
 scenario-%:
 	@echo "$*: its output is in build/molecule/$*.log"
 	@NO_COLOR=1 MOLECULE_COMMAND_BORDERS=false molecule test -s $* >build/molecule/$*.log 2>&1 </dev/null \
-		|| { grep -m 3 -B 10 -A 30 -E '^(fatal|failed):' build/molecule/$*.log; echo "$*: FAILED after $$SECONDS s"; exit 1; }
-	@echo "$*: passed after $$SECONDS s"
+		|| { grep -m 3 -B 10 -A 30 -E '^(fatal|failed):' build/molecule/$*.log; echo "$*: FAILED after $$SECONDS s"; exit 1; }; \
+		echo "$*: passed after $$SECONDS s"
 
 .PHONY: soak
 soak: $(READY) ## run the simulation with new seeds for MINUTES_OF_SOAK=30 minutes, then a long failover test

@@ -52,8 +52,8 @@ def read_playbooks(data_dir: Path | None) -> Playbooks:
     except (OSError, ValueError):
         return PLAIN
     match found:
-        case {"command": str(program), "hosts": dict(hosts)} if program and program.isprintable():
+        case {"command": str(program), "hosts": dict(hosts), **more} if program and program.isprintable():
             names = {node: host for node, host in hosts.items() if isinstance(host, str) and host}
-            container = str(found.get("container", ""))
+            container = str(more.get("container", ""))
             return Playbooks(program, names, container if re.fullmatch(r"\w[\w.-]*", container) else "")
     return PLAIN
