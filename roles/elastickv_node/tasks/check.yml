@@ -21,8 +21,8 @@
   check_mode: false
   any_errors_fatal: true
   when:
+    - _elastickv_processes or (_elastickv_host | default({})).image | default({}) | length > 0
     - >-
       elastickv_node_environment | length > 0 or __elastickv_node_running.arguments | default([]) != ['/app'] + _elastickv_node_command
       or __elastickv_node_running.image != _elastickv_host.image.id | default('')
-    - _elastickv_processes or not ansible_check_mode or _elastickv_host.image | length > 0
     - __elastickv_node_alone | default(false) or inventory_hostname in ansible_play_hosts | elastickv.cluster.elastickv_unlike(hostvars)
