@@ -40,10 +40,11 @@ async def backup(replica: Replica, flushing: Flushing) -> AsyncGenerator[bytes, 
         # The clock of a follower may be a little behind the leader's.
         unix_ms=max(replica.clock.wall_ms(), milliseconds(read_u64(machine.applied_at(TIMESTAMP_KEY) or u64(0)))),
     )
-    await on_disk(replica, header.index)
+    # Nothing is awaited before this, or a flush could replace the state of that index.
     state = PastState(replica, flushing, header.index)
     guard = replica.loop.create_task(_end_when_space_is_needed(replica, flushing, state), name="backup guard")
     try:
+        await on_disk(replica, header.index)
         parts = _parts(header, state)
         while part := await on_thread(state.stop, next, parts, b""):
             for at in range(0, len(part), PART_BYTES):

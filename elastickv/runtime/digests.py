@@ -5,7 +5,7 @@ Digests are comparable when they belong to the same log index.
 
 from __future__ import annotations
 
-from contextlib import closing
+import asyncio
 
 import xxhash
 
@@ -19,18 +19,20 @@ from elastickv.transport.snapshot_files import on_thread
 
 async def digest_at(replica: Replica, flushing: Flushing, index: int) -> Digest:
     """Calculate the digest of the state after the log entry `index`. Raises the errors of `PastState`."""
-    await on_disk(replica, index)
     state = PastState(replica, flushing, index)
 
     def calculate() -> Digest:
         total = xxhash.xxh3_128()
         keys = 0
-        with closing(state):
-            for step in state.steps():
-                keys += len(step)
-                for key, value in step:
-                    total.update(encode_lengths(key, value) + key)
-                    total.update(value)
+        for step in state.steps():
+            keys += len(step)
+            for key, value in step:
+                total.update(encode_lengths(key, value) + key)
+                total.update(value)
         return Digest(index, total.hexdigest(), keys)
 
-    return await on_thread(state.stop, calculate)
+    try:
+        await on_disk(replica, index)
+        return await on_thread(state.stop, calculate)
+    finally:
+        await asyncio.to_thread(state.close)

@@ -39,8 +39,8 @@ async def on_disk(replica: Replica, index: int) -> None:
 
 
 class PastState:
-    """The state after the log entry `index`, which this node has applied and has on its disk. Must be closed, which may
-    wait for a snapshot that is being created."""
+    """The state after the log entry `index`, which this node has applied. Must be closed, which may wait for a
+    snapshot that is being created."""
 
     def __init__(self, replica: Replica, flushing: Flushing, index: int) -> None:
         """Raises KvError(COMPACTED) when the state on disk is newer. Call this on the event loop's thread."""
@@ -60,7 +60,7 @@ class PastState:
         self._first = flushing.flushed_index + 1
 
     def steps(self) -> Iterator[list[Pair]]:
-        """Yield all pairs, some at a time, in the order of the keys. Call this on a worker thread.
+        """Yield all pairs, some at a time, in the order of the keys. Call this on a worker thread, after `on_disk`.
 
         Raises KvError: COMPACTED, or OVERLOAD when the database was replaced meanwhile.
         """

@@ -72,6 +72,18 @@ async def test_a_backup_is_consistent_while_clients_write(nodes: GroupCluster, t
         writer.cancel()
 
 
+async def test_a_backup_survives_a_flush_while_it_waits_for_the_log(nodes, monkeypatch):
+    await nodes.put(b"a", b"before")
+    node = await nodes.leader()
+
+    async def slow_disk(replica, index):
+        await nodes.put(b"a", b"after")
+        await node.group.flushing.flush()
+
+    monkeypatch.setattr("elastickv.runtime.backups.on_disk", slow_disk)
+    assert dict(reader(await backup(node)).pairs())[b"a"] == b"before"
+
+
 async def test_a_new_cluster_continues_with_a_backup(nodes: GroupCluster, tmp_path: Path) -> None:
     await nodes.put(b"a", b"1")
     node = await nodes.leader()
