@@ -14,8 +14,8 @@ import pytest
 from elastickv import __version__, cli
 from elastickv.config import Address
 from elastickv.tools.settings import secret_dir
+from tests.kit.clusters.local_cluster import LocalCluster
 from tests.kit.eventually import wait_until
-from tests.kit.local_cluster import LocalCluster
 
 
 def elastickv(*arguments: str) -> subprocess.CompletedProcess[str]:

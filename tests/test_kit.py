@@ -11,7 +11,7 @@ import sys
 from pathlib import Path
 
 from elastickv.admin.client import AdminClient
-from tests.kit.local_cluster import REPOSITORY, LocalCluster
+from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster
 
 
 def test_an_attempt_that_times_out_does_not_end_a_wait(tmp_path: Path) -> None:

@@ -13,8 +13,8 @@ import pytest
 from elastickv import __version__, cli
 from elastickv.config import load
 from elastickv.runtime.settings import GroupSettings
+from tests.kit.clusters.local_cluster import LocalCluster
 from tests.kit.eventually import wait_until
-from tests.kit.local_cluster import LocalCluster
 
 RUN_WITHOUT_LOAD = """
 import logging, sys

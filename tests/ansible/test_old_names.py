@@ -14,7 +14,7 @@ import pytest
 import yaml
 
 from tests.ansible.plugins import PROJECT, filters, this_collection
-from tests.kit.local_cluster import LocalCluster
+from tests.kit.clusters.local_cluster import LocalCluster
 
 topology, old_names = filters("elastickv_topology"), filters("elastickv_old_names")
 

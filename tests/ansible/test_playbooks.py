@@ -18,7 +18,7 @@ from typing import Any
 import pytest
 
 from tests.ansible.plugins import PROJECT, this_collection
-from tests.kit.local_cluster import LocalCluster
+from tests.kit.clusters.local_cluster import LocalCluster
 
 pytestmark = pytest.mark.e2e
 

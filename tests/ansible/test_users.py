@@ -17,7 +17,7 @@ from elastickv.redis_api.acl.categories import CATEGORIES, all_commands
 from elastickv.redis_api.acl.rules import User
 from elastickv.redis_api.commands import COMMANDS
 from tests.ansible.plugins import filters, module
-from tests.kit.local_cluster import LocalCluster, Node
+from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 USER = module("elastickv_user")
 PATTERNS = st.lists(st.sampled_from(["a", "b*", "*", "%r~a", "%W~a", "%RW~b*", "%R~*", "~c", "%W~*"]), max_size=5)

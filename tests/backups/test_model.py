@@ -24,8 +24,8 @@ from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.tools.backups import restore_points, restoring
 from elastickv.tools.backups.archive import BACKUP, ENTRIES, timelines
 from elastickv.tools.backups.follower import Diverged, Follower, Schedule, Truncated
+from tests.kit.clusters.group_cluster import GroupCluster
 from tests.kit.eventually import eventually
-from tests.kit.group_cluster import GroupCluster
 
 # The log is truncated after every few entries, unless the archive needs them.
 SHORT_LOG = {"log_retain": 1, "snapshot_entries": 1, "flush_interval": 0.01}

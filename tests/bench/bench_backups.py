@@ -23,7 +23,7 @@ from pathlib import Path
 
 from tests.bench.bench_large_data import first_answer, join, load, show
 from tests.bench.comparison import BUILD, compile_nodes
-from tests.kit.local_cluster import LocalCluster, Node
+from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 CLIENTS = 4
 CHANGED = 100

@@ -17,7 +17,7 @@ from itertools import count
 from elastickv.kv.view import Batch
 from elastickv.redis_api.codecs.replies import RESP2
 from elastickv.redis_api.table.registry import COMMANDS
-from tests.kit.redis_calls import RedisCalls, Word, words
+from tests.kit.clients.redis_calls import RedisCalls, Word, words
 
 _BATCH = 64
 _VALUE = b"x" * 64

@@ -12,9 +12,9 @@ import time
 from pathlib import Path
 from statistics import median
 
+from tests.kit.clients.raw_redis import RawRedis
+from tests.kit.clients.server_calls import ServerCalls
 from tests.kit.ports import free_port
-from tests.kit.raw_redis import RawRedis
-from tests.kit.server_calls import ServerCalls
 
 KEYS = """
 SET string value|SET number 10|HSET hash a 1 b 2 c 3|RPUSH list a b c d e f|SADD set a b c d e

@@ -16,7 +16,7 @@ import orjson
 
 from elastickv.dynamodb_api.model.registry import DYNAMODB, OPERATIONS, Call
 from elastickv.kv.layers import Layer
-from tests.kit.dynamo_store import DynamoStore, N, S
+from tests.kit.clients.dynamo_store import DynamoStore, N, S
 
 ROUNDS = 5
 REQUESTS = 2000

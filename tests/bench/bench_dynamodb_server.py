@@ -25,7 +25,7 @@ from elastickv.kv.ports import Store
 from elastickv.kv.view import Batch
 from tests.bench.dynamodb_load import LOADS, Load, http
 from tests.bench.nowhere import Nowhere
-from tests.kit.dynamo_store import DynamoStore
+from tests.kit.clients.dynamo_store import DynamoStore
 
 CONNECTIONS = 50
 GROUPS = 100

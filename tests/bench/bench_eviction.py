@@ -17,8 +17,8 @@ from random import Random
 
 import redis
 
-from tests.kit.local_cluster import LocalCluster
-from tests.kit.redis_reference import running_redis_server
+from tests.kit.clusters.local_cluster import LocalCluster
+from tests.kit.references.redis_server import running_redis_server
 
 VALUE = b"x" * 100
 PIPELINE = 100

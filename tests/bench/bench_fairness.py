@@ -20,7 +20,7 @@ from pathlib import Path
 
 import redis
 
-from tests.kit.local_cluster import LocalCluster, Node
+from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 
 class Prober(threading.Thread):

@@ -14,7 +14,7 @@ import time
 from pathlib import Path
 
 from elastickv.admin.client import AdminClient
-from tests.kit.local_cluster import LocalCluster, Node
+from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 BATCH = 500
 PIPELINE = 8

@@ -23,8 +23,8 @@ from elastickv.admin.client import AdminClient
 from elastickv.pb import raftadmin_pb2 as pb
 from tests.bench import dynamodb_load
 from tests.bench.comparison import BUILD, compile_nodes
-from tests.kit import dynamo_node
-from tests.kit.local_cluster import LocalCluster, Node
+from tests.kit.clusters import dynamo_node
+from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 VALUE = b"x" * 100
 AT_ONCE = 200

@@ -14,7 +14,7 @@ from collections.abc import Callable
 
 from elastickv.kv.view import Batch
 from elastickv.redis_api.codecs.replies import encode
-from tests.kit.redis_calls import RedisCalls, words
+from tests.kit.clients.redis_calls import RedisCalls, words
 
 VALUE = "x" * 64
 BATCH = 50

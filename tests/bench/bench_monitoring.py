@@ -17,8 +17,8 @@ from pathlib import Path
 from statistics import median
 
 from tests.bench.comparison import BUILD, compile_nodes
-from tests.kit.hostile import cpu_seconds
-from tests.kit.local_cluster import LocalCluster, Node
+from tests.kit.clients.hostile import cpu_seconds
+from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 
 def scrape(cluster: LocalCluster) -> None:

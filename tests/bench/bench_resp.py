@@ -13,7 +13,7 @@ from typing import Any
 
 from elastickv.redis_api.client.connection import Connection
 from elastickv.redis_api.codecs.resp import Parser, encode_command
-from tests.kit.redis_node import RedisNode
+from tests.kit.clusters.redis_node import RedisNode
 
 BURSTS = 4000
 ROUNDS = 7

@@ -10,7 +10,7 @@ from __future__ import annotations
 import sys
 import time
 
-from tests.kit.server_calls import ServerCalls
+from tests.kit.clients.server_calls import ServerCalls
 
 SET = b"return redis.call('set',KEYS[1],ARGV[1])"
 CASES: dict[str, list[bytes]] = {

@@ -18,8 +18,8 @@ from pathlib import Path
 from random import Random
 
 from elastickv.kv.effects import encode
-from tests.kit.local_cluster import LocalCluster
-from tests.kit.redis_calls import RedisCalls
+from tests.kit.clients.redis_calls import RedisCalls
+from tests.kit.clusters.local_cluster import LocalCluster
 
 Words = list[bytes]
 

@@ -20,7 +20,7 @@ from statistics import median
 from tests.bench import dynamodb_load
 from tests.bench.comparison import CLIENTS, Address, redis_benchmark
 from tests.kit.certificates import Authority
-from tests.kit.local_cluster import LocalCluster
+from tests.kit.clusters.local_cluster import LocalCluster
 
 MANY = 1000
 

@@ -15,7 +15,7 @@ from pathlib import Path
 from statistics import median
 
 from tests.bench.comparison import REDIS, cpu_seconds
-from tests.kit.local_cluster import REPOSITORY, LocalCluster
+from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster
 
 TESTS = ("SET", "SET -P 16", "GET", "GET -P 16", "GET at a follower")
 

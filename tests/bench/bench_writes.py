@@ -19,7 +19,7 @@ from typing import Final
 
 from elastickv.kv.effects import decode, encode
 from elastickv.redis_api.codecs.replies import encoders
-from tests.kit.redis_calls import RedisCalls
+from tests.kit.clients.redis_calls import RedisCalls
 
 Words = list[bytes]
 

@@ -27,9 +27,9 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from tests.bench import dynamodb_load
-from tests.kit.dynalite_server import running_dynalite
-from tests.kit.local_cluster import REPOSITORY, LocalCluster
-from tests.kit.redis_reference import running_redis_server
+from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster
+from tests.kit.references.dynalite_server import running_dynalite
+from tests.kit.references.redis_server import running_redis_server
 
 HISTORY = REPOSITORY / "docs" / "performance-history.csv"
 PLOT = REPOSITORY / "docs" / "performance.svg"

@@ -14,7 +14,7 @@ import tempfile
 from pathlib import Path
 from statistics import median
 
-from tests.kit.local_cluster import REPOSITORY, LocalCluster
+from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster
 
 PROGRAM = Path(__file__).parent / "redisson"
 COPY = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies"

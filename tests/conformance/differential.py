@@ -15,8 +15,8 @@ from elastickv.redis_api.commands.parameters import PARAMETERS
 from elastickv.redis_api.values.counted_tree import Shape
 from tests.conformance.groups import GROUPS
 from tests.conformance.words import KEYS, Words
-from tests.kit.raw_redis import ErrorLine, RawRedis, decode
-from tests.kit.redis_calls import RedisCalls
+from tests.kit.clients.raw_redis import ErrorLine, RawRedis, decode
+from tests.kit.clients.redis_calls import RedisCalls
 
 _CLOCK_TOLERANCE_MS = 5000
 _TIMES = {b"TTL": 1, b"EXPIRETIME": 1, b"PTTL": 1000, b"PEXPIRETIME": 1000}

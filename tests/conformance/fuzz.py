@@ -17,7 +17,7 @@ from tests.conformance.differential import BATCHES, Difference, Pair
 from tests.conformance.groups import GROUPS
 from tests.conformance.redis_commands import commands
 from tests.conformance.words import Words
-from tests.kit.redis_reference import running_redis_server
+from tests.kit.references.redis_server import running_redis_server
 
 
 def shortened(pair: Pair, plan: list[Words], protocol: int, small: bool, batch: int) -> Difference:

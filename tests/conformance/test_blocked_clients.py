@@ -10,8 +10,8 @@ import pytest
 
 from elastickv.redis_api.codecs.resp import encode_command
 from tests.conformance.words import Words
-from tests.kit.redis_node import RedisNode
-from tests.kit.redis_reference import running_redis_server
+from tests.kit.clusters.redis_node import RedisNode
+from tests.kit.references.redis_server import running_redis_server
 
 CLIENTS = 5
 KEYS = (b"a", b"b", b"c")

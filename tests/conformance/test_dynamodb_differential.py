@@ -19,9 +19,9 @@ from tests.conformance.dynamodb_calls import (
     TABLES,
     Call,
 )
-from tests.kit.dynalite_server import running_dynalite
-from tests.kit.dynamo_client import Response, send
-from tests.kit.dynamo_node import running_node
+from tests.kit.clients.dynamo_client import Response, send
+from tests.kit.clusters.dynamo_node import running_node
+from tests.kit.references.dynalite_server import running_dynalite
 
 
 def without_extras(request: dict[str, Any], response: Response) -> Response:

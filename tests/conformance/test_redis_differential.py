@@ -19,8 +19,8 @@ from tests.conformance.differential import BATCHES, Pair
 from tests.conformance.groups import GROUPS
 from tests.conformance.redis_commands import commands
 from tests.conformance.words import Words
-from tests.kit.raw_redis import RawRedis, decode
-from tests.kit.redis_reference import running_redis_server
+from tests.kit.clients.raw_redis import RawRedis, decode
+from tests.kit.references.redis_server import running_redis_server
 
 
 @pytest.fixture(scope="module")

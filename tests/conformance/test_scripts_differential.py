@@ -14,9 +14,9 @@ import pytest
 
 from tests.conformance.differential import close_enough, excused, normalised
 from tests.conformance.script_commands import Asked, play
-from tests.kit.raw_redis import RawRedis
-from tests.kit.redis_reference import running_redis_server
-from tests.kit.server_calls import ServerCalls
+from tests.kit.clients.raw_redis import RawRedis
+from tests.kit.clients.server_calls import ServerCalls
+from tests.kit.references.redis_server import running_redis_server
 
 
 @pytest.fixture(scope="module")

@@ -16,12 +16,12 @@ import pytest
 
 from elastickv.config import RedisSettings
 from elastickv.kv.ports import MemberStatus
+from tests.kit.clients.raw_redis import RawRedis
+from tests.kit.clients.redis_clients import DirectClient
+from tests.kit.clusters.redis_cluster import RAFT, RedisCluster
 from tests.kit.eventually import eventually
 from tests.kit.ports import free_port
-from tests.kit.raw_redis import RawRedis
-from tests.kit.redis_clients import DirectClient
-from tests.kit.redis_cluster import RAFT, RedisCluster
-from tests.kit.redis_reference import running_redis_server
+from tests.kit.references.redis_server import running_redis_server
 
 SENTINEL = """
     MASTERS|MASTER mymaster|MASTER x|SLAVES mymaster|SLAVES x|REPLICAS mymaster|REPLICAS x|SENTINELS mymaster

@@ -17,7 +17,7 @@ from elastickv.console.sessions import Sessions
 from elastickv.dynamodb_api.server import DynamoServer
 from elastickv.observability.http import Answer, Request
 from elastickv.pb import console_pb2 as pb
-from tests.kit.redis_node import RedisNode
+from tests.kit.clusters.redis_node import RedisNode
 
 
 class FakeCluster:

@@ -14,7 +14,7 @@ from elastickv.raft.types import ConfState, Entry, EntryKind, Kind, Member, Mess
 from elastickv.transport import base
 from elastickv.transport.base import Hello, Refusal
 from elastickv.transport.snapshot_files import OutgoingFiles
-from tests.kit.transport_worlds import (
+from tests.kit.clusters.transport_worlds import (
     MARKER,
     SETTINGS,
     MemoryWorld,

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from elastickv.config.kinds import parse_address
 from elastickv.drill.runner import members
-from tests.kit.grpc_node import grpc_node
+from tests.kit.clusters.grpc_node import grpc_node
 
 
 async def test_nodes_report_their_redis_addresses() -> None:

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from tests.kit.dynamo_node import DynamoNode, running_node
+from tests.kit.clusters.dynamo_node import DynamoNode, running_node
 
 
 @pytest.fixture

@@ -15,9 +15,9 @@ from elastickv.dynamodb_api.model.errors import AccessDeniedException
 from elastickv.dynamodb_api.model.registry import OPERATIONS, Call, no_table
 from elastickv.kv.access_keys import AccessKey, Permission, change, delete
 from elastickv.kv.view import View
-from tests.kit.dynamo_node import DynamoNode, running_node
-from tests.kit.dynamo_store import DynamoStore
-from tests.kit.fake_redis_store import FakeStore
+from tests.kit.clients.dynamo_store import DynamoStore
+from tests.kit.clusters.dynamo_node import DynamoNode, running_node
+from tests.kit.fakes.redis_store import FakeStore
 
 ARN = "arn:aws:dynamodb:us-east-1:123456789012:table/secret"
 TABLE = {"TableName": "secret"}

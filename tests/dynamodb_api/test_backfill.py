@@ -11,7 +11,7 @@ from elastickv.dynamodb_api.items.backfill import STEP, Backfill
 from elastickv.dynamodb_api.items.items import every
 from elastickv.dynamodb_api.tables import tables
 from tests.dynamodb_api.operations.test_create_table import PLAIN, definitions, index
-from tests.kit.dynamo_node import DynamoNode
+from tests.kit.clusters.dynamo_node import DynamoNode
 
 
 def put(dynamodb: Any, number: int, value: str | None) -> None:

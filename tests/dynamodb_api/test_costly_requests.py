@@ -12,7 +12,7 @@ from elastickv.dynamodb_api.expressions import evaluate, update
 from elastickv.dynamodb_api.items import reads, transactions
 from elastickv.dynamodb_api.model.errors import ApiError
 from elastickv.dynamodb_api.operations import batches
-from tests.kit.dynamo_store import DynamoStore, S
+from tests.kit.clients.dynamo_store import DynamoStore, S
 
 SECONDS = 5.0
 """The limit of CPU time."""

@@ -12,8 +12,8 @@ from elastickv.dynamodb_api.model.registry import DYNAMODB, OPERATIONS, READ, WR
 from elastickv.dynamodb_api.model.request import Request
 from elastickv.dynamodb_api.model.shapes import Shape
 from elastickv.kv.view import Batch
-from tests.kit.dynamo_store import DynamoStore, S
-from tests.kit.fake_store import FakeView
+from tests.kit.clients.dynamo_store import DynamoStore, S
+from tests.kit.fakes.store import FakeView
 
 REGISTRY = Registry()
 

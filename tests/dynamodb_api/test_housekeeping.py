@@ -11,9 +11,9 @@ from elastickv.dynamodb_api.tables import tables
 from elastickv.errors import Fault, KvError
 from elastickv.kv.view import View
 from tests.dynamodb_api.operations.test_create_table import PLAIN, definitions, index
-from tests.kit.dynamo_store import DynamoStore, S
+from tests.kit.clients.dynamo_store import DynamoStore, S
 from tests.kit.eventually import eventually
-from tests.kit.fake_store import FakeStore
+from tests.kit.fakes.store import FakeStore
 
 
 def drop(view: View, entries: int) -> None:

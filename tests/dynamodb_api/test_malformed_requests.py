@@ -21,7 +21,7 @@ from elastickv.dynamodb_api.model.shapes import Kind, ListOf, MapOf, Struct
 from elastickv.dynamodb_api.operations import OPERATIONS
 from elastickv.kv.access_keys import AccessKey, Permission
 from elastickv.kv.view import View
-from tests.kit.dynamo_store import DynamoStore, N, S
+from tests.kit.clients.dynamo_store import DynamoStore, N, S
 
 Json = dict[str, Any]
 

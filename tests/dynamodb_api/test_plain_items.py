@@ -14,7 +14,7 @@ from elastickv.dynamodb_api.model.attributes import check_item
 from elastickv.dynamodb_api.model.errors import ApiError
 from elastickv.dynamodb_api.model.registry import DYNAMODB, OPERATIONS, Call
 from elastickv.dynamodb_api.model.shapes import ITEM
-from tests.kit.dynamo_store import DynamoStore
+from tests.kit.clients.dynamo_store import DynamoStore
 
 TEXTS = st.one_of(st.text(max_size=4), st.sampled_from(["", "é" * 300, "x" * 1500, "\x00"]))
 NUMBERS = st.one_of(

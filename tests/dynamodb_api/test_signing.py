@@ -22,8 +22,8 @@ from elastickv.dynamodb_api.model.errors import ApiError
 from elastickv.dynamodb_api.model.request import Request
 from elastickv.dynamodb_api.operations import OPERATIONS
 from tests.dynamodb_api.test_malformed_requests import damaged_texts
-from tests.kit.dynamo_node import DynamoNode, post, read_all, running_node
-from tests.kit.fake_redis_store import FakeStore
+from tests.kit.clusters.dynamo_node import DynamoNode, post, read_all, running_node
+from tests.kit.fakes.redis_store import FakeStore
 
 KNOWN = {"AKIAONE": Known("one/secret+"), "ASIATWO": Known("two", "token")}
 TARGET = "DynamoDB_20120810.ListTables"

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from tests.kit.dynamo_node import DynamoNode
+from tests.kit.clusters.dynamo_node import DynamoNode
 
 ARN = "arn:aws:dynamodb:us-east-1:123456789012:table/orders"
 KEY = "arn:aws:kms:eu-central-1:123456789012:key/11111111-2222-3333-4444-000000000001"

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from elastickv.dynamodb_api.model.validation_messages import uses_older_validation
-from tests.kit.dynamo_store import DynamoStore, S
+from tests.kit.clients.dynamo_store import DynamoStore, S
 
 ONE = "ValidationException: 1 validation error detected: "
 NO_WORD = "failed to satisfy constraint: Member must satisfy enum value set: "

@@ -11,7 +11,7 @@ from typing import Any, Protocol
 
 import pytest
 
-from tests.kit.local_cluster import LocalCluster
+from tests.kit.clusters.local_cluster import LocalCluster
 
 _NUMBERS = itertools.count(1)
 _LOGS: list[Callable[[], str]] = []

@@ -21,8 +21,8 @@ from pathlib import Path
 
 from elastickv.admin.client import AdminClient
 from elastickv.pb import raftadmin_pb2 as pb
-from tests.kit.load import Findings, Load
-from tests.kit.local_cluster import LocalCluster, Node
+from tests.kit.clients.load import Findings, Load
+from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 ON_FOLLOWER, ON_LEADER = "follower", "leader"
 """The measured writers are named after the node to which they are connected."""

@@ -29,7 +29,7 @@ from tests.e2e.conftest import ClusterFactory
 from tests.e2e.failover import transfer
 from tests.kit import prometheus
 from tests.kit.certificates import NODE_NAME, Authority
-from tests.kit.local_cluster import LocalCluster, Node
+from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.small_disk import SmallDisk, mounted
 
 REAL = bool(os.environ.get("ELASTICKV_REAL_MINUTES"))
@@ -124,7 +124,7 @@ def full_disk(world: World) -> Iterator[None]:
 
 @contextmanager
 def faulty_follower(world: World, **faults: str) -> Iterator[Node]:
-    """Run a follower with the faults of tests/kit/faulty_machine. Yields the leader."""
+    """Run a follower with the faults of tests/kit/fakes/faulty_machine. Yields the leader."""
     cluster = world.cluster
     node, environment = cluster.followers()[0], cluster.environment
     path = os.pathsep.join([str(FAULTY_MACHINE), *filter(None, [environment.get("PYTHONPATH")])])

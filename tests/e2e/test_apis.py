@@ -17,8 +17,8 @@ from grpc_health.v1 import health_pb2, health_pb2_grpc
 
 from tests.e2e.conftest import ClusterFactory
 from tests.e2e.failover import transfer
-from tests.kit.local_cluster import LocalCluster, Node
-from tests.kit.resp_client import RespConnection
+from tests.kit.clients.resp_client import RespConnection
+from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.tools import ask, grpcurl, program, redis_cli
 
 SERVING, NOT_SERVING = health_pb2.HealthCheckResponse.SERVING, health_pb2.HealthCheckResponse.NOT_SERVING

@@ -12,7 +12,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from tests.kit.every_type import clients
+from tests.kit.clients.every_type import clients
 from tests.kit.small_disk import mounted
 
 PROGRAM = [sys.executable, "-m", "elastickv"]

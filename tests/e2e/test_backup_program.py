@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from tests.e2e.conftest import ClusterFactory
-from tests.kit.local_cluster import LocalCluster
+from tests.kit.clusters.local_cluster import LocalCluster
 
 PROGRAM = Path(__file__).resolve().parents[2] / "roles/elastickv_backup/files/elastickv_backup.py"
 DOCKER = """#!{python}

@@ -11,9 +11,9 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from tests.e2e.conftest import ClusterFactory
+from tests.kit.clients.every_type import clients, read, write
+from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.eventually import wait_until
-from tests.kit.every_type import clients, read, write
-from tests.kit.local_cluster import LocalCluster, Node
 
 
 def run(*words: object, data: bytes | None = None, code: int = 0) -> bytes:

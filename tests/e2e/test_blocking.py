@@ -19,7 +19,7 @@ import redis
 
 from tests.e2e.conftest import ClusterFactory
 from tests.e2e.failover import transfer
-from tests.kit.local_cluster import LocalCluster, Node
+from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 KEYS = ("queue:urgent", "queue:usual")
 DONE = "queue:done"

@@ -11,7 +11,7 @@ import pytest
 import redis
 
 from tests.e2e.conftest import ClusterFactory, fresh_network
-from tests.kit.local_cluster import REPOSITORY, LocalCluster, Node
+from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster, Node
 
 
 def elastickv(*words: object) -> subprocess.CompletedProcess[str]:

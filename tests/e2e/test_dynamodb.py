@@ -23,9 +23,9 @@ from botocore.config import Config
 from botocore.exceptions import BotoCoreError, ClientError
 
 from tests.e2e.conftest import ClusterFactory
-from tests.kit import dynamo_node
-from tests.kit.dynamo_node import CREDENTIALS
-from tests.kit.local_cluster import LocalCluster, Node
+from tests.kit.clusters import dynamo_node
+from tests.kit.clusters.dynamo_node import CREDENTIALS
+from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 TABLE: dict[str, Any] = {
     "AttributeDefinitions": [{"AttributeName": "a", "AttributeType": "S"}],

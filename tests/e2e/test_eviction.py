@@ -6,7 +6,7 @@ import redis
 
 from tests.bench.bench_eviction import VALUE, own_maximum, redis_maximum, run
 from tests.e2e.conftest import ClusterFactory
-from tests.kit.redis_reference import running_redis_server
+from tests.kit.references.redis_server import running_redis_server
 
 KEYS = 10_000
 REQUESTS = 30_000

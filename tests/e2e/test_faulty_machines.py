@@ -9,7 +9,7 @@ import pytest
 
 from elastickv.admin.cluster import ask, problems
 from tests.e2e.conftest import ClusterFactory
-from tests.kit.local_cluster import FAULTY_MACHINE, LocalCluster
+from tests.kit.clusters.local_cluster import FAULTY_MACHINE, LocalCluster
 
 
 @pytest.fixture

@@ -1,7 +1,7 @@
 """Runs sections 3 to 7 and the clean-up of the guide for a cluster on several machines, word for word.
 
 The blocks below are copied from the guide, except for the name of the image. Each "VM" has its own shell (see
-`tests.kit.guide_vm`), into which the blocks are pasted, as by an operator.
+`tests.kit.fakes.guide_vm`), into which the blocks are pasted, as by an operator.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 
 from tests.kit.eventually import wait_until
-from tests.kit.guide_vm import Vm
+from tests.kit.fakes.guide_vm import Vm
 from tests.kit.tools import redis_cli
 
 REQUEST_TIMEOUT = 5.0

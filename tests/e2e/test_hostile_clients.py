@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from pathlib import Path
 
-from tests.kit.hostile import addresses_of, assault, normal_clients, protected_node
+from tests.kit.clients.hostile import addresses_of, assault, normal_clients, protected_node
 
 
 def test_random_requests_at_every_listener(tmp_path: Path, network: str) -> None:

@@ -25,8 +25,8 @@ import redis
 from tests.e2e import jobs
 from tests.e2e.conftest import ClusterFactory
 from tests.kit import tools
+from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster, Node
 from tests.kit.eventually import TIMEOUTS
-from tests.kit.local_cluster import REPOSITORY, LocalCluster, Node
 
 
 class Supervisor:

@@ -6,7 +6,7 @@ import socket
 import threading
 
 from tests.e2e.conftest import ClusterFactory
-from tests.kit.local_cluster import LocalCluster
+from tests.kit.clusters.local_cluster import LocalCluster
 
 VALUES = 8
 VALUE_BYTES = 30 << 20

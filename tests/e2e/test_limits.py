@@ -9,10 +9,10 @@ import grpc
 import pytest
 
 from tests.e2e.conftest import ClusterFactory
-from tests.kit.dynamo_node import post
-from tests.kit.hostile import memory_mb
-from tests.kit.local_cluster import Node
-from tests.kit.raw_redis import request
+from tests.kit.clients.hostile import memory_mb
+from tests.kit.clients.raw_redis import request
+from tests.kit.clusters.dynamo_node import post
+from tests.kit.clusters.local_cluster import Node
 
 
 def peak_bytes(node: Node) -> int:

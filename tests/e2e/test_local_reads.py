@@ -11,8 +11,8 @@ import pytest
 import redis
 
 from tests.e2e.conftest import ClusterFactory
-from tests.kit import dynamo_node
-from tests.kit.local_cluster import FAULTY_MACHINE, LocalCluster, Node
+from tests.kit.clusters import dynamo_node
+from tests.kit.clusters.local_cluster import FAULTY_MACHINE, LocalCluster, Node
 
 WRITES: tuple[tuple[Any, ...], ...] = (
     ("SET", "s", "value"),

@@ -10,7 +10,7 @@ from elastickv.admin.client import AdminError
 from elastickv.transport.base import AMNESIAC, WRONG_CLUSTER
 from tests.e2e.conftest import ClusterFactory
 from tests.e2e.failover import transfer
-from tests.kit.local_cluster import LocalCluster, Node
+from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.tools import operate, redis_cli
 
 

@@ -10,7 +10,7 @@ import pytest
 
 from elastickv.transport.base import REMOVED
 from tests.e2e.conftest import ClusterFactory
-from tests.kit.local_cluster import REPOSITORY, LocalCluster, Node
+from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster, Node
 from tests.kit.tools import operate, redis_cli
 
 

@@ -11,8 +11,8 @@ from typing import Any
 import redis
 
 from tests.e2e.conftest import ClusterFactory
-from tests.kit.every_type import PREFIX
-from tests.kit.redis_reference import running_redis_server
+from tests.kit.clients.every_type import PREFIX
+from tests.kit.references.redis_server import running_redis_server
 
 
 def run(*words: object, code: int = 0) -> str:

@@ -12,7 +12,7 @@ from pathlib import Path
 from tests.ansible.plugins import this_collection
 from tests.e2e.conftest import ClusterFactory
 from tests.kit.certificates import Authority
-from tests.kit.local_cluster import LocalCluster
+from tests.kit.clusters.local_cluster import LocalCluster
 from tests.kit.prometheus import running, shorten
 from tests.kit.tools import program
 

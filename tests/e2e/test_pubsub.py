@@ -11,7 +11,7 @@ import redis
 from redis.client import PubSub
 
 from tests.e2e.conftest import ClusterFactory
-from tests.kit.local_cluster import LocalCluster, Node
+from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 
 @pytest.fixture

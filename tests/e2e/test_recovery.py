@@ -8,8 +8,8 @@ import time
 
 from elastickv.admin.client import Report
 from tests.e2e.conftest import ClusterFactory
-from tests.kit.load import Load
-from tests.kit.local_cluster import Node
+from tests.kit.clients.load import Load
+from tests.kit.clusters.local_cluster import Node
 
 
 def test_no_write_is_lost_when_all_nodes_are_killed_at_once(make_cluster: ClusterFactory) -> None:

@@ -14,7 +14,7 @@ import redis
 from elastickv import cli, format_0
 from elastickv.formats import SUPPORTED
 from tests.formats import contents, released
-from tests.kit.local_cluster import FAULTY_MACHINE, REPOSITORY
+from tests.kit.clusters.local_cluster import FAULTY_MACHINE, REPOSITORY
 
 
 @pytest.fixture

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from tests.e2e.conftest import ClusterFactory
-from tests.kit.local_cluster import Node
+from tests.kit.clusters.local_cluster import Node
 
 
 def counted(leader: Node) -> set[int]:

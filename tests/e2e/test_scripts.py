@@ -10,8 +10,8 @@ import pytest
 import redis
 
 from tests.e2e.conftest import ClusterFactory
+from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.eventually import wait_until
-from tests.kit.local_cluster import LocalCluster, Node
 
 LIBRARY = (
     "#!lua name=lib\n"

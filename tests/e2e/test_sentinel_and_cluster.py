@@ -22,7 +22,7 @@ import pytest
 from tests.e2e.conftest import ClusterFactory
 from tests.kit import tools
 from tests.kit.certificates import Authority
-from tests.kit.local_cluster import LocalCluster, Node
+from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 pytestmark = pytest.mark.timeout(900)  # compiling the programs takes minutes on a busy machine
 

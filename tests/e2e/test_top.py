@@ -10,7 +10,7 @@ import sys
 import time
 
 from tests.e2e.conftest import ClusterFactory
-from tests.kit.local_cluster import Node
+from tests.kit.clusters.local_cluster import Node
 
 
 def doctor(node: Node) -> subprocess.CompletedProcess[str]:

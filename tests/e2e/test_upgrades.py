@@ -13,7 +13,7 @@ import pytest
 from elastickv import cli
 from elastickv.formats import SUPPORTED
 from tests.e2e.conftest import ClusterFactory
-from tests.kit.local_cluster import REPOSITORY, LocalCluster, Node
+from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster, Node
 
 NEXT = SUPPORTED.newest + 1
 

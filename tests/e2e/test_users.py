@@ -11,7 +11,7 @@ import pytest
 import redis
 
 from tests.e2e.conftest import ClusterFactory
-from tests.kit.local_cluster import LocalCluster, Node
+from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 
 @pytest.fixture

@@ -41,9 +41,9 @@ from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.engine import Applied
 from elastickv.transport import wire
 from elastickv.transport.base import Hello, Refusal
-from tests.kit.dynamo_store import DynamoStore
-from tests.kit.fake_store import FakeView
-from tests.kit.redis_calls import RedisCalls
+from tests.kit.clients.dynamo_store import DynamoStore
+from tests.kit.clients.redis_calls import RedisCalls
+from tests.kit.fakes.store import FakeView
 
 Recording = dict[str, bytes]
 

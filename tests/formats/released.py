@@ -24,7 +24,7 @@ from pathlib import Path
 import redis
 
 from tests.formats import contents
-from tests.kit.local_cluster import REPOSITORY, LocalCluster
+from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster
 
 COMMITS = {0: "eccaadb3", 1: "9c6147a4"}
 """The released commit of each format version."""

@@ -9,7 +9,7 @@ import pytest
 from elastickv.formats import FORMATS, SUPPORTED
 from elastickv.redis_api.values.records import TYPE_NAMES
 from tests.formats.recording import APIS, REDIS_WRITES, path_of, read, record, records
-from tests.kit.redis_calls import RedisCalls
+from tests.kit.clients.redis_calls import RedisCalls
 
 VERSIONS = range(SUPPORTED.oldest, SUPPORTED.newest + 1)
 

@@ -7,8 +7,8 @@ import pytest
 from elastickv import cli
 from elastickv.formats import SUPPORTED
 from tests.formats import released
-from tests.kit.load import Load
-from tests.kit.local_cluster import REPOSITORY, LocalCluster
+from tests.kit.clients.load import Load
+from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster
 
 pytestmark = pytest.mark.slow
 

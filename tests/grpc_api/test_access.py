@@ -19,8 +19,8 @@ from elastickv.grpc_api.access import PROTECTED, Access, client_of_grpc, is_own,
 from elastickv.kv.ports import Leader
 from elastickv.network.tls import Certificate
 from elastickv.pb import raftadmin_pb2 as pb
-from tests.kit.fake_store import FakeControl, FakeStore
-from tests.kit.grpc_node import Node, grpc_node
+from tests.kit.clusters.grpc_node import Node, grpc_node
+from tests.kit.fakes.store import FakeControl, FakeStore
 
 SECRET = "5ec3e7"
 CHANGES = sorted(path[1:] for path in PROTECTED)

@@ -16,8 +16,8 @@ from elastickv.grpc_api.calls import HOP_KEY
 from elastickv.kv.keyspace import BACKUP_KEY, u64
 from elastickv.kv.ports import Leader
 from elastickv.pb import raftadmin_pb2 as pb
-from tests.kit.fake_store import FakeStore, healthy_status
-from tests.kit.grpc_node import Node, grpc_node
+from tests.kit.clusters.grpc_node import Node, grpc_node
+from tests.kit.fakes.store import FakeStore, healthy_status
 
 NOT_LEADER = KvError(Fault.NOT_LEADER, "not the leader", leader_id="n2", leader_address="10.0.0.12:50051")
 

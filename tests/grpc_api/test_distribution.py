@@ -7,9 +7,9 @@ import pytest
 from elastickv.kv.hybrid_clock import milliseconds
 from elastickv.kv.ports import Leader
 from elastickv.pb import distribution_pb2 as pb
-from tests.kit.fake_store import FakeStore
-from tests.kit.grpc_node import Node, grpc_node
-from tests.kit.manual_clock import ManualClock
+from tests.kit.clusters.grpc_node import Node, grpc_node
+from tests.kit.fakes.clock import ManualClock
+from tests.kit.fakes.store import FakeStore
 
 
 @pytest.fixture

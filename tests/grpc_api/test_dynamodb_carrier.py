@@ -10,7 +10,7 @@ import pytest
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Leader
-from tests.kit.grpc_node import Node, grpc_node
+from tests.kit.clusters.grpc_node import Node, grpc_node
 
 
 class DynamoDb:

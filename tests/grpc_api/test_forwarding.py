@@ -17,8 +17,8 @@ from elastickv.grpc_api.calls import HOP_KEY
 from elastickv.grpc_api.errors import STATUS, Relayed, trailers
 from elastickv.grpc_api.forwarding import MAX_CHANNELS, Forwarder, _translate
 from elastickv.kv.ports import Leader
-from tests.kit.fake_store import FakeStore
-from tests.kit.grpc_node import Node, grpc_node
+from tests.kit.clusters.grpc_node import Node, grpc_node
+from tests.kit.fakes.store import FakeStore
 
 HOP = ((HOP_KEY, "1"),)
 

@@ -7,7 +7,7 @@ import pytest
 
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.futures import Futures, UnknownToken, new_token
-from tests.kit.manual_clock import ManualClock
+from tests.kit.fakes.clock import ManualClock
 
 
 async def returns(value: int = 5) -> int:

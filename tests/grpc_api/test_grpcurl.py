@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 from grpc_reflection.v1alpha import reflection_pb2
 
-from tests.kit.grpc_node import Node, grpc_node
+from tests.kit.clusters.grpc_node import Node, grpc_node
 
 GRPCURL = Path(sys.executable).with_name("grpcurl")
 

@@ -12,7 +12,7 @@ import pytest
 from elastickv.errors import Fault, KvError
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.raw import MAX_KEY_BYTES
-from tests.kit.grpc_node import Node, grpc_node
+from tests.kit.clusters.grpc_node import Node, grpc_node
 
 
 @pytest.fixture

@@ -8,8 +8,8 @@ import pytest
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.raw_purge import RawPurge
 from elastickv.kv import raw
-from tests.kit.fake_store import FakeStore
-from tests.kit.manual_clock import ManualClock
+from tests.kit.fakes.clock import ManualClock
+from tests.kit.fakes.store import FakeStore
 
 
 def versions(store: FakeStore) -> int:

@@ -16,7 +16,7 @@ from grpc_health.v1 import health_pb2
 from elastickv.grpc_api.calls import CallLimit, service
 from elastickv.kv.view import View
 from elastickv.pb import rawkv_pb2
-from tests.kit.grpc_node import grpc_node
+from tests.kit.clusters.grpc_node import grpc_node
 
 
 async def test_health_and_administration_work_when_raw_kv_is_at_its_limit() -> None:

@@ -13,7 +13,7 @@ from elastickv.kv.executor import GATHER_ROUNDS, GATHER_WRITES, Executor, ReadRo
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Layer
 from elastickv.kv.view import Batch, View
-from tests.kit.manual_clock import ManualClock
+from tests.kit.fakes.clock import ManualClock
 
 
 class Flushed:

@@ -10,7 +10,7 @@ import pytest
 from elastickv.errors import Fault, KvError
 from elastickv.kv.forwarding import connect, execute_at_leader
 from elastickv.kv.ports import Leader
-from tests.kit.fake_store import FakeStore
+from tests.kit.fakes.store import FakeStore
 
 
 async def result(*faults: Fault, write: bool, timeout: float = 5.0) -> tuple[object, list[float]]:

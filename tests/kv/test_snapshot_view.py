@@ -6,8 +6,8 @@ from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Layer
 from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.kv.view import Batch, View
-from tests.kit.fake_redis_store import DictEngine
-from tests.kit.manual_clock import ManualClock
+from tests.kit.fakes.clock import ManualClock
+from tests.kit.fakes.redis_store import DictEngine
 
 
 def test_later_writes_are_not_visible() -> None:

@@ -6,8 +6,8 @@ from elastickv.kv.effects import encode
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.state_machine import StateMachine
 from elastickv.kv.view import Batch, View
-from tests.kit.fake_redis_store import DictEngine
-from tests.kit.manual_clock import ManualClock
+from tests.kit.fakes.clock import ManualClock
+from tests.kit.fakes.redis_store import DictEngine
 
 
 def test_the_overhead_of_a_key_is_counted_once() -> None:

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Layer
 from elastickv.kv.view import STEPS_BETWEEN_PAUSES, Batch, View
-from tests.kit.manual_clock import ManualClock
+from tests.kit.fakes.clock import ManualClock
 
 
 class DictEngine:

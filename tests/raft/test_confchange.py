@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from elastickv.raft.confchange import Config, changed, from_conf_state, to_conf_state
 from elastickv.raft.types import ConfChange, ConfChangeKind, ConfChangeStep, ConfState, Member, Transition
-from tests.kit.raft_cluster import conf_state, describe_conf, parse_change
+from tests.kit.clusters.raft_cluster import conf_state, describe_conf, parse_change
 
 
 def after(state: ConfState, *changes: str) -> str:

@@ -6,7 +6,7 @@ import pytest
 
 from elastickv.raft.types import Kind, Message
 from elastickv.raft.voter import TRANSFER
-from tests.kit.raft_cluster import Cluster
+from tests.kit.clusters.raft_cluster import Cluster
 
 
 @pytest.mark.parametrize(

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from elastickv.raft.types import NO_NODE, Kind, Message, Role
-from tests.kit.raft_cluster import Cluster
+from tests.kit.clusters.raft_cluster import Cluster
 
 
 def cluster_with_leader(ids: str) -> Cluster:

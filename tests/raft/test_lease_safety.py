@@ -9,7 +9,7 @@ import pytest
 
 from elastickv.raft.proposal import ProposalDropped
 from elastickv.raft.types import Kind, Message, Role
-from tests.kit.raft_cluster import TICK_SECONDS, Cluster
+from tests.kit.clusters.raft_cluster import TICK_SECONDS, Cluster
 
 
 def test_no_lease_before_the_first_commit_of_the_term() -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from elastickv.raft.types import ConfChange, ConfChangeKind, ConfChangeStep, Kind, Message, Role
-from tests.kit.raft_cluster import Cluster, parse_change
+from tests.kit.clusters.raft_cluster import Cluster, parse_change
 
 
 def test_a_learner_is_promoted() -> None:

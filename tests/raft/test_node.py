@@ -13,7 +13,7 @@ from elastickv.raft.log import InvariantViolated
 from elastickv.raft.memory_storage import MemoryStorage
 from elastickv.raft.node import DropReason, ProposalDropped, RawNode
 from elastickv.raft.types import Entry, EntryKind, HardState, Kind, Message, Role, SnapshotMeta
-from tests.kit.raft_cluster import Cluster, conf_state, parse_change, storage_with
+from tests.kit.clusters.raft_cluster import Cluster, conf_state, parse_change, storage_with
 
 
 def lone_leader(**settings: int) -> tuple[RawNode, MemoryStorage]:

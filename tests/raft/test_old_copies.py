@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from elastickv.raft.memory_storage import MemoryStorage
 from elastickv.raft.types import Member, Role
-from tests.kit.raft_cluster import Cluster, conf_state
+from tests.kit.clusters.raft_cluster import Cluster, conf_state
 
 
 def cluster_with_an_old_copy() -> Cluster:

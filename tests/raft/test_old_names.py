@@ -12,7 +12,7 @@ from elastickv.raft.memory_storage import MemoryStorage
 from elastickv.raft.node import RawNode
 from elastickv.raft.old_names import RENAMED
 from elastickv.raft.types import Kind, Role
-from tests.kit.raft_cluster import Cluster, conf_state
+from tests.kit.clusters.raft_cluster import Cluster, conf_state
 
 NAMES = [(owner, old, new) for owner, names in RENAMED.items() for old, new in names.items()]
 

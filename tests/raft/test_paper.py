@@ -9,7 +9,7 @@ import pytest
 
 from elastickv.raft.proposal import DropReason, ProposalDropped
 from elastickv.raft.types import Entry, Kind, Message, Role
-from tests.kit.raft_cluster import TICK_SECONDS, Cluster, hard, parse_change, storage_with
+from tests.kit.clusters.raft_cluster import TICK_SECONDS, Cluster, hard, parse_change, storage_with
 
 
 def cluster_of(logs: dict[str, list[int]]) -> Cluster:

@@ -21,7 +21,7 @@ from elastickv.raft.types import (
     Message,
     SnapshotMeta,
 )
-from tests.kit.raft_cluster import Cluster
+from tests.kit.clusters.raft_cluster import Cluster
 
 
 def test_a_change_after_a_snapshot_is_not_confused_with_a_replaced_one() -> None:

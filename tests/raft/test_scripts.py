@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.kit.raft_script import RaftScript
+from tests.kit.clusters.raft_script import RaftScript
 from tests.kit.scripts import run_script
 
 SCRIPTS = sorted((Path(__file__).parent / "scripts").glob("*.txt"))

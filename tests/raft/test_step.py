@@ -8,7 +8,7 @@ import pytest
 
 from elastickv.raft.step import HANDLERS
 from elastickv.raft.types import Kind, Message, Role
-from tests.kit.raft_cluster import Cluster
+from tests.kit.clusters.raft_cluster import Cluster
 
 
 def test_every_role_answers_every_message() -> None:

@@ -6,7 +6,7 @@ from elastickv.raft.confchange import from_conf_state
 from elastickv.raft.quorum import VoteResult
 from elastickv.raft.tracker import Tracker
 from elastickv.raft.types import ConfState, Member
-from tests.kit.raft_cluster import conf_state
+from tests.kit.clusters.raft_cluster import conf_state
 
 
 def tracker(state: ConfState, id: str = "1") -> Tracker:

@@ -6,9 +6,9 @@ import pytest
 
 from elastickv.redis_api.client import connection, general_loop, hot_loop
 from elastickv.redis_api.scripting import slices
-from tests.kit.redis_cluster import RedisCluster
-from tests.kit.redis_node import RedisNode
-from tests.kit.redis_reference import RedisReference, running_redis_server
+from tests.kit.clusters.redis_cluster import RedisCluster
+from tests.kit.clusters.redis_node import RedisNode
+from tests.kit.references.redis_server import RedisReference, running_redis_server
 
 
 @pytest.fixture(scope="session")

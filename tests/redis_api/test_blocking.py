@@ -9,9 +9,9 @@ import pytest
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Leader
 from elastickv.redis_api.codecs.resp import encode_command
+from tests.kit.clients.redis_clients import DirectClient
+from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import turns
-from tests.kit.redis_clients import DirectClient
-from tests.kit.redis_node import RedisNode
 
 pytestmark = pytest.mark.usefixtures("endless_turns")
 

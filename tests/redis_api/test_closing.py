@@ -12,10 +12,10 @@ import pytest
 
 from elastickv.closing import IDLE_SECONDS
 from elastickv.redis_api.client import connection
+from tests.kit.clients.redis_clients import SocketClient, connected
+from tests.kit.clusters.redis_cluster import RedisCluster
+from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
-from tests.kit.redis_clients import SocketClient, connected
-from tests.kit.redis_cluster import RedisCluster
-from tests.kit.redis_node import RedisNode
 
 
 @pytest.fixture

@@ -7,10 +7,10 @@ import pytest
 from elastickv.errors import Fault, KvError
 from elastickv.observability.durations import Durations
 from elastickv.redis_api.client import connection, forwarding, general_loop, hot_loop, output
+from tests.kit.clients.redis_clients import OK, DirectClient
+from tests.kit.clusters.redis_cluster import RedisCluster
+from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
-from tests.kit.redis_clients import OK, DirectClient
-from tests.kit.redis_cluster import RedisCluster
-from tests.kit.redis_node import RedisNode
 
 SECOND = 1_000_000_000
 

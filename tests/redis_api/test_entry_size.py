@@ -8,10 +8,10 @@ from collections.abc import AsyncIterator
 import pytest
 
 from elastickv.redis_api.scripting import slices
-from tests.kit.raw_redis import request
-from tests.kit.redis_clients import OK, QUEUED, DirectClient
-from tests.kit.redis_cluster import RedisCluster
-from tests.kit.redis_node import RedisNode
+from tests.kit.clients.raw_redis import request
+from tests.kit.clients.redis_clients import OK, QUEUED, DirectClient
+from tests.kit.clusters.redis_cluster import RedisCluster
+from tests.kit.clusters.redis_node import RedisNode
 
 pytestmark = pytest.mark.usefixtures("endless_turns")
 

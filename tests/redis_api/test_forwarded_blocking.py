@@ -7,9 +7,9 @@ from collections.abc import AsyncIterator
 
 import pytest
 
+from tests.kit.clients.redis_clients import SocketClient
+from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.eventually import eventually
-from tests.kit.redis_clients import SocketClient
-from tests.kit.redis_cluster import RedisCluster
 
 POPPED = b"*2\r\n$1\r\nk\r\n$1\r\nx\r\n"
 STEPPED_DOWN = b"-UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)\r\n"

@@ -18,10 +18,10 @@ from elastickv.redis_api.codecs.resp import Parser, encode_command
 from elastickv.redis_api.execution.long_reads import in_slices
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.values.database import TooMany
+from tests.kit.clients.redis_clients import SocketClient
+from tests.kit.clusters.redis_cluster import RAFT, RedisCluster
 from tests.kit.eventually import eventually
 from tests.kit.ports import free_port
-from tests.kit.redis_clients import SocketClient
-from tests.kit.redis_cluster import RAFT, RedisCluster
 
 DOWN = b"-CLUSTERDOWN no leader, or no majority of the members can be reached\r\n"
 

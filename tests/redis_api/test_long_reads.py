@@ -17,9 +17,9 @@ from elastickv.redis_api.execution import long_reads
 from elastickv.redis_api.execution.long_reads import pieces
 from elastickv.redis_api.table.registry import Flag
 from elastickv.redis_api.values import database, streams
+from tests.kit.clients.redis_clients import SocketClient, connected
+from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
-from tests.kit.redis_clients import SocketClient, connected
-from tests.kit.redis_node import RedisNode
 
 MANY = 300
 

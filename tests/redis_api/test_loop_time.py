@@ -25,8 +25,8 @@ from elastickv.redis_api.commands import COMMANDS
 from elastickv.redis_api.execution import dispatch
 from elastickv.redis_api.table.registry import Command, Flag
 from elastickv.redis_api.values import database, streams
-from tests.kit.fake_redis_store import DictEngine, FakeStore
-from tests.kit.redis_node import RedisNode
+from tests.kit.clusters.redis_node import RedisNode
+from tests.kit.fakes.redis_store import DictEngine, FakeStore
 
 ELEMENTS = 10_000
 STRING_BYTES = 4 << 20

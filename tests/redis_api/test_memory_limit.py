@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
+from tests.kit.clients.redis_clients import OK, OOM, QUEUED, DirectClient
+from tests.kit.clusters.redis_cluster import RedisCluster
+from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
-from tests.kit.redis_clients import OK, OOM, QUEUED, DirectClient
-from tests.kit.redis_cluster import RedisCluster
-from tests.kit.redis_node import RedisNode
 
 WRITES = b"return redis.call('set', 'k', 'v')"
 READS = b"return redis.call('get', 'k')"

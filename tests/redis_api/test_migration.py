@@ -22,9 +22,9 @@ from elastickv.tools.migration.errors import TransferError, key_text
 from elastickv.tools.migration.expiry import POSTPONED_MS, with_postponed_expiry
 from elastickv.tools.migration.forwarding import Forwarding
 from elastickv.tools.migration.rdb_file import Key, RdbReader, RdbWriter
-from tests.kit.redis_cluster import RedisCluster
-from tests.kit.redis_node import RedisNode
-from tests.kit.redis_reference import RedisReference
+from tests.kit.clusters.redis_cluster import RedisCluster
+from tests.kit.clusters.redis_node import RedisNode
+from tests.kit.references.redis_server import RedisReference
 
 PAST, FUTURE = 1000, 4_000_000_000_123
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 
 from elastickv.redis_api.execution.monitor import quoted
-from tests.kit.redis_clients import SocketClient, connected
-from tests.kit.redis_cluster import RedisCluster
-from tests.kit.redis_node import RedisNode
+from tests.kit.clients.redis_clients import SocketClient, connected
+from tests.kit.clusters.redis_cluster import RedisCluster
+from tests.kit.clusters.redis_node import RedisNode
 
 
 async def seen(client: SocketClient, last: bytes) -> list[bytes]:

@@ -7,11 +7,11 @@ import asyncio
 import pytest
 
 from elastickv.redis_api.messages import notifications
+from tests.kit.clients.redis_clients import connected
+from tests.kit.clusters.redis_cluster import RedisCluster
+from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
-from tests.kit.redis_clients import connected
-from tests.kit.redis_cluster import RedisCluster
-from tests.kit.redis_node import RedisNode
-from tests.kit.redis_reference import RedisReference, exchange
+from tests.kit.references.redis_server import RedisReference, exchange
 
 
 @pytest.mark.parametrize(

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from tests.kit.redis_clients import OK, DirectClient
-from tests.kit.redis_node import RedisNode
+from tests.kit.clients.redis_clients import OK, DirectClient
+from tests.kit.clusters.redis_node import RedisNode
 
 
 def set_overloaded(node: RedisNode, overloaded: bool) -> None:

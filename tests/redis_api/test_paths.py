@@ -21,13 +21,13 @@ from elastickv.redis_api.commands import COMMANDS
 from elastickv.redis_api.execution import long_reads
 from elastickv.redis_api.table.registry import Command, Flag
 from elastickv.redis_api.values import database, streams
+from tests.kit.clients.raw_redis import ErrorLine, RawRedis, decode, request
+from tests.kit.clients.redis_clients import DirectClient
+from tests.kit.clients.sensible_words import FILLERS, Words, filler, key_of, sensible_words
+from tests.kit.clusters.redis_cluster import RedisCluster
+from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
-from tests.kit.raw_redis import ErrorLine, RawRedis, decode, request
-from tests.kit.redis_clients import DirectClient
-from tests.kit.redis_cluster import RedisCluster
-from tests.kit.redis_node import RedisNode
-from tests.kit.redis_reference import RedisReference
-from tests.kit.sensible_words import FILLERS, Words, filler, key_of, sensible_words
+from tests.kit.references.redis_server import RedisReference
 
 pytestmark = pytest.mark.usefixtures("endless_turns")
 

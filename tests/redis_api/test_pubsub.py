@@ -15,11 +15,11 @@ from elastickv.config import OutputLimits, RedisSettings
 from elastickv.config.kinds import OutputLimit
 from elastickv.errors import Fault, KvError
 from elastickv.redis_api.messages.pubsub import Kind
+from tests.kit.clients.redis_clients import SocketClient, connected
+from tests.kit.clusters.redis_cluster import RedisCluster
+from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
-from tests.kit.redis_clients import SocketClient, connected
-from tests.kit.redis_cluster import RedisCluster
-from tests.kit.redis_node import RedisNode
-from tests.kit.redis_reference import RedisReference, exchange
+from tests.kit.references.redis_server import RedisReference, exchange
 
 
 @pytest.fixture

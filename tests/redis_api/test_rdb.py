@@ -14,8 +14,8 @@ from elastickv.redis_api.codecs.lzf import compress, decompress
 from elastickv.redis_api.codecs.rdb import BadFormat, WrongFooter, dump_string
 from elastickv.redis_api.values.rdb_values import restore
 from elastickv.redis_api.values.records import RecordType
-from tests.kit.raw_redis import RawRedis, decode
-from tests.kit.redis_reference import RedisReference
+from tests.kit.clients.raw_redis import RawRedis, decode
+from tests.kit.references.redis_server import RedisReference
 
 COMPRESSIBLE = st.lists(st.sampled_from([b"a", b"bc", b"hello world ", b"\x00" * 40, b"xyz"]), max_size=80).map(
     b"".join

@@ -13,9 +13,9 @@ from elastickv.redis_api.values.rdb_streams import NEW, OLD, WRITTEN, write
 from elastickv.redis_api.values.rdb_values import dump, restore
 from elastickv.redis_api.values.records import RecordType
 from elastickv.redis_api.values.stream_values import ConsumerValue, GroupValue, PendingValue, StreamValue
-from tests.kit.raw_redis import RawRedis, decode
-from tests.kit.redis_calls import RedisCalls
-from tests.kit.redis_reference import RedisReference
+from tests.kit.clients.raw_redis import RawRedis, decode
+from tests.kit.clients.redis_calls import RedisCalls
+from tests.kit.references.redis_server import RedisReference
 
 
 def commands(rng: random.Random) -> list[list[bytes]]:

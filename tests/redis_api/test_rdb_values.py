@@ -14,8 +14,8 @@ from elastickv.redis_api.codecs import listpack, rdb, ziplist
 from elastickv.redis_api.codecs.rdb import BadFormat, framed, length, string
 from elastickv.redis_api.values.rdb_values import dump, restore
 from elastickv.redis_api.values.records import RecordType
-from tests.kit.raw_redis import RawRedis, decode
-from tests.kit.redis_reference import RedisReference
+from tests.kit.clients.raw_redis import RawRedis, decode
+from tests.kit.references.redis_server import RedisReference
 
 INTEGERS = st.one_of(
     st.integers(-300, 300),

@@ -9,8 +9,8 @@ import redis
 import redis.asyncio
 
 from elastickv.redis_api.table.registry import COMMANDS, Command, Flag
-from tests.kit.redis_node import RedisNode
-from tests.kit.redis_reference import RedisReference, exchange
+from tests.kit.clusters.redis_node import RedisNode
+from tests.kit.references.redis_server import RedisReference, exchange
 
 
 @pytest.mark.parametrize("protocol", [2, 3])

@@ -14,7 +14,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.redis_api.codecs.arguments import string_to_float, string_to_integer
 from elastickv.redis_api.codecs.errors import WRONG_TYPE, RedisError, from_fault, unknown_command
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, OK, Push, Raw, Verbatim, encode, format_double
-from tests.kit.redis_reference import RedisReference
+from tests.kit.references.redis_server import RedisReference
 
 
 class Number(IntEnum):

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.codecs.resp import INLINE_MAX_BYTES, Parser, Words, encode_command, split_words
-from tests.kit.redis_reference import RedisReference
+from tests.kit.references.redis_server import RedisReference
 
 words = st.one_of(
     st.binary(max_size=8),

@@ -11,8 +11,8 @@ from elastickv.config.kinds import OutputLimit
 from elastickv.redis_api.client import hub
 from elastickv.redis_api.client.output import MAX_UNSENT, MAX_UNSENT_BYTES
 from elastickv.redis_api.codecs.resp import encode_command
-from tests.kit.redis_clients import DirectClient
-from tests.kit.redis_node import RedisNode
+from tests.kit.clients.redis_clients import DirectClient
+from tests.kit.clusters.redis_node import RedisNode
 
 GET = encode_command([b"GET", b"a"])
 SET = encode_command([b"SET", b"a", b"2"])

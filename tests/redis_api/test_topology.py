@@ -10,11 +10,11 @@ import pytest
 from elastickv.config import RedisSettings
 from elastickv.kv.ports import MemberStatus
 from elastickv.redis_api.execution import topology
+from tests.kit.clients.raw_redis import ErrorLine, decode
+from tests.kit.clients.redis_clients import DirectClient, SocketClient
+from tests.kit.clusters.redis_cluster import RAFT, RedisCluster
+from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
-from tests.kit.raw_redis import ErrorLine, decode
-from tests.kit.redis_clients import DirectClient, SocketClient
-from tests.kit.redis_cluster import RAFT, RedisCluster
-from tests.kit.redis_node import RedisNode
 
 ALL = ("n1", "n2", "n3")
 SLOTS = "CLUSTER SLOTS"

@@ -6,11 +6,11 @@ import asyncio
 
 import pytest
 
+from tests.kit.clients.redis_clients import SocketClient, connected
+from tests.kit.clusters.redis_cluster import RedisCluster
+from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
-from tests.kit.redis_clients import SocketClient, connected
-from tests.kit.redis_cluster import RedisCluster
-from tests.kit.redis_node import RedisNode
-from tests.kit.redis_reference import RedisReference, exchange
+from tests.kit.references.redis_server import RedisReference, exchange
 
 SAME_AS_REDIS = [
     b"CLIENT TRACKING\r\nCLIENT TRACKING maybe\r\nCLIENT TRACKING ON FOO\r\nCLIENT TRACKING ON REDIRECT\r\n",

@@ -13,10 +13,10 @@ import pytest
 from elastickv.config import RedisSettings
 from elastickv.redis_api.client.connection import MAX_BACKLOG, Connection
 from elastickv.redis_api.codecs.resp import encode_command
+from tests.kit.clients.redis_clients import OK, DirectClient, SocketClient
+from tests.kit.clusters.redis_cluster import RedisCluster
+from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
-from tests.kit.redis_clients import OK, DirectClient, SocketClient
-from tests.kit.redis_cluster import RedisCluster
-from tests.kit.redis_node import RedisNode
 
 KEY = b"k" * 1000
 VALUE = b"v" * 1000

@@ -18,7 +18,7 @@ from packaging.utils import canonicalize_name
 from elastickv import __version__
 from tests.ansible.plugins import PROJECT, load
 from tests.images.test_lock import pins
-from tests.kit.local_cluster import LocalCluster
+from tests.kit.clusters.local_cluster import LocalCluster
 from tests.kit.tools import ask, program, redis_cli, start_docker
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(1200)]

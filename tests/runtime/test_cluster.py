@@ -20,9 +20,9 @@ from elastickv.transport.base import Hello
 from elastickv.transport.packets import connect
 from elastickv.transport.peer_client import MESSAGES
 from elastickv.transport.settings import TransportSettings
+from tests.kit.clusters.group_cluster import GroupCluster
+from tests.kit.clusters.transport_worlds import RecordingInbox
 from tests.kit.eventually import eventually
-from tests.kit.group_cluster import GroupCluster
-from tests.kit.transport_worlds import RecordingInbox
 
 
 @asynccontextmanager

@@ -11,9 +11,9 @@ import pytest
 from elastickv.clock import SystemClock
 from elastickv.kv.hybrid_clock import milliseconds
 from elastickv.runtime.cluster_clock import ClusterClock
+from tests.kit.clusters.group_cluster import GroupCluster
 from tests.kit.eventually import eventually
-from tests.kit.group_cluster import GroupCluster
-from tests.kit.manual_clock import ManualClock
+from tests.kit.fakes.clock import ManualClock
 
 START = 1_700_000_000_000
 THREE = ("n1", "n2", "n3")

@@ -12,7 +12,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Digest
 from elastickv.kv.view import View
 from elastickv.storage.engine import WriteBatch
-from tests.kit.group_cluster import GroupCluster
+from tests.kit.clusters.group_cluster import GroupCluster
 
 
 async def _digests(nodes: GroupCluster) -> set[Digest]:

@@ -20,8 +20,8 @@ from elastickv.storage.codec import Corruption
 from elastickv.storage.data_dir import DataDirectory, DataDirectoryError
 from elastickv.tools.backups.directories import recover, restore
 from elastickv.transport.snapshot_files import IncomingFiles
+from tests.kit.clusters.group_cluster import GroupCluster, RunningNode
 from tests.kit.eventually import eventually
-from tests.kit.group_cluster import GroupCluster, RunningNode
 from tests.kit.small_disk import SmallDisk, mounted
 from tests.kit.tools import program
 

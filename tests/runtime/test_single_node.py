@@ -26,7 +26,7 @@ from elastickv.storage.lmdb_env import LmdbEnvironment
 from elastickv.storage.snapshot_file import SnapshotStore
 from elastickv.transport.base import LOST_LOG, Refusal
 from tests.kit.eventually import eventually
-from tests.kit.silent_transport import SilentTransport
+from tests.kit.fakes.silent_transport import SilentTransport
 
 
 @asynccontextmanager

@@ -14,8 +14,8 @@ from elastickv.runtime.upgrades import Upgrade, conflict, next_upgrade
 from elastickv.storage.data_dir import DataDirectory, DataDirectoryError
 from elastickv.transport import wire
 from elastickv.transport.base import WRONG_VERSION, Hello
+from tests.kit.clusters.group_cluster import GroupCluster
 from tests.kit.eventually import eventually
-from tests.kit.group_cluster import GroupCluster
 
 OLD, NEW, NEWEST = FormatRange(1, 1), FormatRange(1, 2), FormatRange(2, 3)
 

@@ -18,7 +18,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.raft.memory_storage import MemoryStorage
 from elastickv.raft.types import Entry, HardState, SnapshotMeta
 from elastickv.storage.disk_log import DiskLog
-from tests.kit.crash_disk import CrashDisk, write_files
+from tests.kit.fakes.crash_disk import CrashDisk, write_files
 
 SEGMENT_BYTES = 2048
 """Small, so that the files are often full."""

@@ -18,8 +18,8 @@ from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
+from tests.kit.clusters.group_cluster import GroupCluster, RunningNode
 from tests.kit.eventually import eventually
-from tests.kit.group_cluster import GroupCluster, RunningNode
 from tests.kit.ports import free_port
 
 

@@ -9,9 +9,9 @@ import pytest
 
 from elastickv.raft.types import Kind, Member, Message, SnapshotMeta
 from elastickv.transport.base import Hello
-from tests.kit.in_memory_transport import Faults, InMemoryNetwork, InMemoryTransport, ManualScheduler, run_now
-from tests.kit.manual_clock import ManualClock
-from tests.kit.transport_worlds import RecordingInbox
+from tests.kit.clusters.transport_worlds import RecordingInbox
+from tests.kit.fakes.clock import ManualClock
+from tests.kit.fakes.in_memory_transport import Faults, InMemoryNetwork, InMemoryTransport, ManualScheduler, run_now
 
 
 class Net:

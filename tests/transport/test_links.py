@@ -16,7 +16,7 @@ from elastickv.transport.base import Hello
 from elastickv.transport.links import Links
 from elastickv.transport.packets import HEADER_BYTES, PacketStream
 from elastickv.transport.settings import TransportSettings
-from tests.kit.transport_worlds import RecordingInbox
+from tests.kit.clusters.transport_worlds import RecordingInbox
 
 
 class FakeSocket(asyncio.Transport):

@@ -16,8 +16,8 @@ from elastickv.transport import shared_port
 from elastickv.transport.packets import PREFACE, PacketStream
 from elastickv.transport.settings import TransportSettings
 from elastickv.transport.shared_port import SharedPort
+from tests.kit.clusters.grpc_node import Node, grpc_node
 from tests.kit.eventually import eventually
-from tests.kit.grpc_node import Node, grpc_node
 from tests.kit.ports import free_port
 
 

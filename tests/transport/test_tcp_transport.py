@@ -21,7 +21,7 @@ from elastickv.transport.packets import connect as connect_to
 from elastickv.transport.peer_client import MESSAGES, PROBE, SNAPSHOT
 from elastickv.transport.settings import TransportSettings
 from elastickv.transport.tcp_transport import TcpTransport
-from tests.kit.transport_worlds import SETTINGS, Node, RecordingInbox, TcpWorld, until
+from tests.kit.clusters.transport_worlds import SETTINGS, Node, RecordingInbox, TcpWorld, until
 
 STRANGER = Hello("cluster", "n7", "instance", "nowhere", "1", fresh=False)
 VOTE = Message(Kind.VOTE, "n1", "n7", term=99)

@@ -1,6 +1,6 @@
 ---
 # Runs a playbook while clients use the cluster, as operators do. Then compares the data of all nodes, checks the values of
-# tests/kit/every_type.py, and writes a result that verify.yml checks.
+# tests/kit/clients/every_type.py, and writes a result that verify.yml checks.
 #   molecule_drill      name of the change
 #   molecule_change     description of the change
 #   molecule_arguments  arguments for ansible-playbook

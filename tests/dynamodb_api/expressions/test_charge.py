@@ -8,7 +8,7 @@ import pytest
 
 from elastickv.dynamodb_api.expressions import resolve
 from elastickv.dynamodb_api.expressions.charge import charge
-from tests.kit.dynamo_store import DynamoStore, N, S
+from tests.kit.clients.dynamo_store import DynamoStore, N, S
 
 TEN = S("y" * 10)
 LIMIT = 409_600

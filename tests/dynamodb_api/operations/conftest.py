@@ -2,7 +2,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.kit.dynamo_store import DynamoStore
+from tests.kit.clients.dynamo_store import DynamoStore
 
 
 @pytest.fixture

@@ -7,7 +7,7 @@ from botocore.exceptions import ClientError
 
 from elastickv.dynamodb_api.operations import OPERATIONS
 from tests.dynamodb_api.operations.test_create_table import PLAIN
-from tests.kit.dynamo_node import DynamoNode
+from tests.kit.clusters.dynamo_node import DynamoNode
 
 
 def test_limits(dynamodb: Any) -> None:

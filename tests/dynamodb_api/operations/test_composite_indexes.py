@@ -10,8 +10,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from elastickv.dynamodb_api.items import records
-from tests.kit.dynamo_store import DynamoStore, N, S
-from tests.kit.key_operators import OPERATORS
+from tests.kit.clients.dynamo_store import DynamoStore, N, S
+from tests.kit.references.key_operators import OPERATORS
 
 INVALID = "One or more parameter values were invalid: "
 Item = dict[str, Any]

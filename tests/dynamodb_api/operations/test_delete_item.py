@@ -2,7 +2,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from tests.kit.dynamo_store import DynamoStore, N, S
+from tests.kit.clients.dynamo_store import DynamoStore, N, S
 
 ITEM: dict[str, Any] = {"pk": S("p"), "sk": S("1"), "owner": S("o"), "when": N(1), "rank": N(2), "tag": S("t")}
 KEY = {"pk": S("p"), "sk": S("1")}

@@ -9,7 +9,7 @@ from botocore.exceptions import ClientError
 from elastickv.dynamodb_api.tables import tables
 from elastickv.kv.view import View
 from tests.dynamodb_api.operations.test_create_table import PLAIN, definitions, index
-from tests.kit.dynamo_node import DynamoNode
+from tests.kit.clusters.dynamo_node import DynamoNode
 
 
 def test_a_deleted_table_does_not_exist_any_more(node: DynamoNode, dynamodb: Any) -> None:

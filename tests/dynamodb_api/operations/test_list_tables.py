@@ -3,7 +3,7 @@ from __future__ import annotations
 from typing import Any
 
 from tests.dynamodb_api.operations.test_create_table import PLAIN
-from tests.kit.dynamo_node import DynamoNode
+from tests.kit.clusters.dynamo_node import DynamoNode
 
 
 def test_names_are_returned_in_order_and_in_pages(dynamodb: Any) -> None:

@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from tests.kit.dynamo_store import DynamoStore, N, S
+from tests.kit.clients.dynamo_store import DynamoStore, N, S
 
 INVALID = "ValidationException: One or more parameter values were invalid: "
 ONE_ERROR = "ValidationException: 1 validation error detected: "

@@ -7,8 +7,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tests.kit.dynamo_store import DynamoStore, N, S
-from tests.kit.key_operators import OPERATORS
+from tests.kit.clients.dynamo_store import DynamoStore, N, S
+from tests.kit.references.key_operators import OPERATORS
 
 INVALID = "One or more parameter values were invalid: "
 

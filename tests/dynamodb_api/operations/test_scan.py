@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from tests.kit.dynamo_store import DynamoStore, N, S
+from tests.kit.clients.dynamo_store import DynamoStore, N, S
 
 
 @pytest.fixture(autouse=True)

@@ -6,7 +6,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from tests.dynamodb_api.operations.test_create_table import INVALID, PLAIN, PROVISIONED, UNITS, definitions, index
-from tests.kit.dynamo_node import DynamoNode
+from tests.kit.clusters.dynamo_node import DynamoNode
 
 MORE = {"ReadCapacityUnits": 7, "WriteCapacityUnits": 3}
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.kit.dynamo_store import DynamoStore
+from tests.kit.clients.dynamo_store import DynamoStore
 
 OVERLAPPING = "ValidationException: Overlapping conditions with range keys are not supported in where clause"
 TOO_MANY = "ValidationException: Too many decomposed read operations for a given query."

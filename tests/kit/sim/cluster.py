@@ -17,7 +17,7 @@ from unittest.mock import patch
 from elastickv.drill.checker import Report, Verdict, check
 from elastickv.drill.history import Outcome, Recorder
 from elastickv.raft.types import Entry, EntryKind, HardState, Message, NodeId
-from tests.kit.in_memory_transport import Faults
+from tests.kit.fakes.in_memory_transport import Faults
 from tests.kit.sim.client import Client
 from tests.kit.sim.faults import FaultSchedule
 from tests.kit.sim.front_end import RedisClient, unhurried

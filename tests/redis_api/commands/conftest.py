@@ -3,7 +3,7 @@ from __future__ import annotations
 import pytest
 
 from elastickv.redis_api.values.records import RecordType
-from tests.kit.redis_calls import RedisCalls
+from tests.kit.clients.redis_calls import RedisCalls
 
 
 @pytest.fixture

@@ -10,13 +10,13 @@ import pytest
 from elastickv.config import RedisSettings
 from elastickv.kv.ports import Leader
 from elastickv.redis_api.acl.categories import all_commands, categories
+from tests.kit.clients.raw_redis import RawRedis, decode
+from tests.kit.clients.redis_clients import connected
+from tests.kit.clusters.redis_cluster import RedisCluster
+from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
-from tests.kit.fake_redis_store import FakeStore
-from tests.kit.raw_redis import RawRedis, decode
-from tests.kit.redis_clients import connected
-from tests.kit.redis_cluster import RedisCluster
-from tests.kit.redis_node import RedisNode
-from tests.kit.redis_reference import RedisReference, exchange
+from tests.kit.fakes.redis_store import FakeStore
+from tests.kit.references.redis_server import RedisReference, exchange
 
 SAME_AS_REDIS = [
     b"ACL WHOAMI\r\nACL USERS\r\nACL LIST\r\nACL CAT\r\nACL CAT nope\r\nACL GETUSER nope\r\nACL\r\nACL NOPE\r\n",

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from xxhash import xxh3_64_digest
 
-from tests.kit.redis_calls import RedisCalls
+from tests.kit.clients.redis_calls import RedisCalls
 
 START = bytes.fromhex("b8fe6c3923a44bbe")
 """Eight bytes of the public secret of XXH3. With them a factor is zero, so the other factor does not matter."""

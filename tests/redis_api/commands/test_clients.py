@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import re
 
+from tests.kit.clients.redis_clients import SocketClient, connected
+from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
-from tests.kit.redis_clients import SocketClient, connected
-from tests.kit.redis_node import RedisNode
 
 
 async def bulk_reply(client: SocketClient, command: str) -> bytes:

@@ -8,10 +8,10 @@ import pytest
 
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.commands.parameters import PARAMETERS
-from tests.kit.redis_clients import DirectClient
-from tests.kit.redis_node import RedisNode
-from tests.kit.redis_reference import RedisReference
-from tests.kit.server_calls import ServerCalls
+from tests.kit.clients.redis_clients import DirectClient
+from tests.kit.clients.server_calls import ServerCalls
+from tests.kit.clusters.redis_node import RedisNode
+from tests.kit.references.redis_server import RedisReference
 
 
 @pytest.fixture

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.kit.server_calls import ServerCalls
+from tests.kit.clients.server_calls import ServerCalls
 
 
 @pytest.fixture

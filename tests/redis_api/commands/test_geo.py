@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from elastickv.redis_api.table.registry import COMMANDS
-from tests.kit.redis_calls import RedisCalls, Word, words
+from tests.kit.clients.redis_calls import RedisCalls, Word, words
 
 SYNTAX = b"ERR syntax error"
 OURS = [command.name for command in COMMANDS.values() if command.group == "geo"]

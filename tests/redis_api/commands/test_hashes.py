@@ -9,7 +9,7 @@ import pytest
 from elastickv.kv.keyspace import ELEMENT, prefix_end
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.values import events
-from tests.kit.redis_calls import RedisCalls, Word
+from tests.kit.clients.redis_calls import RedisCalls, Word
 
 WRONG_TYPE = b"WRONGTYPE Operation against a key holding the wrong kind of value"
 LONG = b"f" * 1000

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from elastickv.redis_api.values import events
-from tests.kit.redis_calls import RedisCalls
+from tests.kit.clients.redis_calls import RedisCalls
 
 WRONG_TYPE = b"WRONGTYPE Operation against a key holding the wrong kind of value"
 NO_SKETCH = b"WRONGTYPE Key is not a valid HyperLogLog string value."

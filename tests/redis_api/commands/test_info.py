@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 from elastickv.kv.ports import Leader
+from tests.kit.clients.redis_clients import DirectClient
+from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
-from tests.kit.redis_clients import DirectClient
-from tests.kit.redis_node import RedisNode
-from tests.kit.redis_reference import RedisReference
+from tests.kit.references.redis_server import RedisReference
 
 pytestmark = pytest.mark.usefixtures("endless_turns")
 

@@ -7,7 +7,7 @@ import pytest
 from elastickv.redis_api.codecs.crc64 import crc64
 from elastickv.redis_api.codecs.rdb import dump_string
 from elastickv.redis_api.table.registry import COMMANDS
-from tests.kit.redis_calls import RedisCalls, Word
+from tests.kit.clients.redis_calls import RedisCalls, Word
 
 NOW = 1_700_000_000_000
 MAX = 2**63 - 1

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from elastickv.redis_api.codecs.replies import encode
-from tests.kit.redis_calls import RedisCalls, words
+from tests.kit.clients.redis_calls import RedisCalls, words
 
 WRONG_TYPE = b"WRONGTYPE Operation against a key holding the wrong kind of value"
 

@@ -7,7 +7,7 @@ import math
 import pytest
 
 from elastickv.redis_api.table.registry import COMMANDS
-from tests.kit.redis_calls import RedisCalls, Word, words
+from tests.kit.clients.redis_calls import RedisCalls, Word, words
 
 SYNTAX = b"ERR syntax error"
 

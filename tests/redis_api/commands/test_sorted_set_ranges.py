@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.kit.redis_calls import RedisCalls, Word
+from tests.kit.clients.redis_calls import RedisCalls, Word
 
 SYNTAX = b"ERR syntax error"
 NO_FLOATS = b"ERR min or max is not a float"

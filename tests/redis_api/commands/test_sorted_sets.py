@@ -7,7 +7,7 @@ import math
 import pytest
 
 from elastickv.redis_api.table.registry import COMMANDS
-from tests.kit.redis_calls import RedisCalls, Word
+from tests.kit.clients.redis_calls import RedisCalls, Word
 
 WRONG_TYPE = b"WRONGTYPE Operation against a key holding the wrong kind of value"
 NO_FLOAT = b"ERR value is not a valid float"

@@ -6,7 +6,7 @@ import pytest
 
 from elastickv.redis_api.table.registry import COMMANDS
 from elastickv.redis_api.values import events
-from tests.kit.redis_calls import RedisCalls, Word
+from tests.kit.clients.redis_calls import RedisCalls, Word
 
 WRONG_TYPE = b"WRONGTYPE Operation against a key holding the wrong kind of value"
 

@@ -7,7 +7,7 @@ import pytest
 from elastickv.kv.keyspace import prefix_end
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.values.collections import elements, incarnation_of
-from tests.kit.redis_calls import RedisCalls, words
+from tests.kit.clients.redis_calls import RedisCalls, words
 
 WRONG_TYPE = b"WRONGTYPE Operation against a key holding the wrong kind of value"
 

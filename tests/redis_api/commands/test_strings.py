@@ -12,7 +12,7 @@ from elastickv.redis_api.codecs import lcs
 from elastickv.redis_api.codecs.long_double import parse
 from elastickv.redis_api.table.registry import COMMANDS
 from elastickv.redis_api.values.records import RecordType
-from tests.kit.redis_calls import RedisCalls, Word
+from tests.kit.clients.redis_calls import RedisCalls, Word
 
 WRONG_TYPE = b"WRONGTYPE Operation against a key holding the wrong kind of value"
 NO_INTEGER = b"ERR value is not an integer or out of range"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 
 from elastickv.clock import SystemClock
-from tests.kit.server_calls import ServerCalls
+from tests.kit.clients.server_calls import ServerCalls
 
 
 def test_time_has_microseconds_and_does_not_change_in_a_script() -> None:

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from tests.kit.redis_clients import connected
-from tests.kit.redis_node import RedisNode
+from tests.kit.clients.redis_clients import connected
+from tests.kit.clusters.redis_node import RedisNode
 
 
 async def test_waitaof() -> None:

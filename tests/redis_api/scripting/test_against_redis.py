@@ -6,9 +6,9 @@ from collections.abc import Iterator, Sequence
 
 import pytest
 
-from tests.kit.raw_redis import RawRedis
-from tests.kit.redis_reference import RedisReference
-from tests.kit.server_calls import ServerCalls
+from tests.kit.clients.raw_redis import RawRedis
+from tests.kit.clients.server_calls import ServerCalls
+from tests.kit.references.redis_server import RedisReference
 from tests.redis_api.scripting import cases
 
 

@@ -15,9 +15,9 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Leader
 from elastickv.redis_api.scripting.scripts import scripts_of
 from elastickv.redis_api.scripting.slices import LEADER_CHANGED
+from tests.kit.clients.resp_client import NoAnswer, RespConnection
+from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
-from tests.kit.redis_node import RedisNode
-from tests.kit.resp_client import NoAnswer, RespConnection
 
 FOREVER = "while true do end"
 WRITES_AND_LOOPS = "redis.call('set','w','1') while true do end"

@@ -6,7 +6,7 @@ import pytest
 
 from elastickv.config import RedisSettings
 from elastickv.redis_api.scripting.scripts import scripts_of
-from tests.kit.server_calls import ServerCalls
+from tests.kit.clients.server_calls import ServerCalls
 
 FILL = (
     "local t = {} "

@@ -8,7 +8,7 @@ from elastickv.kv.keyspace import prefix_end
 from elastickv.redis_api.scripting import functions, store
 from elastickv.redis_api.scripting.scripts import Scripts, scripts_of
 from elastickv.redis_api.scripting.store import MAX_EVALUATED
-from tests.kit.server_calls import ServerCalls
+from tests.kit.clients.server_calls import ServerCalls
 
 NO_SCRIPT = b"NOSCRIPT No matching script. Please use EVAL."
 LIBRARY = "#!lua name=lib\nlocal calls = 0\nredis.register_function('f', function() calls = calls + 1 return calls end)"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from elastickv.redis_api.scripting.tail_calls import HEADER, without_tail_calls
-from tests.kit.server_calls import ServerCalls
+from tests.kit.clients.server_calls import ServerCalls
 
 
 def test_other_formats_are_refused() -> None:

@@ -29,8 +29,8 @@ from elastickv.redis_api.values.collections import (
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.databases import Databases
 from elastickv.redis_api.values.records import HAS_DEADLINE, Record, RecordType
-from tests.kit.fake_redis_store import DictEngine
-from tests.kit.manual_clock import ManualClock
+from tests.kit.fakes.clock import ManualClock
+from tests.kit.fakes.redis_store import DictEngine
 
 START = 1_700_000_000_000
 NUMBERS = 3

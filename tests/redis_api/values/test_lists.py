@@ -14,7 +14,7 @@ from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.list_ends import open_ends
 from elastickv.redis_api.values.lists import List, open_list, store_list
 from elastickv.redis_api.values.records import RecordType
-from tests.kit.redis_calls import RedisCalls
+from tests.kit.clients.redis_calls import RedisCalls
 
 
 @pytest.fixture(params=["small", "usual"])

@@ -8,7 +8,7 @@ from random import Random
 import pytest
 
 from elastickv.redis_api.values import reservoirs
-from tests.kit.redis_calls import RedisCalls
+from tests.kit.clients.redis_calls import RedisCalls
 
 
 def large_set(redis: RedisCalls, size: int) -> set[bytes]:

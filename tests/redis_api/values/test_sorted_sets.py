@@ -11,7 +11,7 @@ from elastickv.redis_api.values import sorted_sets
 from elastickv.redis_api.values.counted_tree import Shape
 from elastickv.redis_api.values.sorted_sets import INLINE_BYTES, InlineSet, SplitSet
 from elastickv.redis_api.values.tree_cache import TreeCache
-from tests.kit.redis_calls import RedisCalls
+from tests.kit.clients.redis_calls import RedisCalls
 
 TINY = Shape(leaf_entries=4, leaf_bytes=200, slots=3, lower_children=3, upper_children=4)
 

@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from tests.kit.redis_calls import RedisCalls
+from tests.kit.clients.redis_calls import RedisCalls
 
 
 @pytest.fixture(params=[1, 7])

@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from tests.kit.redis_calls import RedisCalls
+from tests.kit.clients.redis_calls import RedisCalls
 
 LONG_RECORD = 1 + 17 + 104
 YOUNG_RECORD = 1 + 17 + 36

@@ -19,7 +19,7 @@ molecule_environment:
   REDISCLI_AUTH: "{{ elastickv_redis_password }}"
   ELASTICKV_TLS_CA_FILE: "{{ molecule_authority }}"
 # Writes and checks values of every type of both APIs.
-molecule_data: ["{{ ansible_playbook_python }}", -m, tests.kit.every_type]
+molecule_data: ["{{ ansible_playbook_python }}", -m, tests.kit.clients.every_type]
 molecule_faults: "{{ molecule_project }}/molecule/shared/tasks/faults/"
 
 ansible_ssh_private_key_file: "{{ molecule_keys }}/login"

@@ -7,7 +7,7 @@ from typing import Any
 
 from elastickv.raft.node import ProposalDropped
 from elastickv.raft.types import Kind, Message, Role
-from tests.kit.raft_cluster import Cluster, describe, describe_conf, describe_entry
+from tests.kit.clusters.raft_cluster import Cluster, describe, describe_conf, describe_entry
 
 
 class RaftScript:

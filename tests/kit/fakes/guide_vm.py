@@ -21,7 +21,7 @@ from types import TracebackType
 
 from tests.kit.tools import program
 
-_REPOSITORY = Path(__file__).resolve().parent.parent.parent
+_REPOSITORY = Path(__file__).resolve().parents[3]
 
 _DOCKER = r"""
 docker() {

@@ -18,8 +18,8 @@ from elastickv.dynamodb_api.model.registry import DYNAMODB, OPERATIONS, Call
 from elastickv.dynamodb_api.tables import tables
 from elastickv.dynamodb_api.tables.tables import Table
 from elastickv.kv.view import View
-from tests.kit.fake_store import FakeView
-from tests.kit.manual_clock import ManualClock
+from tests.kit.fakes.clock import ManualClock
+from tests.kit.fakes.store import FakeView
 
 assert elastickv.dynamodb_api.operations  # the import declares the operations
 

@@ -15,7 +15,7 @@ from elastickv.config import Address, RedisSettings
 from elastickv.kv.ports import ClusterStatus, MemberStatus
 from elastickv.redis_api.execution.state import NodeFacts
 from elastickv.redis_api.server import RedisServer
-from tests.kit.fake_redis_store import FakeStore, make_databases
+from tests.kit.fakes.redis_store import FakeStore, make_databases
 
 
 class FakeControl:
@@ -121,7 +121,7 @@ class RedisNode:
 
 
 async def main(port: int) -> None:
-    """python -m tests.kit.redis_node PORT: run a server for redis-cli and redis-benchmark."""
+    """python -m tests.kit.clusters.redis_node PORT: run a server for redis-cli and redis-benchmark."""
     store = FakeStore()
     store.clock = SystemClock()  # type: ignore[assignment]
     async with RedisNode(store=store, port=port):

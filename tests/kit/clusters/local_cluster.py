@@ -32,8 +32,8 @@ from elastickv.admin.client import AdminClient, AdminError, Report
 from elastickv.admin.cluster import ask, leader_of
 from tests.kit.eventually import attempt
 
-REPOSITORY = Path(__file__).resolve().parent.parent.parent
-FAULTY_MACHINE = REPOSITORY / "tests/kit/faulty_machine"
+REPOSITORY = Path(__file__).resolve().parents[3]
+FAULTY_MACHINE = REPOSITORY / "tests/kit/fakes/faulty_machine"
 
 
 class ClusterError(AssertionError):

@@ -10,9 +10,9 @@ from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.commands import COMMANDS, INTERNAL
 from elastickv.redis_api.execution.dispatch import Router
 from elastickv.redis_api.scripting.scripts import Scripts
-from tests.kit.fake_redis_store import FakeStore, make_databases
-from tests.kit.raw_redis import decode
-from tests.kit.redis_calls import Word, make_session, make_state, plain, words
+from tests.kit.clients.raw_redis import decode
+from tests.kit.clients.redis_calls import Word, make_session, make_state, plain, words
+from tests.kit.fakes.redis_store import FakeStore, make_databases
 
 
 class ServerCalls:

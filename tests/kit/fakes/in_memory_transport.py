@@ -27,7 +27,7 @@ from elastickv.transport.base import Hello, Inbox, Refusal
 from elastickv.transport.settings import TransportSettings
 from elastickv.transport.snapshot_files import Damaged, IncomingFiles, OutgoingFiles, is_disk_full, snapshot_id
 from elastickv.transport.wire import WireError, message_bytes, read_opening
-from tests.kit.manual_clock import ManualClock
+from tests.kit.fakes.clock import ManualClock
 
 logger = logging.getLogger(__name__)
 

@@ -18,7 +18,7 @@ from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.ports import ClusterStatus, Digest, Leader, MemberStatus, Ticket
 from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.kv.view import Batch, View
-from tests.kit.manual_clock import ManualClock
+from tests.kit.fakes.clock import ManualClock
 
 T = TypeVar("T")
 

@@ -1,6 +1,6 @@
 """Sends random, truncated and modified requests without credentials to all listeners of a node.
 
-    python -m tests.kit.hostile --seconds 600 --seed 1
+    python -m tests.kit.clients.hostile --seconds 600 --seed 1
 
 This starts a node with a password, credentials and a token, and attacks its Redis, DynamoDB, gRPC and metrics listeners
 at the same time. It prints the node's memory and CPU time, the highest latency of normal clients, which have the
@@ -34,8 +34,8 @@ import orjson
 from elastickv.dynamodb_api.operations import OPERATIONS
 from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.redis_api.commands import COMMANDS
-from tests.kit.dynamo_node import client, post
-from tests.kit.local_cluster import LocalCluster, Node
+from tests.kit.clusters.dynamo_node import client, post
+from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 PASSWORD = "a-password"
 CREDENTIALS = {"aws_access_key_id": "AKIAFRIEND", "aws_secret_access_key": "a-secret"}

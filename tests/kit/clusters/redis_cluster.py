@@ -7,11 +7,11 @@ from contextlib import asynccontextmanager
 
 from elastickv.config import RedisSettings
 from elastickv.kv.ports import Leader
+from tests.kit.clients.redis_clients import SocketClient, connected
+from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
-from tests.kit.fake_redis_store import FakeStore
+from tests.kit.fakes.redis_store import FakeStore
 from tests.kit.ports import free_port
-from tests.kit.redis_clients import SocketClient, connected
-from tests.kit.redis_node import RedisNode
 
 RAFT = {"n1": "10.0.0.1:50051", "n2": "10.0.0.2:50051", "n3": "10.0.0.3:50051"}
 

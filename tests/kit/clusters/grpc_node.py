@@ -17,7 +17,7 @@ from elastickv.config import GrpcSettings
 from elastickv.config.kinds import Address
 from elastickv.grpc_api.admin import AdminLimits
 from elastickv.grpc_api.server import GrpcServer
-from tests.kit.fake_store import FakeControl, FakeStore
+from tests.kit.fakes.store import FakeControl, FakeStore
 
 
 @dataclass

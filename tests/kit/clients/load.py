@@ -24,8 +24,8 @@ import hiredis
 
 from elastickv.drill.checker import Report, Verdict, check
 from elastickv.drill.history import Outcome, Pending, Recorder, Value
-from tests.kit.local_cluster import LocalCluster, Node
-from tests.kit.resp_client import Hung, NoAnswer, NotSent, Reply, RespConnection
+from tests.kit.clients.resp_client import Hung, NoAnswer, NotSent, Reply, RespConnection
+from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 REGISTERS = 3
 COUNTERS = 2

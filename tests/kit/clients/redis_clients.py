@@ -9,8 +9,8 @@ from typing import Any
 
 from elastickv.redis_api.client.connection import Connection
 from elastickv.redis_api.codecs.resp import encode_command
+from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
-from tests.kit.redis_node import RedisNode
 
 OK = b"+OK\r\n"
 QUEUED = b"+QUEUED\r\n"

@@ -16,7 +16,7 @@ from elastickv.kv.ports import Leader, Ticket, Waiter
 from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.kv.view import View
 from elastickv.redis_api.values.databases import Databases
-from tests.kit.manual_clock import ManualClock
+from tests.kit.fakes.clock import ManualClock
 
 T = TypeVar("T")
 

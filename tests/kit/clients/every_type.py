@@ -1,8 +1,8 @@
 """Writes keys of every type of both APIs, or checks that they have not changed.
 
-    python -m tests.kit.every_type write 10.213.67.13 FILE
-    python -m tests.kit.every_type check 10.213.67.13 FILE
-    python -m tests.kit.every_type digest 10.213.67.13
+    python -m tests.kit.clients.every_type write 10.213.67.13 FILE
+    python -m tests.kit.clients.every_type check 10.213.67.13 FILE
+    python -m tests.kit.clients.every_type digest 10.213.67.13
 
 The Molecule scenarios use this. The password of Redis is in REDISCLI_AUTH. ELASTICKV_TLS_CA_FILE has the path of the
 authority's certificate, or is empty without TLS. FILE contains what the nodes return after the data was written.
