@@ -1,8 +1,8 @@
-"""Compares three nodes with redis-server and dynalite, and adds the results to docs/performance-history.csv.
+"""Compares three nodes with redis-server and dynalite, and writes the results into docs/performance.md.
 
     python -m tests.bench.comparison [--rounds 5] [--short] [--only "SET -P 16" PutItem]
 
-`make bench` runs this. docs/performance.md describes the figures. With --short or --only, the history does not change.
+`make bench` runs this. With --short or --only, and on a busy machine, the page does not change.
 """
 
 from __future__ import annotations
@@ -19,11 +19,10 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from statistics import median
-from typing import Any
 from urllib.parse import urlsplit
 
 from tests.bench import dynamodb_load
@@ -31,8 +30,8 @@ from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster
 from tests.kit.references.dynalite_server import running_dynalite
 from tests.kit.references.redis_server import running_redis_server
 
-HISTORY = REPOSITORY / "docs" / "performance-history.csv"
-PLOT = REPOSITORY / "docs" / "performance.svg"
+PAGE = REPOSITORY / "docs" / "performance.md"
+BEGIN, END = "<!-- results: begin, written by `make bench` -->\n", "<!-- results: end -->\n"
 BUILD = REPOSITORY / "build" / "bench"
 CLIENTS, VALUE_BYTES, KEYS = 50, 64, 100_000
 BUSY_PERCENT = 10
@@ -65,7 +64,7 @@ class Round:
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """A line of the table and of the history, with the medians of all rounds."""
+    """A line of the table, with the medians of all rounds."""
 
     test: str
     per_second: int
@@ -243,7 +242,7 @@ def results(
                 yield compare(test, DYNAMODB[test], cluster.ports.dynamo, "dynalite", dynalite)
 
 
-# ---- table, history and plot ----------------------------------------------------------------------------------------
+# ---- tables ----------------------------------------------------------------------------------------------------------
 
 HEADER = f"""
 {"":12}{"three nodes of Elastickv":^37}  {"beside":13}{"redis-server or dynalite":^28}{"":7}{"CPU of":>8}
@@ -261,66 +260,29 @@ def line(result: Result) -> str:
     return f"{text}{result.others_percent:6} %"
 
 
-def append(path: Path, run: dict[str, Any], measured: Sequence[Result]) -> None:
-    """Add a line for each result, which begins with the description of the run."""
-    rows = [{**run, **asdict(result)} for result in measured]
-    new = not path.exists()
-    with path.open("a", encoding="utf-8", newline="") as file:
-        writer = csv.DictWriter(file, rows[0], lineterminator="\n")
-        if new:
-            writer.writeheader()
-        writer.writerows(rows)
-
-
-def plot(history: Path) -> str:
-    """Return an SVG with a chart for each test, which shows the ratio in all runs."""
-    runs: dict[str, list[dict[str, str]]] = {}
-    with history.open(encoding="utf-8", newline="") as file:
-        for row in csv.DictReader(file):
-            if row["ratio"]:
-                runs.setdefault(row["test"], []).append(row)
-    charts = [chart(rows, 10 + n % 2 * 440, 10 + n // 2 * 56) for n, rows in enumerate(runs.values())]
-    size = f'width="880" height="{20 + (len(runs) + 1) // 2 * 56}"'
-    head = f'<svg xmlns="http://www.w3.org/2000/svg" {size} font-family="sans-serif" font-size="13">'
-    return "\n".join([head, '<rect width="100%" height="100%" fill="#fff"/>', *charts, "</svg>\n"])
-
-
-def chart(rows: Sequence[dict[str, str]], left: int, top: int) -> str:
-    """Return a chart for one test. The dashed line is at the ratio 1."""
-    ratios, last = [float(row["ratio"]) for row in rows], rows[-1]
-    start, width, bottom = left + 95, 180, top + 40
-    across, up = width / max(1, len(rows) - 1), 40 / max(1.0, *ratios)
-    points = [(round(start + across * n, 1), round(bottom - up * ratio, 1)) for n, ratio in enumerate(ratios)]
-    shapes = [
-        f'<text x="{left}" y="{top + 25}">{last["test"]}</text>',
-        f'<path d="M{start} {bottom}h{width}" stroke="#999"/>',
-        f'<path d="M{start} {bottom - up:.1f}h{width}" stroke="#999" stroke-dasharray="4"/>',
-        f'<polyline points="{" ".join(f"{x},{y}" for x, y in points)}" fill="none" stroke="#06c"/>',
-    ]
-    for (x, y), row in zip(points, rows, strict=True):
-        fill = "#fff" if int(row["others_percent"]) > BUSY_PERCENT else "#06c"
-        shapes.append(f'<circle cx="{x}" cy="{y}" r="3" fill="{fill}" stroke="#06c"/>')
-    shapes += [
-        f'<text x="{start + width + 10}" y="{top + 16}">{int(last["per_second"]):,} per second</text>',
-        f'<text x="{start + width + 10}" y="{top + 34}">{ratios[-1]:.2f} × {last["reference"]}</text>',
-    ]
-    return "\n".join(shapes)
-
-
-def describe_run(version: str) -> dict[str, Any]:
-    """Return what the history says about a run. `version` is the output of `elastickv version`."""
+def describe_run(version: str, cores: int | None, rounds: int) -> str:
+    """Return the sentence above the table. `version` is the output of `elastickv version`."""
     found = re.search(r"Python ([\d.]+)(, compiled)?", version)
     assert found is not None, version
-    git = ["git", "-C", str(REPOSITORY)]
-    commit = subprocess.run([*git, "rev-parse", "--short", "HEAD"], capture_output=True, text=True, check=True).stdout
-    changed = subprocess.run([*git, "diff", "--quiet", "HEAD", "--", "elastickv"]).returncode
-    return {
-        "date": time.strftime("%Y-%m-%d"),
-        "commit": commit.strip() + ("+changes" if changed else ""),
-        "python": found[1],
-        "compiled": "yes" if found[2] else "no",
-        "cores": os.cpu_count(),
-    }
+    modules = "with" if found[2] else "without"
+    return f"Python {found[1]} {modules} compiled modules, {cores} cores, medians of {rounds} rounds:"
+
+
+def table(measured: Sequence[Result]) -> str:
+    """Return the results as a table in Markdown."""
+    rows = ["| | per second | p50 in ms | p99 in ms | CPU µs | reference | its requests per second | ratio |"]
+    rows.append("|---" * 8 + "|")
+    for one in measured:
+        name = one.test.replace(" -P 16", ", `-P 16`")
+        ours = f"{one.per_second:,} | {one.p50_ms:.1f} | {one.p99_ms:.1f} | {one.cpu_us:.1f}"
+        theirs = "not installed |" if one.ratio is None else f"{one.reference_per_second:,} | {one.ratio:.2f}"
+        rows.append(f"| {name} | {ours} | {one.reference} | {theirs} |")
+    return "\n".join(rows)
+
+
+def with_results(page: str, run: str, measured: Sequence[Result]) -> str:
+    """Return the text of the page with these results between its marks."""
+    return f"{page[: page.index(BEGIN)]}{BEGIN}{run}\n\n{table(measured)}\n\n{page[page.index(END) :]}"
 
 
 def main() -> None:
@@ -333,11 +295,11 @@ def main() -> None:
     version = subprocess.run(
         [*executable, "version"], env={**os.environ, **environment}, capture_output=True, text=True, check=True
     ).stdout
-    run = describe_run(version)
-    if run["compiled"] == "no":
+    if ", compiled" not in version:
         print("The modules are not compiled, so the nodes are slower than in the container image.")
     rounds, seconds = (1, 0.1) if arguments.short else (arguments.rounds, 1.5)
-    print(f"{version.strip()}, commit {run['commit']}, {run['cores']} cores, {rounds} rounds")
+    run = describe_run(version, os.cpu_count(), rounds)
+    print(run)
     print(HEADER, flush=True)
     measured = []
     for result in results(executable, environment, arguments.only, rounds, seconds):
@@ -345,10 +307,9 @@ def main() -> None:
         measured.append(result)
     if (others := median(result.others_percent for result in measured)) > BUSY_PERCENT:
         print(f"\nOther programs used {others:.0f} % of the CPU, so these results mislead.")
-    if not arguments.short and len(measured) == len(REDIS) + len(DYNAMODB):
-        append(HISTORY, run, measured)
-        PLOT.write_text(plot(HISTORY), encoding="utf-8")
-        print(f"\nThe results were added to {HISTORY.relative_to(REPOSITORY)} and {PLOT.relative_to(REPOSITORY)}.")
+    elif not arguments.short and len(measured) == len(REDIS) + len(DYNAMODB):
+        PAGE.write_text(with_results(PAGE.read_text(encoding="utf-8"), run, measured), encoding="utf-8")
+        print(f"\nThe results are in {PAGE.relative_to(REPOSITORY)}. Compare the figures that README.md repeats.")
 
 
 if __name__ == "__main__":

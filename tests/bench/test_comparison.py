@@ -1,14 +1,21 @@
-"""The table, the history and the plot of `make bench`."""
+"""The tables of `make bench`, on the terminal and in docs/performance.md."""
 
 from __future__ import annotations
 
-import csv
-from pathlib import Path
-from xml.etree import ElementTree
-
-from tests.bench.comparison import HEADER, Figures, Result, Round, append, line, plot, summarize
-
-RUN = {"date": "2026-01-01", "commit": "abc1234", "python": "3.11.2", "compiled": "yes", "cores": 2}
+from tests.bench.comparison import (
+    BEGIN,
+    END,
+    HEADER,
+    PAGE,
+    Figures,
+    Result,
+    Round,
+    describe_run,
+    line,
+    summarize,
+    table,
+    with_results,
+)
 
 
 def rounds(*pairs: tuple[float, float], others: float = 0.0) -> list[Round]:
@@ -37,29 +44,19 @@ def test_a_missing_server_is_named_in_the_table() -> None:
     found = summarize("PutItem", "dynalite", [Round(Figures(9, 500, 1.0, 2.0), 30.0, None, 0.0)])
     assert "dynalite is not installed" in line(found)
     assert len(line(found)) == len(line(result()))
+    assert table([found]).endswith("| PutItem | 500 | 1.0 | 2.0 | 30.0 | dynalite | not installed | |")
 
 
-def test_the_history_has_a_line_for_each_result(tmp_path: Path) -> None:
-    history = tmp_path / "history.csv"
-    append(history, RUN, [result("SET"), result("GET")])
-    append(history, RUN, [result("SET", ratio=0.6)])
-    rows = list(csv.DictReader(history.read_text().splitlines()))
-    assert [(row["commit"], row["test"], row["ratio"]) for row in rows] == [
-        ("abc1234", "SET", "0.5"),
-        ("abc1234", "GET", "0.5"),
-        ("abc1234", "SET", "0.6"),
-    ]
+def test_a_run_replaces_the_table_of_the_page_and_nothing_else() -> None:
+    page = PAGE.read_text(encoding="utf-8")
+    run = describe_run("elastickv 1.2.3 (Python 3.11.2, compiled)", 4, 3)
+    changed = with_results(page, run, [result("SET -P 16")])
+    assert changed.split(BEGIN)[0] == page.split(BEGIN)[0]
+    assert changed.split(END)[1] == page.split(END)[1]
+    sentence, _, _, _, row, _ = changed.split(BEGIN)[1].split(END)[0].splitlines()
+    assert sentence == "Python 3.11.2 with compiled modules, 4 cores, medians of 3 rounds:"
+    assert row == "| SET, `-P 16` | 500 | 1.0 | 2.0 | 30.0 | redis-server | 1,000 | 0.50 |"
 
 
-def test_the_plot_has_a_chart_for_each_test_and_a_point_for_each_run(tmp_path: Path) -> None:
-    history = tmp_path / "history.csv"
-    append(history, RUN, [result("SET", ratio=0.5), result("GET", ratio=4.0)])
-    append(history, RUN, [result("SET", ratio=1.0, others=50)])
-    svg = ElementTree.fromstring(plot(history))
-    name = "{http://www.w3.org/2000/svg}"
-    assert [text.text for text in svg.iter(f"{name}text")] == [
-        *("SET", "1,000 per second", "1.00 × redis-server"),
-        *("GET", "4,000 per second", "4.00 × redis-server"),
-    ]
-    points = [(point.get("cy"), point.get("fill")) for point in svg.iter(f"{name}circle")]
-    assert points == [("30.0", "#06c"), ("10.0", "#fff"), ("10.0", "#06c")]
+def test_the_page_says_when_the_modules_were_not_compiled() -> None:
+    assert "without compiled modules" in describe_run("elastickv 1.2.3 (Python 3.11.2)", 2, 5)
