@@ -126,12 +126,6 @@ class Node:
             tls=self.tls,
         )
         self.redis = RedisServer(settings.redis, facts, self.store, self.control, self.databases, clock)
-        self.group.executor.on_serving.append(self.redis.on_serving)
-        self.group.executor.on_not_serving.append(self.redis.on_not_serving)
-        self.group.flushing.on_full.append(self.redis.update_growth_refusal)
-        self.group.executor.on_overload.append(self.redis.on_overload)
-        self.group.executor.before_proposal.append(self.databases.save_sizes)
-        self.group.executor.before_proposal.append(self.redis.state.memory.before_proposal)
         self.dynamo = DynamoServer(
             settings.dynamo,
             self.store,
@@ -141,7 +135,6 @@ class Node:
             request_timeout=settings.node.request_timeout,
             tls=self.tls,
         )
-        self.group.executor.on_serving.append(self.dynamo.on_serving)
         self.metrics = Metrics(raft.id, str(settings.grpc.address))
         self._backup_ms = 0
         self.store.observe(BACKUP_KEY, self._note_backup)
@@ -153,7 +146,7 @@ class Node:
         self.metrics_server = MetricsServer(
             self.metrics, self._live, self._ready, token=settings.metrics.token, tls=self.tls, console=self.console
         )
-        self._background: asyncio.Task[None] | None = None
+        self.redis.on_users = self.dynamo.on_keys = self._check_encryption
         self._check_encryption()
 
     def _open_group(self, settings: GroupSettings, loop: asyncio.AbstractEventLoop, rng: random.Random) -> Group:
@@ -399,7 +392,6 @@ class Node:
                 f"the DynamoDB listener cannot be started at {address} (--dynamoAddress): {error.strerror}"
             ) from error
         await self._start_metrics()
-        self._background = asyncio.create_task(self._clean_up(), name="background work")
         _log.info(
             "node started",
             extra={
@@ -453,26 +445,6 @@ class Node:
                 raise StartError(message) from error
             _log.warning("%s; the node runs without it, because --metricsAddress was not set", message)
 
-    async def _clean_up(self) -> None:
-        """Delete expired keys, and what FLUSHDB and deleted collections left behind. Only the leader does this.
-
-        Every node also checks whether it needs TLS by now."""
-        databases = self.databases
-        while True:
-            await asyncio.sleep(0.1)
-            try:
-                self._check_encryption()
-                while self.store.serving and not self.group.executor.refusal:
-                    expired = await self.redis.expire(200)
-                    purged = await self.store.execute(lambda view: databases.clearing.purge(1000))
-                    if expired < 200 and not purged:
-                        break
-                    await asyncio.sleep(0)
-            except KvError as error:
-                _log.debug("background work was interrupted: %s", error)
-            except Exception:
-                _log.exception("background work failed")
-
     async def stop(self) -> None:
         """Stop the node. Everything but the final writes to the disk ends within --drainTime and --shutdownTimeout."""
         loop = asyncio.get_running_loop()
@@ -485,9 +457,6 @@ class Node:
         if self.stop_requested.is_set() and self.settings.node.drain_time:
             deadline += await self._drain(self.settings.node.drain_time)
             await self._transfer_leadership(min(1.0, remaining()))  # it may have come back
-        if self._background is not None:
-            self._background.cancel()
-            await asyncio.gather(self._background, return_exceptions=True)
         if self.console is not None:
             await self.console.close()
         await asyncio.gather(self.redis.stop(remaining(1.0)), self.dynamo.stop(remaining(1.0)))

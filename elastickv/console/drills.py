@@ -21,6 +21,7 @@ from elastickv.console.cluster import Cluster
 from elastickv.drill.recording import FAULT, NOT_RECORDED, REPORT_JSON, RUN, append_event
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import ClusterControl
+from elastickv.process.tasks import cancel
 
 log = logging.getLogger(__name__)
 
@@ -48,9 +49,7 @@ class Drills:
         self._task = asyncio.get_running_loop().create_task(self._run(user, password), name="drill")
 
     async def stop(self) -> None:
-        if self._task is not None:
-            self._task.cancel()
-            await asyncio.gather(self._task, return_exceptions=True)
+        await cancel(self._task)
 
     async def _run(self, user: str, password: str) -> None:
         try:

@@ -42,6 +42,7 @@ from elastickv.drill.recording import (
     sample_line,
     save_run,
 )
+from elastickv.process.tasks import cancel
 
 REDIS_PORT = 6379
 SAMPLE_SECONDS = 1.0
@@ -186,10 +187,7 @@ class _Drill:
             self._run.ended_at = round(self._now(), 4)
             await self._close()
         finally:
-            tasks = [*followers, *self._watchers.values()]
-            for task in tasks:
-                task.cancel()
-            await asyncio.gather(*tasks, return_exceptions=True)
+            await cancel(*followers, *self._watchers.values())
             self._run.errors = [(node, text, count) for (node, text), count in sorted(self._shared.errors.items())]
             save_run(self._directory, self._run)
         return Recording(self._run, self._recorder.history(), self._samples, self._marks)

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import logging
 import math
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Final
 
@@ -24,6 +23,7 @@ from elastickv.kv.access_keys import RECORD, Keys, decode
 from elastickv.kv.ports import Store
 from elastickv.network.listener import TLS_REQUIRED, Listener
 from elastickv.network.tls import Port, Tls
+from elastickv.process.tasks import cancel
 
 log = logging.getLogger(__name__)
 
@@ -70,12 +70,15 @@ class DynamoServer:
         )
         self.credentials: Mapping[str, Credentials] = {}
         """Those of --dynamoCredentialsFile. Their clients may do everything."""
+        self.on_keys: Callable[[], None] = lambda: None
+        """Called after each change of access keys."""
         self._stored: Keys | None = None
         """The access keys that are stored in the cluster. None if there has never been one."""
         store.observe(RECORD, self._use_stored_keys)
         if settings.credentials_file is not None:
             self.use_credentials(read_credentials(settings.credentials_file))
         self.housekeeping = Housekeeping(store)
+        store.hooks.on_serving.append(self.housekeeping.reset)
         self._listener = Listener(partial(Connection, self.context), tls, Port.HTTP, TLS_REQUIRED)
         self._checks: asyncio.TimerHandle | None = None
         self._background: asyncio.Task[None] | None = None
@@ -92,9 +95,6 @@ class DynamoServer:
         self._check_signatures()
 
     def _check_signatures(self) -> None:
-        if self._stored is None and not self.credentials:
-            self.context.router.verify = None
-            return
         stored = self._stored or {}
         twice = sorted(stored.keys() & self.credentials.keys())
         if twice:
@@ -103,7 +103,10 @@ class DynamoServer:
                 ", ".join(twice),
             )
         known = {key.id: Credentials(key.secret, access_key=key) for key in stored.values() if key.enabled}
-        self.context.router.verify = Verifier({**known, **self.credentials}, self.context.clock).verify
+        required = self._stored is not None or self.credentials
+        verifier = Verifier({**known, **self.credentials}, self.context.clock)
+        self.context.router.verify = verifier.verify if required else None
+        self.on_keys()
 
     @property
     def figures(self) -> Figures:
@@ -116,10 +119,6 @@ class DynamoServer:
     async def serve_carried(self, data: bytes) -> bytes:
         """See `Context.serve_carried`."""
         return await self.context.serve_carried(data)
-
-    def on_serving(self) -> None:
-        """Called when this node begins to serve, and after executed writes were dropped."""
-        self.housekeeping.reset()
 
     async def start(self) -> None:
         """Raises OSError when the server cannot listen on its address."""
@@ -136,10 +135,7 @@ class DynamoServer:
         self._listener.close()
         await until(lambda: not [one for one in connections if not one.close_between_requests()], deadline)
         await until(lambda: not connections, min(deadline, loop.time() + LINGER_SECONDS))
-        if self._background is not None:
-            self._background.cancel()
-            with contextlib.suppress(asyncio.CancelledError):
-                await self._background
+        await cancel(self._background)
         if self._checks is not None:
             self._checks.cancel()
         self.context.max_connections = 0  # a connection may have been accepted immediately before

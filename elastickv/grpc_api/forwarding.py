@@ -22,6 +22,7 @@ from elastickv.grpc_api.errors import Context, Relayed, fault_of
 from elastickv.kv.forwarding import CONNECT_SECONDS, execute_at_leader
 from elastickv.kv.ports import Leader, Store
 from elastickv.network.tls import Tls
+from elastickv.process.tasks import cancel
 
 M = TypeVar("M", bound=Message)
 
@@ -147,9 +148,7 @@ class Forwarder:
     async def close(self) -> None:
         """Cancel all calls. The server has waited for its requests before."""
         self._closed = True
-        for task in self._closing:
-            task.cancel()
-        await asyncio.gather(*self._closing, return_exceptions=True)
+        await cancel(*self._closing)
         for channel in self._channels.values():
             await channel.close(None)
         self._channels.clear()

@@ -39,6 +39,7 @@ from elastickv.grpc_api.reflection import V1_SERVICE, V1ALPHA_SERVICE, Reflectio
 from elastickv.kv.ports import ClusterControl, Store
 from elastickv.network.tls import Certificate, Tls
 from elastickv.pb import console_pb2, distribution_pb2, dynamodb_pb2, raftadmin_pb2, rawkv_pb2
+from elastickv.process.tasks import cancel
 
 log = logging.getLogger(__name__)
 
@@ -175,9 +176,7 @@ class GrpcServer:
         """Accept no new calls, wait at most `grace` seconds for those in progress, and cancel the rest."""
         self._health.stop()
         self._admin.stop()
-        if self._purging is not None:
-            self._purging.cancel()
-            await asyncio.gather(self._purging, return_exceptions=True)
+        await cancel(self._purging)
         await self._futures.close()
         if self._server is not None:
             await self._server.stop(grace)

@@ -31,6 +31,7 @@ from typing import Protocol
 from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError
 from elastickv.kv.effects import encode
+from elastickv.kv.hooks import Hooks
 from elastickv.kv.view import Batch, View
 
 SHARED = 8
@@ -143,13 +144,7 @@ class Executor:
         self.batches = 0
         self.failed_batches = 0
         """Batches that were refused or dropped, or whose outcome is unknown."""
-        self.before_proposal: list[Callable[[], None]] = []
-        """Called before a batch is encoded. The functions may still write to it."""
-        self.on_serving: list[Callable[[], None]] = []
-        """Called when this node begins to serve, and after executed writes were dropped."""
-        self.on_not_serving: list[Callable[[], None]] = []
-        self.on_overload: list[Callable[[], None]] = []
-        """Called when `View.overloaded` has changed, and for each further entry while it is true."""
+        self.hooks = Hooks()
         self.refusal: KvError | None = None
         """The error of all writes while the log cannot be written to disk. Reads still work."""
         self._replicator = replicator
@@ -298,7 +293,7 @@ class Executor:
     def _propose(self, batch: Batch) -> None:
         """Append the forming batch to the log and start a new one. If this raises KvError, the batch is kept."""
         view = self.view
-        for hook in self.before_proposal:
+        for hook in self.hooks.before_proposal:
             hook()
         view.write_out()
         # Each request was checked when it wrote. This finds what that check misses, such as a command with many large
@@ -333,7 +328,7 @@ class Executor:
         )
         if overloaded or view.overloaded:
             view.overloaded = overloaded
-            for hook in self.on_overload:
+            for hook in self.hooks.on_overload:
                 hook()
 
     def _fresh_batch(self) -> None:
@@ -349,7 +344,7 @@ class Executor:
         if self.view.pinned is batch:
             self.view.pinned = None
         self._fresh_batch()
-        for hook in self.on_serving if self.serving else ():
+        for hook in self.hooks.on_serving if self.serving else ():
             hook()
         self.view.dependency = None
         for waiter in batch.waiters:
@@ -446,7 +441,7 @@ class Executor:
         self._lease = self._replicator.lease
         self.serving = self.view.writable = True
         self._fresh_batch()
-        for hook in self.on_serving:
+        for hook in self.hooks.on_serving:
             hook()
         self.view.dependency = None
 
@@ -465,7 +460,7 @@ class Executor:
         round, self._round = self._round, None
         if round is not None:
             self.read_failed(round, KvError(Fault.NOT_LEADER))
-        for hook in self.on_not_serving:
+        for hook in self.hooks.on_not_serving:
             hook()
 
     def check_deadlines(self) -> None:

@@ -9,6 +9,7 @@ from collections.abc import AsyncGenerator, Callable
 from dataclasses import dataclass, field
 from typing import Protocol, TypeVar
 
+from elastickv.kv.hooks import Hooks
 from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.kv.view import View
 
@@ -55,9 +56,16 @@ class Store(Protocol):
     otherwise they must wait for the ticket that it returns.
     """
 
+    hooks: Hooks
+
     @property
     def serving(self) -> bool:
         """Whether requests may be executed on this node: it is the leader and has applied its own no-op."""
+        ...
+
+    @property
+    def accepts_writes(self) -> bool:
+        """Whether this node is `serving`, and its log can be written."""
         ...
 
     @property

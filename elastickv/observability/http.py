@@ -25,6 +25,7 @@ from elastickv.network.listener import TLS_REQUIRED, Listener
 from elastickv.network.tls import Port, Tls
 from elastickv.observability.health import Health
 from elastickv.observability.metrics import Metrics
+from elastickv.process.tasks import cancel
 
 log = logging.getLogger(__name__)
 
@@ -106,9 +107,7 @@ class MetricsServer:
     async def close(self) -> None:
         """Stop to listen and close all connections, without waiting for requests in progress."""
         self._listener.close()
-        for task in self._connections:
-            task.cancel()
-        await asyncio.gather(*self._connections, return_exceptions=True)
+        await cancel(*self._connections)
         await self._listener.wait_closed()
 
     async def _on_connection(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from collections.abc import Callable
 from functools import partial
-from time import perf_counter_ns
 from typing import Final
 
 from elastickv.clock import Clock
@@ -13,9 +13,9 @@ from elastickv.closing import LINGER_SECONDS, until
 from elastickv.config import RedisSettings
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import ClusterControl, Store
-from elastickv.kv.view import View
 from elastickv.network.listener import Listener
 from elastickv.network.tls import Port
+from elastickv.process.tasks import cancel
 from elastickv.redis_api.client.connection import Connection
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.codecs.errors import from_fault
@@ -27,7 +27,7 @@ from elastickv.redis_api.execution.memory_limit import OUT_OF_MEMORY
 from elastickv.redis_api.execution.required_password import announce_passwords
 from elastickv.redis_api.execution.state import NodeFacts, ServerState
 from elastickv.redis_api.execution.topology import SentinelEvents
-from elastickv.redis_api.messages.pubsub import Event
+from elastickv.redis_api.housekeeping import Housekeeping
 from elastickv.redis_api.scripting.scripts import Scripts
 from elastickv.redis_api.values.databases import Databases
 
@@ -55,11 +55,10 @@ class RedisServer:
         self.scripts = self.state.scripts = Scripts(self.state, self.router)
         self.hub = Hub(self.state, self.router)
         self.state.memory.changed = lambda exceeded: self.update_growth_refusal()
-        self.state.memory.evict_soon = self._evict_soon
-        self._eviction_scheduled = False
-        self._next_eviction_at = 0.0
-        self._evictions: set[asyncio.Task[None]] = set()
-        """The loop itself keeps only weak references to tasks."""
+        self.housekeeping = Housekeeping(self.state)
+        self.state.memory.evict_soon = self.housekeeping.evict_soon
+        self.on_users: Callable[[], None] = lambda: None
+        """Called after each change of users or their passwords."""
         self._was_leader = False
         self.state.shared.start(partial(apply_shared, self.state), shared_defaults(self.state))
         self.state.users.start(self._users_changed)
@@ -67,12 +66,18 @@ class RedisServer:
         self._listener: Listener | None = None
         self._cron: asyncio.TimerHandle | None = None
         self._announcing: asyncio.Task[None] | None = None
+        self._background: asyncio.Task[None] | None = None
         self._calls = 0
         self._bytes = (0, 0)
         self.state.waiting = self.hub.blocking.stats
         self._last_leader = ""
         self._sentinel_events = SentinelEvents(self.state)
         self._unwatch = control.watch(self._leadership_changed)
+        store.hooks.on_serving.append(self.on_serving)
+        store.hooks.on_not_serving.append(self.on_not_serving)
+        store.hooks.on_full.append(self.update_growth_refusal)
+        store.hooks.on_overload.append(self.on_overload)
+        store.hooks.before_proposal += [databases.save_sizes, self.state.memory.before_proposal]
 
     @property
     def port(self) -> int:
@@ -86,6 +91,7 @@ class RedisServer:
         self._cron = self.hub.loop.call_later(CRON_SECONDS, self._check_clients)
         self.state.memory.start(self.hub.loop)
         self.hub.peers.start()
+        self._background = self.hub.loop.create_task(self.housekeeping.run(), name="Redis housekeeping")
         self._announce_passwords()
 
     def _announce_passwords(self) -> None:
@@ -103,6 +109,7 @@ class RedisServer:
         Other nodes close the connections over which they forward commands, when they get NOTLEADER."""
         loop = self.hub.loop
         deadline = loop.time() + grace
+        await cancel(self._background)
         if self._listener is not None:
             self._listener.close()
         clients = self.hub.clients
@@ -124,9 +131,7 @@ class RedisServer:
         await until(lambda: not any(session.id in clients for session in nodes), deadline)
         await until(lambda: not clients, loop.time() + min(grace, LINGER_SECONDS))
         self._unwatch()
-        if self._announcing is not None:
-            self._announcing.cancel()
-            await asyncio.gather(self._announcing, return_exceptions=True)
+        await cancel(self._announcing)
         self.state.memory.stop()
         if self._cron is not None:
             self._cron.cancel()
@@ -176,51 +181,7 @@ class RedisServer:
     def _users_changed(self) -> None:
         for session in list(self.hub.clients.values()):
             apply_user_changes(session)
-
-    async def expire(self, limit: int) -> int:
-        """Delete at most `limit` expired keys, publish the notifications, and return how many were deleted."""
-        databases, state = self.state.databases, self.state
-        if state.paused:
-            return 0  # as in Redis, nothing changes during CLIENT PAUSE
-
-        def cycle(_: View) -> tuple[int, list[Event]]:
-            started = perf_counter_ns()
-            removed = databases.clearing.expire_due(limit)
-            spent = perf_counter_ns() - started
-            state.stats.expiry_ns += spent
-            state.latency_of("expire-cycle", spent)
-            return removed, state.take_outgoing()
-
-        expired, events = await state.store.execute(cycle)
-        state.pubsub.publish_all(events)
-        return expired
-
-    def _evict_soon(self) -> None:
-        state = self.state
-        ready = not self._eviction_scheduled and self.hub.loop.time() >= self._next_eviction_at
-        if ready and state.store.serving and not state.paused:
-            self._eviction_scheduled = True
-            task = self.hub.loop.create_task(self._evict())
-            self._evictions.add(task)
-            task.add_done_callback(self._evictions.discard)
-
-    async def _evict(self) -> None:
-        """Execute one eviction step. The next one may begin before this one is committed."""
-        state = self.state
-        self._eviction_scheduled = False
-
-        def step(_: View) -> list[Event]:
-            started = perf_counter_ns()
-            state.memory.evict()
-            state.latency_of("eviction-cycle", perf_counter_ns() - started)
-            return state.take_outgoing()
-
-        try:
-            state.pubsub.publish_all(await state.store.execute(step))
-        except KvError as error:
-            log.debug("an eviction was interrupted: %s", error)
-            # Wait before the next attempt, because each failed one makes clients lose their watched keys.
-            self._next_eviction_at = self.hub.loop.time() + 1
+        self.on_users()
 
     def on_not_serving(self) -> None:
         """This node is no longer the leader."""

@@ -13,13 +13,13 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.hybrid_clock import milliseconds
 from elastickv.kv.keyspace import read_u64, u64
 from elastickv.kv.state_machine import TIMESTAMP_KEY
+from elastickv.process.tasks import on_thread
 from elastickv.raft.storage import Compacted
 from elastickv.runtime.flushing import Flushing
 from elastickv.runtime.past_state import PastState, on_disk
 from elastickv.runtime.replica import Replica
 from elastickv.storage.backup_file import End, Header, encode_end, encode_header, encode_pair
 from elastickv.storage.log_archive import encode_entries
-from elastickv.transport.snapshot_files import on_thread
 
 _log = logging.getLogger(__name__)
 

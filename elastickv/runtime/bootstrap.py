@@ -19,6 +19,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from elastickv.errors import KvError
+from elastickv.process.tasks import cancel
 from elastickv.raft.types import ConfChange, ConfChangeKind, ConfChangeStep, Entry, EntryKind, HardState, Member
 from elastickv.runtime.replica import Replica
 from elastickv.runtime.upgrades import conflict
@@ -69,9 +70,7 @@ class Bootstrap:
             self._task = replica.loop.create_task(self._found_when_safe(voters), name="founding")
 
     async def stop(self) -> None:
-        if self._task is not None:
-            self._task.cancel()
-            await asyncio.gather(self._task, return_exceptions=True)
+        await cancel(self._task)
 
     def name_cluster(self) -> None:
         """Choose the cluster's ID and secret. This is the second and last step of creating a cluster."""

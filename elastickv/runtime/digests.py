@@ -10,11 +10,11 @@ import asyncio
 import xxhash
 
 from elastickv.kv.ports import Digest
+from elastickv.process.tasks import on_thread
 from elastickv.runtime.flushing import Flushing
 from elastickv.runtime.past_state import PastState, on_disk
 from elastickv.runtime.replica import Replica
 from elastickv.storage.backup_file import encode_lengths
-from elastickv.transport.snapshot_files import on_thread
 
 
 async def digest_at(replica: Replica, flushing: Flushing, index: int) -> Digest:

@@ -22,7 +22,7 @@ import asyncio
 import logging
 from bisect import bisect_left
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from itertools import chain, islice
 
 from elastickv import allocator
@@ -100,8 +100,6 @@ class Flushing:
         self.scarce = False
         """Less than twice the reserve is free. Then the log keeps no entries for slow followers, and the state is
         flushed earlier, so that deleted data frees its space soon."""
-        self.on_full: list[Callable[[], None]] = []
-        """Called after `View.full` has changed."""
         self.busy = False
         self.writing_since: float | None = None
         """When (monotonic) the commit began that is in progress."""
@@ -383,5 +381,5 @@ class Flushing:
         if reason == self.disk_full:
             return
         self.disk_full = self._replica.view.full = reason
-        for hook in self.on_full:
+        for hook in self._executor.hooks.on_full:
             hook()

@@ -45,11 +45,16 @@ class GroupStore:
         self._replica = group.replica
         self._executor = group.executor
         self._view = group.replica.view
+        self.hooks = group.executor.hooks
         self.settle = group.executor.settle
 
     @property
     def serving(self) -> bool:
         return self._executor.serving
+
+    @property
+    def accepts_writes(self) -> bool:
+        return self._executor.serving and self._executor.refusal is None
 
     @property
     def view(self) -> View:

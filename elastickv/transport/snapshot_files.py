@@ -13,23 +13,19 @@ crash, the length of a file shows where to resume. Its checksum is verified when
 
 from __future__ import annotations
 
-import asyncio
 import errno
 import os
 import re
 import shutil
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from pathlib import Path
-from typing import Final, ParamSpec, TypeVar
+from typing import Final
 
 import xxhash
 
 from elastickv.raft.types import SnapshotMeta
 from elastickv.transport.wire import FileInfo, SnapshotChunk, WireError, read_snapshot, write_snapshot_chunk
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 PARTIAL_PREFIX: Final = "partial-"
 COMPLETE_PREFIX: Final = "complete-"
@@ -48,24 +44,6 @@ class Stopped(Exception):
 
 def is_disk_full(error: OSError) -> bool:
     return error.errno in (errno.ENOSPC, errno.EDQUOT)
-
-
-async def on_thread(stop: threading.Event, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
-    """Like `asyncio.to_thread`, but when the caller is cancelled, set `stop` and wait until the function has ended, so
-    that it no longer uses the files."""
-    work = asyncio.ensure_future(asyncio.to_thread(function, *args, **kwargs))
-    try:
-        return await asyncio.shield(work)
-    except asyncio.CancelledError:
-        stop.set()
-        while not work.done():
-            try:
-                await asyncio.wait((work,))
-            except asyncio.CancelledError:
-                continue
-        if not work.cancelled():
-            work.exception()  # marks the exception as retrieved, so that asyncio does not log it
-        raise
 
 
 def snapshot_id(meta: SnapshotMeta, files: Sequence[FileInfo]) -> str:

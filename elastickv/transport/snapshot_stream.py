@@ -23,6 +23,7 @@ from pathlib import Path
 from random import Random
 from typing import Final
 
+from elastickv.process.tasks import cancel, on_thread
 from elastickv.raft.types import Message, NodeId, SnapshotMeta
 from elastickv.transport import handshake, snapshot_files, wire
 from elastickv.transport.base import Inbox
@@ -92,10 +93,7 @@ class SnapshotSender:
             transfer.cancel()
 
     async def close(self) -> None:
-        tasks = tuple(self._tasks)
-        for task in tasks:
-            task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
+        await cancel(*self._tasks)
         await asyncio.sleep(0)  # so that the callbacks of the tasks run
 
     async def _send(self, message: Message, directory: Path, address: str, older: asyncio.Task[bool] | None) -> bool:
@@ -104,7 +102,7 @@ class SnapshotSender:
         self.failures.pop(message.to, None)
         files = snapshot_files.OutgoingFiles(directory)
         try:
-            await snapshot_files.on_thread(files.stop, files.scan)
+            await on_thread(files.stop, files.scan)
             backoff = Backoff(self._settings, self._random)
             best = -1
             attempts = 0
@@ -175,7 +173,7 @@ class _Attempt:
             for position, info in enumerate(self._files.files):
                 offset = offsets[position]
                 while offset < info.size and not verdict.done():
-                    packet, size = await snapshot_files.on_thread(
+                    packet, size = await on_thread(
                         self._files.stop, self._files.chunk, position, offset, self._settings.snapshot_chunk_bytes
                     )
                     try:
@@ -194,8 +192,7 @@ class _Attempt:
                 raise wire.WireError("the receiver did not send a SnapshotEnd")
             _check_end(answer)
         finally:
-            verdict.cancel()
-            await asyncio.gather(verdict, return_exceptions=True)
+            await cancel(verdict)
 
     async def _read(self, stream: PacketStream) -> wire.SnapshotResume | wire.SnapshotEnd:
         packet = await stream.read()
@@ -295,15 +292,15 @@ class SnapshotReceiver:
             self._settings.snapshot_reserve_bytes,
         )
         try:
-            offsets = await snapshot_files.on_thread(files.stop, files.open)
+            offsets = await on_thread(files.stop, files.open)
             await stream.write(wire.write_snapshot_resume(wire.SnapshotResume(offsets)))
             while not files.complete:
                 async with asyncio.timeout(self._settings.snapshot_idle_seconds):
                     packet = await stream.read()
                 if packet is None:
                     return None
-                await snapshot_files.on_thread(files.stop, files.write, packet)
-            await snapshot_files.on_thread(files.stop, files.sync)
+                await on_thread(files.stop, files.write, packet)
+            await on_thread(files.stop, files.sync)
             # There must be no await between renaming and delivering the directory: a cancellation would leave it
             # behind.
             self._inbox.deliver_snapshot(begin.message, files.hand_over())
@@ -313,7 +310,7 @@ class SnapshotReceiver:
         except OSError as error:
             if not snapshot_files.is_disk_full(error):
                 raise
-            await snapshot_files.on_thread(files.stop, files.discard)
+            await on_thread(files.stop, files.discard)
             return wire.SnapshotEnd(False, DISK_FULL, error.strerror or str(error))
         finally:
             files.close()

@@ -22,6 +22,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from random import Random
 
+from elastickv.process.tasks import cancel
 from elastickv.raft.types import Member, Message, NodeId, SnapshotMeta
 from elastickv.transport import handshake, peer_client
 from elastickv.transport.base import Hello, Inbox
@@ -121,9 +122,7 @@ class TcpTransport:
             return
         running.links.close()
         self._clients.clear()
-        for task in self._tasks:
-            task.cancel()
-        await asyncio.gather(*self._tasks, return_exceptions=True)
+        await cancel(*self._tasks)
         await running.sender.close()
         await running.receiver.close()
 

@@ -89,7 +89,7 @@ class Leader:
             max_inflight_bytes=10_000,
         )
         self.overloads: list[bool] = []
-        self.executor.on_overload.append(lambda: self.overloads.append(self.view.overloaded))
+        self.executor.hooks.on_overload.append(lambda: self.overloads.append(self.view.overloaded))
         self.executor.begin(term=3)
 
     def end_turn(self) -> None:
@@ -411,7 +411,7 @@ def test_after_the_timeout_writes_in_flight_and_later_ones_fail(leader: Leader) 
 
 def test_writes_are_undone_when_the_proposal_fails(leader: Leader) -> None:
     reloads: list[bool] = []
-    leader.executor.on_serving.append(lambda: reloads.append(True))
+    leader.executor.hooks.on_serving.append(lambda: reloads.append(True))
     leader.log.fault = KvError(Fault.OVERLOAD)
     client = leader.write()
     leader.end_turn()

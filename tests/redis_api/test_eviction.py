@@ -163,10 +163,10 @@ async def test_attempts_are_rare_while_the_disk_is_full(
     client.ask("SET", "a", VALUE)
     monkeypatch.setattr(node.store, "execute", execute)
     limit(client, "allkeys-lru", 50)
-    await eventually(lambda: attempts > 0 and not node.server._evictions)
+    await eventually(lambda: attempts > 0 and not node.server.housekeeping._evictions)
     made = attempts
     node.server.state.memory.evict_soon()
-    assert not node.server._evictions
+    assert not node.server.housekeeping._evictions
     assert attempts == made
 
 

@@ -66,7 +66,7 @@ class MeasuredStore(FakeStore):
 
     def settle(self) -> Ticket | None:
         began = thread_time()
-        for step in self.before_proposal:
+        for step in self.hooks.before_proposal:
             step()
         self.view.write_out()
         forming = self.view.forming
@@ -407,7 +407,6 @@ async def store() -> MeasuredStore:
 @pytest.fixture
 async def client(store: MeasuredStore) -> AsyncIterator[Client]:
     async with RedisNode(store=store) as node:
-        store.before_proposal.append(node.databases.save_sizes)
         store.reload = node.databases.load
         reader, writer = await asyncio.open_connection("127.0.0.1", node.port)
         client = Client(reader, writer)

@@ -187,9 +187,9 @@ async def test_nothing_expires_during_client_pause(client: DirectClient, node: R
     client.ask("CLIENT", "PAUSE", "100000", "WRITE")
     node.store.clock.advance(1.0)
     assert client.ask("GET", "a") == b"$-1\r\n"
-    assert await node.server.expire(10) == 0
+    assert await node.server.housekeeping.expire(10) == 0
     client.ask("CLIENT", "UNPAUSE")
-    assert await node.server.expire(10) == 1
+    assert await node.server.housekeeping.expire(10) == 1
 
 
 @pytest.mark.parametrize(

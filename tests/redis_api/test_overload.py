@@ -27,7 +27,7 @@ async def test_writes_wait_and_reads_do_not(node: RedisNode) -> None:
 
 async def test_the_client_that_has_waited_longest_writes_first(node: RedisNode) -> None:
     first, second = DirectClient(node), DirectClient(node)
-    node.store.before_proposal.append(lambda: set_overloaded(node, True))  # each write reaches the limit
+    node.store.hooks.before_proposal.append(lambda: set_overloaded(node, True))  # each write reaches the limit
     set_overloaded(node, True)
     assert first.ask("APPEND", "k", "1") == b""
     assert second.ask("APPEND", "k", "x") == b""

@@ -9,6 +9,7 @@ from random import Random
 
 import pytest
 
+from elastickv.process.tasks import on_thread
 from elastickv.raft.types import SnapshotMeta
 from elastickv.transport.snapshot_files import (
     Damaged,
@@ -17,7 +18,6 @@ from elastickv.transport.snapshot_files import (
     Stopped,
     check_files,
     is_disk_full,
-    on_thread,
     snapshot_id,
 )
 from elastickv.transport.wire import FileInfo, WireError

@@ -15,6 +15,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.local_reads import LocalReads
 from elastickv.kv.ports import Store, Ticket
 from elastickv.network.descriptors import are_scarce
+from elastickv.process.tasks import cancel
 
 if TYPE_CHECKING:
     from elastickv.dynamodb_api.http.connection import Connection
@@ -93,9 +94,7 @@ class Context:
         task.add_done_callback(self._tasks.discard)
 
     async def end_tasks(self) -> None:
-        for task in self._tasks:
-            task.cancel()
-        await asyncio.gather(*self._tasks, return_exceptions=True)
+        await cancel(*self._tasks)
 
     async def serve_carried(self, data: bytes) -> bytes:
         """Execute an HTTP request that another node has forwarded over gRPC, and return the HTTP response."""

@@ -12,6 +12,7 @@ import uvloop
 
 from elastickv.clock import SystemClock
 from elastickv.config import Address, RedisSettings
+from elastickv.kv.hooks import Hooks
 from elastickv.kv.ports import ClusterStatus, MemberStatus
 from elastickv.redis_api.execution.state import NodeFacts
 from elastickv.redis_api.server import RedisServer
@@ -87,6 +88,7 @@ class RedisNode:
         port: int = 0,
     ) -> None:
         self.store = store or FakeStore()
+        self.store.hooks = Hooks()  # without those of a former server
         self.store.request_timeout = request_timeout
         self.control = FakeControl(self.store, node_id)
         self.databases = make_databases(self.store)
@@ -105,8 +107,7 @@ class RedisNode:
             self.databases,
             self.store.clock,
         )
-
-        self.store.before_proposal.append(self.server.state.memory.before_proposal)
+        self.server.housekeeping.idle_seconds = 3600  # tests decide when keys expire
 
     @property
     def port(self) -> int:

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator
 from typing import TypeVar
 
 from elastickv.errors import Fault, KvError
+from elastickv.kv.hooks import Hooks
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Layer
 from elastickv.kv.ports import Leader, Ticket, Waiter
@@ -84,7 +85,7 @@ class FakeStore:
         self.request_timeout = 1.0
         self.followers: list[FakeStore] = []
         """Stores whose observers are also called for the commits of this one."""
-        self.before_proposal: list[Callable[[], None]] = []
+        self.hooks = Hooks()
         self._observers: dict[bytes, Callable[[bytes | None], None]] = {}
         self._changed = asyncio.Event()
 
@@ -101,11 +102,11 @@ class FakeStore:
         self.settled += 1
         self.view.write_out()
         wrote = self.view.dependency is not None
-        self.view.dependency = None
         forming = self.view.forming
         if forming:
-            for hook in self.before_proposal:
+            for hook in self.hooks.before_proposal:
                 hook()
+        self.view.dependency = None
         data = self.engine.data
         if forming.puts or forming.ranges:
             self.view.applied = Layer()  # as after a flush

@@ -14,6 +14,7 @@ from typing import TypeVar
 
 from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError
+from elastickv.kv.hooks import Hooks
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.ports import ClusterStatus, Digest, Leader, MemberStatus, Ticket
 from elastickv.kv.snapshot_view import SnapshotView
@@ -66,6 +67,7 @@ class FakeStore:
     """Executes requests while it is `serving`. Otherwise the leader is `known_leader`, if there is one."""
 
     def __init__(self, clock: Clock | None = None) -> None:
+        self.hooks = Hooks()
         self.view = FakeView(clock)
         self.serving = True
         self.known_leader: Leader | None = None

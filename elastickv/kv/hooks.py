@@ -1,0 +1,16 @@
+"""The events of a store that the APIs act on. They add their functions to `Store.hooks`."""
+
+from collections.abc import Callable
+
+
+class Hooks:
+    def __init__(self) -> None:
+        self.before_proposal: list[Callable[[], None]] = []
+        """Called before a batch is encoded. The functions may still write to it."""
+        self.on_serving: list[Callable[[], None]] = []
+        """Called when this node begins to serve, and after executed writes were dropped."""
+        self.on_not_serving: list[Callable[[], None]] = []
+        self.on_overload: list[Callable[[], None]] = []
+        """Called when `View.overloaded` has changed, and for each further entry while it is true."""
+        self.on_full: list[Callable[[], None]] = []
+        """Called when `View.full` has changed."""

@@ -1,0 +1,1 @@
+"""The process of a node: its memory, open files, tasks and threads, and the watchdog."""

@@ -1,0 +1,92 @@
+"""The writes that the leader makes by itself: it expires and evicts keys, and deletes what FLUSHDB and deleted
+collections have left behind."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from time import perf_counter_ns
+from typing import Final
+
+from elastickv.errors import KvError
+from elastickv.kv.view import View
+from elastickv.redis_api.execution.state import ServerState
+from elastickv.redis_api.messages.pubsub import Event
+
+log = logging.getLogger(__name__)
+
+_KEYS_PER_STEP: Final = 200
+_RECORDS_PER_STEP: Final = 1000
+
+
+class Housekeeping:
+    def __init__(self, state: ServerState) -> None:
+        self._state = state
+        self._loop = asyncio.get_running_loop()
+        self.idle_seconds = 0.1
+        self._eviction_scheduled = False
+        self._next_eviction_at = 0.0
+        self._evictions: set[asyncio.Task[None]] = set()
+        """The loop itself keeps only weak references to tasks."""
+
+    async def run(self) -> None:
+        """Work until the task is cancelled."""
+        store, clearing = self._state.store, self._state.databases.clearing
+        while True:
+            await asyncio.sleep(self.idle_seconds)
+            try:
+                while store.accepts_writes:
+                    expired = await self.expire(_KEYS_PER_STEP)
+                    purged = await store.execute(lambda view: clearing.purge(_RECORDS_PER_STEP))
+                    if expired < _KEYS_PER_STEP and not purged:
+                        break
+                    await asyncio.sleep(0)
+            except KvError as error:
+                log.debug("background work was interrupted: %s", error)
+            except Exception:
+                log.exception("background work failed")
+
+    async def expire(self, limit: int) -> int:
+        """Delete at most `limit` expired keys, publish the notifications, and return how many were deleted."""
+        databases, state = self._state.databases, self._state
+        if state.paused:
+            return 0  # as in Redis, nothing changes during CLIENT PAUSE
+
+        def cycle(_: View) -> tuple[int, list[Event]]:
+            started = perf_counter_ns()
+            removed = databases.clearing.expire_due(limit)
+            spent = perf_counter_ns() - started
+            state.stats.expiry_ns += spent
+            state.latency_of("expire-cycle", spent)
+            return removed, state.take_outgoing()
+
+        expired, events = await state.store.execute(cycle)
+        state.pubsub.publish_all(events)
+        return expired
+
+    def evict_soon(self) -> None:
+        state = self._state
+        ready = not self._eviction_scheduled and self._loop.time() >= self._next_eviction_at
+        if ready and state.store.serving and not state.paused:
+            self._eviction_scheduled = True
+            task = self._loop.create_task(self._evict())
+            self._evictions.add(task)
+            task.add_done_callback(self._evictions.discard)
+
+    async def _evict(self) -> None:
+        """Execute one eviction step. The next one may begin before this one is committed."""
+        state = self._state
+        self._eviction_scheduled = False
+
+        def step(_: View) -> list[Event]:
+            started = perf_counter_ns()
+            state.memory.evict()
+            state.latency_of("eviction-cycle", perf_counter_ns() - started)
+            return state.take_outgoing()
+
+        try:
+            state.pubsub.publish_all(await state.store.execute(step))
+        except KvError as error:
+            log.debug("an eviction was interrupted: %s", error)
+            # Wait before the next attempt, because each failed one makes clients lose their watched keys.
+            self._next_eviction_at = self._loop.time() + 1
