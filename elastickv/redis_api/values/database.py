@@ -122,7 +122,7 @@ class Database:
         self.prefix = redis_prefix(number)
         self.seed = databases.view.hash_seed
         self._asked_for: bytes | None = None
-        """The key of the last `find_open`. The same key is often looked up many times in a row."""
+        """The key of the last `collection`. The same key is often looked up many times in a row."""
         self._found_at = b""
         """The physical key of its record."""
 
@@ -385,35 +385,27 @@ class Database:
     def keep_open(self, record: Record, collection: OpenCollection) -> None:
         """Write the header of a changed split collection at the end of the batch, once for all its changes.
 
-        Until then `find_open` returns the collection.
+        Until then `collection` returns it.
         """
         self.view.put_unwritten(record.physical, collection)
         if self.databases.watched:
             self.touched(record.physical)
 
-    def find_open(self, key: bytes, kind: type[Kept]) -> Kept | None:
-        """The collection that `keep_open` got for this key in this batch, if it is of this kind and has not expired.
-
-        When it is None, use `lookup`.
-        """
+    def collection(self, key: bytes, wanted: RecordType, kind: type[Kept], reads: bool = False) -> Kept | Record | None:
+        """The collection of this `kind` that `keep_open` got for the key in this batch, if it has not expired.
+        Otherwise the result of `typed` or, if the command only `reads`, of `read_typed`."""
         view = self.view
         unwritten = view.forming.unwritten
-        if not unwritten:
-            return None
-        if key != self._asked_for:
-            self._asked_for, self._found_at = key, self.physical(key)
-        found = unwritten.get(self._found_at)
-        if type(found) is not kind or (found.deadline and found.deadline <= view.now_ms):
-            return None
-        view.dependency = view.forming
-        return found
-
-    def read_open(self, key: bytes, kind: type[Kept]) -> Kept | None:
-        """`find_open` for commands that read the key: INFO counts a keyspace hit."""
-        found = self.find_open(key, kind)
-        if found is not None:
-            self.databases.hits += 1
-        return found
+        if unwritten:
+            if key != self._asked_for:
+                self._asked_for, self._found_at = key, self.physical(key)
+            found = unwritten.get(self._found_at)
+            if type(found) is kind and not (found.deadline and found.deadline <= view.now_ms):
+                view.dependency = view.forming
+                if reads:
+                    self.databases.hits += 1
+                return found
+        return self.read_typed(key, wanted) if reads else self.typed(key, wanted)
 
     def replace(self, record: Record, payload: bytes) -> bytes:
         """`rewrite` for an inline collection that stays inline. This is the hot path of HSET and SADD."""

@@ -7,7 +7,6 @@ the last field is deleted, the key is deleted, too.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Final
 
 from elastickv.redis_api.codecs.replies import CachedMap
 from elastickv.redis_api.values import members
@@ -18,7 +17,6 @@ from elastickv.redis_api.values.collections import (
     LISTPACK,
     LONGEST_ITEM,
     EncodingLimits,
-    elements,
     encoding_of,
     member_key,
     member_value,
@@ -30,7 +28,7 @@ from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.kinds import KINDS, Kind
 from elastickv.redis_api.values.members import Pair
 from elastickv.redis_api.values.records import Record, RecordType
-from elastickv.redis_api.values.split_members import SplitMembers, members_header
+from elastickv.redis_api.values.split_members import SplitMembers, split
 
 
 class Fields(CachedMap):
@@ -115,7 +113,7 @@ class InlineHash:
         if payload and len(payload) <= limits.inline_bytes:
             databases.decoded.put(record.physical, db.replace(record, payload), fields)
         else:
-            db.rewrite(record, _split(db, fields.items(), len(fields), encoding))
+            db.rewrite(record, split(db, fields.items(), encoding))
         return added
 
     def delete(self, names: Sequence[bytes]) -> int:
@@ -207,22 +205,15 @@ class SplitHash(SplitMembers):
 Hash = InlineHash | SplitHash
 
 
-def find(db: Database, key: bytes) -> Hash | None:
+def find(db: Database, key: bytes, *, reads: bool = False) -> Hash | None:
     """The hash at `key`, or None. KvError(WRONG_TYPE) for another type."""
-    already_open = db.find_open(key, SplitHash)
-    if already_open is not None:
-        return already_open
-    record = db.typed(key, RecordType.HASH)
-    return None if record is None else opened(db, record)
+    found = db.collection(key, RecordType.HASH, SplitHash, reads)
+    return opened(db, found) if isinstance(found, Record) else found
 
 
 def read(db: Database, key: bytes) -> Hash | None:
     """`find` for commands that only read: INFO counts a keyspace hit or miss."""
-    already_open = db.read_open(key, SplitHash)
-    if already_open is not None:
-        return already_open
-    record = db.read_typed(key, RecordType.HASH)
-    return None if record is None else opened(db, record)
+    return find(db, key, reads=True)
 
 
 def opened(db: Database, record: Record) -> Hash:
@@ -240,7 +231,7 @@ def create(db: Database, key: bytes, pairs: Sequence[bytes], deadline: int = 0) 
             physical, raw = db.store(key, RecordType.HASH, payload, deadline)
             db.databases.decoded.put(physical, raw, fields)
             return len(fields)
-    db.store(key, RecordType.HASH, _split(db, fields.items(), len(fields), encoding), deadline)
+    db.store(key, RecordType.HASH, split(db, fields.items(), encoding), deadline)
     return len(fields)
 
 
@@ -251,15 +242,6 @@ def _decode(payload: bytes) -> Fields:
 
 def _pair(field: bytes, value: bytes) -> bytes:
     return packed_item(field) + packed_item(value)
-
-
-def _split(db: Database, pairs: Iterable[Pair], count: int, encoding: int) -> bytes:
-    """Write the fields as separate records. Returns the payload of the header record."""
-    incarnation = db.databases.new_incarnation()
-    prefix = elements(incarnation)
-    for field, value in pairs:
-        members.put(db.view, prefix, field, value)
-    return members_header(db, incarnation, count, encoding)
 
 
 def _encoding(limits: EncodingLimits, words: Sequence[bytes], count: int) -> int:
@@ -282,5 +264,3 @@ KINDS[RecordType.HASH] = Kind(
     load=lambda db, record: list(opened(db, record).items()),
     save=_save,
 )
-
-__all__: Final = ["Hash", "InlineHash", "SplitHash", "create", "find", "opened", "read"]

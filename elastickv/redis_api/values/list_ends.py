@@ -185,8 +185,5 @@ class OpenEnds:
 
 def open_ends(db: Database, key: bytes) -> OpenEnds | None:
     """The ends of the list at `key`, or None. KvError(WRONG_TYPE) for another type."""
-    already_open = db.find_open(key, OpenEnds)
-    if already_open is not None:
-        return already_open
-    record = db.typed(key, RecordType.LIST)
-    return None if record is None else OpenEnds(db, record)
+    found = db.collection(key, RecordType.LIST, OpenEnds)
+    return OpenEnds(db, found) if isinstance(found, Record) else found

@@ -32,7 +32,6 @@ _WORDS_BETWEEN_PAUSES: Final = 256
 _NODE_BYTES: Final = 8192
 """The default size of a list node in Redis."""
 _NAN, _INFINITE, _MINUS_INFINITE = 253, 254, 255
-_MODULES: Final = (6, 7)
 
 
 def dump(type: RecordType, encoding: bytes, value: Any, pause: Callable[[], None] = lambda: None) -> bytes:

@@ -7,7 +7,7 @@ the last member is removed, the key is deleted, too.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import pairwise
+from itertools import pairwise, repeat
 from operator import itemgetter
 from typing import Final, cast
 
@@ -22,7 +22,6 @@ from elastickv.redis_api.values.collections import (
     LISTPACK,
     LONGEST_ITEM,
     EncodingLimits,
-    elements,
     encoding_of,
     member_key,
     member_value,
@@ -33,7 +32,7 @@ from elastickv.redis_api.values.collections import (
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.kinds import KINDS, Kind
 from elastickv.redis_api.values.records import Record, RecordType
-from elastickv.redis_api.values.split_members import SplitMembers, members_header
+from elastickv.redis_api.values.split_members import SplitMembers, split
 
 _INTSET_BOUND: Final = 1 << 30
 """The maximum size of an intset in Redis, whatever the configured limit is."""
@@ -106,7 +105,7 @@ class InlineSet:
                 changed[member] = packed_item(member)
             if self._write(changed, encoding):
                 return len(new)
-        self._db.rewrite(self._record, _split(self._db, [*packed, *new], encoding))
+        self._db.rewrite(self._record, split(self._db, zip([*packed, *new], repeat(b"")), encoding))
         return len(new)
 
     def remove(self, unwanted: Sequence[bytes]) -> int:
@@ -242,22 +241,15 @@ class SplitSet(SplitMembers):
 Set = InlineSet | SplitSet
 
 
-def find(db: Database, key: bytes) -> Set | None:
+def find(db: Database, key: bytes, *, reads: bool = False) -> Set | None:
     """The set at `key`, or None. KvError(WRONG_TYPE) for another type."""
-    already_open = db.find_open(key, SplitSet)
-    if already_open is not None:
-        return already_open
-    record = db.typed(key, RecordType.SET)
-    return None if record is None else opened(db, record)
+    found = db.collection(key, RecordType.SET, SplitSet, reads)
+    return opened(db, found) if isinstance(found, Record) else found
 
 
 def read(db: Database, key: bytes) -> Set | None:
     """`find` for commands that only read: INFO counts a keyspace hit or miss."""
-    already_open = db.read_open(key, SplitSet)
-    if already_open is not None:
-        return already_open
-    record = db.read_typed(key, RecordType.SET)
-    return None if record is None else opened(db, record)
+    return find(db, key, reads=True)
 
 
 def opened(db: Database, record: Record) -> Set:
@@ -292,7 +284,7 @@ def store(db: Database, key: bytes, distinct: Sequence[bytes], encoding: int, de
             physical, raw = db.store(key, RecordType.SET, payload, deadline)
             databases.decoded.put(physical, raw, packed)
             return
-    db.store(key, RecordType.SET, _split(db, distinct, encoding), deadline)
+    db.store(key, RecordType.SET, split(db, zip(distinct, repeat(b"")), encoding), deadline)
 
 
 def in_order(packed: PackedMembers, encoding: int) -> PackedMembers:
@@ -345,17 +337,6 @@ def loaded(limits: EncodingLimits, distinct: Sequence[bytes]) -> int:
 
 def _decode(payload: bytes) -> PackedMembers:
     return pack_members(unpack(payload))
-
-
-def _split(db: Database, distinct: Iterable[bytes], encoding: int) -> bytes:
-    """Write the members as separate records. Returns the payload of the header record."""
-    incarnation = db.databases.new_incarnation()
-    prefix = elements(incarnation)
-    count = 0
-    for member in distinct:
-        members.put(db.view, prefix, member, b"")
-        count += 1
-    return members_header(db, incarnation, count, encoding)
 
 
 def _save(db: Database, key: bytes, distinct: Sequence[bytes], deadline: int) -> None:

@@ -326,22 +326,15 @@ class SplitSet(SortedSet):
         return record.raw[: record.start] + payload
 
 
-def find(db: Database, key: bytes) -> SortedSet | None:
+def find(db: Database, key: bytes, *, reads: bool = False) -> SortedSet | None:
     """The sorted set at `key`, or None. KvError(WRONG_TYPE) for another type."""
-    already_open = db.find_open(key, SplitSet)
-    if already_open is not None:
-        return already_open
-    record = db.typed(key, RecordType.ZSET)
-    return None if record is None else opened(db, key, record)
+    found = db.collection(key, RecordType.ZSET, SplitSet, reads)
+    return opened(db, key, found) if isinstance(found, Record) else found
 
 
 def read(db: Database, key: bytes) -> SortedSet | None:
     """`find` for commands that only read: INFO counts a keyspace hit or miss."""
-    already_open = db.read_open(key, SplitSet)
-    if already_open is not None:
-        return already_open
-    record = db.read_typed(key, RecordType.ZSET)
-    return None if record is None else opened(db, key, record)
+    return find(db, key, reads=True)
 
 
 def new(db: Database, key: bytes) -> SortedSet:

@@ -11,10 +11,11 @@ members is therefore valid as long as the header is the same.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sized
+from collections.abc import Callable, Iterable, Sized
 from typing import Final, TypeVar
 
 from elastickv.kv.keyspace import u64
+from elastickv.redis_api.values import members
 from elastickv.redis_api.values.collections import elements, read_split, split_header
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.records import Record
@@ -25,7 +26,18 @@ _MOST_KEPT: Final = 512
 AllMembers = TypeVar("AllMembers", bound=Sized)
 
 
-def members_header(db: Database, incarnation: bytes, count: int, encoding: int) -> bytes:
+def split(db: Database, pairs: Iterable[members.Pair], encoding: int) -> bytes:
+    """Write members and their values as separate records. Returns the payload of the header record."""
+    incarnation = db.databases.new_incarnation()
+    prefix = elements(incarnation)
+    count = 0
+    for member, value in pairs:
+        members.put(db.view, prefix, member, value)
+        count += 1
+    return _header(db, incarnation, count, encoding)
+
+
+def _header(db: Database, incarnation: bytes, count: int, encoding: int) -> bytes:
     """Build the payload of the header record."""
     stamp = db.databases.rng.getrandbits(64)
     return split_header(incarnation, count, bytes((encoding,)) + u64(stamp))
@@ -59,7 +71,7 @@ class SplitMembers:
     def written(self) -> bytes:
         """The header record, for the view."""
         record = self._record
-        payload = members_header(self._db, self._incarnation, self._count, self.encoding)
+        payload = _header(self._db, self._incarnation, self._count, self.encoding)
         return record.raw[: record.start] + payload
 
     def _all_members(self, make: Callable[[], AllMembers], size_of: Callable[[AllMembers], int]) -> AllMembers:
