@@ -52,7 +52,7 @@ def setbit(call: Call) -> Reply:
     at = offset >> 3
     call.view.check_size(at + 1)  # before this much memory is allocated
     mask = 0x80 >> (offset & 7)
-    record = call.db.string_record(name)
+    record = call.db.typed(name, RecordType.STRING)
     if record is None:
         call.db.store(name, RecordType.STRING, bytes(at) + bytes((mask if bit else 0,)), edited=True)
         call.db.notify(events.STRING, b"setbit", name)
@@ -71,7 +71,7 @@ def setbit(call: Call) -> Reply:
 def getbit(call: Call) -> Reply:
     _, name, offset_text = call.argv
     offset = bit_offset(offset_text, call.state.max_bulk_bytes)
-    record = call.db.read_string(name)
+    record = call.db.read_typed(name, RecordType.STRING)
     if record is None or offset >> 3 >= record.length:
         return 0
     return record.view[offset >> 3] >> (7 - (offset & 7)) & 1
@@ -101,7 +101,7 @@ def bitcount(call: Call) -> Reply:
         by_bit = len(argv) == 5 and _unit_is_bit(argv[4])
     elif len(argv) != 2:
         raise SYNTAX
-    record = call.db.read_string(argv[1])
+    record = call.db.read_typed(argv[1], RecordType.STRING)
     if record is None or (start < 0 and end < 0 and start > end):
         return 0
     first, last = _bit_range(start, end, record.length, by_bit)
@@ -124,7 +124,7 @@ def bitpos(call: Call) -> Reply:
     start = read_integer(argv[3]) if len(argv) > 3 else 0
     by_bit = len(argv) == 6 and _unit_is_bit(argv[5])
     end = read_integer(argv[4]) if len(argv) > 4 else -1
-    record = call.db.read_string(argv[1])
+    record = call.db.read_typed(argv[1], RecordType.STRING)
     if record is None:
         return -1 if bit else 0
     first, last = _bit_range(start, end, record.length, by_bit)
@@ -148,7 +148,7 @@ def bitop(call: Call) -> Reply:
         raise SYNTAX
     if operation == b"NOT" and len(sources) != 1:
         raise RedisError(b"ERR BITOP NOT must be called with a single source key.")
-    records = [call.db.read_string(name) for name in sources]
+    records = [call.db.read_typed(name, RecordType.STRING) for name in sources]
     result = bits.combine(
         operation, [record.view if record is not None else b"" for record in records], call.view.paced
     )
@@ -236,7 +236,7 @@ def _encoding(text: bytes) -> tuple[bool, int]:
 
 
 def _get(call: Call, operations: list[_Operation]) -> Reply:
-    record = call.db.read_string(call.argv[1])
+    record = call.db.read_typed(call.argv[1], RecordType.STRING)
     data = record.view if record is not None else b""
     return [bits.read_field(data, one.offset, one.width, one.signed) for one in call.view.paced(operations)]
 
@@ -255,7 +255,7 @@ def bitfield(call: Call) -> Reply:
     name = call.argv[1]
     size = max(one.offset + one.width + 7 >> 3 for one in writes)
     call.view.check_size(size)  # before this much memory is allocated
-    record = call.db.string_record(name)
+    record = call.db.typed(name, RecordType.STRING)
     data = bytearray(record.view if record is not None else b"")
     changed = record is None or not record.edited or size > len(data)
     data.extend(bytes(max(size - len(data), 0)))

@@ -19,6 +19,7 @@ from elastickv.redis_api.commands.help import help_lines
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.execution.topology import Instance, Topology, run_id, topology, with_master
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Handler, Reply
+from elastickv.redis_api.values import key_scans
 
 SLOTS: Final = 16384
 
@@ -207,7 +208,7 @@ def keyslot(call: Call) -> Reply:
 def _keys_in(call: Call, slot: int) -> Iterator[bytes]:
     """Yield the keys in a slot. There is no index of slots, so this reads all keys."""
     call.db.will_read(call.db.size)
-    return (name for name, _ in call.db.records() if slot_of(name) == slot)
+    return (name for name, _ in key_scans.records(call.db) if slot_of(name) == slot)
 
 
 _READS_KEYS: Final = Flag.STALE | Flag.LONG_READ | Flag.REPEATABLE

@@ -37,7 +37,7 @@ def _parsed(record: Record) -> HyperLogLog:
 def _read(call: Call, names: list[bytes]) -> Iterator[HyperLogLog]:
     """Yield the existing sketches one by one, so that the first error is the same as in Redis."""
     for name in names:
-        record = call.db.read_string(name)
+        record = call.db.read_typed(name, RecordType.STRING)
         if record is not None:
             yield _parsed(record)
 
@@ -77,7 +77,7 @@ def _store(call: Call, name: bytes, record: Record | None, sketch: HyperLogLog) 
 @_checked
 def pfadd(call: Call) -> Reply:
     _, name, *elements = call.argv
-    record = call.db.string_record(name)
+    record = call.db.typed(name, RecordType.STRING)
     if record is None:
         sketch = HyperLogLog()
     else:
@@ -107,7 +107,7 @@ def pfcount(call: Call) -> Reply:
     names = call.argv[1:]
     if len(names) > 1:
         return hyperloglog.estimate(hyperloglog.merged([one.registers() for one in _read(call, names)]))
-    record = call.db.read_string(names[0])
+    record = call.db.read_typed(names[0], RecordType.STRING)
     if record is None:
         return 0
     sketch = _known(call, record)
@@ -127,7 +127,7 @@ def pfcount(call: Call) -> Reply:
 @_checked
 def pfmerge(call: Call) -> Reply:
     _, name, *sources = call.argv
-    record = call.db.string_record(name)
+    record = call.db.typed(name, RecordType.STRING)
     sketch = HyperLogLog() if record is None else _parsed(record)
     all_registers = [sketch.registers()]
     dense = False
@@ -152,7 +152,7 @@ def pfmerge(call: Call) -> Reply:
 @_checked
 def pfdebug(call: Call) -> Reply:
     _, sub, name = call.argv
-    record = call.db.string_record(name)
+    record = call.db.typed(name, RecordType.STRING)
     if record is None:
         raise RedisError(b"ERR The specified key does not exist")
     sketch = _parsed(record)

@@ -25,6 +25,7 @@ from elastickv.redis_api.messages.pubsub import Kind
 from elastickv.redis_api.scripting.scripts import scripts_of
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.table.stats import CommandStats
+from elastickv.redis_api.values import key_scans
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.databases import Databases
 
@@ -376,7 +377,7 @@ def _keyspace(call: Call) -> Lines:
     for database in counted(call):
         size, expiring = database.sizes()
         if size:
-            yield f"db{database.number}", f"keys={size},expires={expiring},avg_ttl={database.average_ttl()}"
+            yield f"db{database.number}", f"keys={size},expires={expiring},avg_ttl={key_scans.average_ttl(database)}"
 
 
 def _elastickv(call: Call) -> Lines:

@@ -18,7 +18,7 @@ from elastickv.redis_api.codecs.replies import OK, Simple
 from elastickv.redis_api.commands import scan_options
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import ALL_KEYS, COMMANDS, NO_KEYS, Flag, KeySpan, Reply
-from elastickv.redis_api.values import events
+from elastickv.redis_api.values import events, key_scans
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.records import TYPE_NAMES, Record
 
@@ -159,12 +159,12 @@ def keys(call: Call) -> Reply:
     if glob.literal(pattern) is None:
         call.db.will_read(call.db.size)
     if pattern == b"*":
-        return [name for name, _ in call.db.records()]
+        return [name for name, _ in key_scans.records(call.db)]
     only = glob.literal(pattern)
     if only is not None:
         return [only] if call.db.exists(only) else []
     matches = glob.matcher(pattern)
-    return [name for name, _ in call.db.records() if matches(name)]
+    return [name for name, _ in key_scans.records(call.db) if matches(name)]
 
 
 @command("scan", arity=-2, flags=Flag.READONLY | Flag.LONG_READ, keys=NO_KEYS)
@@ -177,7 +177,7 @@ def scan(call: Call) -> Reply:
     at = scan_options.cursor(argv[1])
     options = scan_options.scan_options(argv[2:], with_type=True)
     call.db.will_read(min(options.count, call.db.size))
-    following, found = call.db.scan_step(at, options.count)
+    following, found = key_scans.scan_step(call.db, at, options.count)
     if options.type is not None:
         found = [(name, record) for name, record in found if TYPE_NAMES[record.type] == options.type]
     names = [name for name, _ in found]
@@ -188,7 +188,7 @@ def scan(call: Call) -> Reply:
 
 @command("randomkey", arity=1, flags=Flag.READONLY, keys=NO_KEYS)
 def randomkey(call: Call) -> Reply:
-    return call.db.random_key()
+    return key_scans.random_key(call.db)
 
 
 _CONDITIONS: Final = frozenset((b"NX", b"XX", b"GT", b"LT"))

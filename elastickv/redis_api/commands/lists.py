@@ -12,7 +12,7 @@ from elastickv.redis_api.codecs.replies import NULL_ARRAY, OK
 from elastickv.redis_api.commands import counted_pops
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
-from elastickv.redis_api.values import events
+from elastickv.redis_api.values import events, list_reading
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.list_ends import open_ends
 from elastickv.redis_api.values.lists import List, open_list, read_list
@@ -133,7 +133,7 @@ def lindex(call: Call) -> Reply:
         index += opened.count
     if not 0 <= index < opened.count:
         return None
-    return opened.range(index, index + 1)[0]
+    return list_reading.between(opened, index, index + 1)[0]
 
 
 def _bounds(start: int, stop: int, count: int) -> tuple[int, int]:
@@ -151,7 +151,7 @@ def lrange(call: Call) -> Reply:
     if opened is None:
         return []
     start, stop = _bounds(start, stop, opened.count)
-    return opened.reply(start, stop) if start < stop else []
+    return list_reading.reply(opened, start, stop) if start < stop else []
 
 
 @command("linsert", arity=5, flags=Flag.WRITE | Flag.DENYOOM | Flag.SLICED, key_access=("RW INSERT",))
@@ -163,7 +163,7 @@ def linsert(call: Call) -> Reply:
     opened = open_list(call.db, name)
     if opened is None:
         return 0
-    index = next(opened.find(pivot), None)
+    index = next(list_reading.find(opened, pivot), None)
     if index is None:
         return -1
     opened.insert(index + (side == b"AFTER"), element)
@@ -239,7 +239,7 @@ def lpos(call: Call) -> Reply:
     found: list[int] = []
     wanted = 1 if count < 0 else count
     skipped = abs(rank) - 1
-    for index in opened.find(argv[2], reverse=rank < 0, most=most):
+    for index in list_reading.find(opened, argv[2], reverse=rank < 0, most=most):
         if skipped:
             skipped -= 1
             continue

@@ -25,7 +25,7 @@ _LCS_CELL_BYTES: Final = 4
 @command("append", arity=3, flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST, key_access=("RW INSERT",))
 def append(call: Call) -> Reply:
     _, name, tail = call.argv
-    record = call.db.string_record(name)
+    record = call.db.typed(name, RecordType.STRING)
     if record is None:
         call.db.store(name, RecordType.STRING, tail)
         call.db.notify(events.STRING, b"append", name)
@@ -41,7 +41,7 @@ def append(call: Call) -> Reply:
 
 @command("strlen", arity=2, flags=Flag.READONLY | Flag.FAST, key_access=("RO",))
 def strlen(call: Call) -> Reply:
-    record = call.db.read_string(call.argv[1])
+    record = call.db.read_typed(call.argv[1], RecordType.STRING)
     return record.length if record is not None else 0
 
 
@@ -50,7 +50,7 @@ def strlen(call: Call) -> Reply:
 def getrange(call: Call) -> Reply:
     _, name, start_text, end_text = call.argv
     start, end = read_integer(start_text), read_integer(end_text)
-    record = call.db.read_string(name)
+    record = call.db.read_typed(name, RecordType.STRING)
     if record is None or (start < 0 and end < 0 and start > end):
         return b""
     length = record.length
@@ -65,7 +65,7 @@ def setrange(call: Call) -> Reply:
     offset = read_integer(offset_text)
     if offset < 0:
         raise RedisError(b"ERR offset is out of range")
-    record = call.db.string_record(name)
+    record = call.db.typed(name, RecordType.STRING)
     if not value:
         return record.length if record is not None else 0
     end = offset + len(value)

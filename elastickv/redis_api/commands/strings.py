@@ -183,7 +183,7 @@ def getdel(call: Call) -> Reply:
 def getex(call: Call) -> Reply:
     name = call.argv[1]
     options = _Options(call.argv, 2, _GETEX_WORDS)
-    record = call.db.read_string(name)
+    record = call.db.read_typed(name, RecordType.STRING)
     if record is None:
         return None
     deadline = options.deadline(call.view.now_ms, "getex")
@@ -268,7 +268,7 @@ def decrby(call: Call) -> Reply:
 @command("incrbyfloat", arity=3, flags=_FLAGS, key_access=("RW ACCESS UPDATE",))
 def incrbyfloat(call: Call) -> Reply:
     _, name, increment = call.argv
-    record = call.db.string_record(name)
+    record = call.db.typed(name, RecordType.STRING)
     number = long_double.parse(record.payload if record is not None else b"0")
     step = long_double.parse(increment)
     if number is None or step is None:

@@ -1,7 +1,7 @@
 """Clients that are blocked by BLPOP, BZPOPMIN, XREAD BLOCK and similar commands, and how they are served.
 
 A command that finds nothing returns `session.Block`. Its client is then added to a queue for each of its keys. When a
-key changes (`Database.watch`, which WATCH uses too), its queue is *ready*. After each command, transaction or script,
+key changes (`Databases.watch`, which WATCH uses too), its queue is *ready*. After each command, transaction or script,
 `serve` runs the commands of the clients in the ready queues again, the client that has waited longest first. They run
 like ordinary commands: their writes go to the log, and their replies wait for the commit. A client whose command finds
 nothing again keeps its place.
@@ -85,7 +85,7 @@ class _Queue:
         self.key = key
         self.any_change = 0
         """How many of them are run again after any change, also after the deletion of the key."""
-        self.name = database.watch(key, self.key_changed)
+        self.name = database.databases.watch(database, key, self.key_changed)
 
     def key_changed(self) -> None:
         """The key has changed."""
@@ -209,7 +209,7 @@ class Blocking:
             ready.clear()
             for queue in queues:
                 if queue.clients:
-                    queue.name = queue.database.watch(queue.key, queue.key_changed)
+                    queue.name = self._databases.watch(queue.database, queue.key, queue.key_changed)
                     self._serve_queue(queue)
 
     def _serve_queue(self, queue: _Queue) -> None:

@@ -221,12 +221,12 @@ class WatchedKey:
         self.key = key
         self.expired = self.past_deadline()
         """The key had already expired when it was watched, so its deletion does not count as a change."""
-        self.name = database.watch(key, self)
+        self.name = session.state.databases.watch(database, key, self)
 
     def __call__(self) -> None:
         if self.expired and self.database.view.get(self.database.physical(self.key)) is None:
             self.expired = False
-            self.database.watch(self.key, self)
+            self.session.state.databases.watch(self.database, self.key, self)
             return
         self.session.dirty = True
 

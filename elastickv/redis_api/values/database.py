@@ -1,4 +1,4 @@
-"""One of Redis' numbered databases: finds, stores, expires and iterates over the records (`records`) of its keys.
+"""One of Redis' numbered databases: finds, stores and expires the records (`records`) of its keys.
 
 A deadline is an absolute time in Unix milliseconds. A record whose deadline has passed is treated as absent at once and
 removed later in the background (`clearing`); only the leader decides this (`View.confirm_expiry`). Each record with a
@@ -13,40 +13,25 @@ Everything is synchronous and goes through the view.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from hashlib import blake2b
-from itertools import chain, islice
 from struct import Struct
 from typing import TYPE_CHECKING, Final, Protocol, TypeVar
 
 from xxhash import xxh3_64_digest
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.keyspace import (
-    LONG_KEY,
-    META,
-    expiry_key,
-    prefix_end,
-    read_u64,
-    redis_prefix,
-    u32,
-    u64,
-)
+from elastickv.kv.keyspace import LONG_KEY, META, expiry_key, prefix_end, read_u64, redis_prefix, u32, u64
 from elastickv.kv.view import Unwritten
 from elastickv.redis_api.codecs.arguments import INT64_MAX, INT64_MIN, integer
 from elastickv.redis_api.codecs.errors import OVERFLOW
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.accesses import Get
-from elastickv.redis_api.values.collections import (
-    SPLIT,
-    elements,
-    incarnation_of,
-)
+from elastickv.redis_api.values.collections import SPLIT, elements, incarnation_of
 from elastickv.redis_api.values.records import (
     EDITED,
     HAS_DEADLINE,
-    HASH_END,
     PLAIN,
     PREFIX_LENGTH,
     Data,
@@ -60,8 +45,6 @@ from elastickv.redis_api.values.records import (
 if TYPE_CHECKING:
     from elastickv.redis_api.values.databases import Databases
 
-_RANDOM_SAMPLE: Final = 16
-_TTL_SAMPLE: Final = 64
 SIZE_PREFIX: Final = META + b"redis-size"
 LONG_VALUE: Final = 65_536
 """Shorter values need no size check: the limit for one request is always higher."""
@@ -245,20 +228,6 @@ class Database:
             raise KvError(Fault.WRONG_TYPE)
         return record.payload
 
-    def string_record(self, key: bytes) -> Record | None:
-        """`lookup` for a string. KvError(WRONG_TYPE) for another type."""
-        record = self.lookup(key)
-        if record is not None and record.type is not RecordType.STRING:
-            raise KvError(Fault.WRONG_TYPE)
-        return record
-
-    def read_string(self, key: bytes) -> Record | None:
-        """`read` for a string. KvError(WRONG_TYPE) for another type."""
-        record = self.read(key)
-        if record is not None and record.type is not RecordType.STRING:
-            raise KvError(Fault.WRONG_TYPE)
-        return record
-
     def exists(self, key: bytes) -> bool:
         return self.lookup(key) is not None
 
@@ -288,7 +257,7 @@ class Database:
                 number = step if old is None else _sum(old[1:], step)
                 self.put_plain(physical, key, old, b"\0%d" % number)
                 return number
-        record = self.string_record(key)
+        record = self.typed(key, RecordType.STRING)
         if record is None:
             self.store(key, RecordType.STRING, b"%d" % step)
             return step
@@ -512,12 +481,6 @@ class Database:
         watch outlives FLUSHDB and SWAPDB."""
         return u32(self.number) + physical[PREFIX_LENGTH:]
 
-    def watch(self, key: bytes, callback: Callable[[], None]) -> bytes:
-        """Call back once when the key changes. Returns the name for `Databases.unwatch`."""
-        name = self.watch_name(self.physical(key))
-        self.databases.watched.setdefault(name, set()).add(callback)
-        return name
-
     def touched(self, physical: bytes) -> None:
         """A key changed: call back the clients that watch it."""
         watched = self.databases.watched
@@ -532,58 +495,3 @@ class Database:
             physical = self.prefix + name[len(number) :]
             if self._get(physical) is not None:
                 self.touched(physical)
-
-    # iteration
-
-    def records(self, start_hash: bytes = b"") -> Iterator[tuple[bytes, Record]]:
-        """(key, record) of all keys that have not expired, in hash order, beginning at `start_hash`."""
-        now = self.view.now_ms
-        for physical, raw in self.view.scan(self.prefix + start_hash, prefix_end(self.prefix)):
-            record = parse(physical, raw)
-            if record.deadline and record.deadline <= now:
-                self.view.depend_on_all()  # not `confirm_expiry`: followers take samples for INFO
-                continue
-            yield key_of(physical, raw), record
-
-    def scan_step(self, cursor: int, count: int) -> tuple[int, list[tuple[bytes, Record]]]:
-        """One step of SCAN: about `count` keys from `cursor` on. Returns the next cursor, 0 at the end, and the keys.
-
-        The cursor is a position in the hash order, which is the same on all nodes. A key that exists during the whole
-        iteration is therefore always returned. Keys with the same hash are returned by the same step.
-        """
-        found: list[tuple[bytes, Record]] = []
-        now = self.view.now_ms
-        last_hash = b""
-        stored = self.view.scan(self.prefix + u64(cursor), prefix_end(self.prefix))
-        for visited, (physical, raw) in enumerate(stored):
-            here = physical[PREFIX_LENGTH:HASH_END]
-            if visited >= count and here != last_hash:
-                return int.from_bytes(here), found
-            last_hash = here
-            record = parse(physical, raw)
-            if not record.deadline or record.deadline > now:
-                found.append((key_of(physical, raw), record))
-            else:
-                self.view.confirm_expiry()
-        return 0, found
-
-    def average_ttl(self) -> int:
-        """The average remaining time of keys with a deadline, in milliseconds, estimated from a small sample."""
-        if not self.expiring:
-            return 0
-        start = u64(self.databases.rng.getrandbits(64))
-        sample = dict(islice(chain(self.records(start), self.records()), _TTL_SAMPLE))
-        left = [record.deadline - self.view.now_ms for record in sample.values() if record.deadline]
-        return sum(left) // len(left) if left else 0
-
-    def random_key(self) -> bytes | None:
-        """A random key that has not expired; None when there is none.
-
-        It is chosen among the first few keys after a random position, because a key after a wide gap would otherwise be
-        chosen too often. In a database with only a few keys, all are equally likely.
-        """
-        rng = self.databases.rng
-        start = u64(rng.getrandbits(64))
-        around = chain(self.records(start), self.records())
-        sample = list(dict.fromkeys([key for key, _ in islice(around, _RANDOM_SAMPLE)]))
-        return rng.choice(sample) if sample else None

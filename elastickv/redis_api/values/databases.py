@@ -15,19 +15,10 @@ import random
 from collections.abc import Callable, Iterable
 from typing import Final
 
-from elastickv.kv.keyspace import (
-    META,
-    read_u32,
-    read_u64,
-    u32,
-    u64,
-)
+from elastickv.kv.keyspace import META, read_u32, read_u64, u32, u64
 from elastickv.kv.view import View
 from elastickv.redis_api.values.clearing import Clearing
-from elastickv.redis_api.values.collections import (
-    DecodedCache,
-    EncodingLimits,
-)
+from elastickv.redis_api.values.collections import DecodedCache, EncodingLimits
 from elastickv.redis_api.values.database import SIZE, SIZE_PREFIX, Database
 from elastickv.redis_api.values.eviction import Eviction
 from elastickv.redis_api.values.reservoirs import Reservoirs
@@ -162,8 +153,14 @@ class Databases:
         self.view.put(_CATALOG_KEY, b"".join(map(u32, [self.next_generation, *generations])))
         self.view.pin()
 
+    def watch(self, database: Database, key: bytes, callback: Callable[[], None]) -> bytes:
+        """Call back once when the key changes. Returns the name for `unwatch`."""
+        name = database.watch_name(database.physical(key))
+        self.watched.setdefault(name, set()).add(callback)
+        return name
+
     def unwatch(self, name: bytes, callback: Callable[[], None]) -> None:
-        """Remove a `Database.watch`, even if it was already called back."""
+        """Remove a `watch`, even if it was already called back."""
         callbacks = self.watched.get(name)
         if callbacks is not None:
             callbacks.discard(callback)

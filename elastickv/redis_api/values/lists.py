@@ -6,6 +6,7 @@
 A split list has a head chunk, possibly a tail chunk (count 0 means none), and between them the chunks in the
 `Directory`. The key of a chunk is  c <id:8>  under the prefix of the incarnation; IDs are not in order. A push or pop
 at an end therefore reads and writes only one chunk and the header, whatever the length of the list.
+`list_reading` reads ranges and searches.
 """
 
 from __future__ import annotations
@@ -16,7 +17,6 @@ from typing import Final
 
 from elastickv.kv.keyspace import u64
 from elastickv.redis_api.codecs import listpack
-from elastickv.redis_api.codecs.replies import Bulks, encoded_bulks
 from elastickv.redis_api.values import list_chunks as chunks
 from elastickv.redis_api.values.collections import INLINE, elements, read_split, split_header
 from elastickv.redis_api.values.database import Database
@@ -26,17 +26,11 @@ from elastickv.redis_api.values.list_ends import CHUNK, INLINE_HEAD
 from elastickv.redis_api.values.records import Record, RecordType
 
 _REST = Struct(">QQHQH")
-_LONGEST_CACHED: Final = 512
-"""Longer ranges are not cached, because they would displace entries that are used more often."""
-_DECODED: Final = 3
-"""Decoded and encoded for replies, a chunk needs this many times as much memory in addition."""
-_READ_ONCE: Final[tuple[()]] = ()
-"""In the cache for a chunk that was read for the first time since its last change."""
+_NODE_BYTES: Final = (4096, 8192, 16384, 32768, 65536)
+_SAFE_NODE_BYTES: Final = 8192
 
 _HEAD: Final = (-1, 0)
 _TAIL: Final = (-2, 0)
-DecodedChunk = tuple[list[bytes], list[bytes]] | tuple[()]
-"""The elements of a chunk, and the same encoded for a reply. They must not be changed. Or `_READ_ONCE`."""
 ChunkPosition = tuple[int, int]
 """The position of a chunk: (page, chunk) in the directory, or _HEAD or _TAIL."""
 
@@ -53,12 +47,13 @@ def read_list(db: Database, key: bytes) -> List | None:
     return None if record is None else List(db, key, record)
 
 
-def store_list(db: Database, key: bytes, values: Iterable[bytes], deadline: int = 0) -> int:
-    """Store a new list, whatever the key held before, and return its length. Without values, nothing is stored."""
+def store_list(db: Database, key: bytes, values: Iterable[bytes], deadline: int = 0) -> None:
+    """Store a new list, whatever the key held before. Without values, delete the key."""
     made = List(db, key, None)
     made.push(values, left=False)
     made.save(deadline)
-    return made.count
+    if not made.count:
+        db.delete(key)
 
 
 class List:
@@ -167,11 +162,6 @@ class List:
             self._incarnation = self.db.databases.new_incarnation()
             self._prefix = elements(self._incarnation)
 
-    def _tail_becomes_head(self) -> None:
-        self._head, self._head_id, self._head_count = self._tail, self._tail_id, self._tail_count
-        self._head_changed = self._tail_changed
-        self._tail, self._tail_id, self._tail_count, self._tail_changed = None, 0, 0, False
-
     def _head_becomes_tail(self) -> None:
         self._tail, self._tail_id, self._tail_count = self._head, self._head_id, self._head_count
         self._tail_changed = self._head_changed
@@ -186,7 +176,9 @@ class List:
             self._head_id, self._head_count = first
             self._head = None
         else:
-            self._tail_becomes_head()
+            self._head, self._head_id, self._head_count = self._tail, self._tail_id, self._tail_count
+            self._head_changed = self._tail_changed
+            self._tail, self._tail_id, self._tail_count, self._tail_changed = None, 0, 0, False
             if not self._head_count:
                 self._head = chunks.EMPTY
 
@@ -292,7 +284,7 @@ class List:
 
     # the middle
 
-    def _positions(self, reverse: bool = False) -> Iterator[tuple[ChunkPosition, int]]:
+    def positions(self, reverse: bool = False) -> Iterator[tuple[ChunkPosition, int]]:
         """The positions of all chunks in order, each with its number of elements."""
         ends = [(_HEAD, self._head_count), (_TAIL, self._tail_count)]
         if reverse:
@@ -307,14 +299,14 @@ class List:
                     yield (page, at), count
         yield ends[1]
 
-    def _chunk(self, position: ChunkPosition) -> bytes:
+    def chunk(self, position: ChunkPosition) -> bytes:
         if position == _HEAD:
             return self._head_chunk()
         if position == _TAIL:
             return self._tail_chunk()
         return self._load(self._middle().page(position[0])[position[1]][0])
 
-    def _locate(self, index: int) -> tuple[ChunkPosition, int]:
+    def locate(self, index: int) -> tuple[ChunkPosition, int]:
         """Find an element: the position of its chunk, and its index in the chunk."""
         if index < self._head_count:
             return _HEAD, index
@@ -362,59 +354,8 @@ class List:
         self._put(id, chunk)
         return id, chunk[1]
 
-    def range(self, start: int, end: int) -> list[bytes]:
-        """The elements from `start` to `end`, which is excluded; 0 <= start < end <= count."""
-        self.db.will_read(end - start)
-        return [one for at, low, high in self._parts(start, end) for one in chunks.part(self._chunk(at), low, high)]
-
-    def reply(self, start: int, end: int) -> list[bytes]:
-        """`range` for a reply. Elements that are read often come from the cache, already encoded."""
-        if end - start > _LONGEST_CACHED or (not self._prefix and self.record is None):
-            return self.range(start, end)
-        self.db.will_read(end - start)
-        found: list[bytes] = []
-        encoded: list[bytes] = []
-        for position, low, high in self._parts(start, end):
-            chunk = self._chunk(position)
-            known = self._cached(self._chunk_key(position), chunk)
-            if known:
-                found += known[0][low:high]
-                encoded += known[1][low:high]
-            else:
-                some = chunks.part(chunk, low, high)
-                found += some
-                encoded += encoded_bulks(some)
-        return Bulks(found, encoded)
-
-    def _parts(self, start: int, end: int) -> Iterator[tuple[ChunkPosition, int, int]]:
-        """The chunks that have the elements from `start` to `end`, and the range in each."""
-        left = end - start
-        first, low = self._locate(start)
-        for position, count in self._positions_from(first):
-            high = min(count, low + left)
-            yield position, low, high
-            left -= high - low
-            if not left:
-                return
-            low = 0
-
-    def _cached(self, key: bytes, chunk: bytes) -> DecodedChunk:
-        """A chunk is decoded when it is read unchanged for the second time, so lists that change between reads cause no
-        extra work.
-        """
-        cache = self.db.databases.decoded
-        known: DecodedChunk | None = cache.known(key, chunk)
-        if known:
-            return known
-        found: DecodedChunk = _READ_ONCE
-        if known is not None:
-            values = chunks.split(chunk)
-            found = values, encoded_bulks(values)
-        cache.put(key, chunk, found, _DECODED * len(chunk))
-        return found
-
-    def _positions_from(self, position: ChunkPosition) -> Iterator[tuple[ChunkPosition, int]]:
-        """`_positions` from this position on."""
+    def positions_from(self, position: ChunkPosition) -> Iterator[tuple[ChunkPosition, int]]:
+        """`positions` from this position on."""
         page, at = position
         if position == _HEAD:
             yield position, self._head_count
@@ -428,7 +369,7 @@ class List:
                 at = 0
         yield _TAIL, self._tail_count
 
-    def _chunk_key(self, position: ChunkPosition) -> bytes:
+    def chunk_key(self, position: ChunkPosition) -> bytes:
         """The key of a chunk in the cache: that of its record, or a key of its own when it is in the list's record."""
         if not self._prefix:
             assert self.record is not None
@@ -443,45 +384,24 @@ class List:
 
     def __iter__(self) -> Iterator[bytes]:
         self.db.will_read(self.count)
-        for position, count in self._positions():
+        for position, count in self.positions():
             if count:
-                yield from chunks.split(self._chunk(position))
-
-    def find(self, value: bytes, *, reverse: bool = False, most: int = 0) -> Iterator[int]:
-        """The indexes of equal elements, beginning at one end. At most `most` elements are compared; 0: all."""
-        left = most or self.count
-        self.db.will_read(min(left, self.count))
-        passed = 0
-        for position, count in self._positions(reverse):
-            if not count:
-                continue
-            chunk = self._chunk(position)
-            if value in chunk:
-                values = chunks.split(chunk)
-                if reverse:
-                    values.reverse()
-                for at, one in enumerate(values[:left]):
-                    if one == value:
-                        yield self.count - 1 - passed - at if reverse else passed + at
-            passed += count
-            left -= count
-            if left <= 0:
-                return
+                yield from chunks.split(self.chunk(position))
 
     def set(self, index: int, value: bytes) -> None:
-        position, offset = self._locate(index)
-        values = chunks.split(self._chunk(position))
+        position, offset = self.locate(index)
+        values = chunks.split(self.chunk(position))
         values[offset] = value
         self._replace(position, values)
 
     def insert(self, index: int, value: bytes) -> None:
         """Insert a value before the element with this index, or at the end if the index is `count`."""
         if index == self.count:
-            position, offset = self._locate(index - 1)
+            position, offset = self.locate(index - 1)
             offset += 1
         else:
-            position, offset = self._locate(index)
-        values = chunks.split(self._chunk(position))
+            position, offset = self.locate(index)
+        values = chunks.split(self.chunk(position))
         values.insert(offset, value)
         self._replace(position, values)
         self.count += 1
@@ -491,8 +411,8 @@ class List:
         left = most or self.count
         changed: list[tuple[ChunkPosition, list[bytes]]] = []
         removed = 0
-        for position, count in self._positions(reverse):
-            if not count or value not in (chunk := self._chunk(position)):
+        for position, count in self.positions(reverse):
+            if not count or value not in (chunk := self.chunk(position)):
                 continue
             values = chunks.split(chunk)
             before = len(values)
@@ -567,18 +487,9 @@ def _encoding(db: Database, record: Record) -> bytes:
     return b"listpack" if len(listpack.encode(opened)) <= room else b"quicklist"
 
 
-_NODE_BYTES: Final = (4096, 8192, 16384, 32768, 65536)
-_SAFE_NODE_BYTES: Final = 8192
-
-
-def _save(db: Database, key: bytes, values: list[bytes], deadline: int) -> None:
-    if not store_list(db, key, values, deadline):
-        db.delete(key)
-
-
 KINDS[RecordType.LIST] = Kind(
     encoding=_encoding,
     count=lambda db, record: List(db, b"", record).count,
     load=lambda db, record: list(List(db, b"", record)),
-    save=_save,
+    save=store_list,
 )

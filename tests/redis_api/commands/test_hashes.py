@@ -261,7 +261,7 @@ def test_events(hashes: RedisCalls) -> None:
 def test_watch_notices_a_field_that_changes_in_place(hashes: RedisCalls) -> None:
     hashes.run("HSET", "h", "f", "1")
     told: list[str] = []
-    hashes.call.db.watch(b"h", lambda: told.append("changed"))
+    hashes.databases.watch(hashes.call.db, b"h", lambda: told.append("changed"))
     hashes.run("HSET", "h", "f", "2")
     assert told == ["changed"]
 

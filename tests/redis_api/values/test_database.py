@@ -5,6 +5,7 @@ from __future__ import annotations
 import random
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from functools import partial
 
 import pytest
 from hypothesis import HealthCheck, settings
@@ -17,7 +18,7 @@ from elastickv.kv.keyspace import ELEMENT, EXPIRY, META, REDIS, expiry_key, pref
 from elastickv.kv.layers import Layer
 from elastickv.kv.view import Batch, View
 from elastickv.redis_api.values import database as database_module
-from elastickv.redis_api.values import events
+from elastickv.redis_api.values import events, key_scans
 from elastickv.redis_api.values.collections import (
     SPLIT,
     DecodedCache,
@@ -266,17 +267,18 @@ class AgainstADict(RuleBasedStateMachine):
             database = self.world[number]
             live = self.model.live(number, now)
             seen = {
-                key: (record.type, self.world.content(record), record.deadline) for key, record in database.records()
+                key: (record.type, self.world.content(record), record.deadline)
+                for key, record in key_scans.records(database)
             }
             assert seen == live
             for key, (type, payload, _) in live.items():
                 assert database.exists(key)
                 if type is RecordType.STRING:
                     assert database.string(key) == payload
-            cursor, scanned = database.scan_step(0, 1000)
+            cursor, scanned = key_scans.scan_step(database, 0, 1000)
             assert cursor == 0
             assert {key for key, _ in scanned} == set(live)
-            assert (database.random_key() in live) if live else database.random_key() is None
+            assert (key_scans.random_key(database) in live) if live else key_scans.random_key(database) is None
 
     @invariant()
     def counts_are_right(self) -> None:
@@ -338,7 +340,7 @@ def test_keys_of_any_length(world: World, length: int) -> None:
     database.set_string(key, b"one", START + 5)
     database.set_string(sibling, b"two")
     assert (database.string(key), database.string(sibling)) == (b"one", b"two")
-    assert sorted(found for found, _ in database.records()) == [key, sibling]
+    assert sorted(found for found, _ in key_scans.records(database)) == [key, sibling]
     assert all(len(physical) <= 511 for physical in world.view.forming.puts)
     world.view.now_ms += 5
     assert database.string(key) is None
@@ -356,7 +358,8 @@ def test_a_folded_key_never_meets_a_short_one(world: World) -> None:
 
 def test_another_type_is_a_fault(world: World) -> None:
     world[0].store(b"l", RecordType.LIST, b"\0")
-    for read in (world[0].string, world[0].string_record, world[0].read_string):
+    string = RecordType.STRING
+    for read in (world[0].string, partial(world[0].typed, type=string), partial(world[0].read_typed, type=string)):
         with pytest.raises(KvError) as raised:
             read(b"l")
         assert raised.value.fault is Fault.WRONG_TYPE
@@ -510,7 +513,7 @@ def test_keys_return_when_leadership_is_lost_before_a_flush_is_committed(world: 
     world[0].set_string(b"b", b"2")
     world.propose()
     world.lose()
-    assert [key for key, _ in world[0].records()] == [b"a"]
+    assert [key for key, _ in key_scans.records(world[0])] == [b"a"]
     assert world[0].sizes() == (1, 0)
 
 
@@ -539,7 +542,14 @@ def test_a_node_with_fewer_databases_keeps_the_data_of_the_others() -> None:
     narrow.apply()
     narrow.flush_memory()
     wide = World(6, narrow.engine)
-    assert [[key for key, _ in wide[number].records()] for number in range(6)] == [[], [b"new"], [], [], [], [b"stays"]]
+    assert [[key for key, _ in key_scans.records(wide[number])] for number in range(6)] == [
+        [],
+        [b"new"],
+        [],
+        [],
+        [],
+        [b"stays"],
+    ]
     assert wide[5].sizes() == (1, 0)
 
 
@@ -553,7 +563,7 @@ def test_a_flush_on_a_node_with_fewer_databases_does_not_reuse_a_prefix() -> Non
     narrow[0].set_string(b"zero", b"0")
     narrow.databases.flush([0])
     assert narrow[0].sizes() == (0, 0)
-    assert list(narrow[0].records()) == []
+    assert list(key_scans.records(narrow[0])) == []
 
 
 # WATCH
@@ -582,8 +592,8 @@ class Watcher:
 def test_a_watcher_is_notified_once(world: World, change: Callable[[World], None]) -> None:
     world[0].set_string(b"k", b"1")
     watcher, other = Watcher(), Watcher()
-    world[0].watch(b"k", watcher)
-    world[1].watch(b"k2", other)
+    world.databases.watch(world[0], b"k", watcher)
+    world.databases.watch(world[1], b"k2", other)
     change(world)
     world[0].set_string(b"k", b"3")
     assert watcher.times == 1
@@ -593,7 +603,7 @@ def test_a_watcher_is_notified_once(world: World, change: Callable[[World], None
 def test_a_missing_key_is_still_watched_after_flush_or_swap(world: World, move: Callable[[World], None]) -> None:
     world[0].set_string(b"other", b"1")
     watcher = Watcher()
-    name = world[0].watch(b"k", watcher)
+    name = world.databases.watch(world[0], b"k", watcher)
     move(world)
     assert watcher.times == 0
     world[0].set_string(b"k", b"1")
@@ -605,7 +615,7 @@ def test_a_missing_key_is_still_watched_after_flush_or_swap(world: World, move: 
 def test_background_expiry_notifies_watchers(world: World) -> None:
     world[0].set_string(b"k", b"1", START + 1)
     watcher = Watcher()
-    world[0].watch(b"k", watcher)
+    world.databases.watch(world[0], b"k", watcher)
     world.view.now_ms += 1
     world.databases.clearing.expire_due(1)
     assert watcher.times == 1
@@ -613,7 +623,7 @@ def test_background_expiry_notifies_watchers(world: World) -> None:
 
 def test_no_notification_after_unwatch(world: World) -> None:
     watcher = Watcher()
-    name = world[0].watch(b"k", watcher)
+    name = world.databases.watch(world[0], b"k", watcher)
     world.databases.unwatch(name, watcher)
     world[0].set_string(b"k", b"1")
     assert watcher.times == 0
@@ -647,7 +657,7 @@ def test_scan_returns_every_key_that_is_not_deleted_once(seed: int) -> None:
     met: list[bytes] = []
     cursor = 0
     for _ in range(10_000):
-        cursor, found = database.scan_step(cursor, rng.choice((1, 2, 3, 10)))
+        cursor, found = key_scans.scan_step(database, cursor, rng.choice((1, 2, 3, 10)))
         met += [key for key, _ in found]
         if cursor == 0:
             break
@@ -682,7 +692,7 @@ def test_scan_without_writes_returns_every_key_once_in_steps_of_about_count(worl
     met: list[bytes] = []
     cursor, steps = 0, 0
     while True:
-        cursor, found = world[0].scan_step(cursor, 10)
+        cursor, found = key_scans.scan_step(world[0], cursor, 10)
         met += [key for key, _ in found]
         steps += 1
         assert 0 <= cursor < 1 << 64
@@ -696,7 +706,7 @@ def test_random_key_returns_all_of_a_few_keys_equally_often(world: World) -> Non
     for number in range(8):
         world[0].set_string(b"%d" % number, b"")
     world[0].set_string(b"gone", b"", START - 1)
-    drawn = [world[0].random_key() for _ in range(4000)]
+    drawn = [key_scans.random_key(world[0]) for _ in range(4000)]
     counts = {key: drawn.count(key) for key in set(drawn)}
     assert len(counts) == 8
     assert min(counts.values()) > 350
@@ -705,7 +715,7 @@ def test_random_key_returns_all_of_a_few_keys_equally_often(world: World) -> Non
 def test_random_key_can_return_each_of_many_keys(world: World) -> None:
     for number in range(100):
         world[0].set_string(b"%d" % number, b"")
-    assert len({world[0].random_key() for _ in range(5000)}) == 100
+    assert len({key_scans.random_key(world[0]) for _ in range(5000)}) == 100
 
 
 # Background expiry

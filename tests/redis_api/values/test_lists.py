@@ -8,7 +8,7 @@ import pytest
 
 from elastickv.kv.keyspace import prefix_end
 from elastickv.redis_api.codecs.replies import encode
-from elastickv.redis_api.values import list_chunks, list_directory
+from elastickv.redis_api.values import list_chunks, list_directory, list_reading
 from elastickv.redis_api.values.collections import DecodedCache, elements, incarnation_of
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.list_ends import open_ends
@@ -39,7 +39,7 @@ def check(db: Database, model: list[bytes]) -> None:
         return
     assert list(there) == model
     assert there.count == len(model)
-    assert there.range(0, len(model)) == model
+    assert list_reading.between(there, 0, len(model)) == model
     record = db.lookup(b"k")
     assert record is not None
     incarnation = incarnation_of(record.raw)
@@ -130,12 +130,12 @@ def test_any_sequence_of_changes(db: Database, seed: int) -> None:
             if most:
                 looked_at = looked_at[:most]
             expected_places = [at for at, held in looked_at if held == value]
-            assert list(one.find(value, reverse=reverse, most=most)) == expected_places
+            assert list(list_reading.find(one, value, reverse=reverse, most=most)) == expected_places
             continue
         elif size:
             start = rng.randrange(size)
             end = rng.randint(start + 1, size)
-            assert one.range(start, end) == model[start:end]
+            assert list_reading.between(one, start, end) == model[start:end]
             continue
         one.save()
         check(db, model)
@@ -144,7 +144,7 @@ def test_any_sequence_of_changes(db: Database, seed: int) -> None:
 def test_a_deadline_stays_and_what_was_there_before_is_replaced(db: Database) -> None:
     deadline = db.view.now_ms + 1000
     db.store(b"k", RecordType.STRING, b"text")
-    assert store_list(db, b"k", [b"v" * 30] * 20, deadline) == 20
+    store_list(db, b"k", [b"v" * 30] * 20, deadline)
     one = opened(db)
     one.pop(19, left=True)
     one.save()

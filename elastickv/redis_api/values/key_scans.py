@@ -1,0 +1,71 @@
+"""Iterates over the keys of a database in their hash order: for KEYS, SCAN, RANDOMKEY and INFO."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import chain, islice
+from typing import Final
+
+from elastickv.kv.keyspace import prefix_end, u64
+from elastickv.redis_api.values.database import Database
+from elastickv.redis_api.values.records import HASH_END, PREFIX_LENGTH, Record, key_of, parse
+
+_RANDOM_SAMPLE: Final = 16
+_TTL_SAMPLE: Final = 64
+
+
+def records(db: Database, start_hash: bytes = b"") -> Iterator[tuple[bytes, Record]]:
+    """(key, record) of all keys that have not expired, in hash order, beginning at `start_hash`."""
+    now = db.view.now_ms
+    for physical, raw in db.view.scan(db.prefix + start_hash, prefix_end(db.prefix)):
+        record = parse(physical, raw)
+        if record.deadline and record.deadline <= now:
+            db.view.depend_on_all()  # not `confirm_expiry`: followers take samples for INFO
+            continue
+        yield key_of(physical, raw), record
+
+
+def scan_step(db: Database, cursor: int, count: int) -> tuple[int, list[tuple[bytes, Record]]]:
+    """One step of SCAN: about `count` keys from `cursor` on. Returns the next cursor, 0 at the end, and the keys.
+
+    The cursor is a position in the hash order, which is the same on all nodes. A key that exists during the whole
+    iteration is therefore always returned. Keys with the same hash are returned by the same step.
+    """
+    found: list[tuple[bytes, Record]] = []
+    now = db.view.now_ms
+    last_hash = b""
+    stored = db.view.scan(db.prefix + u64(cursor), prefix_end(db.prefix))
+    for visited, (physical, raw) in enumerate(stored):
+        here = physical[PREFIX_LENGTH:HASH_END]
+        if visited >= count and here != last_hash:
+            return int.from_bytes(here), found
+        last_hash = here
+        record = parse(physical, raw)
+        if not record.deadline or record.deadline > now:
+            found.append((key_of(physical, raw), record))
+        else:
+            db.view.confirm_expiry()
+    return 0, found
+
+
+def average_ttl(db: Database) -> int:
+    """The average remaining time of keys with a deadline, in milliseconds, estimated from a small sample."""
+    if not db.expiring:
+        return 0
+    start = u64(db.databases.rng.getrandbits(64))
+    sample = dict(islice(chain(records(db, start), records(db)), _TTL_SAMPLE))
+    left = [record.deadline - db.view.now_ms for record in sample.values() if record.deadline]
+    return sum(left) // len(left) if left else 0
+
+
+def random_key(db: Database) -> bytes | None:
+    """A random key that has not expired; None when there is none.
+
+    It is chosen among the first few keys after a random position, because a key after a wide gap would otherwise be
+    chosen too often. In a database with only a few keys, all are equally likely.
+    """
+    rng = db.databases.rng
+    start = u64(rng.getrandbits(64))
+    around = chain(records(db, start), records(db))
+    sample = list(dict.fromkeys([key for key, _ in islice(around, _RANDOM_SAMPLE)]))
+    return rng.choice(sample) if sample else None
