@@ -112,7 +112,7 @@ async def ours() -> AsyncIterator[DirectClient]:
     await cluster.stop("n3")
     members = tuple(MemberStatus(name, RAFT[name], True, name, name == "n1") for name in ("n1", "n2"))
     for node in cluster.nodes.values():
-        node.control.members = members
+        node.control.become(members=members)
         await node.server.start()
     await eventually(lambda: len(cluster.nodes["n1"].server.state.pubsub.links) == 1)
     yield DirectClient(cluster.nodes["n1"])

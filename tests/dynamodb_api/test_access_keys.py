@@ -17,7 +17,8 @@ from elastickv.kv.access_keys import AccessKey, Permission, change, delete
 from elastickv.kv.view import View
 from tests.kit.clients.dynamo_store import DynamoStore
 from tests.kit.clusters.dynamo_node import DynamoNode, running_node
-from tests.kit.fakes.redis_store import FakeStore
+from tests.kit.fakes.clock import ManualClock
+from tests.kit.fakes.store import FakeStore
 
 ARN = "arn:aws:dynamodb:us-east-1:123456789012:table/secret"
 TABLE = {"TableName": "secret"}
@@ -172,7 +173,7 @@ def test_a_request_needs_the_permission_for_each_table(
 
 @pytest.fixture
 def node() -> Iterator[DynamoNode]:
-    with running_node(store=FakeStore(wall_ms=int(time.time() * 1000))) as node:
+    with running_node(store=FakeStore(ManualClock(wall_ms=int(time.time() * 1000)))) as node:
         node.client().create_table(TableName="shop-orders", BillingMode="PAY_PER_REQUEST", **SCHEMA)
         node.client().create_table(TableName="prices", BillingMode="PAY_PER_REQUEST", **SCHEMA)
         yield node

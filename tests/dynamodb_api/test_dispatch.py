@@ -13,7 +13,7 @@ from elastickv.dynamodb_api.model.request import Request
 from elastickv.dynamodb_api.model.shapes import Shape
 from elastickv.kv.view import Batch
 from tests.kit.clients.dynamo_store import DynamoStore, S
-from tests.kit.fakes.store import FakeView
+from tests.kit.fakes.view import FakeView
 
 REGISTRY = Registry()
 

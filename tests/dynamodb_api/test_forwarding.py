@@ -18,7 +18,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.forwarding import connect
 from elastickv.kv.ports import Leader
 from tests.kit.clusters.dynamo_node import DynamoNode, post, read_all, running_node
-from tests.kit.fakes.redis_store import FakeStore
+from tests.kit.fakes.store import FakeStore
 
 LEADER = Leader("n1", "10.0.0.1:50051")
 TABLE: dict[str, Any] = {

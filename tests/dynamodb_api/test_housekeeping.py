@@ -23,12 +23,12 @@ def drop(view: View, entries: int) -> None:
 
 
 def left(store: FakeStore) -> int:
-    return sum(key.startswith(tables.DATA) for key in store.view.dump())
+    return sum(key.startswith(tables.DATA) for key in store.engine.data)
 
 
 async def test_only_the_leader_works() -> None:
     store = FakeStore()
-    store.view.run(lambda view: drop(view, 2500))
+    store.run(lambda view: drop(view, 2500))
     store.serving = False
     task = asyncio.create_task(Housekeeping(store, idle_seconds=0.01).run())
     await asyncio.sleep(0.05)
@@ -41,7 +41,7 @@ async def test_only_the_leader_works() -> None:
 @pytest.mark.parametrize("fault", [Fault.NOT_LEADER, Fault.DISK_FULL, Fault.INTERNAL])
 async def test_the_work_is_repeated_after_a_failure(fault: Fault, caplog: pytest.LogCaptureFixture) -> None:
     store = FakeStore()
-    store.view.run(lambda view: drop(view, 10))
+    store.run(lambda view: drop(view, 10))
     store.fault = KvError(fault)
     task = asyncio.create_task(Housekeeping(store, idle_seconds=0.01).run())
     await eventually(lambda: left(store) == 0)
@@ -51,14 +51,14 @@ async def test_the_work_is_repeated_after_a_failure(fault: Fault, caplog: pytest
 
 async def test_a_step_processes_a_thousand_records() -> None:
     store = FakeStore()
-    store.view.run(lambda view: drop(view, housekeeping.STEP + 5))
+    store.run(lambda view: drop(view, housekeeping.STEP + 5))
     house = Housekeeping(store)
     assert await house.round()
     assert left(store) == 5
     while await house.round():
         pass
     assert left(store) == 0
-    assert not [key for key in store.view.dump() if key.startswith(tables.PURGE)]
+    assert not [key for key in store.engine.data if key.startswith(tables.PURGE)]
 
 
 async def test_an_index_is_filled_when_there_is_disk_space_again() -> None:
@@ -73,15 +73,15 @@ async def test_an_index_is_filled_when_there_is_disk_space_again() -> None:
         GlobalSecondaryIndexUpdates=[{"Create": index("one", "b")}],
     )
     server = FakeStore()
-    server.view = store.view
+    server.engine.data |= store.view.dump()
     house = Housekeeping(server)
-    store.view.full = "disk full"
+    server.view.full = "disk full"
     while await house.round():
         pass
-    store.view.full = ""
+    server.view.full = ""
     while await house.round():
         pass
-    assert store.view.run(lambda view: tables.table(view, "abc")).indexes["one"].status == "ACTIVE"
+    assert server.run(lambda view: tables.table(view, "abc")).indexes["one"].status == "ACTIVE"
 
 
 async def test_an_unchanged_catalog_is_not_scanned_again(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -98,7 +98,7 @@ async def test_an_unchanged_catalog_is_not_scanned_again(monkeypatch: pytest.Mon
         house._expire_at = 0.0
         house._trim_at = 1e18  # trimming streams needs a scan
         assert not await house.round()
-    store.view.run(lambda view: drop(view, 10))
+    store.run(lambda view: drop(view, 10))
     assert await house.round()
     assert left(store) == 0
     house.reset()

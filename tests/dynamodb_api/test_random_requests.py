@@ -24,7 +24,7 @@ from elastickv.dynamodb_api.model.shapes import (
     Struct,
 )
 from elastickv.dynamodb_api.operations import OPERATIONS
-from tests.kit.fakes.store import FakeView
+from tests.kit.fakes.view import FakeView
 
 REQUESTS = int(os.environ.get("ELASTICKV_RANDOM_REQUESTS", "3000"))
 WORDS = (

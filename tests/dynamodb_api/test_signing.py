@@ -23,7 +23,8 @@ from elastickv.dynamodb_api.model.request import Request
 from elastickv.dynamodb_api.operations import OPERATIONS
 from tests.dynamodb_api.test_malformed_requests import damaged_texts
 from tests.kit.clusters.dynamo_node import DynamoNode, post, read_all, running_node
-from tests.kit.fakes.redis_store import FakeStore
+from tests.kit.fakes.clock import ManualClock
+from tests.kit.fakes.store import FakeStore
 
 KNOWN = {"AKIAONE": Known("one/secret+"), "ASIATWO": Known("two", "token")}
 TARGET = "DynamoDB_20120810.ListTables"
@@ -279,7 +280,7 @@ def signed_node(tmp_path: Path) -> Iterator[DynamoNode]:
     file = tmp_path / "credentials"
     file.write_text("AKIAONE one/secret+\n")
     settings = DynamoSettings(address=Address("127.0.0.1", 0), credentials_file=file)
-    with running_node(settings=settings, store=FakeStore(wall_ms=SystemClock().wall_ms())) as node:
+    with running_node(settings=settings, store=FakeStore(ManualClock(wall_ms=SystemClock().wall_ms()))) as node:
         yield node
 
 

@@ -7,7 +7,7 @@ import pytest
 from elastickv.dynamodb_api.model.errors import ResourceNotFoundException
 from elastickv.dynamodb_api.tables import tables
 from elastickv.kv.view import View
-from tests.kit.fakes.store import FakeView
+from tests.kit.fakes.view import FakeView
 
 RECORD: dict[str, Any] = {
     "Id": 7,

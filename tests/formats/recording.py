@@ -43,7 +43,7 @@ from elastickv.transport import wire
 from elastickv.transport.base import Hello, Refusal
 from tests.kit.clients.dynamo_store import DynamoStore
 from tests.kit.clients.redis_calls import RedisCalls
-from tests.kit.fakes.store import FakeView
+from tests.kit.fakes.view import FakeView
 
 Recording = dict[str, bytes]
 

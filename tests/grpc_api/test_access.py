@@ -20,7 +20,8 @@ from elastickv.kv.ports import Leader
 from elastickv.network.tls import Certificate
 from elastickv.pb import raftadmin_pb2 as pb
 from tests.kit.clusters.grpc_node import Node, grpc_node
-from tests.kit.fakes.store import FakeControl, FakeStore
+from tests.kit.fakes.control import FakeControl
+from tests.kit.fakes.store import FakeStore
 
 SECRET = "5ec3e7"
 CHANGES = sorted(path[1:] for path in PROTECTED)
@@ -133,7 +134,7 @@ async def test_the_client_for_administrators(node: Node, caller: list[str]) -> N
     node.control.fault = KvError(Fault.CONFLICT, "another change is pending")
     with pytest.raises(AdminError, match=r"^another change is pending$"):
         await asyncio.to_thread(add, SECRET)
-    node.control.hold = asyncio.Event()
+    node.control.gate = asyncio.Event()
     with pytest.raises(AdminError, match=r"^no answer in time$"):
         await asyncio.to_thread(add, SECRET, 0.5)
 

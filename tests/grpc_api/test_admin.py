@@ -17,7 +17,8 @@ from elastickv.kv.keyspace import BACKUP_KEY, u64
 from elastickv.kv.ports import Leader
 from elastickv.pb import raftadmin_pb2 as pb
 from tests.kit.clusters.grpc_node import Node, grpc_node
-from tests.kit.fakes.store import FakeStore, healthy_status
+from tests.kit.fakes.control import healthy_status
+from tests.kit.fakes.store import FakeStore
 
 NOT_LEADER = KvError(Fault.NOT_LEADER, "not the leader", leader_id="n2", leader_address="10.0.0.12:50051")
 
@@ -161,7 +162,7 @@ async def test_a_change_is_forwarded_once(node: Node) -> None:
 
 
 async def test_a_change_without_a_leader_is_refused_with_a_status(node: Node) -> None:
-    node.store.serving = False
+    node.store.change(serving=False, leader=None)
     error = await refused(node.call("RaftAdmin/RemoveServer", id="n3"))
     assert error.code() is grpc.StatusCode.UNAVAILABLE
 
@@ -183,13 +184,13 @@ async def test_await_returns_the_failure_of_an_operation(node: Node) -> None:
 
 
 async def test_await_blocks_until_the_operation_ends(node: Node) -> None:
-    node.control.hold = asyncio.Event()
+    node.control.gate = asyncio.Event()
     token = (await node.call("RaftAdmin/Snapshot")).operation_token
     error = await refused(node.call("RaftAdmin/Await", operation_token=token, timeout=0.05))
     assert error.code() is grpc.StatusCode.DEADLINE_EXCEEDED
     waiters = [asyncio.create_task(node.call("RaftAdmin/Await", operation_token=token)) for _ in range(3)]
     await asyncio.sleep(0.05)
-    node.control.hold.set()
+    node.control.gate.set()
     assert [response.index for response in await asyncio.gather(*waiters)] == [43, 43, 43]
 
 
@@ -396,7 +397,7 @@ async def test_a_follower_names_the_leader_in_message_and_metadata(node: Node) -
 
 
 async def test_a_change_continues_when_the_client_disconnects(node: Node) -> None:
-    node.control.hold = asyncio.Event()
+    node.control.gate = asyncio.Event()
     ended: list[str] = []
     original = node.control.add_learner
 
@@ -414,6 +415,6 @@ async def test_a_change_continues_when_the_client_disconnects(node: Node) -> Non
     assert error.code() is grpc.StatusCode.DEADLINE_EXCEEDED
     await asyncio.sleep(0.05)
     assert ended == []
-    node.control.hold.set()
+    node.control.gate.set()
     await asyncio.sleep(0.05)
     assert ended == ["end"]

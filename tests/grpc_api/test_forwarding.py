@@ -74,7 +74,7 @@ async def test_every_call_works_on_a_follower(leader: Node, follower: Node) -> N
     assert stamp == leader.store.view.last_timestamp
     assert (await follower.call("RawKV/RawDelete", key=b"k")).success
     assert not (await follower.call("RawKV/RawGet", key=b"k")).exists
-    assert follower.store.view.dump() == {}
+    assert follower.store.engine.data == {}
 
 
 @pytest.mark.parametrize("fault", [Fault.DISK_FULL, Fault.OUTCOME_UNKNOWN, Fault.OVERLOAD, Fault.INTERNAL])
@@ -82,7 +82,7 @@ async def test_errors_of_the_leader_are_passed_on(leader: Node, follower: Node, 
     leader.store.fault = KvError(fault, "because")
     error = await refused(follower.call("RawKV/RawPut", key=b"k"))
     assert (error.code(), error.details()) == (STATUS[fault], "because")
-    assert leader.store.view.dump() == {}
+    assert leader.store.engine.data == {}
 
 
 async def test_an_error_about_history_is_passed_on(follower: Node) -> None:
@@ -97,7 +97,7 @@ async def test_a_forwarded_call_is_not_forwarded_again(leader: Node, follower: N
     assert error.code() is grpc.StatusCode.FAILED_PRECONDITION
     metadata: Any = error.trailing_metadata()
     assert dict(metadata)["leader-address"] == leader.address
-    assert leader.store.view.dump() == {}
+    assert leader.store.engine.data == {}
 
 
 async def test_two_followers_that_take_each_other_for_the_leader() -> None:
@@ -115,12 +115,12 @@ async def test_a_call_is_repeated_when_the_leader_has_not_logged_it(leader: Node
 
 
 async def test_a_follower_that_becomes_the_leader_executes_the_call(leader: Node, follower: Node) -> None:
-    leader.store.serving = False
+    leader.store.change(serving=False, leader=None)
     call = asyncio.create_task(follower.call("RawKV/RawPut", key=b"k", value=b"v"))
     await asyncio.sleep(0.05)
     follower.store.serving = True
     await call
-    assert follower.store.view.dump() != {}
+    assert follower.store.engine.data != {}
 
 
 async def executing(node: Node, before: int) -> None:
@@ -132,7 +132,7 @@ async def executing(node: Node, before: int) -> None:
 
 
 async def test_a_write_is_not_repeated_after_it_was_sent(leader: Node, follower: Node) -> None:
-    leader.store.hold = asyncio.Event()
+    leader.store.gate = asyncio.Event()
     before = leader.store.executions
     call = asyncio.create_task(follower.call("RawKV/RawPut", key=b"k", value=b"v"))
     await executing(leader, before)
@@ -146,7 +146,7 @@ async def test_a_write_is_not_repeated_after_it_was_sent(leader: Node, follower:
 
 
 async def test_a_read_is_repeated_when_the_call_fails(leader: Node, follower: Node) -> None:
-    leader.store.hold = asyncio.Event()
+    leader.store.gate = asyncio.Event()
     before = leader.store.executions
     call = asyncio.create_task(follower.call("RawKV/RawGet", key=b"k"))
     await executing(leader, before)
@@ -158,13 +158,13 @@ async def test_a_read_is_repeated_when_the_call_fails(leader: Node, follower: No
 
 
 async def test_a_read_has_time_for_another_leader_when_the_first_is_silent(leader: Node, follower: Node) -> None:
-    leader.store.hold = asyncio.Event()
+    leader.store.gate = asyncio.Event()
     async with grpc_node() as successor:
         call = asyncio.create_task(follower.call("RawKV/RawGet", key=b"k", timeout=2))
         await asyncio.sleep(0.1)
         follower.store.known_leader = Leader("n3", successor.address)
         assert not (await call).exists
-    leader.store.hold.set()
+    leader.store.gate.set()
 
 
 async def test_a_write_is_repeated_when_there_was_no_connection(leader: Node) -> None:
@@ -173,7 +173,7 @@ async def test_a_write_is_repeated_when_there_was_no_connection(leader: Node) ->
     async with grpc_node(store=store, request_timeout=5) as follower:
         call = asyncio.create_task(follower.call("RawKV/RawPut", key=b"k", value=b"v"))
         await asyncio.sleep(0.1)
-        store.known_leader = Leader("n2", leader.address)
+        store.change(serving=False, leader=Leader("n2", leader.address))
         await call
     assert (await leader.call("RawKV/RawGet", key=b"k")).exists
 
@@ -183,7 +183,7 @@ async def test_a_call_waits_for_a_leader(leader: Node) -> None:
     async with grpc_node(store=store) as follower:
         call = asyncio.create_task(follower.call("RawKV/RawPut", key=b"k", value=b"v"))
         await asyncio.sleep(0.1)
-        store.known_leader = Leader("n2", leader.address)
+        store.change(serving=False, leader=Leader("n2", leader.address))
         await call
 
 

@@ -12,7 +12,8 @@ from grpc_health.v1.health_pb2 import HealthCheckRequest, HealthCheckResponse
 from elastickv.grpc_api.health import Health
 from elastickv.kv.ports import Leader
 from tests.kit.clusters.grpc_node import Node, grpc_node
-from tests.kit.fakes.store import FakeControl, FakeStore
+from tests.kit.fakes.control import FakeControl
+from tests.kit.fakes.store import FakeStore
 
 SERVING, NOT_SERVING = HealthCheckResponse.SERVING, HealthCheckResponse.NOT_SERVING
 CHECK, WATCH, LIST = (f"grpc.health.v1.Health/{name}" for name in ("Check", "Watch", "List"))

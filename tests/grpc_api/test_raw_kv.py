@@ -113,7 +113,7 @@ async def test_a_long_scan_takes_several_steps(node: Node) -> None:
 )
 async def test_refusals(node: Node, path: str, fields: dict[str, Any], code: grpc.StatusCode) -> None:
     assert await code_of(node.call(f"RawKV/{path}", **fields)) is code
-    assert node.store.view.dump() == {}
+    assert node.store.engine.data == {}
 
 
 async def test_group_1_is_accepted(node: Node) -> None:

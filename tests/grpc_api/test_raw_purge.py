@@ -13,7 +13,7 @@ from tests.kit.fakes.store import FakeStore
 
 
 def versions(store: FakeStore) -> int:
-    return sum(key[:1] == raw.VERSION for key in store.view.dump())
+    return sum(key[:1] == raw.VERSION for key in store.engine.data)
 
 
 async def run(purge: RawPurge, seconds: float = 0.05) -> None:
@@ -32,7 +32,7 @@ def clock() -> ManualClock:
 def store(clock: ManualClock) -> FakeStore:
     store = FakeStore(clock)
     for number in range(10):
-        store.view.run(partial(raw.put, key=b"k", value=b"%d" % number))
+        store.run(partial(raw.put, key=b"k", value=b"%d" % number))
     return store
 
 

@@ -21,7 +21,7 @@ from tests.kit.clusters.grpc_node import grpc_node
 
 async def test_health_and_administration_work_when_raw_kv_is_at_its_limit() -> None:
     async with grpc_node(max_concurrent_requests=16) as node:
-        node.store.hold = asyncio.Event()
+        node.store.gate = asyncio.Event()
         held = [asyncio.create_task(node.call("RawKV/RawPut", key=b"%d" % n)) for n in range(16)]
         await asyncio.sleep(0.2)
         with pytest.raises(grpc.aio.AioRpcError) as caught:
@@ -29,7 +29,7 @@ async def test_health_and_administration_work_when_raw_kv_is_at_its_limit() -> N
         assert caught.value.code() is grpc.StatusCode.RESOURCE_EXHAUSTED
         await node.call("grpc.health.v1.Health/Check")
         await node.call("RaftAdmin/Leader")
-        node.store.hold.set()
+        node.store.gate.set()
         await asyncio.gather(*held)
         await node.call("RawKV/RawGet", key=b"k")
 
@@ -79,19 +79,19 @@ async def test_calls_are_counted_by_method_and_status() -> None:
 
 async def test_stop_lets_calls_in_progress_finish() -> None:
     async with grpc_node() as node:
-        node.store.hold = asyncio.Event()
+        node.store.gate = asyncio.Event()
         call = asyncio.create_task(node.call("RawKV/RawPut", key=b"k", value=b"v"))
         await asyncio.sleep(0.1)
         stop = asyncio.create_task(node.server.stop(5))
         await asyncio.sleep(0.1)
-        node.store.hold.set()
+        node.store.gate.set()
         assert (await call).success
         await asyncio.wait_for(stop, 8)
 
 
 async def test_stop_cancels_calls_after_the_grace_period() -> None:
     async with grpc_node() as node:
-        node.store.hold = asyncio.Event()
+        node.store.gate = asyncio.Event()
         call = asyncio.create_task(node.call("RawKV/RawPut", key=b"k", value=b"v"))
         await asyncio.sleep(0.1)
         started = time.monotonic()
@@ -103,7 +103,7 @@ async def test_stop_cancels_calls_after_the_grace_period() -> None:
 
 async def test_stop_ends_calls_of_await() -> None:
     async with grpc_node() as node:
-        node.control.hold = asyncio.Event()
+        node.control.gate = asyncio.Event()
         token = (await node.call("RaftAdmin/Barrier")).operation_token
         waiting = asyncio.create_task(node.call("RaftAdmin/Await", operation_token=token))
         await asyncio.sleep(0.1)

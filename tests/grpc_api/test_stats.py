@@ -3,7 +3,7 @@ from __future__ import annotations
 import pytest
 
 from elastickv.grpc_api.stats import configuration_text, go_duration, last_contact, peers, stats
-from tests.kit.fakes.store import healthy_status
+from tests.kit.fakes.control import healthy_status
 
 HASHICORP_NAMES = (
     "state term last_log_index last_log_term commit_index applied_index fsm_pending last_snapshot_index "

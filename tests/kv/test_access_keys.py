@@ -10,7 +10,7 @@ import pytest
 from elastickv.errors import KvError
 from elastickv.kv import access_keys
 from elastickv.kv.access_keys import RECORD, AccessKey, Change, Permission, change, decode, delete, read
-from tests.kit.fakes.store import FakeView
+from tests.kit.fakes.view import FakeView
 
 
 def set_key(view: FakeView, key_id: str, **options: Any) -> Change:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 
 import pytest
 
@@ -14,14 +14,7 @@ from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Layer
 from elastickv.kv.view import Batch, View
 from tests.kit.fakes.clock import ManualClock
-
-
-class Flushed:
-    def get(self, key: bytes) -> bytes | None:
-        return None
-
-    def scan(self, start: bytes, end: bytes, *, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]:
-        return iter(())
+from tests.kit.fakes.engine import DictEngine
 
 
 class EndlessLease:
@@ -76,7 +69,7 @@ class Leader:
     def __init__(self) -> None:
         self.log = Log()
         self.clock = ManualClock()
-        self.view = View(Flushed(), HybridClock(self.clock))
+        self.view = View(DictEngine(), HybridClock(self.clock))
         self.turn: list[Callable[[], None]] = []
         self.timers: list[Callable[[], None]] = []
         self.executor = Executor(

@@ -17,7 +17,7 @@ from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.keyspace import MAX_ENGINE_KEY
 from elastickv.kv.view import Batch, View
 from tests.kit.fakes.clock import ManualClock
-from tests.kit.fakes.store import FakeView
+from tests.kit.fakes.view import FakeView
 
 ALWAYS = 1 << 46
 """A retention window in milliseconds that includes all versions."""

@@ -10,10 +10,7 @@ import pytest
 
 from elastickv.errors import KvError
 from elastickv.kv.reports import MOST_BYTES, MOST_REPORTS, REPORTS_KEY, add_report, read_report, reports_in, summary_of
-
-
-class FakeView(dict[bytes, bytes]):
-    put = dict.__setitem__
+from tests.kit.fakes.view import FakeView
 
 
 def report(number: int = 0, **changes: Any) -> bytes:
@@ -27,9 +24,9 @@ def report(number: int = 0, **changes: Any) -> bytes:
 def test_the_newest_reports_are_kept() -> None:
     view = FakeView()
     for number in range(MOST_REPORTS + 1):
-        add_report(view, report(number))  # type: ignore[arg-type]
-    add_report(view, report(MOST_REPORTS))  # type: ignore[arg-type]  # sent again
-    assert reports_in(view[REPORTS_KEY]) == [report(number) for number in range(MOST_REPORTS, 0, -1)]
+        add_report(view, report(number))
+    add_report(view, report(MOST_REPORTS))  # sent again
+    assert reports_in(view.get(REPORTS_KEY)) == [report(number) for number in range(MOST_REPORTS, 0, -1)]
     assert reports_in(None) == []
 
 

@@ -7,7 +7,7 @@ from elastickv.kv.layers import Layer
 from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.kv.view import Batch, View
 from tests.kit.fakes.clock import ManualClock
-from tests.kit.fakes.redis_store import DictEngine
+from tests.kit.fakes.engine import DictEngine
 
 
 def test_later_writes_are_not_visible() -> None:

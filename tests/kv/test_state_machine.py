@@ -7,7 +7,7 @@ from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.state_machine import StateMachine
 from elastickv.kv.view import Batch, View
 from tests.kit.fakes.clock import ManualClock
-from tests.kit.fakes.redis_store import DictEngine
+from tests.kit.fakes.engine import DictEngine
 
 
 def test_the_overhead_of_a_key_is_counted_once() -> None:

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -12,31 +10,7 @@ from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Layer
 from elastickv.kv.view import STEPS_BETWEEN_PAUSES, Batch, View
 from tests.kit.fakes.clock import ManualClock
-
-
-class DictEngine:
-    """The flushed layer as a dict."""
-
-    def __init__(self) -> None:
-        self.data: dict[bytes, bytes] = {}
-
-    def get(self, key: bytes) -> bytes | None:
-        return self.data.get(key)
-
-    def scan(self, start: bytes, end: bytes, *, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]:
-        for key in sorted(self.data, reverse=reverse):
-            if start <= key and (not end or key < end):
-                yield key, self.data[key]
-
-    def flush(self, layer: Layer) -> None:
-        for start, end in layer.ranges:
-            for key in [key for key in self.data if start <= key and (not end or key < end)]:
-                del self.data[key]
-        for key, value in layer.puts.items():
-            if value is None:
-                self.data.pop(key, None)
-            else:
-                self.data[key] = value
+from tests.kit.fakes.engine import DictEngine
 
 
 def new_view() -> tuple[View, DictEngine]:

@@ -21,6 +21,7 @@ from elastickv.observability.sources import (
     health,
     redis_commands,
 )
+from tests.kit.fakes.control import FakeControl
 
 MakeStatus = Callable[..., ClusterStatus]
 Series = dict[tuple[str, frozenset[tuple[str, str]]], float]
@@ -49,26 +50,6 @@ def at(series: Series, name: str, **labels: str) -> float:
     return series[name, frozenset(labels.items())]
 
 
-class Control:
-    """A group whose status the test sets."""
-
-    def __init__(self, status: ClusterStatus) -> None:
-        self.now = status
-        self.callbacks: list[Callable[[], None]] = []
-
-    def status(self) -> ClusterStatus:
-        return self.now
-
-    def watch(self, callback: Callable[[], None]) -> Callable[[], None]:
-        self.callbacks.append(callback)
-        return lambda: self.callbacks.remove(callback)
-
-    def become(self, status: ClusterStatus) -> None:
-        self.now = status
-        for callback in self.callbacks:
-            callback()
-
-
 @dataclass
 class Counts:
     calls: int
@@ -93,7 +74,7 @@ def test_a_node_that_counts_nothing_yet() -> None:
 
 def test_the_group(status: MakeStatus) -> None:
     metrics = registry()
-    metrics.register_source(ClusterPoints(Control(status())))
+    metrics.register_source(ClusterPoints(FakeControl(status())))
     series = scrape(metrics)
     assert at(series, "elastickv_raft_local_state", group="1", state="follower") == 1
     assert at(series, "elastickv_raft_local_state", group="1", state="leader") == 0
@@ -117,19 +98,19 @@ def test_the_group(status: MakeStatus) -> None:
 
 def test_no_contact_is_minus_one(status: MakeStatus) -> None:
     metrics = registry()
-    metrics.register_source(ClusterPoints(Control(status(last_contact_seconds=None, leader_id=""))))
+    metrics.register_source(ClusterPoints(FakeControl(status(last_contact_seconds=None, leader_id=""))))
     series = scrape(metrics)
     assert at(series, "elastickv_raft_last_contact_seconds", group="1") == -1
     assert not any(name == "elastickv_raft_leader_identity" for name, _ in series)
 
 
 def test_leader_changes_are_counted_between_scrapes(status: MakeStatus) -> None:
-    control = Control(status())
+    control = FakeControl(status())
     points = ClusterPoints(control)
     metrics = registry()
     metrics.register_source(points)
     for leader in ("", "n1", "n3", "n3", "", "n2"):
-        control.become(status(leader_id=leader))
+        control.become(leader_id=leader)
     assert at(scrape(metrics), "elastickv_raft_leader_changes_seen_total", group="1") == 2
     points.close()
     assert not control.callbacks
@@ -229,7 +210,7 @@ def test_a_duplicate_series_is_shown_once() -> None:
 
 def test_openmetrics(status: MakeStatus) -> None:
     metrics = registry()
-    metrics.register_source(ClusterPoints(Control(status())))
+    metrics.register_source(ClusterPoints(FakeControl(status())))
     counts = GrpcCounts()
     counts.finished("RawKV/RawGet", "OK", 100_000_000)
     metrics.register_source(counts)

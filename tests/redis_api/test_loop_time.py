@@ -26,7 +26,8 @@ from elastickv.redis_api.execution import dispatch
 from elastickv.redis_api.table.registry import Command, Flag
 from elastickv.redis_api.values import database, streams
 from tests.kit.clusters.redis_node import RedisNode
-from tests.kit.fakes.redis_store import DictEngine, FakeStore
+from tests.kit.fakes.engine import DictEngine
+from tests.kit.fakes.store import FakeStore
 
 ELEMENTS = 10_000
 STRING_BYTES = 4 << 20
@@ -57,9 +58,7 @@ class MeasuredStore(FakeStore):
     """Measures the CPU time of the fake store itself, and can undo the writes of a command."""
 
     def __init__(self) -> None:
-        super().__init__()
-        self.engine = SortedEngine()
-        self.view.use_flushed(self.engine)
+        super().__init__(engine=SortedEngine())
         self.spent = 0.0
         self.reload: Callable[[], None] = lambda: None
         self.before: list[tuple[bytes, bytes | None]] = []

@@ -79,7 +79,7 @@ async def test_notifications_of_keys_that_expire_in_the_background(node: RedisNo
         await other.ask("CONFIG SET notify-keyspace-events Ex", "+OK")
         await client.ask("SUBSCRIBE __keyevent@0__:expired", "*3 $9 subscribe $22 __keyevent@0__:expired :1")
         await other.ask("SET a 1 PX 5", "+OK")
-        node.store.view.now_ms += 10
+        node.store.clock.advance(0.01)
         assert await node.server.housekeeping.expire(10) == 1
         await client.expect("*3 $7 message $22 __keyevent@0__:expired $1 a")
         other.send("CONFIG SET notify-keyspace-events q")

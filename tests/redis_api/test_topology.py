@@ -25,7 +25,7 @@ async def started(settings: RedisSettings) -> RedisCluster:
     cluster = RedisCluster(settings)
     members = tuple(MemberStatus(name, address, True, name, name == "n1") for name, address in RAFT.items())
     for node in cluster.nodes.values():
-        node.control.members = members
+        node.control.become(members=members)
     await cluster.start()
     return cluster
 

@@ -19,7 +19,7 @@ from elastickv.dynamodb_api.tables import tables
 from elastickv.dynamodb_api.tables.tables import Table
 from elastickv.kv.view import View
 from tests.kit.fakes.clock import ManualClock
-from tests.kit.fakes.store import FakeView
+from tests.kit.fakes.view import FakeView
 
 assert elastickv.dynamodb_api.operations  # the import declares the operations
 

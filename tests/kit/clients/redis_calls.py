@@ -16,7 +16,8 @@ from elastickv.redis_api.execution.session import Block, Call, Clients, Connecti
 from elastickv.redis_api.execution.state import NodeFacts, ScriptHost, ServerState
 from elastickv.redis_api.table.registry import Command
 from elastickv.redis_api.values.databases import Databases
-from tests.kit.fakes.redis_store import FakeStore, make_databases
+from tests.kit.clusters.redis_node import make_databases
+from tests.kit.fakes.store import FakeStore
 
 Word = bytes | str | int
 

@@ -12,7 +12,8 @@ from elastickv.redis_api.execution.dispatch import Router
 from elastickv.redis_api.scripting.scripts import Scripts
 from tests.kit.clients.raw_redis import decode
 from tests.kit.clients.redis_calls import Word, make_session, make_state, plain, words
-from tests.kit.fakes.redis_store import FakeStore, make_databases
+from tests.kit.clusters.redis_node import make_databases
+from tests.kit.fakes.store import FakeStore
 
 
 class ServerCalls:

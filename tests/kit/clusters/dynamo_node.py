@@ -20,7 +20,7 @@ from elastickv.dynamodb_api.http.forwarding import Carrier
 from elastickv.dynamodb_api.server import DynamoServer
 from elastickv.kv.view import View
 from tests.kit.event_loop import EventLoop
-from tests.kit.fakes.redis_store import FakeStore
+from tests.kit.fakes.store import FakeStore
 
 T = TypeVar("T")
 

@@ -17,7 +17,8 @@ from elastickv.config import GrpcSettings
 from elastickv.config.kinds import Address
 from elastickv.grpc_api.admin import AdminLimits
 from elastickv.grpc_api.server import GrpcServer
-from tests.kit.fakes.store import FakeControl, FakeStore
+from tests.kit.fakes.control import FakeControl
+from tests.kit.fakes.store import FakeStore
 
 
 @dataclass

@@ -10,7 +10,7 @@ from elastickv.kv.ports import Leader
 from tests.kit.clients.redis_clients import SocketClient, connected
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
-from tests.kit.fakes.redis_store import FakeStore
+from tests.kit.fakes.store import FakeStore
 from tests.kit.ports import free_port
 
 RAFT = {"n1": "10.0.0.1:50051", "n2": "10.0.0.2:50051", "n3": "10.0.0.3:50051"}
@@ -42,8 +42,7 @@ class RedisCluster:
                 node.server.on_serving()
             else:
                 node.server.on_not_serving()
-            for callback in node.control.callbacks:
-                callback()
+            node.control.become()
 
     def store(self, name: str) -> FakeStore:
         return self.nodes[name].store

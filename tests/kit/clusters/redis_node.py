@@ -2,76 +2,24 @@
 
 from __future__ import annotations
 
-import asyncio
-import sys
-from collections.abc import Callable, Mapping
+import random
+from collections.abc import Mapping
 from dataclasses import replace
 from types import MappingProxyType
 
-import uvloop
-
-from elastickv.clock import SystemClock
 from elastickv.config import Address, RedisSettings
 from elastickv.kv.hooks import Hooks
-from elastickv.kv.ports import ClusterStatus, MemberStatus
 from elastickv.redis_api.execution.state import NodeFacts
 from elastickv.redis_api.server import RedisServer
-from tests.kit.fakes.redis_store import FakeStore, make_databases
+from elastickv.redis_api.values.databases import Databases
+from tests.kit.fakes.control import FakeControl, healthy_status
+from tests.kit.fakes.store import FakeStore
 
 
-class FakeControl:
-    """The part of ClusterControl that the Redis server uses."""
-
-    def __init__(self, store: FakeStore, node_id: str) -> None:
-        self.store = store
-        self.node_id = node_id
-        self.callbacks: list[Callable[[], None]] = []
-        self.snapshots = 0
-        self.stopped = False
-        self.members: tuple[MemberStatus, ...] = ()
-
-    def status(self) -> ClusterStatus:
-        leader = self.store.known_leader
-        return ClusterStatus(
-            group_id=1,
-            node_id=self.node_id,
-            instance="i",
-            cluster_id="c0ffee",
-            role="leader" if self.store.serving else "follower",
-            term=3,
-            leader_id=leader.id if leader else "",
-            leader_address=leader.address if leader else "",
-            commit_index=10,
-            applied_index=10,
-            flushed_index=9,
-            first_log_index=1,
-            last_log_index=10,
-            last_log_term=3,
-            snapshot_index=0,
-            snapshot_term=0,
-            pending_entries=0,
-            configuration_index=1,
-            pending_configuration_change=False,
-            members=self.members,
-            last_contact_unix_nano=0,
-            last_contact_seconds=0.5,
-        )
-
-    async def snapshot(self, *, timeout: float | None = None) -> int:
-        self.snapshots += 1
-        return 10
-
-    async def shutdown(self) -> None:
-        self.stopped = True
-
-    def watch(self, callback: Callable[[], None]) -> Callable[[], None]:
-        self.callbacks.append(callback)
-
-        def stop() -> None:
-            if callback in self.callbacks:
-                self.callbacks.remove(callback)
-
-        return stop
+def make_databases(store: FakeStore, count: int = 16, seed: int = 1) -> Databases:
+    databases = Databases(store.view, count, random.Random(seed))
+    databases.load()
+    return databases
 
 
 class RedisNode:
@@ -90,7 +38,7 @@ class RedisNode:
         self.store = store or FakeStore()
         self.store.hooks = Hooks()  # without those of a former server
         self.store.request_timeout = request_timeout
-        self.control = FakeControl(self.store, node_id)
+        self.control = FakeControl(healthy_status(node_id=node_id, members=()), self.store)
         self.databases = make_databases(self.store)
         self.server = RedisServer(
             replace(settings or RedisSettings(), address=Address("127.0.0.1", port)),
@@ -103,7 +51,7 @@ class RedisNode:
                 node_secret=lambda: b"between-nodes",
             ),
             self.store,
-            self.control,  # type: ignore[arg-type]
+            self.control,
             self.databases,
             self.store.clock,
         )
@@ -119,16 +67,3 @@ class RedisNode:
 
     async def __aexit__(self, *_: object) -> None:
         await self.server.stop()
-
-
-async def main(port: int) -> None:
-    """python -m tests.kit.clusters.redis_node PORT: run a server for redis-cli and redis-benchmark."""
-    store = FakeStore()
-    store.clock = SystemClock()  # type: ignore[assignment]
-    async with RedisNode(store=store, port=port):
-        print(f"listening on 127.0.0.1:{port}", flush=True)
-        await asyncio.Event().wait()
-
-
-if __name__ == "__main__":
-    uvloop.run(main(int(sys.argv[1])))

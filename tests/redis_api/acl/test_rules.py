@@ -10,7 +10,7 @@ from elastickv.redis_api.acl.permissions import Denied, denial
 from elastickv.redis_api.acl.rules import RuleError, UnmatchedParenthesis, User, hash_password, merge_selectors
 from elastickv.redis_api.acl.users import Users, hash_passwords
 from elastickv.redis_api.commands import COMMANDS
-from tests.kit.fakes.redis_store import FakeStore
+from tests.kit.fakes.store import FakeStore
 
 
 def user(*words: str) -> User:

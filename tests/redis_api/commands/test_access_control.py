@@ -15,7 +15,7 @@ from tests.kit.clients.redis_clients import connected
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
-from tests.kit.fakes.redis_store import FakeStore
+from tests.kit.fakes.store import FakeStore
 from tests.kit.references.redis_server import RedisReference, exchange
 
 SAME_AS_REDIS = [

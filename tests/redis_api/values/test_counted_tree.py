@@ -13,7 +13,7 @@ from elastickv.kv.keyspace import prefix_end
 from elastickv.redis_api.values.counted_tree import CountedTree, Shape
 from elastickv.redis_api.values.score_keys import score_key
 from elastickv.redis_api.values.tree_nodes import COUNTS, NODE, SLOT, Inner, Leaf, separator
-from tests.kit.fakes.redis_store import FakeStore
+from tests.kit.fakes.store import FakeStore
 
 PREFIX = b"E12345678"
 TINY = Shape(leaf_entries=4, leaf_bytes=200, slots=3, lower_children=3, upper_children=4)

@@ -31,7 +31,7 @@ from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.databases import Databases
 from elastickv.redis_api.values.records import HAS_DEADLINE, Record, RecordType
 from tests.kit.fakes.clock import ManualClock
-from tests.kit.fakes.redis_store import DictEngine
+from tests.kit.fakes.engine import DictEngine
 
 START = 1_700_000_000_000
 NUMBERS = 3
@@ -68,15 +68,7 @@ class World:
 
     def flush_memory(self) -> None:
         applied, self.view.applied = self.view.applied, Layer()
-        data = self.engine.data
-        for start, end in applied.ranges:
-            for key in [key for key in data if start <= key and (not end or key < end)]:
-                del data[key]
-        for key, value in applied.puts.items():
-            if value is None:
-                data.pop(key, None)
-            else:
-                data[key] = value
+        self.engine.flush(applied)
 
     def content(self, record: Record) -> bytes:
         """Return the payload, or the elements if they have their own records."""

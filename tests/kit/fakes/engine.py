@@ -1,0 +1,41 @@
+"""A storage engine in a dict."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Iterator
+
+from elastickv.kv.layers import Layer
+
+
+class DictEngine:
+    """An engine with the flushed data. Every scan sorts all keys, which is fast enough for tests."""
+
+    def __init__(self) -> None:
+        self.data: dict[bytes, bytes] = {}
+
+    def get(self, key: bytes) -> bytes | None:
+        return self.data.get(key)
+
+    def scan(self, start: bytes, end: bytes, *, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]:
+        keys = sorted(self.data)
+        low = bisect_left(keys, start)
+        high = bisect_left(keys, end) if end else len(keys)
+        chosen = keys[low:high]
+        for key in reversed(chosen) if reverse else chosen:
+            if key in self.data:
+                yield key, self.data[key]
+
+    def close(self) -> None:
+        """There is nothing to release."""
+
+    def flush(self, layer: Layer) -> None:
+        data = self.data
+        for start, end in layer.ranges:
+            for key in [key for key in data if start <= key and (not end or key < end)]:
+                del data[key]
+        for key, value in layer.puts.items():
+            if value is None:
+                data.pop(key, None)
+            else:
+                data[key] = value
