@@ -19,6 +19,13 @@ MOVED: Final = {
     "backups.command": "tools.settings tools.backup tools.archive tools.restore tools.verify tools.inspect "
     "tools.recover",
     "drill.command": "tools.drill",
+    "allocator": "process.allocator",
+    "closing": "network.closing",
+    "kv.access_keys": "metadata.access_keys",
+    "kv.reports": "metadata.reports",
+    "kv.signature": "dynamodb_api.model.signature",
+    "network.descriptors": "process.descriptors",
+    "watchdog": "process.watchdog",
     "redis_api.migration": "tools.migration",
     "redis_api.migration.command": "tools.import_ tools.export",
     "redis_api.migration.transfer": "tools.migration.from_file tools.migration.from_server tools.migration.to_file",

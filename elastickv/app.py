@@ -23,7 +23,7 @@ from typing import Any
 
 import uvloop
 
-from elastickv import __version__, allocator, format_0, is_compiled
+from elastickv import __version__, format_0, is_compiled
 from elastickv.clock import SystemClock
 from elastickv.config import WITHOUT_TLS, Address, Settings, TlsSettings, UsageError, parse_address
 from elastickv.console.cluster import Cluster
@@ -36,10 +36,9 @@ from elastickv.dynamodb_api.server import DynamoServer
 from elastickv.errors import KvError
 from elastickv.grpc_api.access import RAW
 from elastickv.grpc_api.server import GrpcServer
-from elastickv.kv.events import EVENTS_KEY, EventLog
 from elastickv.kv.keyspace import BACKUP_KEY, read_u64
-from elastickv.kv.reports import REPORTS_KEY
-from elastickv.network import descriptors
+from elastickv.metadata.events import EVENTS_KEY, EventLog
+from elastickv.metadata.reports import REPORTS_KEY
 from elastickv.network.addresses import loopback_warning
 from elastickv.network.tls import Tls, TlsError, TlsFiles
 from elastickv.observability import audit
@@ -49,6 +48,8 @@ from elastickv.observability.http import MetricsServer
 from elastickv.observability.metrics import Metrics
 from elastickv.observability.sources import ClusterPoints, GrpcCounts, dynamodb_operations, health, redis_commands
 from elastickv.pb.console_pb2 import ObserveRequest
+from elastickv.process import allocator, descriptors
+from elastickv.process.watchdog import Watchdog
 from elastickv.raft.types import Member, Role
 from elastickv.redis_api.execution.state import NodeFacts
 from elastickv.redis_api.server import RedisServer
@@ -63,7 +64,6 @@ from elastickv.storage.data_dir import DataDirectory, DataDirectoryError
 from elastickv.transport.settings import TransportSettings
 from elastickv.transport.shared_port import SharedPort
 from elastickv.transport.tcp_transport import TcpTransport
-from elastickv.watchdog import Watchdog
 
 _log = logging.getLogger(__name__)
 

@@ -11,7 +11,7 @@ import pytest
 
 PROGRAM = """
 import asyncio, ctypes, logging, re, sys, time, uvloop
-from elastickv.watchdog import Watchdog
+from elastickv.process.watchdog import Watchdog
 
 def hang_in_python():
     while True:

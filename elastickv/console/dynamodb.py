@@ -12,7 +12,7 @@ import orjson
 from elastickv.console.links import LinkClosed, Transport
 from elastickv.dynamodb_api.http.connection import Connection
 from elastickv.dynamodb_api.http.context import Context
-from elastickv.kv.signature import sign
+from elastickv.dynamodb_api.model.signature import sign
 
 _WRONG_KEY: Final = "The access key or its secret is wrong."
 _KEY_ERRORS: Final = frozenset(

@@ -24,7 +24,7 @@ from elastickv.console.sessions import Refused, Session, Sessions, is_cross_site
 from elastickv.drill.page import page, policy
 from elastickv.dynamodb_api.http.context import Context
 from elastickv.errors import KvError
-from elastickv.kv.reports import read_report, reports_in, summary_of
+from elastickv.metadata.reports import read_report, reports_in, summary_of
 from elastickv.observability import audit
 from elastickv.observability.http import Answer, Request
 from elastickv.pb import console_pb2 as pb

@@ -10,7 +10,6 @@ from functools import partial
 from typing import Final
 
 from elastickv.clock import Clock
-from elastickv.closing import LINGER_SECONDS, until
 from elastickv.config import DynamoSettings
 from elastickv.dynamodb_api.housekeeping import Housekeeping
 from elastickv.dynamodb_api.http.connection import Connection
@@ -19,8 +18,9 @@ from elastickv.dynamodb_api.http.dispatch import Route, Router
 from elastickv.dynamodb_api.http.forwarding import Carrier, Forwarder
 from elastickv.dynamodb_api.http.signing import Credentials, Verifier, read_credentials
 from elastickv.dynamodb_api.operations import OPERATIONS
-from elastickv.kv.access_keys import RECORD, Keys, decode
 from elastickv.kv.ports import Store
+from elastickv.metadata.access_keys import RECORD, Keys, decode
+from elastickv.network.closing import LINGER_SECONDS, until
 from elastickv.network.listener import TLS_REQUIRED, Listener
 from elastickv.network.tls import Port, Tls
 from elastickv.process.tasks import cancel

@@ -34,12 +34,12 @@ from elastickv.grpc_api.errors import Context, describe
 from elastickv.grpc_api.forwarding import Forwarder, Method
 from elastickv.grpc_api.futures import Futures, Operation, UnknownToken
 from elastickv.grpc_api.stats import peers, stats
-from elastickv.kv import access_keys, archives
-from elastickv.kv.access_keys import AccessKey
 from elastickv.kv.forwarding import execute_at_leader
 from elastickv.kv.keyspace import BACKUP_KEY, read_u64, u64
 from elastickv.kv.ports import ClusterControl, Leader, MemberStatus, Store
 from elastickv.kv.view import View
+from elastickv.metadata import access_keys, archives
+from elastickv.metadata.access_keys import AccessKey
 from elastickv.pb import raftadmin_pb2 as pb
 
 log = logging.getLogger(__name__)

@@ -16,7 +16,7 @@ from elastickv.grpc_api.calls import Methods
 from elastickv.grpc_api.errors import Context, Relayed
 from elastickv.grpc_api.forwarding import Forwarder, Method
 from elastickv.kv.ports import Leader, Store
-from elastickv.kv.reports import add_report, read_report
+from elastickv.metadata.reports import add_report, read_report
 from elastickv.pb import console_pb2 as pb
 from elastickv.pb import raftadmin_pb2 as admin_pb
 

@@ -10,8 +10,8 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from elastickv.network.addresses import addresses, is_absent
-from elastickv.network.descriptors import is_scarce
 from elastickv.network.tls import Port, Tls, reason_of
+from elastickv.process.descriptors import is_scarce
 
 log = logging.getLogger(__name__)
 

@@ -9,10 +9,10 @@ from functools import partial
 from typing import Final
 
 from elastickv.clock import Clock
-from elastickv.closing import LINGER_SECONDS, until
 from elastickv.config import RedisSettings
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import ClusterControl, Store
+from elastickv.network.closing import LINGER_SECONDS, until
 from elastickv.network.listener import Listener
 from elastickv.network.tls import Port
 from elastickv.process.tasks import cancel

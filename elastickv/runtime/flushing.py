@@ -25,11 +25,11 @@ from collections import deque
 from collections.abc import Iterator
 from itertools import chain, islice
 
-from elastickv import allocator
 from elastickv.errors import Fault, KvError
 from elastickv.kv.executor import Executor
 from elastickv.kv.layers import Layer, Puts
 from elastickv.observability.durations import Durations
+from elastickv.process import allocator
 from elastickv.runtime.disk_space import measure
 from elastickv.runtime.replica import Replica
 from elastickv.storage.engine import Applied, WriteBatch

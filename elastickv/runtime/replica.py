@@ -13,10 +13,10 @@ from math import inf
 
 from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError
-from elastickv.kv.archives import ARCHIVES_KEY, Archives
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.state_machine import StateMachine
 from elastickv.kv.view import View
+from elastickv.metadata.archives import ARCHIVES_KEY, Archives
 from elastickv.raft.node import RawNode
 from elastickv.raft.types import ConfState, NodeId, Role, SnapshotMeta
 from elastickv.runtime.cluster_clock import ClusterClock

@@ -13,9 +13,9 @@ from collections.abc import Callable
 from typing import Final, cast
 
 from elastickv.config import Address
-from elastickv.network.descriptors import are_scarce
 from elastickv.network.listener import Listener
 from elastickv.network.tls import Certificate, Port, Tls
+from elastickv.process.descriptors import are_scarce
 from elastickv.transport.packets import PREFACE, set_keepalive
 
 logger = logging.getLogger(__name__)

@@ -17,11 +17,11 @@ import xxhash
 from elastickv.config import UsageError
 from elastickv.config.kinds import OPTIONAL_TIME
 from elastickv.kv.effects import encode
-from elastickv.kv.events import EVENTS_KEY, Event
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.keyspace import u64
 from elastickv.kv.layers import Layer
 from elastickv.kv.state_machine import TIMESTAMP_KEY
+from elastickv.metadata.events import EVENTS_KEY, Event
 from elastickv.raft.types import ConfChange, ConfChangeKind, ConfChangeStep, Entry, EntryKind
 from elastickv.storage.backup_file import End, Header, encode_end, encode_header
 from elastickv.storage.codec import Corruption, encode_conf_change

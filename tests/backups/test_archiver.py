@@ -12,7 +12,7 @@ import pytest
 
 from elastickv.admin.client import AdminError
 from elastickv.admin.notices import notices
-from elastickv.kv.archives import Archives, Report
+from elastickv.metadata.archives import Archives, Report
 from elastickv.tools.backups.archiver import Archiver
 from elastickv.tools.backups.follower import Follower, Schedule
 from tests.admin.test_cluster import report, three

@@ -17,7 +17,7 @@ import pytest
 
 from elastickv.errors import KvError
 from elastickv.files import writing
-from elastickv.kv import archives
+from elastickv.metadata import archives
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.codec import Corruption
 from elastickv.storage.lmdb_engine import LmdbEngine

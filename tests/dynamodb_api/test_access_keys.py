@@ -13,8 +13,8 @@ from botocore.exceptions import ClientError
 from elastickv.dynamodb_api.http.signing import Credentials
 from elastickv.dynamodb_api.model.errors import AccessDeniedException
 from elastickv.dynamodb_api.model.registry import OPERATIONS, Call, no_table
-from elastickv.kv.access_keys import AccessKey, Permission, change, delete
 from elastickv.kv.view import View
+from elastickv.metadata.access_keys import AccessKey, Permission, change, delete
 from tests.kit.clients.dynamo_store import DynamoStore
 from tests.kit.clusters.dynamo_node import DynamoNode, running_node
 from tests.kit.fakes.clock import ManualClock

@@ -19,8 +19,8 @@ from elastickv.dynamodb_api.http.dispatch import Exchange, Router
 from elastickv.dynamodb_api.model.request import Request
 from elastickv.dynamodb_api.model.shapes import Kind, ListOf, MapOf, Struct
 from elastickv.dynamodb_api.operations import OPERATIONS
-from elastickv.kv.access_keys import AccessKey, Permission
 from elastickv.kv.view import View
+from elastickv.metadata.access_keys import AccessKey, Permission
 from tests.kit.clients.dynamo_store import DynamoStore, N, S
 
 Json = dict[str, Any]

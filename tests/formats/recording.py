@@ -19,9 +19,10 @@ from unittest import mock
 import xxhash
 
 from elastickv.formats import SUPPORTED, FormatRange
-from elastickv.kv import access_keys, effects, raw
+from elastickv.kv import effects, raw
 from elastickv.kv.layers import Layer
 from elastickv.kv.view import View
+from elastickv.metadata import access_keys
 from elastickv.raft.types import (
     ConfChange,
     ConfChangeKind,

@@ -10,7 +10,7 @@ from contextlib import asynccontextmanager
 
 import pytest
 
-from elastickv.closing import IDLE_SECONDS
+from elastickv.network.closing import IDLE_SECONDS
 from elastickv.redis_api.client import connection
 from tests.kit.clients.redis_clients import SocketClient, connected
 from tests.kit.clusters.redis_cluster import RedisCluster

@@ -12,7 +12,6 @@ from collections import deque
 from functools import partial
 from typing import Any, Final, cast
 
-from elastickv.closing import IDLE_SECONDS, end_output, has_unread_input
 from elastickv.dynamodb_api.http.context import Context
 from elastickv.dynamodb_api.http.dispatch import Exchange, Verify, set_error
 from elastickv.dynamodb_api.http.forwarding import misdirected_response
@@ -20,6 +19,7 @@ from elastickv.dynamodb_api.http.http1 import CONTINUE, MAX_BODY_BYTES, RequestR
 from elastickv.dynamodb_api.model.request import Request
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Ticket
+from elastickv.network.closing import IDLE_SECONDS, end_output, has_unread_input
 from elastickv.network.held_input import HeldInput
 
 MAX_PIPELINED: Final = 64

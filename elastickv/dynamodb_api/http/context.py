@@ -14,7 +14,7 @@ from elastickv.dynamodb_api.http.http1 import RequestReader
 from elastickv.errors import Fault, KvError
 from elastickv.kv.local_reads import LocalReads
 from elastickv.kv.ports import Store, Ticket
-from elastickv.network.descriptors import are_scarce
+from elastickv.process.descriptors import are_scarce
 from elastickv.process.tasks import cancel
 
 if TYPE_CHECKING:

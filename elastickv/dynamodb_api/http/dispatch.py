@@ -37,8 +37,8 @@ from elastickv.dynamodb_api.model.registry import Call, Operation
 from elastickv.dynamodb_api.model.request import Request
 from elastickv.dynamodb_api.tables.unsupported import unknown_operation
 from elastickv.errors import KvError
-from elastickv.kv.access_keys import AccessKey
 from elastickv.kv.view import View
+from elastickv.metadata.access_keys import AccessKey
 from elastickv.observability.durations import Durations
 
 log = logging.getLogger(__name__)

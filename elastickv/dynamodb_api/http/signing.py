@@ -29,8 +29,8 @@ from elastickv.dynamodb_api.model.errors import (
     UnrecognizedClientException,
 )
 from elastickv.dynamodb_api.model.request import Request
-from elastickv.kv.access_keys import AccessKey
-from elastickv.kv.signature import ALGORITHM, TERMINATOR, signing_key
+from elastickv.dynamodb_api.model.signature import ALGORITHM, TERMINATOR, signing_key
+from elastickv.metadata.access_keys import AccessKey
 
 SKEW_SECONDS: Final = 15 * 60
 LONGEST_PRESIGNED: Final = 7 * 24 * 3600

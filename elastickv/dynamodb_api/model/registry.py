@@ -18,8 +18,8 @@ from typing import Any, Final
 from elastickv.dynamodb_api.model.errors import AccessDeniedException
 from elastickv.dynamodb_api.model.request import CLIENT, Request
 from elastickv.dynamodb_api.model.shapes import Shape
-from elastickv.kv.access_keys import ALL, AccessKey, Permission
 from elastickv.kv.view import View
+from elastickv.metadata.access_keys import ALL, AccessKey, Permission
 
 READ: Final = Permission.READ
 WRITE: Final = Permission.WRITE

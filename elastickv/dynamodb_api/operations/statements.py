@@ -35,8 +35,8 @@ from elastickv.dynamodb_api.partiql.reading import Reading, one_row
 from elastickv.dynamodb_api.partiql.statements import Change, Delete, Exists, Insert, Select, Statement
 from elastickv.dynamodb_api.partiql.writing import Plan, execute, plan, returned
 from elastickv.dynamodb_api.tables import tables
-from elastickv.kv.access_keys import Permission
 from elastickv.kv.view import View
+from elastickv.metadata.access_keys import Permission
 
 STATEMENT = String(min=1, max=8192)
 PARAMETERS = ListOf(ATTRIBUTE_VALUE, min=1)

@@ -14,7 +14,7 @@ from elastickv.dynamodb_api.tables import backups, streams, tables
 from elastickv.dynamodb_api.tables.arns import table_of_resource_arn
 from elastickv.dynamodb_api.tables.descriptions import describe
 from elastickv.dynamodb_api.tables.tables import described_table
-from elastickv.kv import events
+from elastickv.metadata import events
 
 MAX_TABLES: Final = 100
 

@@ -28,10 +28,10 @@ from itertools import islice
 from time import perf_counter_ns
 from typing import Any, Final, cast
 
-from elastickv.closing import IDLE_SECONDS, end_output, has_unread_input, hold_back_output
 from elastickv.kv.ports import Ticket
-from elastickv.network.descriptors import are_scarce
+from elastickv.network.closing import IDLE_SECONDS, end_output, has_unread_input, hold_back_output
 from elastickv.network.held_input import HeldInput
+from elastickv.process.descriptors import are_scarce
 from elastickv.redis_api.client.commits import Commits
 from elastickv.redis_api.client.forwarding import UNBLOCK, Forwarder
 from elastickv.redis_api.client.general_loop import GeneralLoop

@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import TypeVar
 
 from elastickv.kv.effects import decode
-from elastickv.kv.events import EVENTS_KEY, Event, events_in
 from elastickv.kv.hybrid_clock import milliseconds
+from elastickv.metadata.events import EVENTS_KEY, Event, events_in
 from elastickv.raft.types import Entry, EntryKind
 from elastickv.storage.backup_file import BackupReader, Header
 from elastickv.storage.codec import Corruption, NewerFormat

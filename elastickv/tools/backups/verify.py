@@ -21,9 +21,9 @@ import redis
 import xxhash
 
 from elastickv.config.flags import ENVIRONMENT_PREFIX
-from elastickv.kv import access_keys
+from elastickv.dynamodb_api.model.signature import sign
 from elastickv.kv.keyspace import USERS_KEY
-from elastickv.kv.signature import sign
+from elastickv.metadata import access_keys
 from elastickv.raft.types import Entry
 from elastickv.storage.backup_file import BackupReader, encode_pair
 from elastickv.storage.codec import Corruption

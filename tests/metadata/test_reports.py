@@ -9,7 +9,15 @@ from typing import Any
 import pytest
 
 from elastickv.errors import KvError
-from elastickv.kv.reports import MOST_BYTES, MOST_REPORTS, REPORTS_KEY, add_report, read_report, reports_in, summary_of
+from elastickv.metadata.reports import (
+    MOST_BYTES,
+    MOST_REPORTS,
+    REPORTS_KEY,
+    add_report,
+    read_report,
+    reports_in,
+    summary_of,
+)
 from tests.kit.fakes.view import FakeView
 
 

@@ -8,8 +8,8 @@ import orjson
 import pytest
 
 from elastickv.errors import KvError
-from elastickv.kv import access_keys
-from elastickv.kv.access_keys import RECORD, AccessKey, Change, Permission, change, decode, delete, read
+from elastickv.metadata import access_keys
+from elastickv.metadata.access_keys import RECORD, AccessKey, Change, Permission, change, decode, delete, read
 from tests.kit.fakes.view import FakeView
 
 
