@@ -143,6 +143,9 @@ class SimProcess(Node):
     async def _listen_for_grpc(self) -> None:
         pass
 
+    async def _check_own_name(self) -> None:
+        """The names of simulated machines must not reach the real resolver."""
+
     def _on_fatal(self, reason: str) -> None:
         self._machine.cluster.node_stopped(self._machine, reason)
 
