@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
 
+from elastickv.dynamodb_api.model.kinds import Kind
 from elastickv.dynamodb_api.model.registry import STREAMS, Operation
-from elastickv.dynamodb_api.model.shapes import Kind
 
 BEGIN: Final = "<!-- operations: begin, written by `make docs` -->"
 END: Final = "<!-- operations: end -->"

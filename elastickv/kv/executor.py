@@ -30,9 +30,10 @@ from typing import Protocol
 
 from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError
+from elastickv.kv.batch import Batch
 from elastickv.kv.effects import encode
 from elastickv.kv.hooks import Hooks
-from elastickv.kv.view import Batch, View
+from elastickv.kv.view import View
 
 SHARED = 8
 """A batch is proposed at once when it is larger than this fraction (1/8) of what one request may write."""

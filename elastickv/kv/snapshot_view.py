@@ -8,8 +8,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final, Protocol
 
+from elastickv.kv.batch import Batch
 from elastickv.kv.layers import Layer
-from elastickv.kv.view import Batch, Flushed, T, View
+from elastickv.kv.view import Flushed, T, View
 
 _PAIRS_BETWEEN_LOOKS: Final = 64
 

@@ -7,10 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 
+from elastickv.kv.batch import Batch
 from elastickv.kv.effects import Effects, decode
 from elastickv.kv.keyspace import META, read_u64, u64
 from elastickv.kv.layers import Layer, Puts
-from elastickv.kv.view import Batch, View
+from elastickv.kv.view import View
 from elastickv.raft.types import Entry, EntryKind
 
 TIMESTAMP_KEY = META + b"timestamp"

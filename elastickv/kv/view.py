@@ -22,22 +22,23 @@ Only a serving leader proposes its forming batch, so all other nodes refuse writ
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
 from itertools import islice
 from typing import Protocol, TypeVar
 
 from mypy_extensions import mypyc_attr
 
 from elastickv.errors import Fault, KvError, NotServing
+from elastickv.kv.batch import STEPS_BETWEEN_PAUSES, Batch, Layered, PacedPuts, Unwritten
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Layer
 from elastickv.kv.merging import merged
 
 T = TypeVar("T")
 
-STEPS_BETWEEN_PAUSES = 64
 _MAX_BENEATH = 4096
 """The size of the cache of `View.get_often`."""
+MOST_BYTES = 32 << 20
+_USUAL_KEY_BYTES = 64
 
 
 class Flushed(Protocol):
@@ -46,86 +47,6 @@ class Flushed(Protocol):
     def get(self, key: bytes) -> bytes | None: ...
 
     def scan(self, start: bytes, end: bytes, *, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]: ...
-
-
-class Unwritten(Protocol):
-    """A record that is still an object, which its owner may change (`View.put_unwritten`)."""
-
-    def written(self) -> bytes:
-        """Encode the record. May also put other records that belong to it. To change the object after this call, its
-        owner must put it again."""
-        ...
-
-
-class PacedPuts(dict[bytes, bytes | None]):
-    """The `puts` of a request that may take long, such as a script. Every few dozen reads and writes it calls `pause`,
-    which may yield to other requests."""
-
-    __slots__ = ("_left", "pause")
-
-    def __init__(self, pause: Callable[[], None]) -> None:
-        super().__init__()
-        self.pause = pause
-        self._left = STEPS_BETWEEN_PAUSES
-
-    def __setitem__(self, key: bytes, value: bytes | None) -> None:
-        dict.__setitem__(self, key, value)
-        self.step()
-
-    def step(self) -> None:
-        self._left -= 1
-        if self._left <= 0:
-            self._left = STEPS_BETWEEN_PAUSES
-            self.pause()
-
-
-class BatchWaiter(Protocol):
-    def release(self, ticket: Batch) -> None: ...
-
-    def fail(self, ticket: Batch, fault: Exception) -> None: ...
-
-
-MOST_BYTES = 32 << 20
-_USUAL_KEY_BYTES = 64
-
-
-class Batch(Layer):
-    """The writes of one log entry, from the first request until the entry is applied. Replies can wait for it."""
-
-    __slots__ = ("index", "must_log", "sequence", "timestamp", "unwritten", "waiters")
-
-    def __init__(self, sequence: int = 0) -> None:
-        super().__init__()
-        self.sequence = sequence
-        """Later batches of the same leader have greater numbers."""
-        self.index = 0
-        """The log index, once the batch is proposed."""
-        self.timestamp = 0
-        """The newest hybrid timestamp that a request of this batch received; 0 when there is none."""
-        self.must_log = False
-        """The batch is proposed even if it is empty, because reads wait for its commit as proof of leadership."""
-        self.waiters: list[BatchWaiter] = []
-        self.unwritten: dict[bytes, Unwritten] = {}
-        """Records that are newer than those in `puts`. Only the forming batch has some."""
-
-    def __bool__(self) -> bool:
-        return bool(self.puts or self.unwritten or self.ranges or self.timestamp or self.must_log)
-
-    def wait(self, waiter: BatchWaiter) -> None:
-        """Call `waiter` when the batch is committed or has failed. Two calls in a row with the same waiter count
-        once."""
-        waiters = self.waiters
-        if not waiters or waiters[-1] is not waiter:
-            waiters.append(waiter)
-
-
-@dataclass(frozen=True, slots=True)
-class Layered:
-    """The temporary layer of a request that is paused (`View.set_aside`)."""
-
-    batch: Batch
-    pinned: bool
-    """The request has called `View.pin`."""
 
 
 @mypyc_attr(allow_interpreted_subclasses=True)

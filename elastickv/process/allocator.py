@@ -3,8 +3,8 @@
 Log entries and packets are buffers of some hundred kilobytes that come and go on several threads. glibc's defaults
 give each thread an arena of its own and, after the first large free, serve ever larger buffers from the heap instead
 of mapping them; both leave holes that are never given back. Few arenas and a fixed threshold return the largest
-buffers to the system when they are freed; `trim` gives back the holes between the others after a flush. Without it a
-node with a million small keys held 300 MiB for what 130 MiB can hold. Elsewhere than on glibc all of this does nothing.
+buffers to the system when they are freed; `trim` gives back the holes between the others after a flush. Without it, a
+node with many small keys needs twice the memory. Elsewhere than on glibc all of this does nothing.
 """
 
 from __future__ import annotations

@@ -21,9 +21,9 @@ from pathlib import Path
 from mypy_extensions import mypyc_attr
 
 from elastickv.errors import Fault, KvError
+from elastickv.kv.batch import Batch
 from elastickv.kv.executor import Executor, Lease, ReadRound
 from elastickv.kv.hybrid_clock import milliseconds
-from elastickv.kv.view import Batch
 from elastickv.raft.node import DropReason, ProposalDropped
 from elastickv.raft.ready import Ready
 from elastickv.raft.types import (

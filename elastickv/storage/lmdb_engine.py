@@ -34,8 +34,8 @@ DATA = b"data"
 MARK = b"mark"
 APPLIED_KEY = b"applied"
 PUT_CHUNK = 2048
-"""How many puts are sorted at a time. Sorting holds the interpreter lock: with 50 000 random keys it blocked the event
-loop for 14 ms. LMDB releases the lock for every pair."""
+"""How many puts are sorted at a time. Sorting holds the interpreter lock, and so blocks the event loop.
+LMDB releases the lock for every pair."""
 
 
 class LmdbEngine:

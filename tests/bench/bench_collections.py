@@ -14,7 +14,7 @@ import time
 from collections.abc import Callable
 from itertools import count
 
-from elastickv.kv.view import Batch
+from elastickv.kv.batch import Batch
 from elastickv.redis_api.codecs.replies import RESP2
 from elastickv.redis_api.table.registry import COMMANDS
 from tests.kit.clients.redis_calls import RedisCalls, Word, words

@@ -21,8 +21,8 @@ from elastickv.dynamodb_api.http.context import Context
 from elastickv.dynamodb_api.http.dispatch import Router
 from elastickv.dynamodb_api.http.forwarding import Forwarder
 from elastickv.dynamodb_api.operations import OPERATIONS
+from elastickv.kv.batch import Batch
 from elastickv.kv.ports import Store
-from elastickv.kv.view import Batch
 from tests.bench.dynamodb_load import LOADS, Load, http
 from tests.bench.nowhere import Nowhere
 from tests.kit.clients.dynamo_store import DynamoStore

@@ -12,7 +12,7 @@ import gc
 import time
 from collections.abc import Callable
 
-from elastickv.kv.view import Batch
+from elastickv.kv.batch import Batch
 from elastickv.redis_api.codecs.replies import encode
 from tests.kit.clients.redis_calls import RedisCalls, words
 

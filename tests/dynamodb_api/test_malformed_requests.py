@@ -16,8 +16,8 @@ import orjson
 import pytest
 
 from elastickv.dynamodb_api.http.dispatch import Exchange, Router
+from elastickv.dynamodb_api.model.kinds import Kind, ListOf, MapOf, Struct
 from elastickv.dynamodb_api.model.request import Request
-from elastickv.dynamodb_api.model.shapes import Kind, ListOf, MapOf, Struct
 from elastickv.dynamodb_api.operations import OPERATIONS
 from elastickv.kv.view import View
 from elastickv.metadata.access_keys import AccessKey, Permission

@@ -11,18 +11,9 @@ import orjson
 import pytest
 
 from elastickv.dynamodb_api.http.dispatch import Exchange, Router
+from elastickv.dynamodb_api.model.kinds import Blob, Boolean, Integer, Kind, ListOf, MapOf, String, Struct
 from elastickv.dynamodb_api.model.request import Request
-from elastickv.dynamodb_api.model.shapes import (
-    AttributeValueKind,
-    Blob,
-    Boolean,
-    Integer,
-    Kind,
-    ListOf,
-    MapOf,
-    String,
-    Struct,
-)
+from elastickv.dynamodb_api.model.shapes import AttributeValueKind
 from elastickv.dynamodb_api.operations import OPERATIONS
 from tests.kit.fakes.view import FakeView
 

@@ -5,22 +5,8 @@ from typing import Any
 import pytest
 
 from elastickv.dynamodb_api.model.errors import SerializationException, ValidationException
-from elastickv.dynamodb_api.model.shapes import (
-    ITEM,
-    NAMES,
-    RETURN_CONSUMED_CAPACITY,
-    TABLE_NAME,
-    Blob,
-    Boolean,
-    Integer,
-    ListOf,
-    Long,
-    MapOf,
-    Shape,
-    String,
-    Struct,
-    required,
-)
+from elastickv.dynamodb_api.model.kinds import Blob, Boolean, Integer, ListOf, Long, MapOf, String, Struct, required
+from elastickv.dynamodb_api.model.shapes import ITEM, NAMES, RETURN_CONSUMED_CAPACITY, TABLE_NAME, Shape
 
 GET = Shape(
     ReturnConsumedCapacity=RETURN_CONSUMED_CAPACITY,

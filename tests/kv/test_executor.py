@@ -8,11 +8,12 @@ from collections.abc import Callable
 import pytest
 
 from elastickv.errors import Fault, KvError, NotServing
+from elastickv.kv.batch import Batch
 from elastickv.kv.effects import decode
 from elastickv.kv.executor import GATHER_ROUNDS, GATHER_WRITES, Executor, ReadRound
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Layer
-from elastickv.kv.view import Batch, View
+from elastickv.kv.view import View
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.engine import DictEngine
 

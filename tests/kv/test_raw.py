@@ -13,9 +13,10 @@ from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, 
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv import raw
+from elastickv.kv.batch import Batch
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.keyspace import MAX_ENGINE_KEY
-from elastickv.kv.view import Batch, View
+from elastickv.kv.view import View
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.view import FakeView
 

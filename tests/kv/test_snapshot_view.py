@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from elastickv.kv.batch import Batch
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Layer
 from elastickv.kv.snapshot_view import SnapshotView
-from elastickv.kv.view import Batch, View
+from elastickv.kv.view import View
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.engine import DictEngine
 

@@ -6,9 +6,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from elastickv.kv.batch import STEPS_BETWEEN_PAUSES, Batch
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Layer
-from elastickv.kv.view import STEPS_BETWEEN_PAUSES, Batch, View
+from elastickv.kv.view import View
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.engine import DictEngine
 

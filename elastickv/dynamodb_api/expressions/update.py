@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from elastickv.dynamodb_api.expressions import nodes
 from elastickv.dynamodb_api.expressions.paths import child, lookup
-from elastickv.dynamodb_api.expressions.resolve import Values
+from elastickv.dynamodb_api.expressions.resolvers import Values
 from elastickv.dynamodb_api.model import decimals
 from elastickv.dynamodb_api.model.attributes import (
     INVALID,

@@ -11,19 +11,9 @@ from elastickv.dynamodb_api.items.parameters import Expressions
 from elastickv.dynamodb_api.items.writes import Change, ItemTest, condition_of
 from elastickv.dynamodb_api.model.attributes import Value
 from elastickv.dynamodb_api.model.errors import ValidationException
+from elastickv.dynamodb_api.model.kinds import Boolean, Kind, ListOf, MapOf, String, Struct, lower_first, required
 from elastickv.dynamodb_api.model.registry import Call
-from elastickv.dynamodb_api.model.shapes import (
-    ATTRIBUTE_VALUE,
-    Boolean,
-    Kind,
-    ListOf,
-    MapOf,
-    Shape,
-    String,
-    Struct,
-    lower_first,
-    required,
-)
+from elastickv.dynamodb_api.model.shapes import ATTRIBUTE_VALUE, Shape
 from elastickv.dynamodb_api.model.validation_messages import ONE_ERROR, uses_older_validation
 
 COMPARISON_OPERATOR: Final = String(enum=legacy.OPERATORS)

@@ -17,8 +17,8 @@ from elastickv.dynamodb_api.model.errors import (
     ResourceNotFoundException,
     ValidationException,
 )
+from elastickv.dynamodb_api.model.kinds import String
 from elastickv.dynamodb_api.model.registry import Call
-from elastickv.dynamodb_api.model.shapes import String
 from elastickv.dynamodb_api.tables.arns import stream_arn
 from elastickv.dynamodb_api.tables.streams import Stream, find_stream
 

@@ -16,17 +16,9 @@ from elastickv.dynamodb_api.model.errors import (
     TableNotFoundException,
     ValidationException,
 )
+from elastickv.dynamodb_api.model.kinds import Double, Integer, String, required
 from elastickv.dynamodb_api.model.registry import ACCOUNT, ADMIN, READ, Call, operation, tables_in
-from elastickv.dynamodb_api.model.shapes import (
-    ADMINISTERED_TABLE,
-    NAME,
-    TABLE_NAME,
-    Double,
-    Integer,
-    Shape,
-    String,
-    required,
-)
+from elastickv.dynamodb_api.model.shapes import ADMINISTERED_TABLE, NAME, TABLE_NAME, Shape
 from elastickv.dynamodb_api.tables import backups, tables
 from elastickv.dynamodb_api.tables.arns import backup_arn, table_arn
 from elastickv.dynamodb_api.tables.backups import Backup

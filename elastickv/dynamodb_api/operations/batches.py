@@ -14,21 +14,15 @@ from elastickv.dynamodb_api.items.parameters import check_styles
 from elastickv.dynamodb_api.items.projections import Projection
 from elastickv.dynamodb_api.model.attributes import MAX_ITEM_BYTES, SEVERAL, TOO_LARGE, check_item
 from elastickv.dynamodb_api.model.errors import ValidationException
+from elastickv.dynamodb_api.model.kinds import BAD_KEYS, Boolean, ListOf, MapOf, String, Struct, required
 from elastickv.dynamodb_api.model.registry import READ, WRITE, Call, operation, tables_in
 from elastickv.dynamodb_api.model.shapes import (
-    BAD_KEYS,
     ITEM,
     NAMES,
     NEW_TABLE_NAME,
     RETURN_CONSUMED_CAPACITY,
     RETURN_ITEM_COLLECTION_METRICS,
-    Boolean,
-    ListOf,
-    MapOf,
     Shape,
-    String,
-    Struct,
-    required,
 )
 from elastickv.dynamodb_api.model.time_limit import TimeLimit
 from elastickv.dynamodb_api.model.validation_messages import ONE_ERROR, newer_messages

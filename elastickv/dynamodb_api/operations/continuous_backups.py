@@ -5,8 +5,9 @@ from __future__ import annotations
 from typing import Any, Final
 
 from elastickv.dynamodb_api.model.errors import ContinuousBackupsUnavailableException, ValidationException
+from elastickv.dynamodb_api.model.kinds import Boolean, Integer, Struct, required
 from elastickv.dynamodb_api.model.registry import ADMIN, READ, Call, operation
-from elastickv.dynamodb_api.model.shapes import ADMINISTERED_TABLE, Boolean, Integer, Shape, Struct, required
+from elastickv.dynamodb_api.model.shapes import ADMINISTERED_TABLE, Shape
 from elastickv.dynamodb_api.operations.backups import table_to_back_up
 from elastickv.dynamodb_api.tables import backups
 from elastickv.dynamodb_api.tables.tables import Table

@@ -10,8 +10,9 @@ from typing import Any, Final
 from elastickv.dynamodb_api.model.attributes import INVALID
 from elastickv.dynamodb_api.model.errors import ResourceInUseException, ValidationException
 from elastickv.dynamodb_api.model.hash_order import in_hash_order
+from elastickv.dynamodb_api.model.kinds import Boolean, ListOf, required
 from elastickv.dynamodb_api.model.registry import ADMIN, Call, operation
-from elastickv.dynamodb_api.model.shapes import NAME, NEW_TABLE_NAME, Boolean, ListOf, Shape, required
+from elastickv.dynamodb_api.model.shapes import NAME, NEW_TABLE_NAME, Shape
 from elastickv.dynamodb_api.tables import streams, table_rules, tables
 from elastickv.dynamodb_api.tables.descriptions import describe
 from elastickv.dynamodb_api.tables.throughput import check_new

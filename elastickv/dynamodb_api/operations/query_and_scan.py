@@ -23,20 +23,9 @@ from elastickv.dynamodb_api.items.plain_items import plain_partition, plain_tabl
 from elastickv.dynamodb_api.items.writes import condition_of
 from elastickv.dynamodb_api.model.attributes import Key, equal
 from elastickv.dynamodb_api.model.errors import ValidationException
+from elastickv.dynamodb_api.model.kinds import Boolean, Integer, String, required
 from elastickv.dynamodb_api.model.registry import READ, Call, operation
-from elastickv.dynamodb_api.model.shapes import (
-    ITEM,
-    NAME,
-    NAMES,
-    RETURN_CONSUMED_CAPACITY,
-    TABLE_NAME,
-    VALUES,
-    Boolean,
-    Integer,
-    Shape,
-    String,
-    required,
-)
+from elastickv.dynamodb_api.model.shapes import ITEM, NAME, NAMES, RETURN_CONSUMED_CAPACITY, TABLE_NAME, VALUES, Shape
 from elastickv.dynamodb_api.model.validation_messages import ONE_ERROR, newer_messages
 from elastickv.dynamodb_api.tables import item_checks, tables
 from elastickv.dynamodb_api.tables.item_checks import MISMATCH

@@ -17,18 +17,9 @@ from elastickv.dynamodb_api.model.errors import (
     TableAlreadyExistsException,
     ValidationException,
 )
+from elastickv.dynamodb_api.model.kinds import Boolean, Double, Kind, ListOf, String, required
 from elastickv.dynamodb_api.model.registry import ADMIN, Call, operation, tables_in
-from elastickv.dynamodb_api.model.shapes import (
-    NEW_TABLE_NAME,
-    TABLE_NAME,
-    Boolean,
-    Double,
-    Kind,
-    ListOf,
-    Shape,
-    String,
-    required,
-)
+from elastickv.dynamodb_api.model.shapes import NEW_TABLE_NAME, TABLE_NAME, Shape
 from elastickv.dynamodb_api.operations.backups import BACKUP_ARN, backup_of_arn, table_to_back_up
 from elastickv.dynamodb_api.operations.create_table import check, new_name, new_record
 from elastickv.dynamodb_api.tables import backups, table_rules, tables

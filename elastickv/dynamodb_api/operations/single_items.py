@@ -26,6 +26,7 @@ from elastickv.dynamodb_api.model.attributes import (
     check_name,
 )
 from elastickv.dynamodb_api.model.errors import ValidationException
+from elastickv.dynamodb_api.model.kinds import Boolean, MapOf, String, Struct, required
 from elastickv.dynamodb_api.model.registry import READ, WRITE, Call, operation
 from elastickv.dynamodb_api.model.shapes import (
     ATTRIBUTE_VALUE,
@@ -35,12 +36,7 @@ from elastickv.dynamodb_api.model.shapes import (
     RETURN_ITEM_COLLECTION_METRICS,
     TABLE_NAME,
     VALUES,
-    Boolean,
-    MapOf,
     Shape,
-    String,
-    Struct,
-    required,
 )
 from elastickv.dynamodb_api.model.validation_messages import newer_messages, prefixed_messages
 from elastickv.dynamodb_api.tables import item_checks, tables

@@ -16,18 +16,9 @@ from elastickv.dynamodb_api.model.errors import (
     TransactionCanceledException,
     ValidationException,
 )
+from elastickv.dynamodb_api.model.kinds import Boolean, Integer, ListOf, String, Struct, required
 from elastickv.dynamodb_api.model.registry import READ, WRITE, Call, in_body, operation
-from elastickv.dynamodb_api.model.shapes import (
-    ATTRIBUTE_VALUE,
-    RETURN_CONSUMED_CAPACITY,
-    Boolean,
-    Integer,
-    ListOf,
-    Shape,
-    String,
-    Struct,
-    required,
-)
+from elastickv.dynamodb_api.model.shapes import ATTRIBUTE_VALUE, RETURN_CONSUMED_CAPACITY, Shape
 from elastickv.dynamodb_api.model.time_limit import TimeLimit
 from elastickv.dynamodb_api.partiql.faults import NotOneItem
 from elastickv.dynamodb_api.partiql.parser import check_parameters, parse

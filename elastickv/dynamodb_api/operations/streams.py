@@ -13,8 +13,9 @@ from elastickv.dynamodb_api.model.errors import (
     TrimmedDataAccessException,
     ValidationException,
 )
+from elastickv.dynamodb_api.model.kinds import Double, Integer, String, Struct, required
 from elastickv.dynamodb_api.model.registry import READ, STREAMS, Call, Operation, operation, tables_in
-from elastickv.dynamodb_api.model.shapes import TABLE_NAME, Double, Integer, Shape, String, Struct, required
+from elastickv.dynamodb_api.model.shapes import TABLE_NAME, Shape
 from elastickv.dynamodb_api.tables.arns import stream_arn
 from elastickv.dynamodb_api.tables.streams import Stream, horizon, read, streams_of
 from elastickv.dynamodb_api.tables.tables import name_of

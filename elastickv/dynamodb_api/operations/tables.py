@@ -8,8 +8,9 @@ from __future__ import annotations
 from typing import Any, Final
 
 from elastickv.dynamodb_api.model.errors import PolicyNotFoundException, ResourceInUseException, ValidationException
+from elastickv.dynamodb_api.model.kinds import Integer, String, required
 from elastickv.dynamodb_api.model.registry import ADMIN, READ, Call, operation, tables_in
-from elastickv.dynamodb_api.model.shapes import ADMINISTERED_TABLE, NAME, TABLE_NAME, Integer, Shape, String, required
+from elastickv.dynamodb_api.model.shapes import ADMINISTERED_TABLE, NAME, TABLE_NAME, Shape
 from elastickv.dynamodb_api.tables import backups, streams, tables
 from elastickv.dynamodb_api.tables.arns import table_of_resource_arn
 from elastickv.dynamodb_api.tables.descriptions import describe

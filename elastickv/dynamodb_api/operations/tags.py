@@ -5,8 +5,9 @@ from __future__ import annotations
 from typing import Any
 
 from elastickv.dynamodb_api.model.errors import ValidationException
+from elastickv.dynamodb_api.model.kinds import ListOf, String, required
 from elastickv.dynamodb_api.model.registry import ADMIN, READ, Call, operation, tables_in
-from elastickv.dynamodb_api.model.shapes import ListOf, Shape, String, required
+from elastickv.dynamodb_api.model.shapes import Shape
 from elastickv.dynamodb_api.tables import tables
 from elastickv.dynamodb_api.tables.arns import table_of_resource_arn
 from elastickv.dynamodb_api.tables.table_rules import TAGS, merged_tags

@@ -8,8 +8,9 @@ from __future__ import annotations
 from typing import Any
 
 from elastickv.dynamodb_api.model.errors import ValidationException
+from elastickv.dynamodb_api.model.kinds import Boolean, String, Struct, required
 from elastickv.dynamodb_api.model.registry import ADMIN, READ, Call, operation
-from elastickv.dynamodb_api.model.shapes import ADMINISTERED_TABLE, Boolean, Shape, String, Struct, required
+from elastickv.dynamodb_api.model.shapes import ADMINISTERED_TABLE, Shape
 from elastickv.dynamodb_api.tables import tables
 from elastickv.dynamodb_api.tables.tables import described_table
 

@@ -33,6 +33,7 @@ from elastickv.dynamodb_api.model.errors import (
     TransactionCanceledException,
     ValidationException,
 )
+from elastickv.dynamodb_api.model.kinds import Kind, ListOf, String, Struct, required
 from elastickv.dynamodb_api.model.registry import READ, WRITE, Call, Operation, operation
 from elastickv.dynamodb_api.model.shapes import (
     ITEM,
@@ -41,12 +42,7 @@ from elastickv.dynamodb_api.model.shapes import (
     RETURN_ITEM_COLLECTION_METRICS,
     TABLE_NAME,
     VALUES,
-    Kind,
-    ListOf,
     Shape,
-    String,
-    Struct,
-    required,
 )
 from elastickv.dynamodb_api.model.time_limit import TimeLimit
 from elastickv.dynamodb_api.model.validation_messages import uses_older_validation

@@ -11,8 +11,9 @@ from elastickv.dynamodb_api.model.errors import (
     LimitExceededException,
     ValidationException,
 )
+from elastickv.dynamodb_api.model.kinds import Boolean, ListOf, Struct, required
 from elastickv.dynamodb_api.model.registry import ADMIN, Call, operation
-from elastickv.dynamodb_api.model.shapes import ADMINISTERED_TABLE, NAME, Boolean, ListOf, Shape, Struct, required
+from elastickv.dynamodb_api.model.shapes import ADMINISTERED_TABLE, NAME, Shape
 from elastickv.dynamodb_api.tables import streams, table_rules, tables
 from elastickv.dynamodb_api.tables.descriptions import describe, key_arn
 from elastickv.dynamodb_api.tables.index_updates import (

@@ -9,17 +9,8 @@ from unicodedata import category
 from elastickv.dynamodb_api.model.attributes import INVALID
 from elastickv.dynamodb_api.model.errors import ValidationException
 from elastickv.dynamodb_api.model.hash_order import in_hash_order
-from elastickv.dynamodb_api.model.shapes import (
-    NAME_PATTERN,
-    Boolean,
-    Kind,
-    ListOf,
-    Long,
-    String,
-    Struct,
-    required,
-    show,
-)
+from elastickv.dynamodb_api.model.kinds import Boolean, Kind, ListOf, Long, String, Struct, required, show
+from elastickv.dynamodb_api.model.shapes import NAME_PATTERN
 
 MAX_UNITS: Final = 1_000_000_000_000
 MAX_LOCAL: Final = 5

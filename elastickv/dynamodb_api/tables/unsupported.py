@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from elastickv.dynamodb_api.model.attributes import INVALID
 from elastickv.dynamodb_api.model.errors import UnknownOperationException, ValidationException
-from elastickv.dynamodb_api.model.shapes import Boolean, Kind, ListOf, String, Struct
+from elastickv.dynamodb_api.model.kinds import Boolean, Kind, ListOf, String, Struct
 
 _REPLICATION_MODE: Final = String(enum=("ENABLED", "DISABLED", "ENABLED_WITH_OVERRIDES"))
 OF_CREATE_TABLE: Final[dict[str, Kind]] = {

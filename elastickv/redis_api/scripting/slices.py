@@ -16,8 +16,8 @@ from typing import Any, Final
 from greenlet import GreenletExit, getcurrent, greenlet
 
 from elastickv.errors import Fault, KvError
+from elastickv.kv.batch import Layered
 from elastickv.kv.ports import Ticket
-from elastickv.kv.view import Layered
 from elastickv.redis_api.codecs.errors import RedisError, from_fault
 from elastickv.redis_api.execution.announcements import Announcements
 from elastickv.redis_api.execution.atomic import begin, keep

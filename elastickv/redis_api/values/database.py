@@ -22,8 +22,8 @@ from typing import TYPE_CHECKING, Final, Protocol, TypeVar
 from xxhash import xxh3_64_digest
 
 from elastickv.errors import Fault, KvError
+from elastickv.kv.batch import Unwritten
 from elastickv.kv.keyspace import LONG_KEY, META, expiry_key, prefix_end, read_u64, redis_prefix, u32, u64
-from elastickv.kv.view import Unwritten
 from elastickv.redis_api.codecs.arguments import INT64_MAX, INT64_MIN, integer
 from elastickv.redis_api.codecs.errors import OVERFLOW
 from elastickv.redis_api.values import events

@@ -13,10 +13,11 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
 
 from elastickv.errors import Fault, KvError
+from elastickv.kv.batch import Batch
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.keyspace import ELEMENT, EXPIRY, META, REDIS, expiry_key, prefix_end
 from elastickv.kv.layers import Layer
-from elastickv.kv.view import Batch, View
+from elastickv.kv.view import View
 from elastickv.redis_api.values import database as database_module
 from elastickv.redis_api.values import events, key_scans
 from elastickv.redis_api.values.collections import (

@@ -1,0 +1,87 @@
+"""The writes of one log entry, and the layer of a request that can be paused."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Protocol
+
+from elastickv.kv.layers import Layer
+
+STEPS_BETWEEN_PAUSES = 64
+
+
+class Unwritten(Protocol):
+    """A record that is still an object, which its owner may change (`View.put_unwritten`)."""
+
+    def written(self) -> bytes:
+        """Encode the record. May also put other records that belong to it. To change the object after this call, its
+        owner must put it again."""
+        ...
+
+
+class PacedPuts(dict[bytes, bytes | None]):
+    """The `puts` of a request that may take long, such as a script. Every few dozen reads and writes it calls `pause`,
+    which may yield to other requests."""
+
+    __slots__ = ("_left", "pause")
+
+    def __init__(self, pause: Callable[[], None]) -> None:
+        super().__init__()
+        self.pause = pause
+        self._left = STEPS_BETWEEN_PAUSES
+
+    def __setitem__(self, key: bytes, value: bytes | None) -> None:
+        dict.__setitem__(self, key, value)
+        self.step()
+
+    def step(self) -> None:
+        self._left -= 1
+        if self._left <= 0:
+            self._left = STEPS_BETWEEN_PAUSES
+            self.pause()
+
+
+class BatchWaiter(Protocol):
+    def release(self, ticket: Batch) -> None: ...
+
+    def fail(self, ticket: Batch, fault: Exception) -> None: ...
+
+
+class Batch(Layer):
+    """The writes of one log entry, from the first request until the entry is applied. Replies can wait for it."""
+
+    __slots__ = ("index", "must_log", "sequence", "timestamp", "unwritten", "waiters")
+
+    def __init__(self, sequence: int = 0) -> None:
+        super().__init__()
+        self.sequence = sequence
+        """Later batches of the same leader have greater numbers."""
+        self.index = 0
+        """The log index, once the batch is proposed."""
+        self.timestamp = 0
+        """The newest hybrid timestamp that a request of this batch received; 0 when there is none."""
+        self.must_log = False
+        """The batch is proposed even if it is empty, because reads wait for its commit as proof of leadership."""
+        self.waiters: list[BatchWaiter] = []
+        self.unwritten: dict[bytes, Unwritten] = {}
+        """Records that are newer than those in `puts`. Only the forming batch has some."""
+
+    def __bool__(self) -> bool:
+        return bool(self.puts or self.unwritten or self.ranges or self.timestamp or self.must_log)
+
+    def wait(self, waiter: BatchWaiter) -> None:
+        """Call `waiter` when the batch is committed or has failed. Two calls in a row with the same waiter count
+        once."""
+        waiters = self.waiters
+        if not waiters or waiters[-1] is not waiter:
+            waiters.append(waiter)
+
+
+@dataclass(frozen=True, slots=True)
+class Layered:
+    """The temporary layer of a request that is paused (`View.set_aside`)."""
+
+    batch: Batch
+    pinned: bool
+    """The request has called `View.pin`."""
