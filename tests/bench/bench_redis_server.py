@@ -64,7 +64,7 @@ async def measure(connections: list[Connection], pipeline: int) -> float:
             started = time.thread_time()
             for connection, request in zip(connections, batch, strict=True):
                 connection.data_received(request)
-            hub.send_all()
+            hub.sender.send_all()
             best[group] = min(best[group], time.thread_time() - started)
         gc.enable()
     lower = sorted(best)[: GROUPS // 2]

@@ -69,7 +69,7 @@ async def main() -> None:
 
             def turn(data: bytes = data) -> None:
                 connection.data_received(data)
-                connection.hub.send_all()
+                connection.hub.sender.send_all()
 
             whole = best_ns(turn) / depth
             print(f"{name + f' -P {depth}':14}{parsing:12.0f}{whole:12.0f}")

@@ -6,40 +6,20 @@ executes them. If the state of the session does not allow that, the client gets 
 
 from __future__ import annotations
 
-from collections import deque
-from typing import Final, Protocol
+from typing import Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Ticket
 from elastickv.redis_api.client.output import Output
+from elastickv.redis_api.client.owner import Owner
 from elastickv.redis_api.codecs.errors import RedisError, from_fault
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, encode
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.pending import Fixed, PendingReplies, SelectAgain, Transaction
-from elastickv.redis_api.execution.session import Session
 
 LEADERSHIP_LOST: Final = RedisError(
     b"CLUSTERDOWN the leader changed before the command was logged; nothing was done, and it may be repeated"
 )
-
-
-class Owner(Protocol):
-    """The client's connection, as `Commits` sees it."""
-
-    session: Session
-    backlog: deque[Words]
-
-    def refuse_forwarded(self) -> None:
-        """Execute no more commands that another node forwards, and let it close the connection."""
-        ...
-
-    def outbox_changed(self) -> None:
-        """Continue with what had to wait for the replies in the outbox."""
-        ...
-
-    def close(self) -> None:
-        """Close the connection after all output has been sent."""
-        ...
 
 
 class Commits:

@@ -103,7 +103,8 @@ class Connection(asyncio.Protocol):
 
     def __init__(self, hub: Hub) -> None:
         self.hub = hub
-        self.session = session = Session(hub.state, hub.clients, self, hub.router.perform)
+        self.session: Session = Session(hub.state, hub.clients, self, hub.router.perform)
+        session = self.session
         self._state = hub.state
         self._stats = hub.state.stats
         self._store = hub.state.store
@@ -114,15 +115,15 @@ class Connection(asyncio.Protocol):
         """`_parse_held` will be called in the next turn."""
         self.backlog: deque[Words] = deque()
         """Commands that were not executed yet."""
-        self.output = output = Output(hub, session, self)
+        self.output = output = Output(hub.sender, self)
         self.push_out = output.push_out
         self.push_after_replies = output.push_after_replies
         self.check_output = output.check_output
         self._commits = commits = Commits(self, output)
         announcements = Announcements(hub.state, partial(hub.state.tracking.origin, session))
         self._hot_loop = hot_loop = HotLoop(hub, session, output, commits, announcements, self.adjust_reading)
-        self._general_loop = GeneralLoop(hub, session, output, commits, announcements, self)
-        self.forwarder = Forwarder(self, output, hot_loop, self._general_loop)
+        self._general_loop = GeneralLoop(hub, self, output, commits, announcements)
+        self.forwarder: Forwarder = Forwarder(hub, self, output, hot_loop, self._general_loop)
         self._fast_path = True
         """New commands may go to the hot loop at once, because nothing is waiting before them. Set by `advance`."""
         self._closing = False
@@ -338,7 +339,7 @@ class Connection(asyncio.Protocol):
         backlog = self.backlog
         turn_end = perf_counter_ns() + TURN_NS
         while not (self._closing or output.paused or self.session.blocked) and (backlog or self._parse_rest()):
-            if self._state.paused_until and not passes_pause(self):
+            if self._state.paused_until and not passes_pause(self.hub, self):
                 break
             if perf_counter_ns() > turn_end:
                 self.wake()
@@ -442,9 +443,6 @@ class Connection(asyncio.Protocol):
         self.forwarder.unblock(how)
 
     # waiting for the leader
-
-    def wait_for_leader(self) -> None:
-        self.hub.wait_for_leader(self)
 
     def continue_waiting(self, now: float) -> None:
         if self._closing:

@@ -32,11 +32,10 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections import deque
 from functools import partial
 from itertools import islice
 from time import perf_counter_ns
-from typing import Final, Protocol
+from typing import Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.forwarding import FIRST_PAUSE, connect
@@ -45,8 +44,9 @@ from elastickv.redis_api.client.forwarded_commands import ForwardingRules
 from elastickv.redis_api.client.forwarded_transactions import answered, prepare, take_queue
 from elastickv.redis_api.client.general_loop import GeneralLoop
 from elastickv.redis_api.client.hot_loop import HotLoop
-from elastickv.redis_api.client.hub import Hub, Waiting
+from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
+from elastickv.redis_api.client.owner import Owner
 from elastickv.redis_api.client.upstream import Upstream
 from elastickv.redis_api.codecs.errors import NO_LEADER, UNBLOCKED, RedisError, from_fault
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, encode
@@ -54,7 +54,6 @@ from elastickv.redis_api.codecs.resp import Words, encode_command
 from elastickv.redis_api.execution.dispatch import end_caching, remember_reads
 from elastickv.redis_api.execution.monitor import feed
 from elastickv.redis_api.execution.pending import Fixed, SelectAgain, Transaction
-from elastickv.redis_api.execution.session import Session
 
 log = logging.getLogger(__name__)
 
@@ -73,41 +72,17 @@ OUTCOME_UNKNOWN: Final = from_fault(
 )
 
 
-class Owner(Waiting, Protocol):
-    """The client's connection, as the forwarder sees it."""
-
-    hub: Hub
-    session: Session
-    backlog: deque[Words]
-
-    def advance(self) -> None: ...
-
-    def wake(self) -> None: ...
-
-    def outbox_changed(self) -> None: ...
-
-    def wait_for_leader(self) -> None: ...
-
-    def close_after_replies(self) -> None: ...
-
-    def refuse_forwarded(self) -> None: ...
-
-    def end_without_reply(self) -> None: ...
-
-    def abort(self) -> None: ...
-
-
 class Forwarder:
     """Forwards the commands of one client."""
 
-    def __init__(self, owner: Owner, output: Output, hot_loop: HotLoop, general_loop: GeneralLoop) -> None:
+    def __init__(self, hub: Hub, owner: Owner, output: Output, hot_loop: HotLoop, general_loop: GeneralLoop) -> None:
         self.owner = owner
         self.output = output
         self.hot_loop = hot_loop
         self.general_loop = general_loop
-        self.hub = owner.hub
-        self.now = owner.hub.loop.time
-        self.rules = ForwardingRules(owner.hub.router)
+        self.hub = hub
+        self.now = hub.loop.time
+        self.rules = ForwardingRules(hub.router)
         self.upstream: Upstream | None = None
         self.congested = False
         self._connecting: asyncio.Task[None] | None = None
@@ -317,7 +292,7 @@ class Forwarder:
             exclusion = state.store.exclusion.encode()
             self._answer_head(RedisError(b"CLUSTERDOWN this node is excluded from its cluster: " + exclusion))
         elif leader is None or leader.id == state.facts.id:
-            self.owner.wait_for_leader()
+            self.hub.wait_for_leader(self.owner)
         elif address := state.redis_address(leader):
             return address
         else:

@@ -8,15 +8,15 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections import deque
 from time import perf_counter_ns
-from typing import Final, Protocol
+from typing import Final
 
 from elastickv.errors import KvError
 from elastickv.redis_api.client.commits import Commits
 from elastickv.redis_api.client.hot_loop import TURN_NS
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
+from elastickv.redis_api.client.owner import Owner
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import QUEUED, Raw
 from elastickv.redis_api.codecs.resp import Words
@@ -26,7 +26,7 @@ from elastickv.redis_api.execution.login import would_refuse
 from elastickv.redis_api.execution.long_reads import RETRY_AT_LEADER, Pieces
 from elastickv.redis_api.execution.pending import Fixed, PendingReplies, SelectAgain, Transaction
 from elastickv.redis_api.execution.policy import CLIENT
-from elastickv.redis_api.execution.session import Block, Later, Session
+from elastickv.redis_api.execution.session import Block, Later
 
 log = logging.getLogger(__name__)
 
@@ -34,24 +34,6 @@ REFRESH_SECONDS: Final = 1.0
 """How long to wait for the newest users before a command is refused."""
 MAX_REFUSED_BYTES: Final = 16 * 1024
 """Error replies to a client that has not authenticated, before it is disconnected."""
-
-
-class Owner(Protocol):
-    """The client's connection, as the general loop sees it."""
-
-    backlog: deque[Words]
-
-    def advance(self) -> None:
-        """Continue with the backlog after a command that took time."""
-        ...
-
-    def block(self, block: Block) -> None:
-        """Let the client wait until a key of its blocking command changes."""
-        ...
-
-    def close_after_replies(self) -> None:
-        """Execute nothing more, and close the connection after all replies so far have been sent."""
-        ...
 
 
 class GeneralLoop:
@@ -71,17 +53,9 @@ class GeneralLoop:
         "refused_bytes",
     )
 
-    def __init__(
-        self,
-        hub: Hub,
-        session: Session,
-        output: Output,
-        commits: Commits,
-        announcements: Announcements,
-        owner: Owner,
-    ) -> None:
+    def __init__(self, hub: Hub, owner: Owner, output: Output, commits: Commits, announcements: Announcements) -> None:
         self._hub = hub
-        self._session = session
+        self._session = session = owner.session
         self._output = output
         self._commits = commits
         self._announcements = announcements

@@ -10,32 +10,23 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Iterable
 from functools import partial
-from typing import TYPE_CHECKING, Final, Protocol
+from typing import Final
 
 from elastickv.errors import KvError
 from elastickv.redis_api.client.large_values import refusal
 from elastickv.redis_api.client.local_reads import RedisReads
+from elastickv.redis_api.client.output import Sender
+from elastickv.redis_api.client.owner import Owner
 from elastickv.redis_api.execution.blocking import Blocking
 from elastickv.redis_api.execution.dispatch import Router
 from elastickv.redis_api.execution.peers import Peers
 from elastickv.redis_api.execution.session import Clients
 from elastickv.redis_api.execution.state import ServerState
 
-if TYPE_CHECKING:
-    from elastickv.redis_api.client.output import Output
-
-GATHER_NS = 250_000
-"""How long replies may wait for those to other clients, so that they are sent together."""
 CHECK_SECONDS: Final = 0.05
 """How often connections in `waiting` are checked."""
 LONG_WAIT_CHECK_SECONDS: Final = 1.0
 """How often connections in `waiting_long` are checked."""
-
-
-class Waiting(Protocol):
-    def continue_waiting(self, now: float) -> None:
-        """Continue if possible, fail commands that waited too long, and call `Hub.forget` when nothing waits."""
-        ...
 
 
 class Hub:
@@ -47,69 +38,33 @@ class Hub:
         self.clients = Clients()
         self.refuse_large = partial(refusal, router, state.view)
         self.loop = asyncio.get_running_loop()
+        self.sender = Sender(self.loop)
         self.blocking = Blocking(state, router, self.loop)
         self.peers = Peers(state)
         self.local_reads = RedisReads(state)
-        self.waiting: dict[Waiting, None] = {}
+        self.waiting: dict[Owner, None] = {}
         """Connections that are checked every CHECK_SECONDS, the one that waits longest first."""
-        self.waiting_long: dict[Waiting, None] = {}
-        self._pushing: list[Output] = []
-        self._sending: list[Output] = []
-        self._sending_since = 0
+        self.waiting_long: dict[Owner, None] = {}
         self._timer: asyncio.TimerHandle | None = None
         self._long_wait_timer: asyncio.TimerHandle | None = None
         self._leader_task: asyncio.Task[None] | None = None
 
-    def send_later(self, output: Output, now: int) -> None:
-        """Call `output.send_unsent` at the end of the turn, with those of other clients. `now` is in
-        `perf_counter_ns()`.
-
-        Replies that are sent one right after the other cost less CPU, because the clients do not fall asleep in
-        between: 9.7 instead of 10.7 µs on this node for a GET (docs/decisions/0041). After GATHER_NS they are sent in
-        any case, so that none waits for slow commands of other clients.
-        """
-        sending = self._sending
-        if not sending:
-            self.loop.call_soon(self.send_all)
-            self._sending_since = now
-        elif now - self._sending_since > GATHER_NS:
-            self.send_all()
-            self._sending_since = now
-        self._sending.append(output)
-
-    def send_all(self) -> None:
-        """Send the replies of all clients for which `send_later` was called."""
-        sending, self._sending = self._sending, []
-        for output in sending:
-            output.send_unsent()
-
-    def push_later(self, output: Output) -> None:
-        """Call `output.write_pushes` at the end of this turn of the loop."""
-        if not self._pushing:
-            self.loop.call_soon(self._write_pushes)
-        self._pushing.append(output)
-
-    def _write_pushes(self) -> None:
-        pushing, self._pushing = self._pushing, []
-        for output in pushing:
-            output.write_pushes()
-
-    def wait(self, connection: Waiting) -> None:
+    def wait(self, connection: Owner) -> None:
         """Check this connection every CHECK_SECONDS until `forget` is called."""
         self.waiting.setdefault(connection)
         self._start_timer()
 
-    def wait_long(self, connection: Waiting) -> None:
+    def wait_long(self, connection: Owner) -> None:
         """Check this connection every LONG_WAIT_CHECK_SECONDS only: it waits for a blocking command at the leader."""
         self.waiting.pop(connection, None)
         self.waiting_long.setdefault(connection)
         self._start_long_wait_timer()
 
-    def forget(self, connection: Waiting) -> None:
+    def forget(self, connection: Owner) -> None:
         self.waiting.pop(connection, None)
         self.waiting_long.pop(connection, None)
 
-    def wait_for_leader(self, connection: Waiting) -> None:
+    def wait_for_leader(self, connection: Owner) -> None:
         """Check this connection as `wait` does, and also as soon as a leader is known."""
         self.wait(connection)
         if self._leader_task is None:
@@ -128,7 +83,7 @@ class Hub:
         """Check all connections now, because the leader may have changed."""
         self._check(self.waiting | self.waiting_long)
 
-    def _check(self, connections: Iterable[Waiting]) -> None:
+    def _check(self, connections: Iterable[Owner]) -> None:
         now = self.loop.time()
         for connection in list(connections):
             connection.continue_waiting(now)

@@ -1,7 +1,7 @@
 """The output of one client: replies in the order of the commands, pushes between them, and the limits on both.
 
 Replies that wait for a commit are in `outbox`; those of one pipeline are sent together. Replies that wait for nothing
-are sent at the end of the turn, together with those to other clients (`Hub.send_later`); all other output is sent at
+are sent at the end of the turn, together with those to other clients (`Sender.send_later`); all other output is sent at
 once, after them. Pushes are written at the end of the turn, and never into the middle of a reply.
 """
 
@@ -11,21 +11,18 @@ import asyncio
 import logging
 from collections import deque
 from time import perf_counter_ns
-from typing import TYPE_CHECKING, Final, Protocol
+from typing import Final
 
-from elastickv.redis_api.client.hub import Hub
+from elastickv.redis_api.client.owner import Owner
 from elastickv.redis_api.codecs.errors import INTERNAL
 from elastickv.redis_api.codecs.replies import NO_REPLY, Raw, encode
-from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.long_reads import PIECE_BYTES, Pieces
 from elastickv.redis_api.execution.pending import PendingReplies
-from elastickv.redis_api.execution.session import Session
-
-if TYPE_CHECKING:
-    from elastickv.redis_api.client.forwarding import Forwarder
 
 log = logging.getLogger(__name__)
 
+GATHER_NS = 250_000
+"""How long replies may wait for those to other clients, so that they are sent together."""
 MAX_UNSENT: Final = 16
 """How many writes to one client may wait for the end of the turn."""
 MAX_UNSENT_BYTES: Final = 64 * 1024
@@ -34,30 +31,59 @@ PAUSE_SECONDS: Final = 0.002
 """How long a long reply pauses while the client does not read."""
 
 
-class Owner(Protocol):
-    """The client's connection, as its output sees it."""
+class Sender:
+    """Writes the output of all clients that waits for the end of the turn."""
 
-    forwarder: Forwarder
-    backlog: deque[Words]
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self.loop = loop
+        self._pushing: list[Output] = []
+        self._sending: list[Output] = []
+        self._sending_since = 0
 
-    def close(self) -> None:
-        """Close the connection after all output has been sent."""
-        ...
+    def send_later(self, output: Output, now: int) -> None:
+        """Call `output.send_unsent` at the end of the turn, with those of other clients. `now` is in
+        `perf_counter_ns()`.
 
-    def abort(self) -> None:
-        """Close the connection at once."""
-        ...
+        Replies that are sent one right after the other cost less CPU, because the clients do not fall asleep in
+        between: 9.7 instead of 10.7 µs on this node for a GET (docs/decisions/0041). After GATHER_NS they are sent in
+        any case, so that none waits for slow commands of other clients.
+        """
+        sending = self._sending
+        if not sending:
+            self.loop.call_soon(self.send_all)
+            self._sending_since = now
+        elif now - self._sending_since > GATHER_NS:
+            self.send_all()
+            self._sending_since = now
+        self._sending.append(output)
+
+    def send_all(self) -> None:
+        """Send the replies of all clients for which `send_later` was called."""
+        sending, self._sending = self._sending, []
+        for output in sending:
+            output.send_unsent()
+
+    def push_later(self, output: Output) -> None:
+        """Call `output.write_pushes` at the end of this turn of the loop."""
+        if not self._pushing:
+            self.loop.call_soon(self._write_pushes)
+        self._pushing.append(output)
+
+    def _write_pushes(self) -> None:
+        pushing, self._pushing = self._pushing, []
+        for output in pushing:
+            output.write_pushes()
 
 
 class Output:
     __slots__ = (
         "_call",
-        "_hub",
         "_mid_reply",
         "_owner",
         "_push_bytes",
         "_pushes",
         "_pushes_after_replies",
+        "_sender",
         "_session",
         "_soft_since",
         "_state",
@@ -68,12 +94,12 @@ class Output:
         "transport",
     )
 
-    def __init__(self, hub: Hub, session: Session, owner: Owner) -> None:
-        self._hub = hub
-        self._session = session
+    def __init__(self, sender: Sender, owner: Owner) -> None:
+        self._sender = sender
+        self._session = session = owner.session
         self._owner = owner
-        self._state = hub.state
-        self._stats = hub.state.stats
+        self._state = session.state
+        self._stats = session.state.stats
         self._call = session.call
         self.transport: asyncio.Transport | None = None
         """None before the client has connected, and after the connection was closed on this side."""
@@ -128,7 +154,7 @@ class Output:
             return
         pushes = self._pushes
         if not pushes:
-            self._hub.push_later(self)
+            self._sender.push_later(self)
         pushes.append(data)
         self._push_bytes += len(data)
         if self._push_bytes > self._state.push_hard_bytes:
@@ -191,7 +217,7 @@ class Output:
             self._send(data)
         else:
             if not unsent:
-                self._hub.send_later(self, now)
+                self._sender.send_later(self, now)
             unsent.append(data)
 
     def _send(self, data: bytes) -> None:
@@ -209,7 +235,7 @@ class Output:
             unsent.clear()
             try:
                 self.transport.write(data)
-            except Exception:  # must not keep `Hub.send_all` from sending the replies to other clients
+            except Exception:  # must not keep `Sender.send_all` from sending the replies to other clients
                 log.exception("replies to client %d could not be sent", self._session.id)
                 self._owner.abort()
 
@@ -282,7 +308,7 @@ class Output:
         limits = self._state.output_limits
         limit = limits.pubsub if self._session.subscriptions else limits.normal
         held = self.output_bytes() + more
-        now = self._hub.loop.time()
+        now = self._sender.loop.time()
         over = 0 < limit.hard_bytes < held
         if 0 < limit.soft_bytes < held:
             self._soft_since = self._soft_since or now

@@ -7,15 +7,13 @@ result is the same as without it. While there are keyspace notifications, the co
 from __future__ import annotations
 
 from time import perf_counter_ns
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from elastickv.errors import KvError
 from elastickv.redis_api.codecs.replies import encoders
+from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.dispatch import Route, failure
-
-if TYPE_CHECKING:
-    from elastickv.redis_api.codecs.resp import Words
-    from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.execution.session import Call
 
 MAX_REPEATED: Final = 256
 """The longest row of commands that is run as one; that takes about a millisecond."""

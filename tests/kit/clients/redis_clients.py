@@ -84,7 +84,7 @@ class DirectClient:
     def receive(self, data: bytes) -> bytes:
         """Let the server receive these bytes."""
         self.connection.data_received(data)
-        self.connection.hub.send_all()
+        self.connection.hub.sender.send_all()
         return self.wire.take()
 
     async def later(self) -> bytes:

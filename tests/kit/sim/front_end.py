@@ -42,7 +42,7 @@ def unhurried() -> Iterator[None]:
         "client.hot_loop.TURN_NS",
         "client.connection.TURN_NS",
         "client.general_loop.TURN_NS",
-        "client.hub.GATHER_NS",
+        "client.output.GATHER_NS",
         "execution.long_reads.SLICE_NS",
         "scripting.slices.SLICE_NS",
     )

@@ -1,0 +1,45 @@
+"""A client's connection, as its parts see it. They do not import `connection`, which builds them."""
+
+from __future__ import annotations
+
+from collections import deque
+from typing import Protocol
+
+from elastickv.redis_api.codecs.resp import Words
+from elastickv.redis_api.execution.session import Block, Link, Session
+
+
+class Forwarded(Protocol):
+    """What the output must know about forwarded commands (`Forwarder`)."""
+
+    @property
+    def unanswered(self) -> bool: ...
+
+    @property
+    def between_replies(self) -> bool: ...
+
+
+class Owner(Link, Protocol):
+    session: Session
+    backlog: deque[Words]
+
+    @property
+    def forwarder(self) -> Forwarded: ...
+
+    def advance(self) -> None:
+        """Execute or forward the commands of the backlog, as far as that is possible now."""
+
+    def outbox_changed(self) -> None:
+        """Continue with what had to wait for the replies in the outbox."""
+
+    def continue_waiting(self, now: float) -> None:
+        """Continue if possible, fail commands that waited too long, and call `Hub.forget` when nothing waits."""
+
+    def block(self, block: Block) -> None:
+        """Let the client wait until a key of its blocking command changes."""
+
+    def end_without_reply(self) -> None:
+        """End the connection of a client that waits in a blocking command, as when a Redis server shuts down."""
+
+    def close(self) -> None:
+        """Close the connection after all output has been sent."""
