@@ -7,8 +7,8 @@ A command is executed in one of three places:
   `Output.outbox`, in order, with the commands that they answer, and `Commits` handles the result of the ticket.
 - On this node without the store, by `GeneralLoop`: commands with Flag.LOCAL, refused commands, and commands that MULTI
   queues.
-- On the leader, by `Forwarder`, when another node is the leader. But if all commands are reads, `HotLoop` executes them
-  here after a question to the leader.
+- On the leader, by `Forwarder`, when another node is the leader. But if all commands are reads, `ClientReads` has them
+  executed here after a question to the leader.
 
 Commands that cannot be executed yet wait in `backlog`: the client has used up its turn, an earlier command takes time,
 or there is no leader. Commands are forwarded only when `outbox` is empty, and executed here only when the leader has
@@ -33,10 +33,12 @@ from elastickv.network.closing import IDLE_SECONDS, end_output, has_unread_input
 from elastickv.network.held_input import HeldInput
 from elastickv.process.descriptors import are_scarce
 from elastickv.redis_api.client.commits import Commits
+from elastickv.redis_api.client.forwarded_commands import ForwardingRules
 from elastickv.redis_api.client.forwarding import UNBLOCK, Forwarder
 from elastickv.redis_api.client.general_loop import GeneralLoop
 from elastickv.redis_api.client.hot_loop import MAX_OUTBOX, TURN_NS, HotLoop
 from elastickv.redis_api.client.hub import Hub
+from elastickv.redis_api.client.local_reads import ClientReads
 from elastickv.redis_api.client.output import Output
 from elastickv.redis_api.client.pauses import passes_pause
 from elastickv.redis_api.client.sockets import address_of, set_socket_options
@@ -45,7 +47,7 @@ from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.codecs.resp import Parser, Words
 from elastickv.redis_api.execution.announcements import Announcements
 from elastickv.redis_api.execution.blocking import Blocked
-from elastickv.redis_api.execution.pending import Fixed, PendingReplies
+from elastickv.redis_api.execution.pending import Fixed, PendingReplies, SelectAgain
 from elastickv.redis_api.execution.session import Block, ConnectionStats, Session
 
 log = logging.getLogger(__name__)
@@ -85,6 +87,8 @@ class Connection(asyncio.Protocol):
         "_parser",
         "_parsing_held",
         "_reading",
+        "_reads",
+        "_rules",
         "_state",
         "_stats",
         "_store",
@@ -123,7 +127,9 @@ class Connection(asyncio.Protocol):
         announcements = Announcements(hub.state, partial(hub.state.tracking.origin, session))
         self._hot_loop = hot_loop = HotLoop(hub, session, output, commits, announcements, self.adjust_reading)
         self._general_loop = GeneralLoop(hub, self, output, commits, announcements)
-        self.forwarder: Forwarder = Forwarder(hub, self, output, hot_loop, self._general_loop)
+        self._reads = ClientReads(hub, self, hot_loop)
+        self._rules = ForwardingRules(hub.router, session)
+        self.forwarder: Forwarder = Forwarder(hub, self, output, self._rules, self._general_loop)
         self._fast_path = True
         """New commands may go to the hot loop at once, because nothing is waiting before them. Set by `advance`."""
         self._closing = False
@@ -279,7 +285,7 @@ class Connection(asyncio.Protocol):
             complete = not self._unfinished and parser.idle
             self._unfinished = 0
             if complete and not self.backlog:
-                self.forwarder.remember_raw(data, commands)
+                self.forwarder.raw = (data, len(commands))
             self.backlog.extend(commands)
             self.advance()
         if parser.error:
@@ -345,11 +351,13 @@ class Connection(asyncio.Protocol):
                 self.wake()
                 break
             if not self._store.serving:
-                if not self.forwarder.step():
+                if not self._step_as_follower():
                     break
-            elif not self.forwarder.close_upstream():
+                continue
+            self._reads.waiting = 0
+            if not self.forwarder.close_upstream():
                 break
-            elif self.session.plain and self.hub.router.is_plain(backlog[0]):
+            if self.session.plain and self.hub.router.is_plain(backlog[0]):
                 done = self._hot_loop.run(list(islice(backlog, TURN_COMMANDS)), self.session.arrived_at)
                 for _ in range(done):
                     backlog.popleft()
@@ -370,6 +378,37 @@ class Connection(asyncio.Protocol):
             and not (backlog or self._held.size or output.paused or self._closing or session.closing)
         )
         self.adjust_reading()
+
+    def _step_as_follower(self) -> bool:
+        """Execute or forward the first command of the backlog, and maybe more. Return False when it must wait."""
+        if self._reads.waiting:
+            return False
+        forwarder = self.forwarder
+        argv = self.backlog[0]
+        is_marker = type(argv) is Fixed or type(argv) is SelectAgain
+        if is_marker or (type(argv) is list and not self._rules.is_for_leader(argv)):
+            if forwarder.unanswered:
+                return False
+            if is_marker:
+                forwarder.stop_clock()
+                self._general_loop.take_marker()
+            else:
+                forwarder.raw = None
+                self._general_loop.run_local(self.backlog.popleft())
+            return True
+        if self.output.outbox:
+            return False  # replies from the time when this node was the leader are still waiting
+        if self.session.forwarded_from:
+            self.refuse_forwarded()
+            return False
+        if not forwarder.unanswered and self._reads.begin():
+            forwarder.raw = None
+            return False
+        upstream = forwarder.ready_upstream()
+        if upstream is None:
+            return False
+        self._reads.must_forward = False
+        return forwarder.send(upstream)
 
     def wake(self) -> None:
         if not self._continuing:

@@ -1,14 +1,17 @@
-"""Rules for commands that a follower forwards to the leader: how long they may take, and which may be repeated."""
+"""Which commands of a client a follower forwards, how long they may take, and which may be repeated."""
 
 from __future__ import annotations
 
+from collections import deque
 from math import inf
 from typing import Final
 
+from elastickv.redis_api.acl.permissions import denial
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.dispatch import Route, Router
 from elastickv.redis_api.execution.pending import Transaction
+from elastickv.redis_api.execution.session import Session
 from elastickv.redis_api.table.registry import Flag
 from elastickv.redis_api.values.database import MANY
 
@@ -19,9 +22,10 @@ LONG_SECONDS: Final = 60.0
 class ForwardingRules:
     """Derives the rules from the command table, for commands and transactions."""
 
-    __slots__ = ("_router",)
+    __slots__ = ("_router", "_session")
 
-    def __init__(self, router: Router) -> None:
+    def __init__(self, router: Router, session: Session) -> None:
+        self._session = session
         self._router = router
 
     def route(self, argv: Words) -> Route | None:
@@ -30,6 +34,50 @@ class ForwardingRules:
             return self._router.find(argv)
         except RedisError:
             return None
+
+    def is_for_leader(self, argv: Words) -> bool:
+        """Return False if this node executes, queues or refuses the command itself."""
+        session = self._session
+        route = self._router.plain.get(argv[0]) if session.ordinary else None
+        if route is None:
+            route = self.route(argv)
+        if route is None or not route.accepts(len(argv)) or not session.authenticated:
+            return False
+        if route.name == "exec":
+            if session.watched:
+                session.lose_watches()
+            # Only the leader knows whether the keys that it watches have changed, so it also gets an empty queue.
+            needed = bool(session.queue) or session.remote_watch
+            return needed and session.queue is not None and not session.queue_failed and not session.dirty
+        if session.queue is not None:
+            return False
+        return not route.is_local(argv) and (
+            session.user.unrestricted or denial(session.user, route.command, argv) is None
+        )
+
+    def take_run(self, backlog: deque[Words], most: int) -> tuple[list[Words], bool, bool]:
+        """Remove the commands from the head of the backlog that can be sent together. Return them, whether one of them
+        writes, and whether one may wait."""
+        run: list[Words] = []
+        restricted = not self._session.user.unrestricted
+        plain = self._router.plain
+        writes = may_wait = False
+        while backlog and len(run) < most:
+            argv = backlog[0]
+            if type(argv) is not list:
+                break
+            route = plain.get(argv[0])
+            if route is None or route.local or restricted or not route.accepts(len(argv)):
+                if not self.is_for_leader(argv) or self.awaits_copy(argv):
+                    break
+                if argv[0].lower() == b"watch":
+                    self._session.remote_watch = True
+                writes = writes or not self.only_reads(argv)
+                may_wait = may_wait or self.may_wait(argv)
+            else:
+                writes = writes or route.write
+            run.append(backlog.popleft())
+        return run, writes, may_wait
 
     def awaits_copy(self, argv: Words) -> bool:
         """Whether the command changes data of which each node has a copy, for example users. The client gets the reply

@@ -1,22 +1,8 @@
 """Forwards the commands of a follower's client to the leader's Redis server, and passes the replies back.
 
-If all waiting commands are reads, this node answers them itself (`local_reads`).
-
 Each client has its own connection to the leader ("upstream"), opened when it is first needed. So replies stay in order,
 and WATCH and SELECT work as usual. Pipelines that consist only of commands for the leader are sent as the bytes in
-which they came. Replies are passed on unchanged; hiredis counts them.
-
-The nodes use internal commands and one error:
-
-- `ELASTICKV.SESSION node db protocol name modes user origin refusal secret` gives the upstream session the
-  state of the client's session. It is sent again before the next command when AUTH, SELECT, HELLO, CLIENT SETNAME,
-  CLIENT NO-TOUCH or a lost WATCH has changed that state.
-- `ELASTICKV.EXEC` carries a transaction. MULTI queues the commands on the client's node, so that the leader gets them
-  as one command, which is executed completely or not at all.
-- `ELASTICKV.UNBLOCK` ends the blocking command that waits at the leader, as CLIENT UNBLOCK does. It has no reply.
-- `-NOTLEADER refusal` says that the node is not the leader and has executed neither this command nor later ones. It
-  then closes the connection, and the commands are sent to the new leader. `refusal` is a random token of the
-  connection, so that no client can cause this reply.
+which they came. Replies are passed on unchanged. `upstream` describes what else the nodes send to each other.
 
 Which commands are sent again, and for how long, follows the rules of `kv.forwarding`, with two exceptions:
 
@@ -33,17 +19,14 @@ from __future__ import annotations
 import asyncio
 import logging
 from functools import partial
-from itertools import islice
 from time import perf_counter_ns
 from typing import Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.forwarding import FIRST_PAUSE, connect
-from elastickv.redis_api.acl.permissions import denial
 from elastickv.redis_api.client.forwarded_commands import ForwardingRules
 from elastickv.redis_api.client.forwarded_transactions import answered, prepare, take_queue
 from elastickv.redis_api.client.general_loop import GeneralLoop
-from elastickv.redis_api.client.hot_loop import HotLoop
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
 from elastickv.redis_api.client.owner import Owner
@@ -53,7 +36,7 @@ from elastickv.redis_api.codecs.replies import NULL_ARRAY, encode
 from elastickv.redis_api.codecs.resp import Words, encode_command
 from elastickv.redis_api.execution.dispatch import end_caching, remember_reads
 from elastickv.redis_api.execution.monitor import feed
-from elastickv.redis_api.execution.pending import Fixed, SelectAgain, Transaction
+from elastickv.redis_api.execution.pending import Fixed, Transaction
 
 log = logging.getLogger(__name__)
 
@@ -73,16 +56,28 @@ OUTCOME_UNKNOWN: Final = from_fault(
 
 
 class Forwarder:
-    """Forwards the commands of one client."""
+    """Forwards the commands of one client. In all states but "ready" and "sent", further ones wait in the backlog.
 
-    def __init__(self, hub: Hub, owner: Owner, output: Output, hot_loop: HotLoop, general_loop: GeneralLoop) -> None:
+    | state      | known by                        | next                                                          |
+    |------------|---------------------------------|---------------------------------------------------------------|
+    | idle       | `upstream` is None              | connecting, when there are a command and a leader             |
+    | connecting | `_connecting`                   | syncing; idle if that fails                                   |
+    | syncing    | `upstream.syncing >= 0`         | ready; idle if the leader refuses the session or is silent    |
+    | ready      | `upstream.epoch` is the current | sent or holding; syncing or idle if session or leader changes |
+    | sent       | `upstream.unanswered`           | ready after the last reply; idle after `upstream_lost`        |
+    | holding    | `_held_command`                 | ready when the reply is passed on; idle after `upstream_lost` |
+    """
+
+    def __init__(
+        self, hub: Hub, owner: Owner, output: Output, rules: ForwardingRules, general_loop: GeneralLoop
+    ) -> None:
         self.owner = owner
         self.output = output
-        self.hot_loop = hot_loop
         self.general_loop = general_loop
         self.hub = hub
         self.now = hub.loop.time
-        self.rules = ForwardingRules(hub.router)
+        self.advance = owner.advance
+        self.rules = rules
         self.upstream: Upstream | None = None
         self.congested = False
         self._connecting: asyncio.Task[None] | None = None
@@ -91,14 +86,8 @@ class Forwarder:
         """Loop time since which the first command of the backlog waits for a leader; 0 when it does not."""
         self._refused_since = 0.0
         """Loop time of the first NOTLEADER since the last other reply; 0 when there was none."""
-        self._raw: tuple[bytes, int] | None = None
+        self.raw: tuple[bytes, int] | None = None
         """The input that the backlog was parsed from, and the number of its commands; None when it is not known."""
-        self._reads = 0
-        """How many commands at the head of the backlog wait for the leader's answer, to be executed here."""
-        self._question = 0
-        """The number of the last question for which commands have waited."""
-        self._must_forward = False
-        """This node cannot answer the first command of the backlog, although it is a read."""
         self._drop_replies = False
         """CLIENT REPLY OFF or SKIP was used: the replies to the unanswered commands are dropped."""
         self._held_command: Words | None = None
@@ -149,10 +138,13 @@ class Forwarder:
         upstream = self.upstream
         return upstream is None or upstream.between_replies or not upstream.unanswered
 
+    def stop_clock(self) -> None:
+        """No command waits for a leader any more, so the request timeout begins anew for the next one."""
+        self._waiting_since = self._refused_since = 0.0
+
     def close_upstream(self) -> bool:
         """Close the upstream connection, because this node is the leader now. False while commands are unanswered."""
-        self._waiting_since = self._refused_since = 0.0
-        self._reads = 0
+        self.stop_clock()
         if self.upstream is None:
             return True
         if self.unanswered:
@@ -161,105 +153,9 @@ class Forwarder:
         self._drop_upstream()
         return True
 
-    def remember_raw(self, data: bytes, commands: list[Words]) -> None:
-        """Remember that the commands which are about to fill the empty backlog were parsed from `data`."""
-        self._raw = (data, len(commands))
+    # sending
 
-    # one step through the backlog
-
-    def step(self) -> bool:
-        """Execute or forward the first command of the backlog, and maybe more. Return False when it must wait."""
-        if self._reads:
-            return False
-        owner = self.owner
-        session = owner.session
-        backlog = owner.backlog
-        argv = backlog[0]
-        is_marker = type(argv) is Fixed or type(argv) is SelectAgain
-        if is_marker or (type(argv) is list and not self._is_for_leader(argv)):
-            if self.unanswered:
-                return False
-            if is_marker:
-                self._waiting_since = self._refused_since = 0.0
-                self.general_loop.take_marker()
-            else:
-                self._raw = None
-                self.general_loop.run_local(backlog.popleft())
-            return True
-        if self.output.outbox:
-            return False  # replies from the time when this node was the leader are still waiting
-        if session.forwarded_from:
-            owner.refuse_forwarded()
-            return False
-        if not self._must_forward and not self.unanswered and self._only_reads():
-            self._raw = None
-            self._reads = len(backlog)
-            self._question += 1
-            self.hub.local_reads.join(partial(self._read, self._question, session.arrived_at))
-            return False
-        upstream = self._ready_upstream()
-        if upstream is None:
-            return False
-        self._must_forward = False
-        return self._send_run(upstream)
-
-    def _only_reads(self) -> bool:
-        """Return whether this node may answer the whole backlog. Otherwise the leader gets all of it at once."""
-        if not self.owner.session.plain or not self.hub.local_reads.allowed:
-            return False
-        route_of = self.hub.router.readable.get
-        for argv in self.owner.backlog:
-            route = route_of(argv[0]) if type(argv) is list else None
-            if route is None or not route.accepts(len(argv)):
-                return False
-        return True
-
-    def _read(self, question: int, arrived_at: int, confirmed: bool) -> None:
-        """Execute the reads that have waited for this question to the leader. If it is not confirmed, forward them."""
-        if question != self._question or not self._reads:
-            return  # this node was the leader meanwhile, and has answered them
-        backlog = self.owner.backlog
-        reads, self._reads = self._reads, 0
-        done = 0
-        if confirmed and self.owner.session.plain:
-            try:
-                done = self.hot_loop.run(list(islice(backlog, reads)), arrived_at)
-            except Exception:
-                log.exception("client %d was disconnected because its reads failed", self.owner.session.id)
-                self.owner.abort()
-                return
-            for _ in range(done):
-                backlog.popleft()
-        self._must_forward = not done
-        if backlog:
-            self.owner.wake()
-        else:
-            self.owner.outbox_changed()
-
-    def _is_for_leader(self, argv: Words) -> bool:
-        session = self.owner.session
-        router = self.hub.router
-        route = router.plain.get(argv[0]) if session.ordinary else None
-        if route is None:
-            try:
-                route = router.find(argv)
-            except RedisError:
-                return False
-        if not route.accepts(len(argv)) or not session.authenticated:
-            return False
-        if route.name == "exec":
-            if session.watched:
-                session.lose_watches()
-            # Only the leader knows whether the keys that it watches have changed, so it also gets an empty queue.
-            needed = bool(session.queue) or session.remote_watch
-            return needed and session.queue is not None and not session.queue_failed and not session.dirty
-        if session.queue is not None:
-            return False
-        return not route.is_local(argv) and (
-            session.user.unrestricted or denial(session.user, route.command, argv) is None
-        )
-
-    def _ready_upstream(self) -> Upstream | None:
+    def ready_upstream(self) -> Upstream | None:
         """Return the connection to the current leader once it has the state of the session; None until then."""
         if not self._waiting_since:
             self._waiting_since = self._refused_since or self.now()
@@ -279,7 +175,7 @@ class Forwarder:
         elif upstream.address == address and upstream.epoch == session.sync_epoch:
             return upstream
         elif upstream.syncing < 0 and not self.unanswered:
-            upstream.sync(self._session_command(upstream), session.sync_epoch)
+            upstream.sync(session)
         self.hub.wait(self.owner)
         return None
 
@@ -309,7 +205,7 @@ class Forwarder:
         """Replace the first command of the backlog with an error reply, and continue."""
         self._refuse(0, error)
         self._waiting_since = 0.0
-        self.hub.loop.call_soon(self.owner.advance)
+        self.hub.loop.call_soon(self.advance)
 
     def _refuse(self, place: int, error: RedisError) -> None:
         """Replace a command of the backlog with an error reply."""
@@ -318,30 +214,11 @@ class Forwarder:
             self.owner.session.end_transaction()
         backlog[place] = Fixed(encode(error), wrote=not self.rules.only_reads(backlog[place]))
         self.hub.state.stats.error(error.text)
-        self._raw = None
+        self.raw = None
 
-    def _session_command(self, upstream: Upstream) -> Words:
-        session = self.owner.session
-        state = self.hub.state
-        node = state.facts.id.encode() or b"?"
-        return [
-            b"ELASTICKV.SESSION",
-            b"%b %b" % (node, session.address) if state.store.view.format_version >= 2 else node,
-            b"%d" % session.call.db.number,
-            b"%d" % session.call.protocol,
-            session.name,
-            b"%d" % (session.remote_watch + 2 * session.no_touch),
-            session.user.name,
-            state.tracking.origin(session) if session.tracking is not None else b"",
-            upstream.refusal.encode(),
-            state.node_secret,
-        ]
-
-    def _send_run(self, upstream: Upstream) -> bool:
+    def send(self, upstream: Upstream) -> bool:
         """Send as many commands from the head of the backlog as possible."""
-        owner = self.owner
-        session = owner.session
-        backlog = owner.backlog
+        session, backlog = self.owner.session, self.owner.backlog
         free = MAX_UNANSWERED - len(upstream.unanswered)
         if (
             self.congested
@@ -352,33 +229,14 @@ class Forwarder:
         ):
             self.hub.wait(self.owner)
             return False
-        raw, self._raw = self._raw, None
+        raw, self.raw = self.raw, None
         if not session.ordinary or self.rules.awaits_copy(backlog[0]):
             return self._send_alone(upstream)
         if self._drop_replies:
             if upstream.unanswered:
                 return False
             self._drop_replies = False
-        run: list[Words] = []
-        is_for_leader = self._is_for_leader
-        restricted = not session.user.unrestricted
-        plain = self.hub.router.plain
-        writes = may_wait = False
-        while backlog and len(run) < free:
-            argv = backlog[0]
-            if type(argv) is not list:
-                break
-            route = plain.get(argv[0])
-            if route is None or route.local or restricted or not route.accepts(len(argv)):
-                if not is_for_leader(argv) or self.rules.awaits_copy(argv):
-                    break
-                if argv[0].lower() == b"watch":
-                    session.remote_watch = True
-                writes = writes or not self.rules.only_reads(argv)
-                may_wait = may_wait or self.rules.may_wait(argv)
-            else:
-                writes = writes or route.write
-            run.append(backlog.popleft())
+        run, writes, may_wait = self.rules.take_run(backlog, free)
         if not run:
             return self._send_alone(upstream)
         if raw is not None and raw[1] == len(run) and not backlog:
@@ -426,7 +284,9 @@ class Forwarder:
         session = self.owner.session
         if session.tracking is not None:
             for argv in executed:
-                self._follow(argv)
+                if (route := self.rules.route(argv)) is not None:
+                    remember_reads(session, route, argv)
+                    end_caching(session, route)
         if state.monitors:
             for argv in executed:
                 feed(session, self.hub.router, (argv,))
@@ -434,12 +294,6 @@ class Forwarder:
         self._waiting_since = 0.0
         upstream.send(data, commands, 0 if may_wait else session.arrived_at, writes=writes)
         self.hub.wait(self.owner)
-
-    def _follow(self, argv: Words) -> None:
-        route = self.rules.route(argv)
-        if route is not None:
-            remember_reads(self.owner.session, route, argv)
-            end_caching(self.owner.session, route)
 
     # replies
 
@@ -481,10 +335,7 @@ class Forwarder:
         self._held_command = None
         self._copy_task = None
         self._pass_on(data)
-        self.owner.advance()
-
-    def all_answered(self) -> None:
-        self.owner.advance()
+        self.advance()
 
     def upstream_lost(self, upstream: Upstream, *, refused: bool) -> None:
         """Repeat or fail the unanswered commands. If the node has `refused` them, none of them was executed."""
@@ -517,7 +368,7 @@ class Forwarder:
             self._waiting_since = self._refused_since
             # `Hub` checks this regularly, but perhaps always while the commands are being sent to a former leader.
             self.check(now)
-        self.hub.loop.call_later(FIRST_PAUSE, owner.advance)
+        self.hub.loop.call_later(FIRST_PAUSE, self.advance)
 
     def _repeat_or_fail(self, argv: Words, refused: bool) -> Words:
         """Return the unanswered command if it may be sent again, otherwise its reply."""
@@ -544,7 +395,7 @@ class Forwarder:
         waited = self.now() - self._waiting_since if self._waiting_since else 0.0
         if text.startswith("NOTLEADER") or (text.startswith("WRONGPASS") and waited < COPY_SECONDS):
             # After WRONGPASS, this node may not have applied yet that the user was deleted.
-            self.hub.loop.call_later(FIRST_PAUSE, self.owner.advance)
+            self.hub.loop.call_later(FIRST_PAUSE, self.advance)
             return
         log.warning("the leader at %s refuses this node: %s", upstream.address, text)
         if self.owner.backlog:
@@ -563,7 +414,7 @@ class Forwarder:
         elif upstream is not None and upstream.syncing >= 0 and now - upstream.waiting_since > timeout:
             self._drop_upstream()
         if self._waiting_since and now - self._waiting_since > timeout and not self.unanswered:
-            self._waiting_since = self._refused_since = 0.0
+            self.stop_clock()
             self._fail_backlog()
 
     def _check_unanswered(self, upstream: Upstream, now: float, timeout: float) -> None:
@@ -589,7 +440,7 @@ class Forwarder:
     def _fail_backlog(self) -> None:
         """There was no leader within the request timeout: refuse the commands that need one."""
         for place, argv in enumerate(self.owner.backlog):
-            if type(argv) is Transaction or (type(argv) is list and self._is_for_leader(argv)):
+            if type(argv) is Transaction or (type(argv) is list and self.rules.is_for_leader(argv)):
                 self._refuse(place, NO_LEADER)
             elif type(argv) is list:
                 break  # it may change the meaning of later commands (MULTI, SELECT)
@@ -606,7 +457,7 @@ class Forwarder:
         finally:
             self._connecting = None
         self.upstream = upstream
-        self.owner.advance()
+        self.advance()
 
     def _drop_upstream(self) -> None:
         upstream, self.upstream = self.upstream, None
@@ -631,7 +482,7 @@ class Forwarder:
 
     def resume(self) -> None:
         """Read replies again. The time for which the client did not read does not count against the leader."""
-        self._waiting_since = self._refused_since = 0.0
+        self.stop_clock()
         if self.upstream is not None:
             self.upstream.waiting_since = self.now()
             self.upstream.transport.resume_reading()

@@ -14,11 +14,11 @@ from typing import Final
 
 from elastickv.errors import KvError
 from elastickv.redis_api.client.large_values import refusal
-from elastickv.redis_api.client.local_reads import RedisReads
 from elastickv.redis_api.client.output import Sender
 from elastickv.redis_api.client.owner import Owner
 from elastickv.redis_api.execution.blocking import Blocking
 from elastickv.redis_api.execution.dispatch import Router
+from elastickv.redis_api.execution.follower_reads import FollowerReads
 from elastickv.redis_api.execution.peers import Peers
 from elastickv.redis_api.execution.session import Clients
 from elastickv.redis_api.execution.state import ServerState
@@ -41,7 +41,7 @@ class Hub:
         self.sender = Sender(self.loop)
         self.blocking = Blocking(state, router, self.loop)
         self.peers = Peers(state)
-        self.local_reads = RedisReads(state)
+        self.follower_reads = FollowerReads(state)
         self.waiting: dict[Owner, None] = {}
         """Connections that are checked every CHECK_SECONDS, the one that waits longest first."""
         self.waiting_long: dict[Owner, None] = {}

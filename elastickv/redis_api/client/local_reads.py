@@ -1,25 +1,68 @@
-"""Which reads of Redis clients a follower may answer itself (see `kv.local_reads`).
+"""The reads of one client that a follower answers itself, after a question to the leader (`kv.local_reads`).
 
-Only commands that read given keys are answered here, when the session is an ordinary one. All others are forwarded, and
-so are reads that the leader must know of, because they protect a key from eviction or cause a keyspace event.
+It does so if the session is a plain one and all waiting commands only read given keys. Otherwise the leader gets all of
+them at once.
 """
 
 from __future__ import annotations
 
-from elastickv.kv.local_reads import LocalReads
-from elastickv.redis_api.execution.state import ServerState
-from elastickv.redis_api.values.eviction import NO_EVICTION
+import logging
+from functools import partial
+from itertools import islice
+
+from elastickv.redis_api.client.hot_loop import HotLoop
+from elastickv.redis_api.client.hub import Hub
+from elastickv.redis_api.client.owner import Owner
+
+log = logging.getLogger(__name__)
 
 
-class RedisReads(LocalReads):
-    def __init__(self, state: ServerState) -> None:
-        super().__init__(state.store, state.clock)
-        self._state = state
+class ClientReads:
+    def __init__(self, hub: Hub, owner: Owner, hot_loop: HotLoop) -> None:
+        self._hub = hub
+        self._owner = owner
+        self._session = owner.session
+        self._backlog = owner.backlog
+        self._hot_loop = hot_loop
+        self.waiting = 0
+        """How many commands at the head of the backlog wait for the leader's answer."""
+        self._question = 0
+        """The number of the last question for which commands have waited."""
+        self.must_forward = False
+        """This node cannot answer the first command of the backlog, although it is a read."""
 
-    @property
-    def allowed(self) -> bool:
-        state = self._state
-        return super().allowed and state.databases.eviction.policy == NO_EVICTION and not state.notifier.shows_misses
+    def begin(self) -> bool:
+        """Let the whole backlog wait for a question to the leader. Return False if it must be forwarded instead."""
+        hub = self._hub
+        if self.must_forward or not self._session.plain or not hub.follower_reads.allowed:
+            return False
+        for argv in self._backlog:
+            route = hub.router.readable.get(argv[0]) if type(argv) is list else None
+            if route is None or not route.accepts(len(argv)):
+                return False
+        self.waiting = len(self._backlog)
+        self._question += 1
+        hub.follower_reads.join(partial(self._read, self._question, self._session.arrived_at))
+        return True
 
-    def prepare(self) -> None:
-        self._state.databases.follow()
+    def _read(self, question: int, arrived_at: int, confirmed: bool) -> None:
+        """Execute the reads that have waited for this question. If it is not confirmed, have them forwarded."""
+        if question != self._question or not self.waiting:
+            return  # this node was the leader meanwhile, and has answered them
+        backlog = self._backlog
+        reads, self.waiting = self.waiting, 0
+        done = 0
+        if confirmed and self._session.plain:
+            try:
+                done = self._hot_loop.run(list(islice(backlog, reads)), arrived_at)
+            except Exception:
+                log.exception("client %d was disconnected because its reads failed", self._session.id)
+                self._owner.abort()
+                return
+            for _ in range(done):
+                backlog.popleft()
+        self.must_forward = not done
+        if backlog:
+            self._owner.wake()
+        else:
+            self._owner.outbox_changed()

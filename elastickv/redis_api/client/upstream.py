@@ -1,7 +1,17 @@
 """A follower's connection to the leader's Redis server, for the commands of one client.
 
 Replies are counted and passed on as the bytes in which they came. `forwarding` decides what to send, and handles
-errors.
+errors. The nodes use internal commands and one error:
+
+- `ELASTICKV.SESSION node db protocol name modes user origin refusal secret` gives the upstream session the
+  state of the client's session. It is sent again before the next command when AUTH, SELECT, HELLO, CLIENT SETNAME,
+  CLIENT NO-TOUCH or a lost WATCH has changed that state.
+- `ELASTICKV.EXEC` carries a transaction. MULTI queues the commands on the client's node, so that the leader gets them
+  as one command, which is executed completely or not at all.
+- `ELASTICKV.UNBLOCK` ends the blocking command that waits at the leader, as CLIENT UNBLOCK does. It has no reply.
+- `-NOTLEADER refusal` says that the node is not the leader and has executed neither this command nor later ones. It
+  then closes the connection, and the commands are sent to the new leader. `refusal` is a random token of the
+  connection, so that no client can cause this reply.
 """
 
 from __future__ import annotations
@@ -17,6 +27,7 @@ from typing import Final, Protocol, cast
 import hiredis
 
 from elastickv.redis_api.codecs.resp import Words, encode_command
+from elastickv.redis_api.execution.session import Session
 
 log = logging.getLogger(__name__)
 
@@ -50,7 +61,7 @@ class Recipient(Protocol):
 
     def replies(self, upstream: Upstream, data: bytes, last: object) -> None: ...
 
-    def all_answered(self) -> None: ...
+    def advance(self) -> None: ...
 
     def upstream_lost(self, upstream: Upstream, *, refused: bool) -> None: ...
 
@@ -98,8 +109,23 @@ class Upstream(asyncio.Protocol):
         self.lost = True
         self.transport.abort()
 
-    def sync(self, command: Words, epoch: int) -> None:
-        self.syncing = epoch
+    def sync(self, session: Session) -> None:
+        """Give the leader the state of the client's session."""
+        state = session.state
+        node = state.facts.id.encode() or b"?"
+        command = [
+            b"ELASTICKV.SESSION",
+            b"%b %b" % (node, session.address) if state.store.view.format_version >= 2 else node,
+            b"%d" % session.call.db.number,
+            b"%d" % session.call.protocol,
+            session.name,
+            b"%d" % (session.remote_watch + 2 * session.no_touch),
+            session.user.name,
+            state.tracking.origin(session) if session.tracking is not None else b"",
+            self.refusal.encode(),
+            state.node_secret,
+        ]
+        self.syncing = session.sync_epoch
         self.waiting_since = self.forwarder.now()
         self.transport.write(encode_command(command))
 
@@ -180,7 +206,7 @@ class Upstream(asyncio.Protocol):
             self.close()
             forwarder.upstream_lost(self, refused=True)
         elif not unanswered:
-            forwarder.all_answered()
+            forwarder.advance()
 
     def _take_sync_reply(self, reply: object) -> None:
         if reply is _NOTHING:
@@ -191,14 +217,14 @@ class Upstream(asyncio.Protocol):
             return
         self.epoch = self.syncing
         self.syncing = -1
-        self.forwarder.all_answered()
+        self.forwarder.advance()
 
     def pause_writing(self) -> None:
         self.forwarder.congested = True
 
     def resume_writing(self) -> None:
         self.forwarder.congested = False
-        self.forwarder.all_answered()
+        self.forwarder.advance()
 
 
 def reply_end(data: bytes, at: int) -> int:
