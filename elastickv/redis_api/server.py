@@ -18,6 +18,7 @@ from elastickv.network.tls import Port
 from elastickv.process.tasks import cancel
 from elastickv.redis_api.client.connection import Connection
 from elastickv.redis_api.client.hub import Hub
+from elastickv.redis_api.client.stopping import close_between_commands
 from elastickv.redis_api.codecs.errors import from_fault
 from elastickv.redis_api.commands import COMMANDS, INTERNAL
 from elastickv.redis_api.commands.parameters import apply_shared, shared_defaults
@@ -113,12 +114,7 @@ class RedisServer:
         if self._listener is not None:
             self._listener.close()
         clients = self.hub.clients
-
-        def close_clients() -> bool:
-            own = [session for session in clients.values() if not session.forwarded_from]
-            return not [session for session in own if not session.link.close_between_commands()]
-
-        await until(close_clients, deadline)
+        await close_between_commands(clients, deadline)
         self.scripts.stop()
         await asyncio.sleep(0)
         await asyncio.sleep(0)  # the client whose script was ended gets its reply

@@ -11,7 +11,6 @@ from contextlib import asynccontextmanager
 import pytest
 
 from elastickv.network.closing import IDLE_SECONDS
-from elastickv.redis_api.client import connection
 from tests.kit.clients.redis_clients import SocketClient, connected
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
@@ -46,7 +45,7 @@ async def test_an_idle_client_sees_an_orderly_end(node: RedisNode, client: Socke
 
 async def test_the_last_reply_and_the_end_arrive_together(node: RedisNode, monkeypatch: pytest.MonkeyPatch) -> None:
     """So a client that looks for the end before each command never sends one that gets no reply."""
-    monkeypatch.setattr(connection, "IDLE_NS", 60_000_000_000)
+    monkeypatch.setattr("elastickv.redis_api.client.stopping.IDLE_NS", 60_000_000_000)
 
     replies: list[bytes] = []
 

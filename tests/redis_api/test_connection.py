@@ -16,7 +16,7 @@ from elastickv.config.kinds import OutputLimit
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Leader
 from elastickv.redis_api.client import connection, general_loop, hot_loop
-from elastickv.redis_api.client.connection import MAX_BACKLOG
+from elastickv.redis_api.client.input import MAX_BACKLOG
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.codecs.resp import encode_command
 from tests.kit.clients.redis_clients import DirectClient

@@ -6,7 +6,7 @@ import pytest
 
 from elastickv.errors import Fault, KvError
 from elastickv.observability.durations import Durations
-from elastickv.redis_api.client import connection, forwarding, general_loop, hot_loop, output
+from elastickv.redis_api.client import connection, forwarding, general_loop, hot_loop, input, output
 from tests.kit.clients.redis_clients import OK, DirectClient
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
@@ -26,7 +26,7 @@ class Stopwatch:
 @pytest.fixture
 def clock(monkeypatch: pytest.MonkeyPatch) -> Stopwatch:
     clock = Stopwatch()
-    for module in (connection, forwarding, general_loop, hot_loop, output):
+    for module in (connection, forwarding, general_loop, hot_loop, input, output):
         monkeypatch.setattr(module, "perf_counter_ns", clock)
     return clock
 

@@ -11,7 +11,8 @@ from dataclasses import replace
 import pytest
 
 from elastickv.config import RedisSettings
-from elastickv.redis_api.client.connection import MAX_BACKLOG, Connection
+from elastickv.redis_api.client.connection import Connection
+from elastickv.redis_api.client.input import MAX_BACKLOG
 from elastickv.redis_api.codecs.resp import encode_command
 from tests.kit.clients.redis_clients import OK, DirectClient, SocketClient
 from tests.kit.clusters.redis_cluster import RedisCluster

@@ -168,11 +168,6 @@ class Link(Protocol):
         """Close at once."""
         ...
 
-    def close_between_commands(self) -> bool:
-        """Close the connection if the client waits for no reply and is not about to send a command. Return whether the
-        connection is closed; if not, call this again."""
-        ...
-
     def push_out(self, data: bytes) -> None:
         """Send a push between replies. All pushes of one turn of the event loop are written together."""
         ...

@@ -1,0 +1,196 @@
+"""The input of one client on its way to the backlog, the limits on it, and when the socket is read.
+
+While too many commands wait for this node, the socket is not read, which slows the client down. But if they wait for
+something that the client may do only after it has written everything, its further input is read and held unparsed.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from time import perf_counter_ns
+from typing import Final
+
+from elastickv.network.held_input import HeldInput
+from elastickv.redis_api.client.forwarding import UNBLOCK, Forwarder
+from elastickv.redis_api.client.hot_loop import MAX_OUTBOX
+from elastickv.redis_api.client.hub import Hub
+from elastickv.redis_api.client.output import Output
+from elastickv.redis_api.client.owner import Owner
+from elastickv.redis_api.codecs.errors import UNBLOCKED, RedisError
+from elastickv.redis_api.codecs.replies import encode
+from elastickv.redis_api.codecs.resp import Parser, Words
+from elastickv.redis_api.execution.blocking import Blocked
+from elastickv.redis_api.execution.pending import Fixed
+
+log = logging.getLogger(__name__)
+
+LARGE_READ: Final = 64 << 10
+"""After this many bytes of an incomplete command, other clients get a turn."""
+MAX_BACKLOG: Final = 1024
+"""With more commands than this in the backlog, no more input is parsed."""
+
+
+class Input:
+    def __init__(self, hub: Hub, owner: Owner, output: Output, forwarder: Forwarder) -> None:
+        self._loop = hub.loop
+        self._state = hub.state
+        self._owner = owner
+        self._session = owner.session
+        self._backlog = owner.backlog
+        self._output = output
+        self._forwarder = forwarder
+        self.transport: asyncio.Transport | None = None
+        self.parser = Parser(hub.state.max_bulk_bytes, hub.state.view.most_bytes, hub.refuse_large)
+        self.held = HeldInput()
+        self.unfinished = 0
+        """Bytes that were received of an incomplete command."""
+        self.reading = True
+        self.ended = False
+        """The client will send nothing more."""
+        self.closed = False
+        """The connection is being closed on this side, and nothing more is executed."""
+
+    def hold(self, data: bytes) -> bool:
+        """Keep input for later if it must not be parsed now, and return whether that is so."""
+        if not (self.held.size or ((self._backlog or self.parser.waiting) and self._waits_for_client())):
+            return False
+        self._session.last_active_at = perf_counter_ns()
+        self.held.add(data)
+        if self._within_input_limit():
+            self.adjust_reading()
+        return True
+
+    def take_held(self) -> bytes:
+        """Remove and return the next piece of the held input; b"" if none may be parsed now."""
+        return self.held.take() if self.held.size and self._takes_commands() else b""
+
+    def add(self, data: bytes, commands: list[Words]) -> bool:
+        """Append the commands that were parsed from `data` to the backlog, and return whether there are any."""
+        blocked = self._session.blocked
+        if type(blocked) is Blocked and self._session.forwarded_from:
+            commands = self._take_unblock(commands, blocked)
+        if not commands:
+            return False
+        if not self.unfinished and self.parser.idle and not self._backlog:
+            self._forwarder.raw = (data, len(commands))
+        self.unfinished = 0
+        self._backlog.extend(commands)
+        return True
+
+    def check_rest(self, received: int) -> bool:
+        """Handle incomplete and malformed input after a read. Return whether an error was added to the backlog."""
+        if self.parser.error:
+            self._refuse_malformed()
+            return True
+        if self.parser.idle:
+            self.unfinished = 0  # the rest of a refused command may have ended
+        else:
+            self._count_unfinished(received)
+        return False
+
+    def parse_rest(self) -> bool:
+        """Parse the input after a command that may have authenticated the client; return whether there are commands."""
+        parser = self.parser
+        if not parser.waiting:
+            return False
+        commands = parser.resume()
+        if self._session.peer is not None:
+            self._session.peer.handle(commands)
+            return False
+        self._backlog.extend(commands)
+        if parser.error:
+            self._refuse_malformed()
+        return bool(self._backlog)
+
+    def _refuse_malformed(self) -> None:
+        """Answer malformed input with an error, after all other replies, and close the connection."""
+        error = RedisError(b"ERR " + (self.parser.error or b""))
+        self.parser.error = b""
+        self._state.stats.error(error.text)
+        self._backlog.append(Fixed(encode(error), last=True))
+
+    def _count_unfinished(self, received: int) -> None:
+        """Count the bytes of an incomplete command, and close the connection when they exceed the limit."""
+        self.unfinished += received
+        if self._within_input_limit() and received >= LARGE_READ and self.reading and self.transport is not None:
+            # libuv reads up to 32 times before other clients get a turn, and many small arguments take long to parse.
+            self.reading = False
+            self.transport.pause_reading()
+            self._loop.call_soon(self.adjust_reading)
+
+    def _within_input_limit(self) -> bool:
+        """Return False, and close the connection, if too much input has not become commands yet."""
+        if self.unfinished + self.held.size <= self._state.query_buffer_limit:
+            return True
+        log.warning("client %d closed: it exceeded the limit of its input buffer", self._session.id)
+        self._state.stats.input_limit_disconnections += 1
+        self._owner.abort()
+        return False
+
+    def _take_unblock(self, commands: list[Words], blocked: Blocked) -> list[Words]:
+        """Execute an ELASTICKV.UNBLOCK among the commands of a blocked client, and return the other commands."""
+        others = [argv for argv in commands if argv[0] != UNBLOCK]
+        if len(others) != len(commands):
+            how = next(argv[1] for argv in commands if argv[0] == UNBLOCK)
+            blocked.unblock(UNBLOCKED if how == b"ERROR" else None)
+        return others
+
+    def apply_early_unblock(self) -> None:
+        """Execute an ELASTICKV.UNBLOCK that arrived together with the blocking command that it ends."""
+        blocked = self._session.blocked
+        if self._session.forwarded_from and self._backlog and type(blocked) is Blocked:
+            others = self._take_unblock(list(self._backlog), blocked)
+            self._backlog.clear()
+            self._backlog.extend(others)
+
+    # flow
+
+    def adjust_reading(self) -> None:
+        """Stop reading from the socket while too many commands or replies are waiting, and resume afterwards."""
+        transport = self.transport
+        if transport is None or self.closed:
+            return
+        wanted = self._takes_commands()
+        if self.held.size:
+            if wanted:
+                self._owner.wake()
+            wanted = False
+        wanted = wanted or self._waits_for_client()
+        if wanted != self.reading and not self.ended:
+            self.reading = wanted
+            if wanted:
+                transport.resume_reading()
+            else:
+                transport.pause_reading()
+
+    def resume(self) -> None:
+        """Read again, whatever waits, because the connection is being closed."""
+        if not self.reading and self.transport is not None:
+            self.reading = True
+            self.transport.resume_reading()
+
+    def _takes_commands(self) -> bool:
+        """Return whether so little waits that more input may be parsed."""
+        session = self._session
+        if session.forwarded_from and type(session.blocked) is Blocked:
+            return True  # ELASTICKV.UNBLOCK or the end may follow, and the other node limits what comes before
+        return not (
+            self._output.paused
+            or self.parser.waiting
+            or len(self._backlog) > MAX_BACKLOG
+            or len(self._output.outbox) > MAX_OUTBOX
+            or (self._backlog and ((self._state.view.overloaded and not session.blocked) or self._waits_for_client()))
+        )
+
+    def _waits_for_client(self) -> bool:
+        """Return whether the next command waits for something that the client may do only after it has written
+        everything: read its replies, add the element that it waits for, or end CLIENT PAUSE.
+
+        A node that forwards commands holds the input of its client itself. Clients that have not authenticated get no
+        memory for this."""
+        session = self._session
+        if session.forwarded_from or not session.authenticated:
+            return False
+        paused = bool(self._backlog) and self._state.paused
+        return self._output.paused or type(session.blocked) is Blocked or paused or self._forwarder.waits_for_keys
