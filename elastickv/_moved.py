@@ -29,6 +29,7 @@ MOVED: Final = {
     "redis_api.migration": "tools.migration",
     "redis_api.migration.command": "tools.import_ tools.export",
     "redis_api.migration.transfer": "tools.migration.from_file tools.migration.from_server tools.migration.to_file",
+    "runtime.digests": "runtime.copies",
 }
 """The new path of each module, or several if it was split. The modules of a package move with it."""
 

@@ -43,6 +43,7 @@ from elastickv.network.addresses import loopback_warning
 from elastickv.network.tls import Tls, TlsError, TlsFiles
 from elastickv.observability import audit
 from elastickv.observability import metrics as m
+from elastickv.observability.facts import Facts
 from elastickv.observability.health import Health, liveness, readiness
 from elastickv.observability.http import MetricsServer
 from elastickv.observability.metrics import Metrics
@@ -94,7 +95,7 @@ class Node:
         clock = self.replica.clock
         self.store = GroupStore(self.group)
         self._warnings = [*settings.warnings, *format_0.warnings(self.data_dir)]
-        self.control = GroupControl(self.group, self.request_stop, self._warnings, self._facts)
+        self.control = GroupControl(self.group, self.request_stop, self._facts)
         self.grpc_counts = GrpcCounts()
         self._contact_limit = 3 * raft.election_timeout
         self.grpc = GrpcServer(
@@ -242,14 +243,15 @@ class Node:
         """Handle a DynamoDB request that came over gRPC. The gRPC server is created before the DynamoDB server."""
         return await self.dynamo.serve_carried(data)
 
-    def _facts(self) -> dict[str, str]:
+    def _facts(self) -> Facts:
         """Facts that `elastickv status` and the consoles of all nodes use."""
         expires = self.tls.expires if self.tls is not None else 0
         archived_ms = self.replica.archives.restorable_ms(self.data_dir.cluster_id)
         return {
-            "certificate_expires": str(expires),
-            "backup_verified": str(self._backup_ms / 1000),
-            "archive_restorable": "" if archived_ms is None else str(archived_ms / 1000),
+            "warnings": self._warnings,
+            "certificate_expires": expires,
+            "backup_verified": self._backup_ms / 1000,
+            "archive_restorable": None if archived_ms is None else archived_ms / 1000,
         }
 
     async def _figures(self, request: ObserveRequest) -> bytes:

@@ -198,7 +198,7 @@ def test_what_a_failing_subcommand_says(
 ) -> None:
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("signal.signal", lambda *_: None)
-    monkeypatch.setattr("elastickv.admin.client._tls", None)  # the subcommand sets it for the whole process
+    monkeypatch.setattr("elastickv.admin.client._default_tls", None)  # the subcommand sets it for the whole process
     assert cli.main(line.split()) == 1
     said = capsys.readouterr().err
     assert words in said

@@ -11,6 +11,7 @@ import grpc
 from google.protobuf.message import Message
 
 from elastickv.config import TlsClientSettings
+from elastickv.observability.facts import Facts, from_stats
 from elastickv.pb import raftadmin_pb2 as pb
 
 Answer = TypeVar("Answer", bound=Message)
@@ -33,8 +34,8 @@ class Member(TypedDict):
     suffrage: str
 
 
-class Report(TypedDict, total=False):
-    """The status of one node. A node that is not reachable has only the first four fields."""
+class Report(Facts, total=False):
+    """The status of one node. A node that is not reachable has only `id`, `address`, `reachable` and `error`."""
 
     id: str
     address: str
@@ -61,10 +62,6 @@ class Report(TypedDict, total=False):
     cluster_id: str
     instance: str
     problem: str
-    warnings: list[str]
-    """About the settings of the node."""
-    cannot_catch_up: dict[str, str]
-    """On the leader: the reason for each member that cannot catch up."""
     version: str
     """The release."""
     format_version: int
@@ -73,15 +70,6 @@ class Report(TypedDict, total=False):
     """The one after the upgrade is finalised. 0 on followers, and on releases that cannot finalise it."""
     upgrade_obstacle: str
     """Why the upgrade cannot be finalised yet."""
-    disk_bytes: int
-    """The size of the fullest file system of the data directory; 0 when it is unknown."""
-    disk_free_bytes: int
-    certificate_expires: float | None
-    """Unix time; 0 without TLS, None when it is unknown."""
-    archive_restorable: float | None
-    """The newest time that the archive can restore, in Unix time; 0 when there is none, None without an archive."""
-    backup_verified: float | None
-    """When the newest verified backup was made, in Unix time; 0 when there is none, None when it is unknown."""
     redis_address: str
     dynamo_address: str
 
@@ -92,22 +80,30 @@ def token(secret: bytes, path: str) -> str:
     return hmac.digest(secret, path.encode(), "sha256").hex()
 
 
-_tls = TlsClientSettings()
+_default_tls = TlsClientSettings()
 
 
 def use_tls(settings: TlsClientSettings) -> None:
-    """Use these settings for all following connections of this process. Each reads the files again."""
-    global _tls
-    _tls = settings
+    """Set the default for all following connections of this process. Each reads the files again."""
+    global _default_tls
+    _default_tls = settings
 
 
 class AdminClient:
     """A connection to one node, for use in a `with` statement. All methods raise AdminError."""
 
-    def __init__(self, address: str, timeout: float, secret: str = "", keepalive: float = 10.0) -> None:
+    def __init__(
+        self,
+        address: str,
+        timeout: float,
+        secret: str = "",
+        keepalive: float = 10.0,
+        tls: TlsClientSettings | None = None,
+    ) -> None:
         """Each call may take `timeout` seconds. On a machine without a member, changes need the cluster secret.
 
         Calls end when the node has been silent for twice `keepalive` seconds, for example after a power failure.
+        Without `tls`, the settings of `use_tls` apply.
         """
         self._timeout = timeout
         self._secret = secret.encode()
@@ -123,16 +119,17 @@ class AdminClient:
             ("grpc.http2.ping_timeout_ms", int(keepalive * 1000)),  # otherwise, gRPC waits a minute for the answer
             ("grpc.http2.max_pings_without_data", 0),  # the client of a stream sends no data
         )
-        if _tls.tls_ca_file is None:
+        tls = tls or _default_tls
+        if tls.tls_ca_file is None:
             self._channel = grpc.insecure_channel(address, options)
         else:
-            files = _tls.tls_ca_file, _tls.tls_key_file, _tls.tls_cert_file
+            files = tls.tls_ca_file, tls.tls_key_file, tls.tls_cert_file
             try:
                 contents = [file.read_bytes() if file is not None else None for file in files]
             except OSError as error:
                 raise AdminError(f"{error.filename} cannot be read: {error.strerror}") from None
             credentials = grpc.ssl_channel_credentials(*contents)
-            options = (*options, ("grpc.ssl_target_name_override", _tls.tls_node_name))
+            options = (*options, ("grpc.ssl_target_name_override", tls.tls_node_name))
             self._channel = grpc.secure_channel(address, credentials, options)
 
     def __enter__(self) -> AdminClient:
@@ -187,7 +184,7 @@ def report_of(
 ) -> Report:
     """Combine the answers of one node."""
     stats = statistics.stats
-    return {
+    report: Report = {
         "node_id": stats["node_id"],
         "state": pb.RaftAdminState.Name(status.state).removeprefix("RAFT_ADMIN_STATE_").lower(),
         "leader_id": status.leader_id,
@@ -205,27 +202,17 @@ def report_of(
         "cluster_id": stats["cluster_id"],
         "instance": stats["instance"],
         "problem": stats["problem"],
-        "warnings": stats.get("warnings", "").splitlines(),
-        "cannot_catch_up": {
-            key.partition(".")[2]: stats[key] for key in sorted(stats) if key.startswith("cannot_catch_up.")
-        },
         "version": stats["version"],
-        # The first builds do not report these.
+        # Releases with format 0 do not report these.
         "format_version": int(stats.get("format_version", "1")),
         "next_format_version": int(stats.get("next_format_version", "0")),
         "upgrade_obstacle": stats.get("upgrade_obstacle", ""),
-        "disk_bytes": int(stats.get("disk_bytes", "0")),
-        "disk_free_bytes": int(stats.get("disk_free_bytes", "0")),
-        "certificate_expires": _number(stats.get("certificate_expires", "")),
-        "archive_restorable": _number(stats.get("archive_restorable", "")),
-        "backup_verified": _number(stats.get("backup_verified", "")),
         "redis_address": stats["redis_address"],
         "dynamo_address": stats["dynamo_address"],
     }
-
-
-def _number(text: str) -> float | None:
-    return float(text) if text else None
+    facts: Facts = report
+    facts.update(from_stats(stats))
+    return report
 
 
 def _error(error: Any, sent_secret: bool = False) -> AdminError:

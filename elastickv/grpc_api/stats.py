@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from elastickv import __version__
 from elastickv.kv.ports import ClusterStatus
+from elastickv.observability.facts import to_stats
 
 # These are the versions that hashicorp/raft reports. Our nodes use another protocol between each other, but the
 # administration calls behave like those of these versions, and tools rely on that.
@@ -69,7 +70,9 @@ def configuration_text(status: ClusterStatus) -> str:
 def stats(status: ClusterStatus) -> dict[str, str]:
     own = next((member for member in status.members if member.id == status.node_id), None)
     return {
-        **status.extra,
+        **to_stats(status.facts),
+        **{name: str(count) for name, count in status.counters.items()},
+        "transferring_to": status.transferring_to,
         "state": status.role.capitalize(),
         "term": str(status.term),
         "last_log_index": str(status.last_log_index),

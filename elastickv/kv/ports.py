@@ -12,6 +12,7 @@ from typing import Protocol, TypeVar
 from elastickv.kv.hooks import Hooks
 from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.kv.view import View
+from elastickv.observability.facts import Facts
 
 T = TypeVar("T")
 
@@ -195,8 +196,11 @@ class ClusterStatus:
     """Why the upgrade cannot be finalised yet; empty when it can."""
     problem: str = ""
     """Why this node does not work normally ("amnesiac: …", "waiting for …", "disk full"); empty when it does."""
-    extra: dict[str, str] = field(default_factory=dict)
-    """Further values for the Stats RPC and for logs."""
+    transferring_to: str = ""
+    """The member to which this leader is transferring the leadership."""
+    counters: dict[str, int] = field(default_factory=dict)
+    """How often things have happened since the node has started. Only people read them."""
+    facts: Facts = field(default_factory=Facts)
 
 
 @dataclass(frozen=True, slots=True)

@@ -24,7 +24,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.batch import Batch
 from elastickv.kv.executor import Executor, Lease, ReadRound
 from elastickv.kv.hybrid_clock import milliseconds
-from elastickv.raft.node import DropReason, ProposalDropped
+from elastickv.raft.node import ProposalDropped
 from elastickv.raft.ready import Ready
 from elastickv.raft.types import (
     Entry,
@@ -472,7 +472,7 @@ class Group:
         try:
             index = self.replica.node.propose(data)
         except ProposalDropped as dropped:
-            raise self.dropped(dropped) from dropped
+            raise self.replica.dropped(dropped) from dropped
         return index
 
     def replicate(self) -> None:
@@ -481,34 +481,6 @@ class Group:
         # such as a message, must schedule the processing.
         if not self._processing_scheduled:
             self.process_ready()
-
-    def dropped(self, dropped: ProposalDropped) -> KvError:
-        """Return the error for a dropped proposal."""
-        if dropped.reason is DropReason.UNCOMMITTED_LIMIT:
-            return KvError(Fault.OVERLOAD, "too many writes wait for a majority")
-        if dropped.reason is DropReason.CONFIG_PENDING:
-            return KvError(Fault.CONFLICT, "a configuration change is pending")
-        if dropped.reason in (DropReason.ALREADY_JOINT, DropReason.NOT_JOINT):
-            return KvError(
-                Fault.CONFLICT,
-                "the configuration is joint"
-                if dropped.reason is DropReason.ALREADY_JOINT
-                else "the configuration is not joint",
-            )
-        if dropped.reason is DropReason.TRANSFERRING:
-            return KvError(Fault.CONFLICT, "the leadership is being transferred")
-        return self.not_leader()
-
-    def not_leader(self) -> KvError:
-        leader = self.replica.node.leader
-        address = self.address_of(leader)
-        message = f"node {self.replica.settings.node_id} is not the leader"
-        message += f"; the leader is {leader} at {address}" if leader else "; no leader is known"
-        return KvError(Fault.NOT_LEADER, message, leader_id=leader, leader_address=address)
-
-    def address_of(self, node_id: NodeId) -> str:
-        member = self.replica.peers.members.get(node_id)
-        return member.address if member is not None else ""
 
     def proposals_paused(self) -> bool:
         return bool(self.replica.node.transferring)

@@ -17,7 +17,7 @@ from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.state_machine import StateMachine
 from elastickv.kv.view import View
 from elastickv.metadata.archives import ARCHIVES_KEY, Archives
-from elastickv.raft.node import RawNode
+from elastickv.raft.node import DropReason, ProposalDropped, RawNode
 from elastickv.raft.types import ConfState, NodeId, Role, SnapshotMeta
 from elastickv.runtime.cluster_clock import ClusterClock
 from elastickv.runtime.group_log import GroupLog
@@ -179,3 +179,28 @@ class Replica:
         self.failure = reason
         self.notify()
         self.on_fatal(reason)
+
+    def dropped(self, dropped: ProposalDropped) -> KvError:
+        """Return the error for a dropped proposal."""
+        if dropped.reason is DropReason.UNCOMMITTED_LIMIT:
+            return KvError(Fault.OVERLOAD, "too many writes wait for a majority")
+        if dropped.reason is DropReason.CONFIG_PENDING:
+            return KvError(Fault.CONFLICT, "a configuration change is pending")
+        if dropped.reason is DropReason.ALREADY_JOINT:
+            return KvError(Fault.CONFLICT, "the configuration is joint")
+        if dropped.reason is DropReason.NOT_JOINT:
+            return KvError(Fault.CONFLICT, "the configuration is not joint")
+        if dropped.reason is DropReason.TRANSFERRING:
+            return KvError(Fault.CONFLICT, "the leadership is being transferred")
+        return self.not_leader()
+
+    def not_leader(self) -> KvError:
+        leader = self.node.leader
+        address = self.address_of(leader)
+        message = f"node {self.settings.node_id} is not the leader"
+        message += f"; the leader is {leader} at {address}" if leader else "; no leader is known"
+        return KvError(Fault.NOT_LEADER, message, leader_id=leader, leader_address=address)
+
+    def address_of(self, node_id: str) -> str:
+        member = self.peers.members.get(node_id)
+        return member.address if member is not None else ""

@@ -72,7 +72,7 @@ class GroupStore:
     async def execute(self, body: Callable[[View], T], *, timeout: float | None = None) -> T:
         replica = self._replica
         if not self._executor.serving:
-            raise self._group.not_leader()
+            raise replica.not_leader()
         view = self._view
         view.now_ms = replica.clock.wall_ms()
         view.begin()

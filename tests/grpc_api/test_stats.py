@@ -35,7 +35,7 @@ def test_stats_has_all_names_of_hashicorp_raft() -> None:
 
 
 def test_figures() -> None:
-    figures = stats(healthy_status(problem="disk full", extra={"uptime": "5", "term": "not this one"}))
+    figures = stats(healthy_status(problem="disk full", counters={"uptime": 5, "term": -1}))
     assert figures["state"] == "Leader"
     assert figures["term"] == "7"
     assert figures["fsm_pending"] == "2"

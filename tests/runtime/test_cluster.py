@@ -332,11 +332,13 @@ async def test_a_leader_that_cannot_write_its_state_transfers_its_leadership(
         monkeypatch.setattr(environment, "transact", lambda body: repaired.wait() and transact(body))
         try:
             await nodes.put(b"k", b"to flush")
-            await eventually(lambda: not leader.store.serving and "state has not ended" in leader.control.problem())
+            await eventually(
+                lambda: not leader.store.serving and "state has not ended" in leader.control.status().problem
+            )
         finally:
             repaired.set()
         await nodes.put(b"k", b"after")
-        await eventually(lambda: not leader.control.problem())
+        await eventually(lambda: not leader.control.status().problem)
 
 
 async def test_a_node_whose_committed_entries_the_others_have_lost_says_so_and_answers_no_reads(tmp_path: Path) -> None:
@@ -359,7 +361,7 @@ async def test_a_node_whose_committed_entries_the_others_have_lost_says_so_and_a
         await nodes.put(b"k", b"another history")
         await nodes.start("n1")
         node = nodes.running["n1"]
-        await eventually(lambda: node.control.problem().startswith("diverged: the leader"))
+        await eventually(lambda: node.control.status().problem.startswith("diverged: the leader"))
         confirmed = asyncio.get_running_loop().create_future()
         node.store.read_locally(confirmed.set_result)
         assert (await confirmed, node.store.leader()) == (False, None)
@@ -376,7 +378,7 @@ async def test_members_may_be_known_by_other_names_than_their_own_addresses(tmp_
         await nodes.stop()
         await nodes.start("n2", "n3")
         await nodes.put(b"k", b"after")
-        assert [node.control.problem() for node in nodes.running.values()] == ["", ""]
+        assert [node.control.status().problem for node in nodes.running.values()] == ["", ""]
 
 
 async def test_a_node_logs_why_it_does_not_vote(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:

@@ -250,7 +250,7 @@ async def test_the_time_continues_when_a_node_with_a_wrong_clock_is_the_leader(t
         await eventually(lambda: cluster.running["n3"].store.serving)
         after = await cluster.running["n3"].store.execute(lambda view: view.now_ms)
         assert 0 <= after - before < 30_000
-        await eventually(lambda: "ahead of the cluster" in cluster.running["n3"].control.status().extra["warnings"])
+        await eventually(lambda: "ahead of the cluster" in str(cluster.running["n3"].control.status().facts))
     finally:
         await cluster.stop()
 

@@ -143,9 +143,9 @@ async def test_each_file_system_is_watched(single: GroupCluster, disks: ExitStac
     await single.start()
     node = await single.leader()
     made[full].fill(leave_bytes=MIB // 2)
-    await eventually(lambda: f"0 MiB free in {data / full}," in node.control.problem())
+    await eventually(lambda: f"0 MiB free in {data / full}," in node.control.status().problem)
     made[full].empty()
-    await eventually(lambda: not node.control.problem())
+    await eventually(lambda: not node.control.status().problem)
 
 
 # -- log/ and state/ on disks of their own ----------------------------------------------------------------------------
@@ -218,7 +218,7 @@ def stuck(leader: RunningNode) -> str:
     """Return why n3 cannot catch up."""
     status = leader.control.status()
     reason = next(member.stuck for member in status.members if member.id == "n3")
-    assert status.extra.get("cannot_catch_up.n3", "") == reason
+    assert status.facts["cannot_catch_up"].get("n3", "") == reason
     return reason
 
 

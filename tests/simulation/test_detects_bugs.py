@@ -33,7 +33,7 @@ from elastickv.redis_api.commands import info
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.databases import Databases
-from elastickv.runtime import addresses, control, digests, past_state
+from elastickv.runtime import addresses, copies, past_state, status
 from elastickv.runtime import replica as replica_module
 from elastickv.runtime.cluster_clock import ClusterClock
 from elastickv.runtime.disk_faults import DiskFaults
@@ -507,7 +507,7 @@ def some_entries_are_applied_twice(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @inject(3, upgrades=True)
 def an_upgrade_is_finalised_while_members_run_the_old_release(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(control, "next_upgrade", lambda *facts: replace(next_upgrade(*facts), obstacle=""))
+    monkeypatch.setattr(status, "next_upgrade", lambda *facts: replace(next_upgrade(*facts), obstacle=""))
 
 
 @inject(1, upgrades=True)
@@ -518,13 +518,13 @@ def a_digest_lacks_the_first_entry_after_the_flushed_state(monkeypatch: pytest.M
 
 @inject(55, upgrades=True)
 def a_digest_does_not_consider_a_flush_in_progress(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = digests.digest_at
+    original = copies.digest_at
 
     async def digest_at(replica: Replica, flushing: Flushing, index: int) -> Digest:
         flushing.written_index = flushing.flushed_index
         return await original(replica, flushing, index)
 
-    monkeypatch.setattr(control, "digest_at", digest_at)
+    monkeypatch.setattr(copies, "digest_at", digest_at)
 
 
 # -- the test ---------------------------------------------------------------------------------------------------------

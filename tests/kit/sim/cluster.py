@@ -308,7 +308,7 @@ class Cluster:
                 f"  {node.id}: {raw.role.value} of term {raw.term}, leader {raw.leader or '-'},"
                 f" last {raw.last_index}, commit {raw.commit}, applied {node.group.replica.machine.index},"
                 f" voters {','.join(state.voters)}, outgoing {','.join(state.voters_outgoing)},"
-                f" learners {','.join(state.learners)}; {node.control.problem()}"
+                f" learners {','.join(state.learners)}; {node.control.status().problem}"
             )
         return "\n".join(lines)
 

@@ -1,0 +1,197 @@
+"""Changes the configuration of a group: its members and its format version.
+
+A new voter joins as a learner and is promoted once it has caught up (section 4.2.1 of the Raft dissertation), so that
+the quorum never depends on a node with an empty log. A change can name the index of the configuration that it expects;
+it is refused when the configuration has changed since.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+
+from elastickv.config.kinds import parse_advertised
+from elastickv.errors import Fault, KvError
+from elastickv.raft.node import ProposalDropped
+from elastickv.raft.types import ConfChange, ConfChangeKind, ConfChangeStep
+from elastickv.runtime.operations import POLL_SECONDS, Operations
+from elastickv.runtime.status import upgrade_of
+from elastickv.storage.codec import encode_conf_change
+
+_CAUGHT_UP_ENTRIES = 64
+"""A learner has caught up when its log lags at most this far behind the leader's."""
+
+
+class MemberChanges(Operations):
+    def _check_previous(self, previous_index: int) -> None:
+        current = self._replica.conf_index
+        if previous_index and previous_index != current:
+            raise KvError(
+                Fault.CONFLICT, f"the configuration is at index {current}, not at the expected {previous_index}"
+            )
+
+    async def _change(self, step: ConfChangeStep, *, previous_index: int) -> int:
+        """Propose a membership change and wait until this node has applied it."""
+        return await self._propose(lambda: ConfChange((step,)), previous_index=previous_index)
+
+    async def _propose(self, make_change: Callable[[], ConfChange], *, previous_index: int = 0) -> int:
+        group, replica = self._group, self._replica
+        while True:
+            self._require_leader()
+            self._check_previous(previous_index)
+            change = make_change()
+            try:
+                replica.node.validate_conf_change(change)
+            except ValueError as error:
+                raise KvError(Fault.BAD_REQUEST, str(error)) from error
+            try:
+                index = replica.node.propose_config(encode_conf_change(change))
+                break
+            except ProposalDropped as dropped:
+                fault = self._replica.dropped(dropped)
+                # When the pending change is only this leader's own update of member details, it ends soon, so retry. A
+                # conflict with the change of another administrator is reported to the caller.
+                if fault.fault is not Fault.CONFLICT or previous_index or not replica.peers.updates():
+                    group.failed_changes += 1
+                    raise fault from dropped
+                await asyncio.sleep(POLL_SECONDS)
+        applied = group.waiting.entry(index, replica.node.term)
+        group.schedule_processing()
+        try:
+            return await applied
+        except (KvError, asyncio.CancelledError):
+            group.failed_changes += 1
+            raise
+
+    async def add_learner(
+        self, node_id: str, address: str, previous_index: int, *, timeout: float | None = None
+    ) -> int:
+        return await self._bounded(
+            f"adding learner {node_id}", self._add_learner(node_id, address, previous_index), timeout
+        )
+
+    async def _add_learner(self, node_id: str, address: str, previous_index: int) -> int:
+        self._require_leader()
+        _require(node_id, address)
+        member = self._replica.peers.members.get(node_id)
+        if member is not None and node_id in self._replica.peers.voters:
+            raise KvError(Fault.CONFLICT, f"{node_id} is a voter; demote it instead")
+        self._require_free_address(node_id, address)
+        step = ConfChangeStep(ConfChangeKind.ADD_LEARNER, node_id, address)
+        return await self._change(step, previous_index=previous_index)
+
+    def _require_free_address(self, node_id: str, address: str) -> None:
+        for member in self._replica.peers.members.values():
+            if member.address == address and member.id != node_id:
+                raise KvError(Fault.CONFLICT, f"address {address} belongs to member {member.id}")
+
+    async def add_voter(self, node_id: str, address: str, previous_index: int, *, timeout: float | None = None) -> int:
+        return await self._bounded(
+            f"adding voter {node_id}",
+            self._add_voter(node_id, address, previous_index),
+            timeout,
+            lambda: self._obstacle(node_id),
+        )
+
+    async def _add_voter(self, node_id: str, address: str, previous_index: int) -> int:
+        replica = self._replica
+        self._require_leader()
+        _require(node_id, address)
+        self._require_free_address(node_id, address)
+        member = replica.peers.members.get(node_id)
+        if member is not None and node_id in replica.peers.voters:
+            if member.address == address:
+                self._check_previous(previous_index)
+                refusal = replica.peers.refused.get(node_id)
+                if refusal is not None:  # it is a voter in the configuration, but cannot take part
+                    raise KvError(Fault.CONFLICT, refusal.reason)
+                return replica.conf_index
+            step = ConfChangeStep(ConfChangeKind.UPDATE, node_id, address)
+            return await self._change(step, previous_index=previous_index)
+        # Propose this even if the node is a learner already. Only its current disk can acknowledge this entry, so the
+        # progress of a disk that it has lost since does not count.
+        step = ConfChangeStep(ConfChangeKind.ADD_LEARNER, node_id, address)
+        added_at = await self._change(step, previous_index=previous_index)
+        while not self._caught_up(node_id, added_at):  # noqa: ASYNC110 - it depends on every acknowledgement
+            await asyncio.sleep(POLL_SECONDS)
+        step = ConfChangeStep(ConfChangeKind.ADD_VOTER, node_id, address)
+        return await self._change(step, previous_index=0)
+
+    def _caught_up(self, node_id: str, added_at: int) -> bool:
+        replica = self._replica
+        self._require_leader()
+        member = replica.peers.members.get(node_id)
+        if member is None:
+            raise KvError(Fault.CONFLICT, f"{node_id} was removed while it caught up")
+        match = replica.node.status().progress[node_id].match
+        # The configuration must contain the instance ID of a voter before it votes.
+        return bool(member.instance) and match >= max(added_at, replica.node.last_index - _CAUGHT_UP_ENTRIES)
+
+    def _obstacle(self, node_id: str) -> str:
+        """Return why a new member does not catch up; empty when no reason is known."""
+        peers = self._replica.peers
+        member, refusal = peers.members.get(node_id), peers.refused.get(node_id)
+        if refusal is not None:
+            return refusal.reason
+        if member is not None and node_id not in peers.identities:
+            return f"no node has answered as {node_id} at {member.address}"
+        return self._group.stragglers.reasons.get(node_id, "")
+
+    async def promote_learner(
+        self, node_id: str, previous_index: int, *, min_applied_index: int = 0, timeout: float | None = None
+    ) -> int:
+        replica = self._replica
+        self._require_leader()
+        member = replica.peers.members.get(node_id)
+        if member is None:
+            raise KvError(Fault.NOT_FOUND, f"{node_id or '(empty)'} is not a member")
+        if node_id in replica.peers.voters:
+            raise KvError(Fault.CONFLICT, f"{node_id} is already a voter")
+        progress = replica.node.status().progress.get(node_id)
+        match = progress.match if progress is not None else 0
+        if match < min_applied_index:
+            raise KvError(Fault.CONFLICT, f"{node_id} has reached index {match}, not {min_applied_index} yet")
+        step = ConfChangeStep(ConfChangeKind.ADD_VOTER, node_id, member.address)
+        return await self._bounded(f"promoting {node_id}", self._change(step, previous_index=previous_index), timeout)
+
+    async def demote_voter(self, node_id: str, previous_index: int, *, timeout: float | None = None) -> int:
+        self._require_leader()
+        member = self._replica.peers.members.get(node_id)
+        if member is None:
+            raise KvError(Fault.NOT_FOUND, f"{node_id or '(empty)'} is not a member")
+        step = ConfChangeStep(ConfChangeKind.ADD_LEARNER, node_id, member.address)
+        return await self._bounded(f"demoting {node_id}", self._change(step, previous_index=previous_index), timeout)
+
+    async def remove_member(self, node_id: str, previous_index: int, *, timeout: float | None = None) -> int:
+        self._require_leader()
+        if node_id not in self._replica.peers.members:
+            raise KvError(Fault.NOT_FOUND, f"{node_id or '(empty)'} is not a member")
+        step = ConfChangeStep(ConfChangeKind.REMOVE, node_id)
+        return await self._bounded(f"removing {node_id}", self._change(step, previous_index=previous_index), timeout)
+
+    async def finalize_upgrade(self, *, timeout: float | None = None) -> int:
+        self._require_leader()
+
+        def change() -> ConfChange:
+            upgrade = upgrade_of(self._group)
+            if upgrade.obstacle:
+                raise KvError(
+                    Fault.CONFLICT,
+                    f"the upgrade to the format version {upgrade.version} cannot be finalised: {upgrade.obstacle}",
+                )
+            return ConfChange(format_version=upgrade.version)
+
+        if change().format_version == self._replica.conf_state.format_version:
+            return self._replica.conf_index
+        return await self._bounded("finalising the upgrade", self._propose(change), timeout)
+
+
+def _require(node_id: str, address: str) -> None:
+    if not node_id:
+        raise KvError(Fault.BAD_REQUEST, "the member's ID is missing")
+    if not address:
+        raise KvError(Fault.BAD_REQUEST, "the member's address is missing")
+    try:
+        parse_advertised(address)
+    except ValueError as error:
+        raise KvError(Fault.BAD_REQUEST, f"the member's address {address} is not valid: {error}") from None

@@ -1,0 +1,118 @@
+"""Collects the status of a node from the parts of its group."""
+
+from __future__ import annotations
+
+from elastickv.kv.ports import ClusterStatus, MemberStatus
+from elastickv.observability.facts import Facts
+from elastickv.raft.types import Role
+from elastickv.runtime.group import Group
+from elastickv.runtime.upgrades import Upgrade, next_upgrade
+
+
+def status_of(group: Group, own: Facts) -> ClusterStatus:
+    """`own` are the facts that do not belong to the group, such as warnings about the flags."""
+    replica = group.replica
+    node = replica.node
+    status = node.status()
+    now = replica.clock.monotonic()
+    is_leader = status.role is Role.LEADER
+    heard = replica.peers.last_message_at
+    role = "leader" if is_leader else "follower" if status.role is Role.FOLLOWER else "candidate"
+    stuck = group.stragglers.reasons if is_leader else {}
+    members = []
+    for member in replica.peers.members.values():
+        progress = status.progress.get(member.id)
+        itself = member.id == replica.settings.node_id
+        refusal = replica.peers.refused.get(member.id)
+        answers = member.id in heard and now - heard[member.id] <= replica.settings.election_timeout
+        members.append(
+            MemberStatus(
+                id=member.id,
+                address=member.address,
+                voter=member.id in replica.peers.voters,
+                instance=member.instance,
+                redis_address=member.redis_address,
+                dynamo_address=member.dynamo_address,
+                leader=member.id == status.leader,
+                match_index=progress.match if is_leader and progress is not None else None,
+                last_contact_seconds=0.0 if itself else now - heard[member.id] if member.id in heard else None,
+                refused=refusal.code if refusal is not None else "",
+                connected=itself or not is_leader or (answers and group.transport.connected(member.id)),
+                stuck=stuck.get(member.id, ""),
+            )
+        )
+    if is_leader:
+        contact: float | None = 0.0
+    else:
+        contact = now - heard[status.leader] if status.leader in heard else None
+    snapshot = group.snapshots.meta
+    upgrade = upgrade_of(group) if is_leader else Upgrade(0)
+    free, total = group.flushing.space or (0, 0)
+    warnings = *own.get("warnings", ()), replica.clock.problem, *replica.peers.addresses.warnings(now)
+    return ClusterStatus(
+        group_id=1,
+        node_id=replica.settings.node_id,
+        instance=replica.data_dir.instance,
+        cluster_id=replica.data_dir.cluster_id,
+        role="shutdown" if replica.stopping else role,
+        term=status.term,
+        leader_id=status.leader,
+        leader_address=replica.address_of(status.leader),
+        commit_index=status.commit,
+        applied_index=replica.machine.index,
+        flushed_index=group.flushing.flushed_index,
+        first_log_index=status.first_index,
+        last_log_index=status.last_index,
+        last_log_term=replica.last_log_term(),
+        snapshot_index=snapshot.index if snapshot is not None else status.first_index - 1,
+        snapshot_term=snapshot.term if snapshot is not None else status.compacted_term,
+        pending_entries=status.commit - replica.machine.index,
+        configuration_index=replica.conf_index,
+        pending_configuration_change=status.pending_config,
+        members=tuple(members),
+        last_contact_unix_nano=0 if contact is None else int((replica.clock.wall_ms() / 1000 - contact) * 1e9),
+        last_contact_seconds=contact,
+        format_version=replica.conf_state.format_version,
+        next_format_version=upgrade.version,
+        upgrade_obstacle=upgrade.obstacle,
+        problem=_problem(group),
+        transferring_to=status.transferring,
+        counters={
+            "leader_changes": group.leader_changes,
+            "proposals_failed": group.proposals_failed,
+            "flushes": group.flushing.flushes,
+            "lease_reads": group.executor.lease_reads,
+            "confirmed_reads": group.executor.confirmed_reads,
+            "log_entries_proposed": group.executor.batches,
+            "snapshots_sent": group.snapshots.sent,
+            "snapshots_installed": group.snapshots.installed,
+        },
+        facts={
+            **own,
+            "warnings": [warning for warning in warnings if warning],
+            "cannot_catch_up": dict(stuck),
+            "disk_free_bytes": free,
+            "disk_bytes": total,
+        },
+    )
+
+
+def _problem(group: Group) -> str:
+    """Return why this node does not work normally, for `status` and health checks; empty when it does."""
+    replica = group.replica
+    if replica.stopping:
+        return "shutting down"
+    return replica.peers.problem or group.bootstrap.problem or replica.failure or group.disk_faults.problem
+
+
+def upgrade_of(group: Group) -> Upgrade:
+    """Return the next format version. Only the leader hears from all members regularly."""
+    replica = group.replica
+    members, identities = replica.peers.members, replica.peers.identities
+    connected = {
+        node_id: identities[node_id]
+        for node_id in members
+        if node_id in identities and group.transport.connected(node_id) and replica.answers(node_id)
+    }
+    connected[replica.settings.node_id] = replica.hello()
+    return next_upgrade(replica.conf_state.format_version, members, connected)
