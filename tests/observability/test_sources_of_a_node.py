@@ -29,7 +29,8 @@ async def node(tmp_path: Path) -> AsyncIterator[Node]:
 
 
 def value(node: Node, name: str) -> float:
-    return sum(sample.value for family in node.metrics.families() for sample in family.samples if sample.name == name)
+    families = node.figures.metrics.families()
+    return sum(sample.value for family in families for sample in family.samples if sample.name == name)
 
 
 async def test_changes_that_are_being_flushed_are_not_on_disk_yet(node: Node) -> None:

@@ -26,6 +26,13 @@ def test_seed(seed: int) -> None:
     assert isinstance(outcome, Result), str(outcome)
 
 
+def test_the_simulation_does_not_ask_the_real_resolver(monkeypatch):
+    asked = []
+    monkeypatch.setattr("socket.getaddrinfo", lambda host, *_, **__: asked.append(host) or [])
+    run_seed(0)
+    assert asked == []
+
+
 @pytest.mark.slow
 @pytest.mark.timeout(5400)  # `make test` runs this with the lowest priority
 def test_many_seeds() -> None:

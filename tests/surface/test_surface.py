@@ -41,7 +41,7 @@ REMOVALS = [
     ("metrics", "elastickv/observability/metrics.py", '"elastickv_live"', '"elastickv_up"', "elastickv_live"),
     ("metrics", "elastickv/observability/metrics.py", '"python"', '"runtime"', "elastickv_build_info label python"),
     ("python", "elastickv/raft/memory_storage.py", "def compact(", "def cut(", "MemoryStorage.compact("),
-    ("python", "elastickv/app.py", "Settings] | None = None)", "Settings])", "elastickv.app.run(settings)"),
+    ("python", "elastickv/app/__init__.py", "Settings] | None = None)", "Settings])", "elastickv.app.run(settings)"),
     ("python", "elastickv/raft/old_names.py", '"NOBODY"', '"NOONE"', "elastickv.raft.types.NOBODY"),
     ("subcommands", "elastickv/tools/leader.py", '"maxLag"', '"lag"', "leader --maxLag"),
     ("results", "elastickv/admin/cluster.py", '"can_lose":', '"spare":', "--json => .can_lose"),

@@ -1,0 +1,139 @@
+"""Connects the counters of a node with its metrics, its health checks and its console."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterator
+from typing import Any
+
+from elastickv.app.parts import Parts
+from elastickv.config import Address
+from elastickv.console.cluster import Cluster
+from elastickv.console.drills import Drills
+from elastickv.console.figures import Loads, NodeFigures, Recorder
+from elastickv.console.server import Console
+from elastickv.console.sessions import Sessions
+from elastickv.grpc_api.access import RAW
+from elastickv.metadata.reports import REPORTS_KEY
+from elastickv.observability import metrics as m
+from elastickv.observability.health import Health, liveness, readiness
+from elastickv.observability.http import MetricsServer
+from elastickv.observability.metrics import Metrics
+from elastickv.observability.sources import ClusterPoints, dynamodb_operations, health, redis_commands
+
+
+class Figures:
+    def __init__(self, parts: Parts, stopping: asyncio.Event) -> None:
+        self._parts = parts
+        self._stopping = stopping
+        settings = parts.settings
+        self.metrics = Metrics(settings.raft.id, str(settings.grpc.address))
+        self._register_metrics(parts)
+        self.recorder = Recorder(parts.control, self._loads(parts))
+        self.for_consoles = NodeFigures(self.recorder, parts.redis.state, self._console_facts)
+        self.console = self._make_console(parts) if settings.metrics.console else None
+        self.server = MetricsServer(
+            self.metrics, self._live, self._ready, token=settings.metrics.token, tls=parts.tls, console=self.console
+        )
+
+    def _make_console(self, parts: Parts) -> Console:
+        settings = parts.settings
+        cluster = Cluster(parts.store, parts.control, parts.grpc.console, parts.data_dir.path)
+        console = Console(
+            Sessions(parts.redis.hub, parts.replica.clock, lambda: self.server.token),
+            cluster,
+            parts.dynamo.context,
+            Drills(settings, parts.control, cluster),
+            settings.raft.id,
+        )
+        parts.store.observe(REPORTS_KEY, console.use_reports)
+        return console
+
+    def _loads(self, parts: Parts) -> Loads:
+        """The durations of requests that the console shows."""
+        redis, routes, grpc = parts.redis.state.stats, parts.dynamo.routes.values(), parts.grpc_counts.durations
+        return {
+            "redis reads": lambda: [redis.reads],
+            "redis writes": lambda: [redis.writes],
+            "dynamodb reads": lambda: [route.durations for route in routes if not route.write],
+            "dynamodb writes": lambda: [route.durations for route in routes if route.write],
+            "grpc reads": lambda: [grpc[method] for method in RAW if method in grpc and RAW[method] == "read"],
+            "grpc writes": lambda: [grpc[method] for method in RAW if method in grpc and RAW[method] == "write"],
+        }
+
+    def _console_facts(self) -> dict[str, Any]:
+        """Further figures that consoles show of this node."""
+        parts = self._parts
+        own, address, url = parts.settings.grpc.address, parts.settings.metrics.address, ""
+        # From another machine, a loopback address would lead to another node.
+        if self.console is not None and address is not None and (own.loopback or not address.loopback):
+            host = own.host if address.every_interface else address.host
+            url = f"{'https' if parts.tls is not None else 'http'}://{Address(host, address.port)}/console/"
+        return {
+            "console": url,
+            "redis_clients": len(parts.redis.hub.clients),
+            "dynamodb_clients": len(parts.dynamo.context.connections),
+            "data_bytes": parts.store.used_bytes(),
+            "log_bytes": parts.replica.log.size_bytes(),
+            # In seconds, since the node has started.
+            "log_sync_p99": parts.group.writer.durations.quantile(0.99),
+            "round_trip_p99": {
+                member: durations.quantile(0.99) for member, durations in parts.group.round_trips.durations.items()
+            },
+        }
+
+    def _live(self) -> Health:
+        return liveness(self._parts.control.status())
+
+    def _ready(self) -> Health:
+        if self._stopping.is_set():
+            return Health(False, ("this node is stopping",))
+        return readiness(self._parts.control.status(), contact_limit_seconds=self._parts.contact_limit)
+
+    def _register_metrics(self, parts: Parts) -> None:
+        metrics, group = self.metrics, parts.group
+        metrics.register_source(ClusterPoints(parts.control))
+        metrics.register_source(parts.grpc_counts)
+        metrics.register_source(health(self._live, self._ready))
+        metrics.register_source(redis_commands(lambda: parts.redis.state.commands))
+        redis = parts.redis.state.stats
+        metrics.register_value(m.REDIS_DURATION, lambda: redis.reads, "read")
+        metrics.register_value(m.REDIS_DURATION, lambda: redis.writes, "write")
+        metrics.register_value(m.REDIS_CLIENTS, lambda: len(parts.redis.hub.clients))
+        metrics.register_value(m.REDIS_CONNECTIONS, lambda: redis.connections_received)
+        metrics.register_value(m.REDIS_CONNECTIONS_REJECTED, lambda: redis.connections_rejected)
+        metrics.register_value(m.REDIS_INPUT_BYTES, lambda: redis.bytes_in)
+        metrics.register_value(m.REDIS_OUTPUT_BYTES, lambda: redis.bytes_out)
+        figures = parts.dynamo.figures
+        metrics.register_source(dynamodb_operations(parts.dynamo.routes.values))
+        metrics.register_value(m.DYNAMODB_CLIENTS, lambda: len(parts.dynamo.context.connections))
+        metrics.register_value(m.DYNAMODB_CONNECTIONS, lambda: figures.connections)
+        metrics.register_value(m.DYNAMODB_CONNECTIONS_REJECTED, lambda: figures.rejected)
+        metrics.register_value(m.RAFT_DISPATCH_DROPPED, lambda: parts.transport.dropped, 1)
+        metrics.register_value(m.RAFT_PROPOSALS_FAILED, lambda: group.proposals_failed, 1)
+        metrics.register_value(m.LEASE_READS, lambda: group.executor.lease_reads, "hit")
+        metrics.register_value(m.LEASE_READS, lambda: group.executor.confirmed_reads, "miss")
+        metrics.register_value(m.STORAGE_MEMTABLE_BYTES, lambda: group.replica.view.unflushed_bytes, 1)
+        # Installing a snapshot replaces the engine, so it is looked up each time.
+        metrics.register_value(m.STORAGE_STATE_BYTES, lambda: group.replica.engine.size_bytes(), 1)  # noqa: PLW0108
+        metrics.register_value(m.STORAGE_LOG_BYTES, group.replica.log.size_bytes, 1)
+        metrics.register_value(m.TLS_EXPIRY, lambda: parts.tls.expires if parts.tls is not None else 0)
+        metrics.register_value(m.BACKUP_VERIFIED, lambda: parts.backup_ms / 1000)
+        metrics.register_value(m.STORAGE_DISK_FULL, lambda: int(bool(group.flushing.disk_full)), 1)
+        metrics.register_value(m.LOG_SYNC_DURATION, lambda: group.writer.durations, 1)
+        metrics.register_value(m.STORAGE_FLUSH_DURATION, lambda: group.flushing.durations, 1)
+        metrics.register_value(m.CLOCK_DIFFERENCE, lambda: group.replica.clock.difference)
+        metrics.register_source(self._other_points)
+
+    def _other_points(self) -> Iterator[m.Point]:
+        """The metrics that are not always there, or whose labels change."""
+        parts = self._parts
+        for member, durations in parts.group.round_trips.durations.items():
+            yield m.RAFT_MEMBER_ROUND_TRIP(durations, 1, member)
+        if (space := parts.group.flushing.space) is not None:
+            yield m.STORAGE_FREE_BYTES(space[0], 1)
+            yield m.STORAGE_DISK_BYTES(space[1], 1)
+        if (restorable := parts.facts()["archive_restorable"]) is not None:
+            yield m.ARCHIVE_RESTORABLE(restorable)
+        for error, count in parts.redis.state.stats.errors.items():
+            yield m.REDIS_ERRORS(count, error.decode(errors="replace"))

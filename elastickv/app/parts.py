@@ -1,0 +1,175 @@
+"""Builds the parts of a node from its settings, and connects them."""
+
+from __future__ import annotations
+
+import asyncio
+import hmac
+import random
+from collections.abc import Awaitable, Callable
+
+from elastickv import __version__, format_0
+from elastickv.clock import SystemClock
+from elastickv.config import Settings, TlsSettings
+from elastickv.dynamodb_api.server import DynamoServer
+from elastickv.grpc_api.server import GrpcServer
+from elastickv.kv.keyspace import BACKUP_KEY, read_u64
+from elastickv.metadata.events import EVENTS_KEY, EventLog
+from elastickv.network.tls import Tls, TlsFiles
+from elastickv.observability.facts import Facts
+from elastickv.observability.sources import GrpcCounts
+from elastickv.pb.console_pb2 import ObserveRequest
+from elastickv.redis_api.execution.state import NodeFacts
+from elastickv.redis_api.server import RedisServer
+from elastickv.redis_api.values.databases import Databases
+from elastickv.runtime.control import GroupControl
+from elastickv.runtime.disk_space import snapshot_reserve
+from elastickv.runtime.group import Group
+from elastickv.runtime.replica import Replica
+from elastickv.runtime.settings import GroupSettings
+from elastickv.runtime.store import GroupStore
+from elastickv.storage.data_dir import DataDirectory
+from elastickv.transport.settings import TransportSettings
+from elastickv.transport.shared_port import SharedPort
+from elastickv.transport.tcp_transport import TcpTransport
+
+
+class Parts:
+    def __init__(
+        self,
+        settings: Settings,
+        loop: asyncio.AbstractEventLoop,
+        rng: random.Random,
+        shutdown: Callable[[], None],
+        figures: Callable[[ObserveRequest], Awaitable[bytes]],
+    ) -> None:
+        """`shutdown` is called at an administrator's request. `figures` answers the consoles of other nodes."""
+        self.settings = settings
+        raft = settings.raft
+        self.tls = _tls(settings.tls, raft.id)
+        self.transport: TcpTransport
+        self.group = self._open_group(_group_settings(settings), loop, rng)
+        self.replica = self.group.replica
+        self.data_dir = self.replica.data_dir
+        self.port = SharedPort(self.transport.accept, self.tls)
+        clock = self.replica.clock
+        self.store = GroupStore(self.group)
+        self.warnings = [*settings.warnings, *format_0.warnings(self.data_dir)]
+        self.control = GroupControl(self.group, shutdown, self.facts)
+        self.grpc_counts = GrpcCounts()
+        self.contact_limit = 3 * raft.election_timeout
+        self.grpc = GrpcServer(
+            settings.grpc,
+            self.store,
+            self.control,
+            request_timeout=settings.node.request_timeout,
+            contact_limit_seconds=self.contact_limit,
+            finished=self.grpc_counts.finished,
+            serve_dynamodb=self._serve_dynamodb,
+            figures=figures,
+            secret=lambda: self.data_dir.cluster_secret,
+            client=self.port.client,
+            certificate=self.port.certificate,
+            tls=self.tls,
+        )
+        self.databases = Databases(self.replica.view, settings.redis.databases, random.Random(rng.getrandbits(64)))
+        facts = NodeFacts(
+            id=raft.id,
+            raft_address=str(settings.grpc.address),
+            redis_map=raft.redis_map,
+            request_timeout=settings.node.request_timeout,
+            version=__version__,
+            node_secret=self._redis_secret,
+            data_dir=str(self.data_dir.path),
+            config_file=str(settings.node.config or ""),
+            log_retain=raft.log_retain,
+            shutdown_timeout=settings.node.shutdown_timeout,
+            tls=self.tls,
+        )
+        self.redis = RedisServer(settings.redis, facts, self.store, self.control, self.databases, clock)
+        self.dynamo = DynamoServer(
+            settings.dynamo,
+            self.store,
+            clock,
+            self.grpc.dynamodb,
+            dynamo_map=raft.dynamo_map,
+            request_timeout=settings.node.request_timeout,
+            tls=self.tls,
+        )
+        self.backup_ms = 0
+        self.store.observe(BACKUP_KEY, self._note_backup)
+        self.store.observe(EVENTS_KEY, EventLog().use)
+
+    def _open_group(self, settings: GroupSettings, loop: asyncio.AbstractEventLoop, rng: random.Random) -> Group:
+        """Create the group with this machine's disk, clock and network. The simulation uses its own instead."""
+        format_0.migrate(self.settings.raft.data_dir, settings.node_id, self.settings.redis.require_pass)
+        data_dir = DataDirectory.open(self.settings.raft.data_dir, settings.node_id)
+        reserve = snapshot_reserve(data_dir, settings.disk_reserve_bytes)
+        self.transport = TcpTransport(
+            data_dir.incoming_dir, rng, TransportSettings(tls=self.tls, snapshot_reserve_bytes=reserve)
+        )
+        return Group(Replica(settings, data_dir, SystemClock(), loop, rng), self.transport)
+
+    def _redis_secret(self) -> bytes:
+        """The secret with which nodes authenticate to each other's Redis listener.
+
+        It is derived from the cluster secret, so that whoever learns it cannot use the other listeners.
+        """
+        secret = self.data_dir.cluster_secret
+        return hmac.digest(secret, b"redis", "sha256").hex().encode() if secret else b""
+
+    async def _serve_dynamodb(self, data: bytes) -> bytes:
+        """Handle a DynamoDB request that came over gRPC. The gRPC server is created before the DynamoDB server."""
+        return await self.dynamo.serve_carried(data)
+
+    def facts(self) -> Facts:
+        """Facts that `elastickv status` and the consoles of all nodes use."""
+        expires = self.tls.expires if self.tls is not None else 0
+        archived_ms = self.replica.archives.restorable_ms(self.data_dir.cluster_id)
+        return {
+            "warnings": self.warnings,
+            "certificate_expires": expires,
+            "backup_verified": self.backup_ms / 1000,
+            "archive_restorable": None if archived_ms is None else archived_ms / 1000,
+        }
+
+    def _note_backup(self, value: bytes | None) -> None:
+        self.backup_ms = read_u64(value) if value else 0
+
+
+def _group_settings(settings: Settings) -> GroupSettings:
+    raft = settings.raft
+    return GroupSettings(
+        node_id=raft.id,
+        address=str(settings.grpc.address),
+        version=__version__,
+        redis_address=settings.redis_for_members,
+        dynamo_address=settings.dynamo_for_members,
+        heartbeat_interval=raft.heartbeat_interval,
+        election_timeout=raft.election_timeout,
+        request_timeout=settings.node.request_timeout,
+        lease_reads=raft.lease_reads,
+        max_clock_offset=raft.max_clock_offset,
+        max_append_bytes=raft.max_append_bytes,
+        max_entry_bytes=raft.max_entry_bytes,
+        max_inflight_bytes=raft.max_inflight_bytes,
+        snapshot_entries=raft.snapshot_entries,
+        log_retain=raft.log_retain,
+        log_retain_bytes=raft.log_retain_bytes,
+        flush_interval=settings.storage.flush_interval,
+        memtable_bytes=settings.storage.memtable_bytes,
+        disk_reserve_bytes=settings.storage.reserve_bytes,
+        map_bytes=settings.storage.map_bytes,
+    )
+
+
+def _tls(settings: TlsSettings, node_id: str) -> Tls | None:
+    if settings.files is None:
+        return None
+    return Tls(
+        TlsFiles(*settings.files),
+        node_name=settings.node_name,
+        node_id=node_id,
+        auth_clients=settings.auth_clients,
+        connects=settings.mode != "allow",
+        required=settings.mode == "require",
+    )
