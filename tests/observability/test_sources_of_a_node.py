@@ -54,6 +54,7 @@ async def test_each_reply_of_a_refused_pipeline_is_an_error_and_the_proposal_has
 
 
 async def test_a_membership_change_whose_outcome_is_unknown_has_failed(node: Node) -> None:
+    await node.control.barrier()  # the change with which a new leader records itself has ended
     with pytest.raises(KvError, match="was not confirmed in time"):
         await node.control.add_learner("n2", f"127.0.0.1:{free_port()}", 0, timeout=0)
     assert value(node, "elastickv_raft_proposals_failed_total") == 1
