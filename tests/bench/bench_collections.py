@@ -17,7 +17,8 @@ from itertools import count
 from elastickv.kv.batch import Batch
 from elastickv.redis_api.codecs.replies import RESP2
 from elastickv.redis_api.table.registry import COMMANDS
-from tests.kit.clients.redis_calls import RedisCalls, Word, words
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import Word, words
 
 _BATCH = 64
 _VALUE = b"x" * 64
@@ -27,7 +28,7 @@ _LARGE = 100_000
 class Bench:
     def __init__(self, seconds: float) -> None:
         self._seconds = seconds
-        self._calls = RedisCalls()
+        self._calls = DirectClient.alone()
         self._numbers = count()
         self._reference = 0.0
 

@@ -12,8 +12,8 @@ import time
 from pathlib import Path
 from statistics import median
 
-from tests.kit.clients.raw_redis import RawRedis
-from tests.kit.clients.server_calls import ServerCalls
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.ports import free_port
 
 KEYS = """
@@ -58,13 +58,13 @@ def processor_seconds(process: int) -> float:
 
 def main() -> None:
     port = free_port()
-    ours = ServerCalls()
+    ours = DirectClient.alone()
     with tempfile.TemporaryDirectory() as directory:
         command = ["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--save", "", "--dir", directory]
         server = subprocess.Popen(command, stdout=subprocess.DEVNULL)
         try:
             time.sleep(1)
-            theirs = RawRedis("127.0.0.1", port)
+            theirs = BlockingClient(port)
             for argv in split(KEYS):
                 ours.reply(argv)
                 theirs.one(*argv)

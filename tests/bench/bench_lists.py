@@ -14,14 +14,15 @@ from collections.abc import Callable
 
 from elastickv.kv.batch import Batch
 from elastickv.redis_api.codecs.replies import encode
-from tests.kit.clients.redis_calls import RedisCalls, words
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import words
 
 VALUE = "x" * 64
 BATCH = 50
 """Number of commands that are committed together."""
 
 
-def apply(redis: RedisCalls) -> None:
+def apply(redis: DirectClient) -> None:
     """Commit the writes, which are not flushed yet."""
     redis.databases.save_sizes()
     view = redis.store.view
@@ -30,10 +31,10 @@ def apply(redis: RedisCalls) -> None:
     view.dependency = None
 
 
-def measure(redis: RedisCalls, name: str, argv: Callable[[int], list[bytes]], count: int) -> None:
+def measure(redis: DirectClient, name: str, argv: Callable[[int], list[bytes]], count: int) -> None:
     asked = [argv(number) for number in range(count)]
-    call, find = redis.call, redis._find
-    handlers = [find(one).handler for one in asked]
+    call = redis.call
+    handlers = [redis.router.find(one).command.handler for one in asked]
     gc.disable()
     began = time.perf_counter()
     for number, (handler, one) in enumerate(zip(handlers, asked, strict=True)):
@@ -47,7 +48,7 @@ def measure(redis: RedisCalls, name: str, argv: Callable[[int], list[bytes]], co
     print(f"  {name:34} {spent / count * 1e6:8.2f} µs")
 
 
-def _ends_and_middle(redis: RedisCalls, middle: int) -> None:
+def _ends_and_middle(redis: DirectClient, middle: int) -> None:
     measure(redis, "LPUSH", lambda n: words("LPUSH", "q", VALUE), 2000)
     measure(redis, "RPOP", lambda n: words("RPOP", "q"), 2000)
     measure(redis, "LMOVE q q", lambda n: words("LMOVE", "q", "q", "LEFT", "RIGHT"), 2000)
@@ -60,14 +61,14 @@ def _ends_and_middle(redis: RedisCalls, middle: int) -> None:
 def run(elements: int) -> None:
     for size in (10, elements):
         print(f"\na list of {size:,} elements of {len(VALUE)} bytes")
-        redis = RedisCalls()
+        redis = DirectClient.alone()
         redis.store.settle = lambda: None  # type: ignore[method-assign]
         for start in range(0, size, 10_000):
             redis.run("RPUSH", "q", *[f"{VALUE[:50]}{n:014d}" for n in range(start, min(size, start + 10_000))])
         apply(redis)
         _ends_and_middle(redis, size // 2)
     print("\na stream")
-    redis = RedisCalls()
+    redis = DirectClient.alone()
     redis.store.settle = lambda: None  # type: ignore[method-assign]
     measure(redis, "XADD *", lambda n: words("XADD", "s", "*", "field", VALUE), 20_000)
     redis.run("XGROUP", "CREATE", "s", "g", "0")

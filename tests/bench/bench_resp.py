@@ -9,29 +9,14 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Callable
-from typing import Any
 
 from elastickv.redis_api.client.connection import Connection
 from elastickv.redis_api.codecs.resp import Parser, encode_command
+from tests.bench.nowhere import Nowhere
 from tests.kit.clusters.redis_node import RedisNode
 
 BURSTS = 4000
 ROUNDS = 7
-
-
-class CountingTransport(asyncio.Transport):
-    def __init__(self) -> None:
-        super().__init__()
-        self.written = 0
-
-    def write(self, data: Any) -> None:
-        self.written += len(data)
-
-    def set_write_buffer_limits(self, high: int | None = None, low: int | None = None) -> None:
-        pass
-
-    def get_write_buffer_size(self) -> int:
-        return 0
 
 
 def best_ns(action: Callable[[], object]) -> float:
@@ -55,7 +40,7 @@ def burst(name: str, depth: int) -> bytes:
 
 async def main() -> None:
     node = RedisNode()
-    transport = CountingTransport()
+    transport = Nowhere()
     connection = Connection(node.server.hub)
     connection.connection_made(transport)
     for number in range(16):

@@ -10,7 +10,7 @@ from __future__ import annotations
 import sys
 import time
 
-from tests.kit.clients.server_calls import ServerCalls
+from tests.kit.clients.direct_client import DirectClient
 
 SET = b"return redis.call('set',KEYS[1],ARGV[1])"
 CASES: dict[str, list[bytes]] = {
@@ -37,7 +37,7 @@ CASES: dict[str, list[bytes]] = {
 
 def main() -> None:
     seconds = float(sys.argv[1]) if len(sys.argv) > 1 else 5.0
-    server = ServerCalls()
+    server = DirectClient.alone()
     server.run("RPUSH", "list", *[b"element:%d" % number for number in range(100)])
     server.run("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function(keys, args) "
                "return redis.call('set', keys[1], args[1]) end)")  # fmt: skip

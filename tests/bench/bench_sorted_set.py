@@ -18,7 +18,7 @@ from pathlib import Path
 from random import Random
 
 from elastickv.kv.effects import encode
-from tests.kit.clients.redis_calls import RedisCalls
+from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.local_cluster import LocalCluster
 
 Words = list[bytes]
@@ -30,7 +30,7 @@ def member(number: int) -> bytes:
     return b"element:%012d" % number
 
 
-def fill(calls: RedisCalls, size: int) -> None:
+def fill(calls: DirectClient, size: int) -> None:
     rng = Random(1)
     for start in range(0, size, 10_000):
         words = [b"ZADD", b"z"]
@@ -62,7 +62,7 @@ def _ten(start: int) -> Words:
 def in_process(size: int, batch: int) -> dict[str, tuple[float, float]]:
     """Return the microseconds and the log bytes per call for each case."""
     figures = {}
-    calls = RedisCalls()
+    calls = DirectClient.alone()
     fill(calls, size)
     rng = Random(2)
     for name, make in cases(size).items():
@@ -71,7 +71,7 @@ def in_process(size: int, batch: int) -> dict[str, tuple[float, float]]:
         plan = [make(rng, number) for number in range(count)]
         spent = written = 0.0
         for start in range(0, count, batch):
-            handlers = [(calls._find(argv).handler, argv) for argv in plan[start : start + batch]]
+            handlers = [(calls.router.find(argv).command.handler, argv) for argv in plan[start : start + batch]]
             began = time.process_time()
             for handler, argv in handlers:
                 calls.call.argv = argv

@@ -19,7 +19,7 @@ from typing import Final
 
 from elastickv.kv.effects import decode, encode
 from elastickv.redis_api.codecs.replies import encoders
-from tests.kit.clients.redis_calls import RedisCalls
+from tests.kit.clients.direct_client import DirectClient
 
 Words = list[bytes]
 
@@ -53,7 +53,7 @@ _FILLED: Final = {"LPOP": "LPUSH", "SPOP": "SADD", "ZPOPMIN": "ZADD"}
 
 class Bench:
     def __init__(self, *, one_by_one: bool) -> None:
-        self._calls = RedisCalls()
+        self._calls = DirectClient.alone()
         self._one_by_one = one_by_one
 
     def run(self, plan: list[Words]) -> tuple[float, float, float, float, float]:
@@ -67,7 +67,7 @@ class Bench:
         for start in range(0, len(plan), BATCH):
             batch = plan[start : start + BATCH]
             view.now_ms += 1
-            command = calls._find(batch[0])
+            command = calls.router.find(batch[0]).command
             run_repeated = command.run_repeated if batch[0] == batch[1] and not self._one_by_one else None
             began = time.process_time()
             if run_repeated is not None:

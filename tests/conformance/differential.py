@@ -15,8 +15,9 @@ from elastickv.redis_api.commands.parameters import PARAMETERS
 from elastickv.redis_api.values.counted_tree import Shape
 from tests.conformance.groups import GROUPS
 from tests.conformance.words import KEYS, Words
-from tests.kit.clients.raw_redis import ErrorLine, RawRedis, decode
-from tests.kit.clients.redis_calls import RedisCalls
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import ErrorLine, decode
+from tests.kit.clients.socket_client import BlockingClient
 
 _CLOCK_TOLERANCE_MS = 5000
 _TIMES = {b"TTL": 1, b"EXPIRETIME": 1, b"PTTL": 1000, b"PEXPIRETIME": 1000}
@@ -47,8 +48,8 @@ def _shown(argv: Words) -> str:
 class Pair:
     """Both servers. `play` empties them first."""
 
-    def __init__(self, host: str, port: int) -> None:
-        self._theirs = RawRedis(host, port)
+    def __init__(self, port: int) -> None:
+        self._theirs = BlockingClient(port)
         self.compared = 0
         self._default: dict[str, bytes] = {}
         """The default limits of the reference, without parameters that it does not know."""
@@ -60,7 +61,7 @@ class Pair:
     def close(self) -> None:
         self._theirs.close()
 
-    def _configure(self, ours: RedisCalls, small: bool) -> list[Words]:
+    def _configure(self, ours: DirectClient, small: bool) -> list[Words]:
         """Set the limits of this server, and return the commands that set those of the reference."""
         # Sets only have the encoding listpack since 7.2.
         ours.databases.limits.set_entries = 0
@@ -94,7 +95,7 @@ class Pair:
     ) -> Difference | None:
         """Return the first difference in a reply or, at the end, in the stored data. This server commits after each
         `batch` commands."""
-        ours = RedisCalls(batch=batch)
+        ours = DirectClient.alone(batch=batch)
         ours.store.view.now_ms = time.time_ns() // 1_000_000
         # COPY and MOVE put keys into database 1.
         asked = [*commands, *_QUESTIONS, [b"SELECT", b"1"], *_QUESTIONS]
@@ -105,11 +106,8 @@ class Pair:
         floats = any(argv[0].upper() == b"INCRBYFLOAT" for argv in commands)
         sorts = any(argv[0].upper().startswith(b"SORT") for argv in commands)
         for at, (argv, their_wire) in enumerate(zip(asked, theirs, strict=True)):
-            if argv[0] == b"SELECT":
-                ours.select(int(argv[1]))
-                continue
             try:
-                our_wire = ours.wire(argv, protocol)
+                our_wire = ours.encoded(argv, protocol)
             except Exception as error:
                 return Difference(list(commands[:at]), argv, repr(error), their_wire)
             self.compared += 1

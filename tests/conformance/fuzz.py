@@ -54,7 +54,7 @@ def main() -> int:
     found = 0
     plays = 0
     with running_redis_server() as reference:
-        pair = Pair(reference.host, reference.port)
+        pair = Pair(reference.port)
         ends_at = time.monotonic() + arguments.seconds
         while time.monotonic() < ends_at and found < arguments.most:
             rng = Random(seed + plays)

@@ -19,19 +19,20 @@ from tests.conformance.differential import BATCHES, Pair
 from tests.conformance.groups import GROUPS
 from tests.conformance.redis_commands import commands
 from tests.conformance.words import Words
-from tests.kit.clients.raw_redis import RawRedis, decode
+from tests.kit.clients.resp import decode
+from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.references.redis_server import running_redis_server
 
 
 @pytest.fixture(scope="module")
-def reference() -> Iterator[tuple[str, int]]:
+def reference() -> Iterator[int]:
     with running_redis_server() as server:
-        yield server.host, server.port
+        yield server.port
 
 
 @pytest.fixture(scope="module")
-def pair(reference: tuple[str, int]) -> Iterator[Pair]:
-    pair = Pair(*reference)
+def pair(reference: int) -> Iterator[Pair]:
+    pair = Pair(reference)
     yield pair
     pair.close()
 
@@ -105,8 +106,8 @@ def test_counters_of_streams_wrap_around(pair: Pair) -> None:
     assert difference is None, f"\n{difference}"
 
 
-def ask(reference: tuple[str, int], *argv: bytes) -> list[Any]:
-    connection = RawRedis(*reference)
+def ask(reference: int, *argv: bytes) -> list[Any]:
+    connection = BlockingClient(reference)
     reply = decode(connection.one(*argv))
     connection.close()
     assert isinstance(reply, list)
@@ -136,7 +137,7 @@ OURS = [
 
 
 @pytest.mark.parametrize("command", OURS, ids=lambda command: str(command.name))
-def test_command_info_is_that_of_redis(reference: tuple[str, int], command: Command) -> None:
+def test_command_info_is_that_of_redis(reference: int, command: Command) -> None:
     [info] = ask(reference, b"COMMAND", b"INFO", command.name.encode())
     name, arity, flags, first, last, step, categories, _tips, specs, _subcommands = info
     assert name == command.name.encode()
@@ -155,7 +156,7 @@ OTHER_ARITY_IN_7_2 = {"command|getkeys", "command|getkeysandflags", "zrank", "zr
 """Commands with one argument fewer in 7.2, or one more."""
 
 
-def test_every_command_has_the_flags_and_the_arity_of_redis(reference: tuple[str, int]) -> None:
+def test_every_command_has_the_flags_and_the_arity_of_redis(reference: int) -> None:
     theirs: dict[str, Any] = {}
     for info in ask(reference, b"COMMAND"):
         theirs.update({one[0].decode(): one for one in (info, *info[9])})
@@ -208,7 +209,7 @@ OTHER_DOCUMENTATION_IN_7_2 = {"bitop"}
 
 
 @pytest.mark.parametrize("command", OURS, ids=lambda command: str(command.name))
-def test_documentation_is_complete_and_agrees_with_redis(reference: tuple[str, int], command: Command) -> None:
+def test_documentation_is_complete_and_agrees_with_redis(reference: int, command: Command) -> None:
     [_, documented] = ask(reference, b"COMMAND", b"DOCS", command.name.encode())
     theirs = mapping(documented)
     ours = documentation()[command.name]

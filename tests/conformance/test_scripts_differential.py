@@ -14,15 +14,15 @@ import pytest
 
 from tests.conformance.differential import close_enough, excused, normalised
 from tests.conformance.script_commands import Asked, play
-from tests.kit.clients.raw_redis import RawRedis
-from tests.kit.clients.server_calls import ServerCalls
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.references.redis_server import running_redis_server
 
 
 @pytest.fixture(scope="module")
-def theirs() -> Iterator[RawRedis]:
+def theirs() -> Iterator[BlockingClient]:
     with running_redis_server() as server:
-        connection = RawRedis(server.host, server.port)
+        connection = BlockingClient(server.port)
         yield connection
         connection.close()
 
@@ -38,22 +38,22 @@ def same(asked: Asked, ours: bytes, theirs: bytes) -> bool:
     return mine == reference or close_enough(asked.inner, mine, reference)
 
 
-def difference(theirs: RawRedis, plan: list[Asked], protocol: int) -> str:
+def difference(theirs: BlockingClient, plan: list[Asked], protocol: int) -> str:
     """Describe the first reply that differs. Returns "" if all are equal."""
-    ours = ServerCalls()
+    ours = DirectClient.alone()
     ours.databases.limits.set_entries = 0  # sets only have the encoding listpack since 7.2
     ours.call.protocol = protocol
     ours.store.view.now_ms = time.time_ns() // 1_000_000
     theirs.many([[b"HELLO", b"%d" % protocol], [b"FLUSHALL"], [b"SCRIPT", b"FLUSH"]])
     for asked, their_wire in zip(plan, theirs.many([asked.argv for asked in plan]), strict=True):
-        our_wire = ours.wire(asked.argv)
+        our_wire = ours.encoded(asked.argv)
         if not same(asked, our_wire, their_wire):
             return f"RESP{protocol} {asked.argv!r}\n  ours:   {our_wire!r}\n  theirs: {their_wire!r}"
     return ""
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_random_scripts(theirs: RawRedis, seed: int) -> None:
+def test_random_scripts(theirs: BlockingClient, seed: int) -> None:
     assert difference(theirs, play(Random(seed), 150), 2 + seed % 2) == ""
 
 
@@ -62,7 +62,7 @@ def main() -> int:
     ends_at = time.monotonic() + seconds
     scripts = found = 0
     with running_redis_server() as server:
-        theirs = RawRedis(server.host, server.port)
+        theirs = BlockingClient(server.port)
         while time.monotonic() < ends_at and found < 20:
             plan = play(Random(seed), 150)
             shown = difference(theirs, plan, 2 + seed % 2)

@@ -10,14 +10,14 @@ import random
 import re
 import time
 from collections.abc import AsyncIterator, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, closing
 
 import pytest
 
 from elastickv.config import RedisSettings
 from elastickv.kv.ports import MemberStatus
-from tests.kit.clients.raw_redis import RawRedis
-from tests.kit.clients.redis_clients import DirectClient
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.clusters.redis_cluster import RAFT, RedisCluster
 from tests.kit.eventually import eventually
 from tests.kit.ports import free_port
@@ -54,22 +54,15 @@ def form(reply: bytes) -> bytes:
     return b"\n".join(sorted(reply.replace(b"txt:", b"txt:\n").split(b"\n"))) if b" myself," in reply else reply
 
 
-def wait_for(client: RawRedis, command: bytes, expected: bytes) -> None:
+def wait_for(client: BlockingClient, command: bytes, expected: bytes) -> None:
     deadline = time.monotonic() + 60
     while not re.search(expected, client.one(*command.split()), re.DOTALL):
         assert time.monotonic() < deadline, client.one(*command.split())
         time.sleep(0.1)
 
 
-@contextmanager
-def connected(port: int) -> Iterator[RawRedis]:
-    client = RawRedis("127.0.0.1", port)
-    yield client
-    client.close()
-
-
 @pytest.fixture(scope="module")
-def sentinel(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RawRedis]:
+def sentinel(tmp_path_factory: pytest.TempPathFactory) -> Iterator[BlockingClient]:
     """One of two sentinels, which knows the other one, the master and its replica."""
     directory = tmp_path_factory.mktemp("sentinels")
     with ExitStack() as stack:
@@ -79,7 +72,7 @@ def sentinel(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RawRedis]:
             file = directory / f"{number}.conf"
             file.write_text(f"sentinel monitor mymaster 127.0.0.1 {master.port} 2\n")
             one = stack.enter_context(running_redis_server(sentinel=file))
-        client = stack.enter_context(connected(one.port))
+        client = stack.enter_context(closing(BlockingClient(one.port)))
         wait_for(client, b"SENTINEL MASTER mymaster", rb"num-slaves\r\n\$1\r\n1.*num-other-sentinels\r\n\$1\r\n1")
         wait_for(client, b"SENTINEL REPLICAS mymaster", rb"flags\r\n\$5\r\nslave\r\n.*master-link-status\r\n\$2\r\nok")
         wait_for(client, b"SENTINEL SENTINELS mymaster", rb"flags\r\n\$8\r\nsentinel\r\n")
@@ -88,13 +81,13 @@ def sentinel(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RawRedis]:
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RawRedis]:
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[BlockingClient]:
     """A master in cluster mode that has all slots and a replica."""
     with ExitStack() as stack:
         options = [("--cluster-enabled", "yes", "--cluster-port", str(free_port())) for _ in range(2)]
         master, replica = (stack.enter_context(running_redis_server(*one)) for one in options)
-        client = stack.enter_context(connected(master.port))
-        other = stack.enter_context(connected(replica.port))
+        client = stack.enter_context(closing(BlockingClient(master.port)))
+        other = stack.enter_context(closing(BlockingClient(replica.port)))
         client.one(b"CLUSTER", b"ADDSLOTSRANGE", b"0", b"16383")
         other.one(b"CLUSTER", b"MEET", b"127.0.0.1", b"%d" % master.port, options[0][-1].encode())
         wait_for(other, b"CLUSTER INFO", b"cluster_state:ok")
@@ -121,7 +114,7 @@ async def ours() -> AsyncIterator[DirectClient]:
 
 @pytest.mark.parametrize("protocol", [2, 3])
 @pytest.mark.parametrize("command", commands("SENTINEL", SENTINEL))
-async def test_sentinel(ours: DirectClient, sentinel: RawRedis, protocol: int, command: bytes) -> None:
+async def test_sentinel(ours: DirectClient, sentinel: BlockingClient, protocol: int, command: bytes) -> None:
     sentinel.one(b"HELLO", b"%d" % protocol)
     ours.send(f"HELLO {protocol}")
     assert form(ours.send(command)) == form(sentinel.one(*command.split()))
@@ -129,13 +122,13 @@ async def test_sentinel(ours: DirectClient, sentinel: RawRedis, protocol: int, c
 
 @pytest.mark.parametrize("protocol", [2, 3])
 @pytest.mark.parametrize("command", [*commands("CLUSTER", CLUSTER), b"READONLY", b"READWRITE", b"ASKING", b"ASKING x"])
-async def test_cluster(ours: DirectClient, server: RawRedis, protocol: int, command: bytes) -> None:
+async def test_cluster(ours: DirectClient, server: BlockingClient, protocol: int, command: bytes) -> None:
     server.one(b"HELLO", b"%d" % protocol)
     ours.send(f"HELLO {protocol}")
     assert form(ours.send(command)) == form(server.one(*command.split()))
 
 
-async def test_slots_of_keys(ours: DirectClient, server: RawRedis) -> None:
+async def test_slots_of_keys(ours: DirectClient, server: BlockingClient) -> None:
     rng = random.Random(1)
     for _ in range(500):
         key = bytes(rng.choices(b"{}{}ab\0\xff", k=rng.randrange(12)))

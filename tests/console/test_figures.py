@@ -12,7 +12,7 @@ from elastickv.console.figures import SAMPLES, NodeFigures, Recorder
 from elastickv.observability.durations import Durations
 from elastickv.pb import console_pb2 as pb
 from tests.console.conftest import Browser
-from tests.kit.clients.redis_clients import connected
+from tests.kit.clients.socket_client import connected
 
 NOW = round(time.time() * 1000)
 

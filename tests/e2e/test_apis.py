@@ -17,7 +17,7 @@ from grpc_health.v1 import health_pb2, health_pb2_grpc
 
 from tests.e2e.conftest import ClusterFactory
 from tests.e2e.failover import transfer
-from tests.kit.clients.resp_client import RespConnection
+from tests.kit.clients.socket_client import SocketClient
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.tools import ask, grpcurl, program, redis_cli
 
@@ -202,8 +202,8 @@ async def test_select_does_not_end_a_watch(cluster: LocalCluster) -> None:
     """A follower sends the new database to the leader. EXEC must still fail if the key has changed, and only then."""
     for node in cluster.nodes:
         for interfere, expected in ((True, None), (False, [b"OK"])):
-            one = await RespConnection.open(node.ip, 6379)
-            another = await RespConnection.open(cluster.nodes[0].ip, 6379)
+            one = await SocketClient.open(6379, node.ip)
+            another = await SocketClient.open(6379, cluster.nodes[0].ip)
             await another.call("SET", "guard", "0")
             await one.call("WATCH", "guard")
             await one.call("SELECT", "1")
@@ -213,8 +213,8 @@ async def test_select_does_not_end_a_watch(cluster: LocalCluster) -> None:
             await one.call("MULTI")
             await one.call("SET", "guarded", "x")
             assert await one.call("EXEC") == expected
-            one.close()
-            another.close()
+            one.abort()
+            another.abort()
 
 
 def test_a_long_pipeline_keeps_its_order(client: redis.Redis) -> None:

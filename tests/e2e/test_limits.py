@@ -8,9 +8,9 @@ from pathlib import Path
 import grpc
 import pytest
 
+from elastickv.redis_api.codecs.resp import encode_command
 from tests.e2e.conftest import ClusterFactory
 from tests.kit.clients.hostile import memory_mb
-from tests.kit.clients.raw_redis import request
 from tests.kit.clusters.dynamo_node import post
 from tests.kit.clusters.local_cluster import Node
 
@@ -40,10 +40,10 @@ def test_large_requests_of_idle_and_former_clients_are_not_kept_in_memory(make_c
     [node] = cluster.nodes
     large = bytes(15 << 20)
     before = memory_mb(node.pid)
-    strlen = request([b"STRLEN", large])
+    strlen = encode_command([b"STRLEN", large])
     list_tables = post(large, target="DynamoDB_20120810.ListTables")
     for port, complete, incomplete in (
-        (cluster.ports.redis, strlen, request([b"MULTI"]) + strlen + strlen[:-1]),
+        (cluster.ports.redis, strlen, encode_command([b"MULTI"]) + strlen + strlen[:-1]),
         (cluster.ports.dynamo, list_tables, list_tables[:-1]),
     ):
         idle = []

@@ -42,8 +42,8 @@ from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.engine import Applied
 from elastickv.transport import wire
 from elastickv.transport.base import Hello, Refusal
+from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.dynamo_store import DynamoStore
-from tests.kit.clients.redis_calls import RedisCalls
 from tests.kit.fakes.view import FakeView
 
 Recording = dict[str, bytes]
@@ -254,7 +254,7 @@ REDIS_READS: tuple[tuple[object, ...], ...] = (
 
 
 def _write_redis(version: int) -> tuple[Data, Replies]:
-    redis = RedisCalls()
+    redis = DirectClient.alone()
     redis.store.view.format_version = version
     for command in REDIS_WRITES:
         redis.run(*command)  # type: ignore[arg-type]
@@ -262,7 +262,7 @@ def _write_redis(version: int) -> tuple[Data, Replies]:
 
 
 def _read_redis(data: Data) -> Replies:
-    redis = RedisCalls()
+    redis = DirectClient.alone()
     redis.store.engine.data.clear()
     redis.store.engine.data.update(data)
     redis.databases.load()

@@ -9,7 +9,7 @@ import pytest
 from elastickv.formats import FORMATS, SUPPORTED
 from elastickv.redis_api.values.records import TYPE_NAMES
 from tests.formats.recording import APIS, REDIS_WRITES, path_of, read, record, records
-from tests.kit.clients.redis_calls import RedisCalls
+from tests.kit.clients.direct_client import DirectClient
 
 VERSIONS = range(SUPPORTED.oldest, SUPPORTED.newest + 1)
 
@@ -51,7 +51,7 @@ def test_each_version_says_what_it_means() -> None:
 
 
 def test_every_type_is_recorded() -> None:
-    redis = RedisCalls()
+    redis = DirectClient.alone()
     for command in REDIS_WRITES:
         redis.run(*command)  # type: ignore[arg-type]
     keys = {str(command[1]) for command in REDIS_WRITES} - {"CREATE", "GROUP"}

@@ -9,7 +9,7 @@ import pytest
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Leader
 from elastickv.redis_api.codecs.resp import encode_command
-from tests.kit.clients.redis_clients import DirectClient
+from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import turns
 

@@ -11,7 +11,7 @@ from contextlib import asynccontextmanager
 import pytest
 
 from elastickv.network.closing import IDLE_SECONDS
-from tests.kit.clients.redis_clients import SocketClient, connected
+from tests.kit.clients.socket_client import SocketClient, connected
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually

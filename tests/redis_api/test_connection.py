@@ -19,7 +19,7 @@ from elastickv.redis_api.client import connection, general_loop, hot_loop
 from elastickv.redis_api.client.input import MAX_BACKLOG
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.codecs.resp import encode_command
-from tests.kit.clients.redis_clients import DirectClient
+from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually, turns
 

@@ -7,7 +7,8 @@ import pytest
 from elastickv.errors import Fault, KvError
 from elastickv.observability.durations import Durations
 from elastickv.redis_api.client import connection, forwarding, general_loop, hot_loop, input, output
-from tests.kit.clients.redis_clients import OK, DirectClient
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import OK
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually

@@ -7,9 +7,10 @@ from collections.abc import AsyncIterator
 
 import pytest
 
+from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.redis_api.scripting import slices
-from tests.kit.clients.raw_redis import request
-from tests.kit.clients.redis_clients import OK, QUEUED, DirectClient
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import OK, QUEUED
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
 
@@ -38,8 +39,8 @@ def test_a_value_that_is_too_large_does_not_affect_other_requests(
     client: DirectClient, words: tuple[str | bytes, ...]
 ) -> None:
     assert client.ask("SET", "half", b"x" * 60_000) == OK
-    large = request([word.encode() if isinstance(word, str) else word for word in words])
-    replies = client.receive(request([b"SET", b"a", b"1"]) + large + request([b"SET", b"b", b"2"]))
+    large = encode_command([word.encode() if isinstance(word, str) else word for word in words])
+    replies = client.receive(encode_command([b"SET", b"a", b"1"]) + large + encode_command([b"SET", b"b", b"2"]))
     assert replies.startswith(OK)
     assert replies.endswith(REFUSED + OK)
     assert client.ask("MGET", "a", "b") == b"*2\r\n$1\r\n1\r\n$1\r\n2\r\n"
@@ -64,8 +65,8 @@ async def test_a_command_with_too_many_large_arguments_does_not_affect_others(
     client: DirectClient, words: tuple[str, ...]
 ) -> None:
     """Each argument alone would be accepted. Together they have more than twice the allowed size."""
-    large = request([word.format("x" * 50_000).encode() for word in words])
-    replies = client.receive(request([b"SET", b"a", b"1"]) + large + request([b"SET", b"b", b"2"]))
+    large = encode_command([word.format("x" * 50_000).encode() for word in words])
+    replies = client.receive(encode_command([b"SET", b"a", b"1"]) + large + encode_command([b"SET", b"b", b"2"]))
     assert replies.startswith(OK + b"-ERR the request writes ")
     assert replies.endswith(REFUSED + OK)
     assert client.ask("DBSIZE") == b":2\r\n"
@@ -130,7 +131,7 @@ async def test_a_value_is_refused_at_its_length_and_not_kept(cluster: RedisClust
     piece = bytes(1_000_000)
     tracemalloc.start()
     try:
-        assert refused(client.receive(request([*start.split(), b""]).replace(b"$0\r\n\r\n", b"$300000000\r\n")))
+        assert refused(client.receive(encode_command([*start.split(), b""]).replace(b"$0\r\n\r\n", b"$300000000\r\n")))
         for _ in range(300):
             assert client.receive(piece[1:] + b"x") == b""
         _, peak = tracemalloc.get_traced_memory()
@@ -143,14 +144,16 @@ async def test_a_value_is_refused_at_its_length_and_not_kept(cluster: RedisClust
 
 
 def test_values_that_are_too_large_together_are_refused_before_the_last_one(client: DirectClient) -> None:
-    push = request([b"RPUSH", b"k", *[b"x" * 60_000] * 4])
+    push = encode_command([b"RPUSH", b"k", *[b"x" * 60_000] * 4])
     assert refused(client.receive(push[:70_000]))
-    assert client.receive(push[70_000:] + request([b"DBSIZE"])) == b":0\r\n"
+    assert client.receive(push[70_000:] + encode_command([b"DBSIZE"])) == b":0\r\n"
 
 
 def test_the_rest_of_a_refused_command_may_be_divided_anywhere(client: DirectClient) -> None:
     """The value looks like commands, and none of them may be executed."""
-    data = request([b"SET", b"k", b"*1\r\n$4\r\nPING\r\n" * 8000, b"EX", b"10"]) + request([b"ECHO", b"after"])
+    data = encode_command([b"SET", b"k", b"*1\r\n$4\r\nPING\r\n" * 8000, b"EX", b"10"]) + encode_command(
+        [b"ECHO", b"after"]
+    )
     for cut in (*range(1, 60), *range(len(data) - 70, len(data))):
         error, _, rest = (client.receive(data[:cut]) + client.receive(data[cut:])).partition(b"\n")
         assert (refused(error + b"\n"), rest) == (True, b"$5\r\nafter\r\n"), cut

@@ -9,7 +9,8 @@ import pytest
 from elastickv.errors import Fault, KvError
 from elastickv.redis_api.execution.memory_limit import MAX_STEP_NS, step_ns
 from elastickv.redis_api.values.eviction import POLICIES
-from tests.kit.clients.redis_clients import OK, OOM, DirectClient
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import OK, OOM
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually

@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator
 
 import pytest
 
-from tests.kit.clients.redis_clients import SocketClient
+from tests.kit.clients.socket_client import SocketClient
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.eventually import eventually
 
@@ -16,7 +16,7 @@ STEPPED_DOWN = b"-UNBLOCKED force unblock from blocking operation, instance stat
 
 
 async def connect(cluster: RedisCluster, node: str) -> SocketClient:
-    return SocketClient(*await asyncio.open_connection("127.0.0.1", cluster.ports[node]))
+    return await SocketClient.open(cluster.ports[node])
 
 
 @pytest.fixture

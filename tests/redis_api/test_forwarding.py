@@ -18,7 +18,7 @@ from elastickv.redis_api.codecs.resp import Parser, encode_command
 from elastickv.redis_api.execution.long_reads import in_slices
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.values.database import TooMany
-from tests.kit.clients.redis_clients import SocketClient
+from tests.kit.clients.socket_client import SocketClient
 from tests.kit.clusters.redis_cluster import RAFT, RedisCluster
 from tests.kit.eventually import eventually
 from tests.kit.ports import free_port
@@ -28,7 +28,7 @@ DOWN = b"-CLUSTERDOWN no leader, or no majority of the members can be reached\r\
 
 @pytest.fixture
 async def peer(cluster: RedisCluster) -> AsyncIterator[SocketClient]:
-    peer = SocketClient(*await asyncio.open_connection("127.0.0.1", cluster.ports["n2"]))
+    peer = await SocketClient.open(cluster.ports["n2"])
     yield peer
     peer.writer.close()
 
@@ -345,7 +345,7 @@ async def test_a_deeply_nested_reply_is_forwarded(cluster: RedisCluster, peer: S
     """The follower could not read it, and closed the connection."""
     nested = [b"EVAL", b"local t = {} for _ = 1, 1e5 do t = {t} end return t", b"0"]
     end = b"*1\r\n-ERR reached lua stack limit\r\n"
-    direct = SocketClient(*await asyncio.open_connection("127.0.0.1", cluster.ports["n1"]))
+    direct = await SocketClient.open(cluster.ports["n1"])
     replies = []
     for client in (direct, peer):
         client.writer.write(encode_command(nested) + encode_command([b"MULTI"]) + encode_command(nested))
@@ -398,7 +398,7 @@ async def test_a_leader_that_has_lost_its_data_is_replaced_without_errors(
 
 async def test_a_former_leader_lets_the_other_node_close_the_connection(cluster: RedisCluster) -> None:
     """Otherwise a command that is on its way would reset it, and the other node could lose NOTLEADER."""
-    link = SocketClient(*await asyncio.open_connection("127.0.0.1", cluster.ports["n1"]))
+    link = await SocketClient.open(cluster.ports["n1"])
     name = [b"ELASTICKV.SESSION", b"n2", b"0", b"2", b"", b"0", b"default", b"127.0.0.1:1", b"token", b"between-nodes"]
     link.writer.write(encode_command(name))
     await link.expect_only(b"+OK\r\n")
@@ -450,8 +450,8 @@ def test_the_end_of_a_reply(value: bytes) -> None:
 
 
 async def test_monitor_does_not_show_the_secret_of_the_nodes(cluster: RedisCluster, peer: SocketClient) -> None:
-    leader = SocketClient(*await asyncio.open_connection("127.0.0.1", cluster.ports["n1"]))
-    monitor = SocketClient(*await asyncio.open_connection("127.0.0.1", cluster.ports["n1"]))
+    leader = await SocketClient.open(cluster.ports["n1"])
+    monitor = await SocketClient.open(cluster.ports["n1"])
     leader.send("CONFIG SET slowlog-log-slower-than 0")
     await leader.expect_only(b"+OK\r\n")
     monitor.send("MONITOR")

@@ -17,7 +17,7 @@ from elastickv.redis_api.execution import long_reads
 from elastickv.redis_api.execution.long_reads import pieces
 from elastickv.redis_api.table.registry import Flag
 from elastickv.redis_api.values import database, streams
-from tests.kit.clients.redis_clients import SocketClient, connected
+from tests.kit.clients.socket_client import SocketClient, connected
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
 
@@ -214,7 +214,7 @@ async def test_a_long_read_ends_when_its_client_disconnects(node: RedisNode, mon
         await eventually(lambda: node.server.router.long_reads.begun == 1)
         raw = client.writer.get_extra_info("socket")
         raw.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))  # a reset, not an end
-        client.writer.transport.abort()
+        client.abort()
         await eventually(lambda: closed == 1)
 
 

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from tests.kit.clients.redis_clients import OK, OOM, QUEUED, DirectClient
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import OK, OOM, QUEUED
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually

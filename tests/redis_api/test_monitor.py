@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 
 from elastickv.redis_api.execution.monitor import quoted
-from tests.kit.clients.redis_clients import SocketClient, connected
+from tests.kit.clients.socket_client import SocketClient, connected
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
 

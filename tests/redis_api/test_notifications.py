@@ -7,11 +7,11 @@ import asyncio
 import pytest
 
 from elastickv.redis_api.messages import notifications
-from tests.kit.clients.redis_clients import connected
+from tests.kit.clients.socket_client import BlockingClient, connected
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
-from tests.kit.references.redis_server import RedisReference, exchange
+from tests.kit.references.redis_server import RedisReference
 
 
 @pytest.mark.parametrize(
@@ -46,8 +46,8 @@ async def test_the_same_messages_as_redis(
     def listen(port: int) -> bytes:
         wire = b"FLUSHALL\r\nCONFIG SET notify-keyspace-events %b\r\nHELLO 3\r\nPSUBSCRIBE *\r\n" % classes
         last = b"__:set\r\n$3\r\nend\r\n" if b"E" in classes else b"__:end\r\n$3\r\nset\r\n"
-        both = exchange("127.0.0.1", port, wire + stream + b"SET end 1\r\n", until=last)
-        exchange("127.0.0.1", port, b"CONFIG SET notify-keyspace-events ''\r\nFLUSHALL\r\n")
+        both = BlockingClient(port).exchange(wire + stream + b"SET end 1\r\n", until=last)
+        BlockingClient(port).exchange(b"CONFIG SET notify-keyspace-events ''\r\nFLUSHALL\r\n")
         return both
 
     expected = await asyncio.to_thread(listen, redis_reference.port)

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from tests.kit.clients.redis_clients import OK, DirectClient
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import OK
 from tests.kit.clusters.redis_node import RedisNode
 
 

@@ -17,13 +17,15 @@ from typing import Any, Final, Protocol
 import pytest
 
 from elastickv.redis_api.acl.permissions import keys_with_access
+from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.redis_api.commands import COMMANDS
 from elastickv.redis_api.execution import long_reads
 from elastickv.redis_api.table.registry import Command, Flag
 from elastickv.redis_api.values import database, streams
-from tests.kit.clients.raw_redis import ErrorLine, RawRedis, decode, request
-from tests.kit.clients.redis_clients import DirectClient
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import ErrorLine, decode
 from tests.kit.clients.sensible_words import FILLERS, Words, filler, key_of, sensible_words
+from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
@@ -143,7 +145,7 @@ class InProcess:
 
 
 async def _replies(client: DirectClient, commands: Sequence[Words]) -> list[object]:
-    wire = client.receive(b"".join(map(request, commands)))
+    wire = client.receive(b"".join(map(encode_command, commands)))
     while True:
         try:
             replies = decode(b"*%d\r\n%b" % (len(commands), wire))
@@ -160,7 +162,7 @@ class Real:
 
     def __init__(self, reference: RedisReference) -> None:
         self._reference = reference
-        self._admin, self._client, self._monitor = (RawRedis(reference.host, reference.port) for _ in range(3))
+        self._admin, self._client, self._monitor = (BlockingClient(reference.port) for _ in range(3))
         self._monitor.one(b"MONITOR")
         self._admin.one(b"FLUSHALL")
 
@@ -182,7 +184,7 @@ class Real:
 
     def reconnect(self) -> None:
         self._client.close()
-        self._client = RawRedis(self._reference.host, self._reference.port)
+        self._client = BlockingClient(self._reference.port)
 
     async def ask(self, *commands: Words) -> list[object]:
         return list(map(decode, self._client.many(commands)))

@@ -15,11 +15,11 @@ from elastickv.config import OutputLimits, RedisSettings
 from elastickv.config.kinds import OutputLimit
 from elastickv.errors import Fault, KvError
 from elastickv.redis_api.messages.pubsub import Kind
-from tests.kit.clients.redis_clients import SocketClient, connected
+from tests.kit.clients.socket_client import BlockingClient, SocketClient, connected
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
-from tests.kit.references.redis_server import RedisReference, exchange
+from tests.kit.references.redis_server import RedisReference
 
 
 @pytest.fixture
@@ -48,8 +48,8 @@ SAME_AS_REDIS = [
 
 @pytest.mark.parametrize("stream", SAME_AS_REDIS, ids=lambda stream: stream[:24].decode())
 async def test_same_input_same_output(node: RedisNode, redis_reference: RedisReference, stream: bytes) -> None:
-    expected = await asyncio.to_thread(redis_reference.raw, stream)
-    got = await asyncio.to_thread(exchange, "127.0.0.1", node.port, stream)
+    expected = await asyncio.to_thread(BlockingClient(redis_reference.port).exchange, stream)
+    got = await asyncio.to_thread(BlockingClient(node.port).exchange, stream)
     assert got.split(b"\r\n") == expected.split(b"\r\n")
 
 
@@ -106,7 +106,7 @@ async def test_a_message_is_published_after_its_client_has_disconnected(
     await eventually(lambda: bool(node.store.tickets))
     raw = other.writer.get_extra_info("socket")
     raw.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))  # a reset, not an end
-    other.writer.transport.abort()
+    other.abort()
     await eventually(lambda: len(node.server.hub.clients) == 1)
     node.store.tickets[0].release()
     await client.expect("*3 $7 message $1 c $1 x")

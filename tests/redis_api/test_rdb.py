@@ -14,7 +14,8 @@ from elastickv.redis_api.codecs.lzf import compress, decompress
 from elastickv.redis_api.codecs.rdb import BadFormat, WrongFooter, dump_string
 from elastickv.redis_api.values.rdb_values import restore
 from elastickv.redis_api.values.records import RecordType
-from tests.kit.clients.raw_redis import RawRedis, decode
+from tests.kit.clients.resp import decode
+from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.references.redis_server import RedisReference
 
 COMPRESSIBLE = st.lists(st.sampled_from([b"a", b"bc", b"hello world ", b"\x00" * 40, b"xyz"]), max_size=80).map(
@@ -160,7 +161,7 @@ def test_lzf_stops_early_for_incompressible_data() -> None:
 
 
 def test_both_directions_with_a_real_server(redis_reference: RedisReference) -> None:
-    connection = RawRedis(redis_reference.host, redis_reference.port)
+    connection = BlockingClient(redis_reference.port)
     rng = random.Random(4)
     values = [
         b"%d" % (sign * 2**bits + plus) for bits in (0, 6, 7, 15, 31, 62) for sign in (1, -1) for plus in (-1, 0, 1)

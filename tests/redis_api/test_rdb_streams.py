@@ -13,8 +13,9 @@ from elastickv.redis_api.values.rdb_streams import NEW, OLD, WRITTEN, write
 from elastickv.redis_api.values.rdb_values import dump, restore
 from elastickv.redis_api.values.records import RecordType
 from elastickv.redis_api.values.stream_values import ConsumerValue, GroupValue, PendingValue, StreamValue
-from tests.kit.clients.raw_redis import RawRedis, decode
-from tests.kit.clients.redis_calls import RedisCalls
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import decode
+from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.references.redis_server import RedisReference
 
 
@@ -46,15 +47,15 @@ QUESTIONS: list[list[bytes]] = [
 ]
 
 
-def replies(connection: RawRedis) -> list[Any]:
+def replies(connection: BlockingClient) -> list[Any]:
     return [decode(connection.one(*argv)) for argv in QUESTIONS]
 
 
 @pytest.mark.parametrize("seed", range(6))
 def test_both_directions_with_a_real_server(redis_reference: RedisReference, seed: int) -> None:
-    connection = RawRedis(redis_reference.host, redis_reference.port)
+    connection = BlockingClient(redis_reference.port)
     connection.one(b"DEL", b"k")
-    ours = RedisCalls()
+    ours = DirectClient.alone()
     for argv in commands(random.Random(seed)):
         connection.one(*argv)
         ours.reply(argv)
@@ -64,14 +65,14 @@ def test_both_directions_with_a_real_server(redis_reference: RedisReference, see
     payload = ours.run("DUMP", "k")
     assert isinstance(payload, bytes)
     assert ours.run("RESTORE", "k", 0, theirs, "REPLACE") == b"OK"
-    assert [decode(ours.wire(argv, 2)) for argv in QUESTIONS] == expected
+    assert [decode(ours.encoded(argv, 2)) for argv in QUESTIONS] == expected
     assert connection.one(b"RESTORE", b"k", b"0", payload, b"REPLACE") == b"+OK\r\n"
     assert replies(connection) == expected
     connection.close()
 
 
 def test_round_trip_with_a_deadline() -> None:
-    calls = RedisCalls()
+    calls = DirectClient.alone()
     for argv in commands(random.Random(9)):
         calls.reply(argv)
     calls.run("XADD", "k", "5000-0", "f", "v")
@@ -87,7 +88,7 @@ def test_round_trip_with_a_deadline() -> None:
 
 
 def test_an_empty_stream_keeps_its_metadata() -> None:
-    calls = RedisCalls()
+    calls = DirectClient.alone()
     calls.run("XADD", "k", "7-7", "f", "v")
     calls.run("XDEL", "k", "7-7")
     payload = calls.run("DUMP", "k")

@@ -14,7 +14,8 @@ from elastickv.redis_api.codecs import listpack, rdb, ziplist
 from elastickv.redis_api.codecs.rdb import BadFormat, framed, length, string
 from elastickv.redis_api.values.rdb_values import dump, restore
 from elastickv.redis_api.values.records import RecordType
-from tests.kit.clients.raw_redis import RawRedis, decode
+from tests.kit.clients.resp import decode
+from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.references.redis_server import RedisReference
 
 INTEGERS = st.one_of(
@@ -182,7 +183,7 @@ def in_order(type: RecordType, value: Any) -> Any:
 
 
 def test_both_directions_with_a_real_server(redis_reference: RedisReference) -> None:
-    connection = RawRedis(redis_reference.host, redis_reference.port)
+    connection = BlockingClient(redis_reference.port)
     for type, encoding, value, build in samples(random.Random(5)):
         connection.one(b"DEL", b"k")
         connection.one(*build)
@@ -205,7 +206,7 @@ def test_both_directions_with_a_real_server(redis_reference: RedisReference) -> 
 
 def test_compact_values_are_written_byte_by_byte_as_redis_does(redis_reference: RedisReference) -> None:
     """This is only so without LZF compression."""
-    connection = RawRedis(redis_reference.host, redis_reference.port)
+    connection = BlockingClient(redis_reference.port)
     connection.one(b"CONFIG", b"SET", b"rdbcompression", b"no")
     cases: list[tuple[RecordType, bytes, Any, list[bytes]]] = [
         (RecordType.HASH, b"listpack", [(b"a", b"1"), (b"b", b"-300")], [b"HSET", b"k", b"a", b"1", b"b", b"-300"]),

@@ -9,8 +9,9 @@ import redis
 import redis.asyncio
 
 from elastickv.redis_api.table.registry import COMMANDS, Command, Flag
+from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.clusters.redis_node import RedisNode
-from tests.kit.references.redis_server import RedisReference, exchange
+from tests.kit.references.redis_server import RedisReference
 
 
 @pytest.mark.parametrize("protocol", [2, 3])
@@ -99,8 +100,8 @@ SAME_AS_REDIS = [
 @pytest.mark.parametrize("stream", SAME_AS_REDIS, ids=lambda stream: stream[:24].decode())
 async def test_same_input_same_output(node: RedisNode, redis_reference: RedisReference, stream: bytes) -> None:
     setup = b"FLUSHALL\r\n"
-    expected = await asyncio.to_thread(redis_reference.raw, setup + stream)
-    got = await asyncio.to_thread(exchange, "127.0.0.1", node.port, setup + stream)
+    expected = await asyncio.to_thread(BlockingClient(redis_reference.port).exchange, setup + stream)
+    got = await asyncio.to_thread(BlockingClient(node.port).exchange, setup + stream)
     assert got.split(b"\r\n") == expected.split(b"\r\n")
 
 

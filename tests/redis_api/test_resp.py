@@ -12,6 +12,7 @@ from hypothesis import strategies as st
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.codecs.resp import INLINE_MAX_BYTES, Parser, Words, encode_command, split_words
+from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.references.redis_server import RedisReference
 
 words = st.one_of(
@@ -175,7 +176,9 @@ def test_errors_are_those_of_redis(stream: bytes, redis_reference: RedisReferenc
     found, error = parse([b"PING\r\n" + stream])
     assert found == [[b"PING"]]
     assert error is not None
-    assert redis_reference.raw(b"PING\r\n" + stream) == b"+PONG\r\n" + encode(RedisError(b"ERR " + error))
+    assert BlockingClient(redis_reference.port).exchange(b"PING\r\n" + stream) == b"+PONG\r\n" + encode(
+        RedisError(b"ERR " + error)
+    )
 
 
 def test_empty_commands_are_skipped() -> None:

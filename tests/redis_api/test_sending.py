@@ -11,7 +11,7 @@ from elastickv.config.kinds import OutputLimit
 from elastickv.redis_api.client import output
 from elastickv.redis_api.client.output import MAX_UNSENT, MAX_UNSENT_BYTES
 from elastickv.redis_api.codecs.resp import encode_command
-from tests.kit.clients.redis_clients import DirectClient
+from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.redis_node import RedisNode
 
 GET = encode_command([b"GET", b"a"])

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from elastickv.redis_api.table.stats import QUICK_NS, CommandStats
-from tests.kit.clients.raw_redis import decode
-from tests.kit.clients.redis_clients import DirectClient
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import decode
 from tests.kit.clusters.redis_node import RedisNode
 
 pytestmark = pytest.mark.usefixtures("endless_turns")

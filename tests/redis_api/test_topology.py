@@ -10,8 +10,9 @@ import pytest
 from elastickv.config import RedisSettings
 from elastickv.kv.ports import MemberStatus
 from elastickv.redis_api.execution import topology
-from tests.kit.clients.raw_redis import ErrorLine, decode
-from tests.kit.clients.redis_clients import DirectClient, SocketClient
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import ErrorLine, decode
+from tests.kit.clients.socket_client import SocketClient
 from tests.kit.clusters.redis_cluster import RAFT, RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually

@@ -6,11 +6,11 @@ import asyncio
 
 import pytest
 
-from tests.kit.clients.redis_clients import SocketClient, connected
+from tests.kit.clients.socket_client import BlockingClient, SocketClient, connected
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
-from tests.kit.references.redis_server import RedisReference, exchange
+from tests.kit.references.redis_server import RedisReference
 
 SAME_AS_REDIS = [
     b"CLIENT TRACKING\r\nCLIENT TRACKING maybe\r\nCLIENT TRACKING ON FOO\r\nCLIENT TRACKING ON REDIRECT\r\n",
@@ -28,8 +28,8 @@ SAME_AS_REDIS = [
 
 @pytest.mark.parametrize("stream", SAME_AS_REDIS, ids=lambda stream: stream[:40].decode())
 async def test_same_input_same_output(node: RedisNode, redis_reference: RedisReference, stream: bytes) -> None:
-    expected = await asyncio.to_thread(redis_reference.raw, stream)
-    got = await asyncio.to_thread(exchange, "127.0.0.1", node.port, stream)
+    expected = await asyncio.to_thread(BlockingClient(redis_reference.port).exchange, stream)
+    got = await asyncio.to_thread(BlockingClient(node.port).exchange, stream)
     assert got.split(b"\r\n") == expected.split(b"\r\n")
 
 

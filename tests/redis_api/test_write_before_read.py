@@ -14,7 +14,9 @@ from elastickv.config import RedisSettings
 from elastickv.redis_api.client.connection import Connection
 from elastickv.redis_api.client.input import MAX_BACKLOG
 from elastickv.redis_api.codecs.resp import encode_command
-from tests.kit.clients.redis_clients import OK, DirectClient, SocketClient
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import OK
+from tests.kit.clients.socket_client import SocketClient
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
@@ -43,7 +45,7 @@ async def writer(cluster: RedisCluster, name: str) -> AsyncIterator[tuple[Socket
         assert isinstance(session.link, Connection)
         yield client, session.link
     finally:
-        client.writer.transport.abort()
+        client.abort()
 
 
 async def write(client: SocketClient, data: bytes) -> None:

@@ -19,12 +19,13 @@ import time
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from types import TracebackType
+from typing import Any
 
 import hiredis
 
 from elastickv.drill.checker import Report, Verdict, check
 from elastickv.drill.history import Outcome, Pending, Recorder, Value
-from tests.kit.clients.resp_client import Hung, NoAnswer, NotSent, Reply, RespConnection
+from tests.kit.clients.socket_client import Hung, NoAnswer, NotSent, SocketClient
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 REGISTERS = 3
@@ -194,7 +195,7 @@ class Load:
                 group.create_task(client.run())
 
     async def _final_reads(self, node: Node) -> tuple[list[str], list[str]]:
-        connection = await RespConnection.open(node.ip, self.cluster.ports.redis)
+        connection = await SocketClient.open(self.cluster.ports.redis, node.ip, timeout=2)
         try:
             for epoch in range(self.epoch + 1):
                 for key, kind in _keys(epoch):
@@ -214,7 +215,7 @@ class Load:
                         resurrected.append(key)
             return lost, resurrected
         finally:
-            connection.close()
+            connection.abort()
 
 
 class _Client:
@@ -226,7 +227,7 @@ class _Client:
         self._turn = {"writer": self._write, "mixed": self._mix, "reader": self._read}[role]
         self._pause = 0.0 if role == "writer" else 0.004
         self._node = node
-        self._connection: RespConnection | None = None
+        self._connection: SocketClient | None = None
         self._count = 0
 
     async def run(self) -> None:
@@ -237,7 +238,9 @@ class _Client:
                     self._node = self.wanted
                 try:
                     if self._connection is None:
-                        self._connection = await RespConnection.open(self._node.ip, self.load.cluster.ports.redis)
+                        self._connection = await SocketClient.open(
+                            self.load.cluster.ports.redis, self._node.ip, timeout=2
+                        )
                     await self._turn()
                 except (NotSent, NoAnswer):
                     self._next_node()
@@ -248,7 +251,7 @@ class _Client:
 
     def _disconnect(self) -> None:
         if self._connection is not None:
-            self._connection.close()
+            self._connection.abort()
             self._connection = None
 
     def _next_node(self) -> None:
@@ -262,8 +265,8 @@ class _Client:
         *words: str,
         pending: Pending | None = None,
         write: bool = False,
-        convert: Callable[[Reply], Value] | None = None,
-    ) -> Reply:
+        convert: Callable[[Any], Value] | None = None,
+    ) -> Any:
         """Send a command and record its outcome in `pending`. `convert` converts the reply to the result.
 
         An error reply is counted and returned. It also ends the current transaction.
@@ -324,7 +327,7 @@ class _Client:
         key, kind = self._key()
         await self._get(key, kind)
 
-    async def _get(self, key: str, kind: str) -> Reply:
+    async def _get(self, key: str, kind: str) -> Any:
         pending = self.load.recorder.invoke(self.name, kind, key)
         return await self._request("GET", key, pending=pending, convert=lambda reply: _value(kind, reply))
 
@@ -395,19 +398,19 @@ def _keys(epoch: int) -> list[tuple[str, str]]:
     return registers + [(f"counter-{n}:{epoch}", "total") for n in range(COUNTERS)]
 
 
-def _value(kind: str, reply: Reply) -> Value:
+def _value(kind: str, reply: Any) -> Value:
     if reply is None:
         return 0 if kind == "total" else None
     assert isinstance(reply, bytes), f"a GET was answered with {reply!r}"
     return int(reply) if kind == "total" else reply.decode()
 
 
-def _number(reply: Reply) -> Value:
+def _number(reply: Any) -> Value:
     assert isinstance(reply, int), f"an INCR was answered with {reply!r}"
     return reply
 
 
-def _swapped(reply: Reply) -> Value:
+def _swapped(reply: Any) -> Value:
     assert reply == [b"OK"], f"an EXEC was answered with {reply!r}"
     return True
 

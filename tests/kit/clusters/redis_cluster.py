@@ -7,7 +7,7 @@ from contextlib import asynccontextmanager
 
 from elastickv.config import RedisSettings
 from elastickv.kv.ports import Leader
-from tests.kit.clients.redis_clients import SocketClient, connected
+from tests.kit.clients.socket_client import SocketClient, connected
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
 from tests.kit.fakes.store import FakeStore

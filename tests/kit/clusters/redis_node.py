@@ -16,12 +16,6 @@ from tests.kit.fakes.control import FakeControl, healthy_status
 from tests.kit.fakes.store import FakeStore
 
 
-def make_databases(store: FakeStore, count: int = 16, seed: int = 1) -> Databases:
-    databases = Databases(store.view, count, random.Random(seed))
-    databases.load()
-    return databases
-
-
 class RedisNode:
     """A Redis server with fake versions of the other parts of a node."""
 
@@ -39,7 +33,8 @@ class RedisNode:
         self.store.hooks = Hooks()  # without those of a former server
         self.store.request_timeout = request_timeout
         self.control = FakeControl(healthy_status(node_id=node_id, members=()), self.store)
-        self.databases = make_databases(self.store)
+        self.databases = Databases(self.store.view, 16, random.Random(1))
+        self.databases.load()
         self.server = RedisServer(
             replace(settings or RedisSettings(), address=Address("127.0.0.1", port)),
             NodeFacts(

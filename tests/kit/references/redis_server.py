@@ -6,17 +6,17 @@ with running_redis_server() as reference:
 
 from __future__ import annotations
 
-import socket
 import subprocess
 import tempfile
-import time
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
 import redis
 
+from tests.kit.clients.socket_client import BlockingClient
+from tests.kit.eventually import wait_until
 from tests.kit.ports import free_port
 from tests.kit.tools import program
 
@@ -31,26 +31,6 @@ class RedisReference:
         client = redis.Redis(self.host, self.port, db=db, protocol=protocol)
         client.response_callbacks.clear()
         return client
-
-    def raw(self, data: bytes) -> bytes:
-        """Send bytes, and return all that the server answers."""
-        return exchange(self.host, self.port, data)
-
-
-def exchange(host: str, port: int, data: bytes, *, until: bytes = b"") -> bytes:
-    """Send bytes, and return all that the server answers, up to `until` or to the end of the connection.
-
-    Without `until`, this side of the connection is closed after the data, so that the server closes its side, too.
-    """
-    with socket.create_connection((host, port), timeout=60) as connection:
-        received = b""
-        with suppress(ConnectionResetError, BrokenPipeError):
-            connection.sendall(data)
-            if not until:
-                connection.shutdown(socket.SHUT_WR)
-            while not (until and until in received) and (chunk := connection.recv(65536)):
-                received += chunk
-        return received
 
 
 @contextmanager
@@ -68,21 +48,16 @@ def running_redis_server(*options: str, sentinel: Path | None = None) -> Iterato
             stderr=subprocess.DEVNULL,
         )
         try:
-            _wait_until_it_answers(port, process)
+            wait_until(lambda: process.poll() is not None or _answers(port), "redis-server answers")
+            assert process.poll() is None, "redis-server did not start"
             yield RedisReference("127.0.0.1", port)
         finally:
             process.kill()
             process.wait()
 
 
-def _wait_until_it_answers(port: int, process: subprocess.Popen[bytes]) -> None:
-    deadline = time.monotonic() + 60
-    while time.monotonic() < deadline and process.poll() is None:
-        try:
-            with socket.create_connection(("127.0.0.1", port), timeout=1) as connection:
-                connection.sendall(b"PING\r\n")
-                if connection.recv(64):
-                    return
-        except OSError:
-            time.sleep(0.02)
-    raise RuntimeError("redis-server did not start")
+def _answers(port: int) -> bool:
+    try:
+        return bool(BlockingClient(port).exchange(b"PING\r\n"))
+    except OSError:
+        return False

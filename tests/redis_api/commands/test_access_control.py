@@ -10,13 +10,13 @@ import pytest
 from elastickv.config import RedisSettings
 from elastickv.kv.ports import Leader
 from elastickv.redis_api.acl.categories import all_commands, categories
-from tests.kit.clients.raw_redis import RawRedis, decode
-from tests.kit.clients.redis_clients import connected
+from tests.kit.clients.resp import decode
+from tests.kit.clients.socket_client import BlockingClient, connected
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
 from tests.kit.fakes.store import FakeStore
-from tests.kit.references.redis_server import RedisReference, exchange
+from tests.kit.references.redis_server import RedisReference
 
 SAME_AS_REDIS = [
     b"ACL WHOAMI\r\nACL USERS\r\nACL LIST\r\nACL CAT\r\nACL CAT nope\r\nACL GETUSER nope\r\nACL\r\nACL NOPE\r\n",
@@ -61,9 +61,9 @@ async def test_same_input_same_output(node: RedisNode, redis_reference: RedisRef
     clean = b"ACL DELUSER a b c d e\r\nACL SETUSER default reset on nopass ~* &* +@all\r\n"
 
     def play(port: int) -> list[bytes]:
-        exchange("127.0.0.1", port, clean)
-        replies = exchange("127.0.0.1", port, stream)
-        exchange("127.0.0.1", port, clean)
+        BlockingClient(port).exchange(clean)
+        replies = BlockingClient(port).exchange(stream)
+        BlockingClient(port).exchange(clean)
         return replies.split(b"\r\n")
 
     expected = [as_in_7_2(line) for line in await asyncio.to_thread(play, redis_reference.port)]
@@ -95,7 +95,7 @@ OTHERWISE_IN_THE_REFERENCE = {
 
 
 async def test_categories_are_those_of_redis(redis_reference: RedisReference) -> None:
-    connection = RawRedis("127.0.0.1", redis_reference.port)
+    connection = BlockingClient(redis_reference.port)
     differences = []
     for command in all_commands():
         reply = decode(connection.one(b"COMMAND", b"INFO", command.name.encode()))

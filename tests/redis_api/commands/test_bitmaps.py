@@ -13,7 +13,8 @@ from hypothesis import strategies as st
 from elastickv.redis_api.codecs import bits
 from elastickv.redis_api.table.registry import COMMANDS
 from elastickv.redis_api.values.records import RecordType
-from tests.kit.clients.redis_calls import RedisCalls, Word
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import Word
 
 WRONG_TYPE = b"WRONGTYPE Operation against a key holding the wrong kind of value"
 NO_INTEGER = b"ERR value is not an integer or out of range"
@@ -30,13 +31,13 @@ BAD_TYPE = b"ERR Invalid bitfield type. Use something like i16 u8. Note that u64
         ("BITFIELD", "alist", "SET", "u8", 0, 1), ("BITFIELD_RO", "alist", "GET", "u8", 0),
     ],
 )  # fmt: skip
-def test_another_type_is_refused(redis: RedisCalls, argv: tuple[Word, ...]) -> None:
+def test_another_type_is_refused(redis: DirectClient, argv: tuple[Word, ...]) -> None:
     redis.run("SET", "k", "x")
     assert redis.error(*argv) == WRONG_TYPE
 
 
 @pytest.mark.parametrize("name", sorted(name for name, command in COMMANDS.items() if command.group == "bitmap"))
-def test_arity(redis: RedisCalls, name: str) -> None:
+def test_arity(redis: DirectClient, name: str) -> None:
     error = b"ERR wrong number of arguments for '%b' command" % name.encode()
     arity = COMMANDS[name].arity
     assert redis.error(name, *["1"] * (abs(arity) - 2)) == error
@@ -44,7 +45,7 @@ def test_arity(redis: RedisCalls, name: str) -> None:
         assert redis.error(name, *["1"] * arity) == error
 
 
-def test_setbit_and_getbit(redis: RedisCalls) -> None:
+def test_setbit_and_getbit(redis: DirectClient) -> None:
     assert redis.run("GETBIT", "k", 7) == 0
     assert redis.run("SETBIT", "k", 7, 1) == 0
     assert redis.run("SETBIT", "k", 7, 1) == 1
@@ -60,13 +61,13 @@ def test_setbit_and_getbit(redis: RedisCalls) -> None:
 
 
 @pytest.mark.parametrize("offset", ["-1", "x", "", "1.0", "4294967296", "#1"])
-def test_bad_offsets(redis: RedisCalls, offset: str) -> None:
+def test_bad_offsets(redis: DirectClient, offset: str) -> None:
     assert redis.error("SETBIT", "k", offset, 1) == BAD_OFFSET
     assert redis.error("GETBIT", "k", offset) == BAD_OFFSET
 
 
 @pytest.mark.parametrize("bit", ["2", "-1", "x", ""])
-def test_bad_bits(redis: RedisCalls, bit: str) -> None:
+def test_bad_bits(redis: DirectClient, bit: str) -> None:
     assert redis.error("SETBIT", "k", 1, bit) == b"ERR bit is not an integer or out of range"
 
 
@@ -77,13 +78,13 @@ def test_bad_bits(redis: RedisCalls, bit: str) -> None:
         ((3, 1), 0), ((-1, -3), 0), ((100, 200), 0), ((0, -1, "bit"), 26), ((-8, -1, "BIT"), 4), ((-100, 0), 4),
     ],
 )  # fmt: skip
-def test_bitcount(redis: RedisCalls, options: tuple[Word, ...], ones: int) -> None:
+def test_bitcount(redis: DirectClient, options: tuple[Word, ...], ones: int) -> None:
     redis.run("SET", "k", "foobar")
     assert redis.run("BITCOUNT", "k", *options) == ones
     assert redis.run("BITCOUNT", "none", *options) == 0
 
 
-def test_bitcount_errors(redis: RedisCalls) -> None:
+def test_bitcount_errors(redis: DirectClient) -> None:
     for key in ("k", "none"):
         redis.run("SET", "k", "foobar")
         assert redis.error("BITCOUNT", key, 1) == SYNTAX
@@ -103,12 +104,12 @@ def test_bitcount_errors(redis: RedisCalls) -> None:
         (b"\xff\x00\x01", (1, 1), 23), (b"\x01\x01", (1, -1, -1, "BYTE"), 15),
     ],
 )  # fmt: skip
-def test_bitpos(redis: RedisCalls, value: bytes, options: tuple[Word, ...], place: int) -> None:
+def test_bitpos(redis: DirectClient, value: bytes, options: tuple[Word, ...], place: int) -> None:
     redis.run("SET", "k", value)
     assert redis.run("BITPOS", "k", *options) == place
 
 
-def test_bitpos_of_nothing_and_errors(redis: RedisCalls) -> None:
+def test_bitpos_of_nothing_and_errors(redis: DirectClient) -> None:
     assert redis.run("BITPOS", "none", 0) == 0
     assert redis.run("BITPOS", "none", 1, 3, 4) == -1
     assert redis.error("BITPOS", "none", 2) == b"ERR The bit argument must be 1 or 0."
@@ -119,13 +120,13 @@ def test_bitpos_of_nothing_and_errors(redis: RedisCalls) -> None:
 
 
 @pytest.mark.parametrize(("operation", "function"), [("AND", and_), ("or", or_), ("XOR", xor)])
-def test_bitop(redis: RedisCalls, operation: str, function: Callable[[int, int], int]) -> None:
+def test_bitop(redis: DirectClient, operation: str, function: Callable[[int, int], int]) -> None:
     redis.run("MSET", "a", "foobar", "b", "abcdef12")
     assert redis.run("BITOP", operation, "d", "a", "b") == 8
     assert redis.run("GET", "d") == bytes(map(function, b"foobar\0\0", b"abcdef12"))
 
 
-def test_bitop_not_and_nothing(redis: RedisCalls) -> None:
+def test_bitop_not_and_nothing(redis: DirectClient) -> None:
     redis.run("SET", "a", b"\x00\xff\x0f", "EX", 10)
     redis.run("SET", "d", "x", "EX", 10)
     assert redis.run("BITOP", "NOT", "d", "a") == 3
@@ -143,7 +144,7 @@ def test_bitop_not_and_nothing(redis: RedisCalls) -> None:
 # BITFIELD
 
 
-def test_bitfield(redis: RedisCalls) -> None:
+def test_bitfield(redis: DirectClient) -> None:
     assert redis.run("BITFIELD", "k", "GET", "u8", 0) == [0]
     assert redis.run("EXISTS", "k") == 0
     assert redis.run("BITFIELD", "k") == []
@@ -162,7 +163,7 @@ def test_bitfield(redis: RedisCalls) -> None:
     ("overflow", "replies"),
     [("WRAP", [-128, 127, 0, 255]), ("SAT", [127, -128, 255, 0]), ("FAIL", [None, None, None, None])],
 )
-def test_bitfield_overflow(redis: RedisCalls, overflow: str, replies: list[int | None]) -> None:
+def test_bitfield_overflow(redis: DirectClient, overflow: str, replies: list[int | None]) -> None:
     redis.run("BITFIELD", "k", "SET", "i8", 0, 127, "SET", "i8", 8, -128, "SET", "u8", 16, 255)
     grown = redis.run(
         *("BITFIELD", "k", "OVERFLOW", overflow, "INCRBY", "i8", 0, 1, "INCRBY", "i8", 8, -1),
@@ -172,7 +173,7 @@ def test_bitfield_overflow(redis: RedisCalls, overflow: str, replies: list[int |
     assert redis.run("STRLEN", "k") == 4
 
 
-def test_overflow_applies_to_the_operations_after_it(redis: RedisCalls) -> None:
+def test_overflow_applies_to_the_operations_after_it(redis: DirectClient) -> None:
     assert redis.run(
         *("BITFIELD", "k", "INCRBY", "u2", 0, 5, "OVERFLOW", "SAT", "INCRBY", "u2", 2, 5),
         *("OVERFLOW", "FAIL", "INCRBY", "u2", 4, 5, "SET", "u2", 4, 9, "SET", "u2", 6, -1),
@@ -180,12 +181,12 @@ def test_overflow_applies_to_the_operations_after_it(redis: RedisCalls) -> None:
 
 
 @pytest.mark.parametrize("type", ["u64", "i65", "i0", "u0", "", "8", "f8", "u-1", "i 8", "u08", "I8"])
-def test_bitfield_types(redis: RedisCalls, type: str) -> None:
+def test_bitfield_types(redis: DirectClient, type: str) -> None:
     assert redis.error("BITFIELD", "k", "GET", type, 0) == BAD_TYPE
     assert redis.error("BITFIELD_RO", "k", "GET", type, 0) == BAD_TYPE
 
 
-def test_bitfield_errors_change_nothing(redis: RedisCalls) -> None:
+def test_bitfield_errors_change_nothing(redis: DirectClient) -> None:
     for argv, error in [
         (("SET", "u8", 0, 1, "GET", "u8"), SYNTAX),
         (("SET", "u8", 0, 1, "WHAT", "u8", 0), SYNTAX),
@@ -201,7 +202,7 @@ def test_bitfield_errors_change_nothing(redis: RedisCalls) -> None:
     assert redis.run("EXISTS", "k") == 0
 
 
-def test_bitfield_ro(redis: RedisCalls) -> None:
+def test_bitfield_ro(redis: DirectClient) -> None:
     redis.run("SET", "k", b"\x12\x34")
     assert redis.run("BITFIELD_RO", "k", "GET", "u4", "#1", "GET", "i16", 0, "GET", "u16", 8) == [2, 0x1234, 0x3400]
     assert redis.error("BITFIELD_RO", "k", "SET", "u4", 0, 1) == b"ERR BITFIELD_RO only supports the GET subcommand"
@@ -254,7 +255,7 @@ def test_combine(strings: list[bytes]) -> None:
     assert bits.combine(b"NOT", strings[:1]) == bytes(255 - byte for byte in strings[0])
 
 
-def test_large_strings_are_quick(redis: RedisCalls) -> None:
+def test_large_strings_are_quick(redis: DirectClient) -> None:
     size = 16 << 20
     redis.call.db.store(b"k", RecordType.STRING, bytes(size - 1) + b"\x01")
     redis.call.db.store(b"ones", RecordType.STRING, b"\xff" * size)

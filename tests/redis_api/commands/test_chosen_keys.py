@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from xxhash import xxh3_64_digest
 
-from tests.kit.clients.redis_calls import RedisCalls
+from tests.kit.clients.direct_client import DirectClient
 
 START = bytes.fromhex("b8fe6c3923a44bbe")
 """Eight bytes of the public secret of XXH3. With them a factor is zero, so the other factor does not matter."""
@@ -15,7 +15,7 @@ CHOSEN = [START + b"%08d" % number + b"x" * 16 for number in range(2000)]
 @pytest.mark.parametrize("fill", ["SET", "SADD", "HSET", "ZADD"])
 def test_one_call_of_scan_does_not_return_them_all(fill: str) -> None:
     assert len(set(map(xxh3_64_digest, CHOSEN))) == 1
-    redis = RedisCalls()
+    redis = DirectClient.alone()
     for key in CHOSEN:
         match fill:
             case "SET":

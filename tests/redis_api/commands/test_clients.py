@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from tests.kit.clients.redis_clients import SocketClient, connected
+from tests.kit.clients.socket_client import SocketClient, connected
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
 

@@ -8,23 +8,22 @@ import pytest
 
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.commands.parameters import PARAMETERS
-from tests.kit.clients.redis_clients import DirectClient
-from tests.kit.clients.server_calls import ServerCalls
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.references.redis_server import RedisReference
 
 
 @pytest.fixture
-def server() -> ServerCalls:
-    return ServerCalls()
+def server() -> DirectClient:
+    return DirectClient.alone()
 
 
-def test_what_was_read_can_be_set(server: ServerCalls) -> None:
+def test_what_was_read_can_be_set(server: DirectClient) -> None:
     names = [name for name, parameter in PARAMETERS.items() if parameter.parse is not None and not parameter.shared]
     before = server.run("CONFIG", "GET", "*")
     for name in names:
-        shown = server.run("CONFIG", "GET", name)
-        value = shown[name.encode()] if isinstance(shown, dict) else shown[1]
+        value = server.run("CONFIG", "GET", name)[name.encode()]
         assert server.run("CONFIG", "SET", name, value) == b"OK", name
     assert server.run("CONFIG", "GET", "*") == before
 
@@ -38,13 +37,13 @@ SINCE_7_2 = {
 
 
 def test_every_parameter_of_redis_is_known(redis_reference: RedisReference) -> None:
-    words = redis_reference.raw(b"CONFIG GET *\r\n").decode().split("\r\n")[2::2]
+    words = BlockingClient(redis_reference.port).exchange(b"CONFIG GET *\r\n").decode().split("\r\n")[2::2]
     theirs = set(words[::2])
     assert len(theirs) > 150
     assert (theirs | SINCE_7_2) - set(PARAMETERS) == set()
 
 
-def test_defaults_of_redis_can_be_set_unless_there_is_a_reason(server: ServerCalls) -> None:
+def test_defaults_of_redis_can_be_set_unless_there_is_a_reason(server: DirectClient) -> None:
     for name, value in (
         ("activerehashing", "yes"),
         ("auto-aof-rewrite-min-size", "64mb"),
@@ -56,19 +55,19 @@ def test_defaults_of_redis_can_be_set_unless_there_is_a_reason(server: ServerCal
     assert reason.endswith(b"it can only be 'always': every write is on the disks of a majority before it is answered")
 
 
-def test_the_log_level_is_the_one_of_the_process(server: ServerCalls) -> None:
+def test_the_log_level_is_the_one_of_the_process(server: DirectClient) -> None:
     root = logging.getLogger()
     before = root.level
     try:
         root.setLevel(logging.ERROR)
-        assert server.run("CONFIG", "GET", "loglevel") == [b"loglevel", b"warning"]
+        assert server.run("CONFIG", "GET", "loglevel") == {b"loglevel": b"warning"}
         assert server.run("CONFIG", "SET", "loglevel", "warning") == b"OK"
         assert root.level == logging.ERROR
         root.setLevel(logging.INFO)
-        assert server.run("CONFIG", "GET", "loglevel") == [b"loglevel", b"notice"]
+        assert server.run("CONFIG", "GET", "loglevel") == {b"loglevel": b"notice"}
         for name, level in (("debug", logging.DEBUG), ("verbose", logging.INFO), ("nothing", logging.CRITICAL + 1)):
             assert server.run("CONFIG", "SET", "loglevel", name) == b"OK"
-            assert server.run("CONFIG", "GET", "loglevel") == [b"loglevel", name.encode()]
+            assert server.run("CONFIG", "GET", "loglevel") == {b"loglevel": name.encode()}
             assert root.level == level
         assert server.error("CONFIG", "SET", "loglevel", "loud").endswith(
             b"argument(s) must be one of the following: debug, verbose, notice, warning, nothing"
@@ -87,7 +86,7 @@ async def test_a_parameter_with_two_names_has_one_value() -> None:
             client.ask("CONFIG", "SET", f"hash-max-{name}-entries", "512")
 
 
-def test_one_value_only(server: ServerCalls) -> None:
+def test_one_value_only(server: DirectClient) -> None:
     assert server.run("CONFIG", "SET", "save", "", "appendonly", "YES") == b"OK"
     assert server.error("CONFIG", "SET", "timeout", "7", "appendonly", "no") == (
         b"ERR CONFIG SET failed (possibly related to argument 'appendonly') - it can only be 'yes': every"
@@ -99,25 +98,25 @@ def test_one_value_only(server: ServerCalls) -> None:
     )
 
 
-def test_latency_tracking_can_be_disabled(server: ServerCalls) -> None:
+def test_latency_tracking_can_be_disabled(server: DirectClient) -> None:
     server.run("SET", "a", "1")
     assert b"latency_percentiles_usec_set" in server.run("INFO", "latencystats")
     assert server.run("CONFIG", "SET", "latency-tracking", "no") == b"OK"
     assert b"latency_percentiles_usec_set" not in server.run("INFO", "latencystats")
     assert not server.run("LATENCY", "HISTOGRAM", "set")
-    assert server.run("CONFIG", "GET", "latency-tracking") == [b"latency-tracking", b"no"]
+    assert server.run("CONFIG", "GET", "latency-tracking") == {b"latency-tracking": b"no"}
     with pytest.raises(RedisError, match="argument must be 'yes' or 'no'"):
         server.run("CONFIG", "SET", "latency-tracking", "maybe")
     server.run("CONFIG", "SET", "latency-tracking", "yes")
     assert b"latency_percentiles_usec_set" in server.run("INFO", "latencystats")
 
 
-def test_limits_of_output_are_set_class_by_class(server: ServerCalls) -> None:
+def test_limits_of_output_are_set_class_by_class(server: DirectClient) -> None:
     name = "client-output-buffer-limit"
     assert server.run("CONFIG", "SET", name, "normal 1mb 0 0 slave 2mb 1mb 20") == b"OK"
     assert server.run("CONFIG", "SET", name, "pubsub 10mb 5mb 30") == b"OK"
     expected = b"normal 1048576 0 0 slave 2097152 1048576 20 pubsub 10485760 5242880 30"
-    assert server.run("CONFIG", "GET", name)[1] == expected
+    assert server.run("CONFIG", "GET", name) == {name.encode(): expected}
     for text, reason in (
         ("wrong number", b"Wrong number of arguments in buffer limit configuration."),
         ("master 10mb 10mb 60", b"Invalid client class specified in buffer limit configuration."),
@@ -125,12 +124,12 @@ def test_limits_of_output_are_set_class_by_class(server: ServerCalls) -> None:
         ("pubsub 10mb 10mb 60s", b"Error in hard, soft or soft_seconds setting in buffer limit configuration."),
     ):
         assert server.error("CONFIG", "SET", name, text).endswith(b" - " + reason)
-    assert server.run("CONFIG", "GET", name)[1] == expected
+    assert server.run("CONFIG", "GET", name) == {name.encode(): expected}
 
 
-def test_requirepass_is_the_password_of_the_default_user(server: ServerCalls) -> None:
+def test_requirepass_is_the_password_of_the_default_user(server: DirectClient) -> None:
     assert server.run("CONFIG", "SET", "requirepass", "one", "slowlog-log-slower-than", "0") == b"OK"
-    assert server.run("CONFIG", "GET", "requirepass") == [b"requirepass", b"one"]
+    assert server.run("CONFIG", "GET", "requirepass") == {b"requirepass": b"one"}
     assert b" nopass " not in server.run("ACL", "LIST")[0]
     assert server.error("AUTH", "two").startswith(b"WRONGPASS")
     assert server.run("AUTH", "one") == b"OK"
@@ -139,7 +138,7 @@ def test_requirepass_is_the_password_of_the_default_user(server: ServerCalls) ->
     assert server.run("AUTH", "two") == b"OK"
     assert b"two" not in repr(server.run("SLOWLOG", "GET")).encode()
     server.run("ACL", "SETUSER", "default", "resetpass", ">three")
-    assert server.run("CONFIG", "GET", "requirepass") == [b"requirepass", b""]
+    assert server.run("CONFIG", "GET", "requirepass") == {b"requirepass": b""}
     server.run("CONFIG", "SET", "requirepass", "")
     assert b" nopass " in server.run("ACL", "LIST")[0]
     assert server.error("AUTH", "two").startswith(b"ERR AUTH <password> called without any password configured")

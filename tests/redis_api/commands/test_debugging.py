@@ -4,19 +4,19 @@ from __future__ import annotations
 
 import pytest
 
-from tests.kit.clients.server_calls import ServerCalls
+from tests.kit.clients.direct_client import DirectClient
 
 
 @pytest.fixture
-def server() -> ServerCalls:
-    return ServerCalls()
+def server() -> DirectClient:
+    return DirectClient.alone()
 
 
-def test_an_error_on_demand(server: ServerCalls) -> None:
+def test_an_error_on_demand(server: DirectClient) -> None:
     assert server.error("DEBUG", "ERROR", "OOM blah\r\nblah") == b"OOM blah  blah"
     assert server.error("DEBUG", "NOPE").startswith(b"ERR unknown subcommand 'NOPE'")
 
 
-def test_a_picture_and_the_version(server: ServerCalls) -> None:
+def test_a_picture_and_the_version(server: DirectClient) -> None:
     for words in ((), ("VERSION", "5"), ("VERSION", "6", "7", "8")):
         assert b"\nRedis ver. 7.2.4\n" in server.run("LOLWUT", *words)

@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from elastickv.redis_api.table.registry import COMMANDS
-from tests.kit.clients.redis_calls import RedisCalls, Word, words
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import Word, words
 
 SYNTAX = b"ERR syntax error"
 OURS = [command.name for command in COMMANDS.values() if command.group == "geo"]
@@ -13,13 +14,13 @@ SICILY = ("13.361389", "38.115556", "Palermo", "15.087269", "37.502669", "Catani
 
 
 @pytest.fixture
-def redis(redis: RedisCalls) -> RedisCalls:
+def redis(redis: DirectClient) -> DirectClient:
     redis.run("GEOADD", "g", *SICILY)
     return redis
 
 
 @pytest.mark.parametrize("name", OURS)
-def test_arity(redis: RedisCalls, name: str) -> None:
+def test_arity(redis: DirectClient, name: str) -> None:
     error = b"ERR wrong number of arguments for '%b' command" % name.encode()
     assert redis.error(name, *["1"] * (abs(COMMANDS[name].arity) - 2)) == error
 
@@ -37,12 +38,12 @@ def test_arity(redis: RedisCalls, name: str) -> None:
         ("GEORADIUSBYMEMBER_RO", "s", "a", 1, "m"),
     ],
 )
-def test_other_types_are_refused(redis: RedisCalls, argv: tuple[Word, ...]) -> None:
+def test_other_types_are_refused(redis: DirectClient, argv: tuple[Word, ...]) -> None:
     redis.run("SET", "s", "string")
     assert redis.error(*argv) == b"WRONGTYPE Operation against a key holding the wrong kind of value"
 
 
-def test_geoadd(redis: RedisCalls) -> None:
+def test_geoadd(redis: DirectClient) -> None:
     assert redis.run("ZRANGE", "g", 0, -1, "WITHSCORES") == [
         b"Palermo",
         3479099956230698.0,
@@ -59,7 +60,7 @@ def test_geoadd(redis: RedisCalls) -> None:
     assert redis.error("GEOADD", "g", "180.1", "-85.05", "a") == outside
 
 
-def test_geodist(redis: RedisCalls) -> None:
+def test_geodist(redis: DirectClient) -> None:
     assert redis.run("GEODIST", "g", "Palermo", "Catania") == b"166274.1516"
     assert redis.run("GEODIST", "g", "Palermo", "Catania", "KM") == b"166.2742"
     assert redis.run("GEODIST", "g", "Palermo", "Catania", "mi") == b"103.3182"
@@ -71,18 +72,18 @@ def test_geodist(redis: RedisCalls) -> None:
     assert redis.error("GEODIST", "g", "Palermo", "Catania", "m", "x") == SYNTAX
 
 
-def test_geohash_geopos(redis: RedisCalls) -> None:
+def test_geohash_geopos(redis: DirectClient) -> None:
     assert redis.run("GEOHASH", "g", "Palermo", "none", "Catania") == [b"sqc8b49rny0", None, b"sqdtr74hyu0"]
     assert redis.run("GEOPOS", "g", "Catania") == [[b"15.08726745843887329", b"37.50266842333162032"]]
-    assert redis.wire([b"GEOPOS", b"g", b"none"], 2) == b"*1\r\n*-1\r\n"
+    assert redis.encoded([b"GEOPOS", b"g", b"none"], 2) == b"*1\r\n*-1\r\n"
     assert redis.run("GEOHASH", "none", "a") == [None]
     redis.call.protocol = 3
-    assert redis.wire([b"GEOPOS", b"g", b"Catania"], 3) == (
+    assert redis.encoded([b"GEOPOS", b"g", b"Catania"], 3) == (
         b"*1\r\n*2\r\n,15.08726745843887329\r\n,37.50266842333162032\r\n"
     )
 
 
-def test_geosearch(redis: RedisCalls) -> None:
+def test_geosearch(redis: DirectClient) -> None:
     redis.run("GEOADD", "g", "12.758489", "38.788135", "edge1", "17.241510", "38.788135", "edge2")
     around = ("GEOSEARCH", "g", "FROMLONLAT", 15, 37)
     assert redis.run(*around, "BYRADIUS", 200, "km", "ASC") == [b"Catania", b"Palermo"]
@@ -97,7 +98,7 @@ def test_geosearch(redis: RedisCalls) -> None:
     assert redis.run("GEOSEARCH", "none", "FROMMEMBER", "x", "BYRADIUS", 1, "m") == []
 
 
-def test_stores(redis: RedisCalls) -> None:
+def test_stores(redis: DirectClient) -> None:
     around = ("FROMLONLAT", 15, 37, "BYRADIUS", 200, "km")
     assert redis.run("GEOSEARCHSTORE", "d", "g", *around) == 2
     assert redis.run("ZRANGE", "d", 0, -1) == [b"Palermo", b"Catania"]
@@ -110,7 +111,7 @@ def test_stores(redis: RedisCalls) -> None:
     assert redis.run("EXISTS", "d") == 0
 
 
-def test_georadius(redis: RedisCalls) -> None:
+def test_georadius(redis: DirectClient) -> None:
     assert redis.run("GEORADIUS", "g", 15, 37, 200, "km", "WITHDIST") == [
         [b"Palermo", b"190.4424"],
         [b"Catania", b"56.4413"],
@@ -146,7 +147,7 @@ def test_georadius(redis: RedisCalls) -> None:
         (("GEORADIUS", "g", 1, 1, 1, "m", "BYBOX", 1, 1, "m"), SYNTAX),
     ],
 )  # fmt: skip
-def test_errors(redis: RedisCalls, argv: tuple[Word, ...], error: bytes) -> None:
+def test_errors(redis: DirectClient, argv: tuple[Word, ...], error: bytes) -> None:
     assert redis.error(*argv) == error
 
 

@@ -9,32 +9,33 @@ import pytest
 from elastickv.kv.keyspace import ELEMENT, prefix_end
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.values import events
-from tests.kit.clients.redis_calls import RedisCalls, Word
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import Word
 
 WRONG_TYPE = b"WRONGTYPE Operation against a key holding the wrong kind of value"
 LONG = b"f" * 1000
 
 
 @pytest.fixture(params=["inline", "split"])
-def hashes(request: pytest.FixtureRequest, redis: RedisCalls) -> RedisCalls:
+def hashes(request: pytest.FixtureRequest, redis: DirectClient) -> DirectClient:
     """A server whose hashes are all in one record, or all split."""
     if request.param == "split":
         redis.databases.limits.inline_bytes = 0
     return redis
 
 
-def scan(redis: RedisCalls, *argv: Word) -> tuple[bytes, list[bytes]]:
+def scan(redis: DirectClient, *argv: Word) -> tuple[bytes, list[bytes]]:
     reply = redis.run(*argv)
     assert isinstance(reply, list)
     cursor, found = reply
     return cursor, found
 
 
-def elements(redis: RedisCalls) -> int:
+def elements(redis: DirectClient) -> int:
     return len(list(redis.store.view.scan(ELEMENT, prefix_end(ELEMENT))))
 
 
-def test_set_get_and_delete(hashes: RedisCalls) -> None:
+def test_set_get_and_delete(hashes: DirectClient) -> None:
     run = hashes.run
     assert run("HSET", "h", "a", "1", "b", "2", "a", "3") == 2
     assert run("HSET", "h", "a", "4", LONG, "long") == 1
@@ -53,13 +54,13 @@ def test_set_get_and_delete(hashes: RedisCalls) -> None:
     assert elements(hashes) == 0
 
 
-def test_missing_hashes(redis: RedisCalls) -> None:
+def test_missing_hashes(redis: DirectClient) -> None:
     run = redis.run
     assert (run("HGET", "n", "f"), run("HMGET", "n", "f", "g"), run("HGETALL", "n")) == (None, [None, None], {})
     assert (run("HKEYS", "n"), run("HVALS", "n"), run("HLEN", "n"), run("HDEL", "n", "f")) == ([], [], 0, 0)
     assert (run("HRANDFIELD", "n"), run("HRANDFIELD", "n", 5), run("HSTRLEN", "n", "f")) == (None, [], 0)
     assert run("HSCAN", "n", 0, "NONSENSE") == [b"0", []]
-    assert redis.wire([b"HGETALL", b"n"], 3) == b"%0\r\n"
+    assert redis.encoded([b"HGETALL", b"n"], 3) == b"%0\r\n"
 
 
 @pytest.mark.parametrize(
@@ -72,11 +73,11 @@ def test_missing_hashes(redis: RedisCalls) -> None:
         ("HINCRBYFLOAT", "alist", "f", 1), ("HRANDFIELD", "alist"), ("HRANDFIELD", "alist", 1), ("HSCAN", "alist", 0),
     ],
 )  # fmt: skip
-def test_another_type(redis: RedisCalls, argv: tuple[str, ...]) -> None:
+def test_another_type(redis: DirectClient, argv: tuple[str, ...]) -> None:
     assert redis.error(*argv) == WRONG_TYPE
 
 
-def test_errors(hashes: RedisCalls) -> None:
+def test_errors(hashes: DirectClient) -> None:
     hashes.run("HSET", "h", "text", "abc", "most", 2**63 - 1, "float", "1e4900")
     error = hashes.error
     assert error("HSET", "h", "f") == b"ERR wrong number of arguments for 'hset' command"
@@ -98,7 +99,7 @@ def test_errors(hashes: RedisCalls) -> None:
     assert hashes.run("HLEN", "h") == 3
 
 
-def test_numbers(hashes: RedisCalls) -> None:
+def test_numbers(hashes: DirectClient) -> None:
     assert hashes.run("HINCRBY", "h", "n", 5) == 5
     assert hashes.run("HINCRBY", "h", "n", -8) == -3
     assert hashes.run("HINCRBYFLOAT", "h", "n", "0.5") == b"-2.5"
@@ -106,14 +107,14 @@ def test_numbers(hashes: RedisCalls) -> None:
     assert hashes.run("HGETALL", "h") == {b"n": b"-2.5", b"new": b"1000"}
 
 
-def test_setnx(hashes: RedisCalls) -> None:
+def test_setnx(hashes: DirectClient) -> None:
     assert hashes.run("HSETNX", "h", "f", "1") == 1
     assert hashes.run("HSETNX", "h", "f", "2") == 0
     assert hashes.run("HSETNX", "h", "g", "3") == 1
     assert hashes.run("HGETALL", "h") == {b"f": b"1", b"g": b"3"}
 
 
-def test_the_deadline_stays(hashes: RedisCalls) -> None:
+def test_the_deadline_stays(hashes: DirectClient) -> None:
     hashes.run("HSET", "h", "f", "1")
     hashes.run("PEXPIRE", "h", 1000)
     hashes.run("HSET", "h", "g", "2")
@@ -128,7 +129,7 @@ def test_the_deadline_stays(hashes: RedisCalls) -> None:
 # Encodings and layouts
 
 
-def test_the_encoding_is_that_of_redis_and_never_changes_back(redis: RedisCalls) -> None:
+def test_the_encoding_is_that_of_redis_and_never_changes_back(redis: DirectClient) -> None:
     redis.databases.limits.hash_entries = 4
     redis.run("HSET", "h", *(word for number in range(4) for word in (f"f{number}", "v")))
     assert redis.run("OBJECT", "ENCODING", "h") == b"listpack"
@@ -143,7 +144,7 @@ def test_the_encoding_is_that_of_redis_and_never_changes_back(redis: RedisCalls)
     assert redis.run("OBJECT", "ENCODING", "long") == b"hashtable"
 
 
-def test_a_growing_hash_is_split_and_keeps_everything(redis: RedisCalls) -> None:
+def test_a_growing_hash_is_split_and_keeps_everything(redis: DirectClient) -> None:
     expected = {}
     for number in range(600):
         field, value = b"field:%d" % number, b"v" * (number % 50)
@@ -166,13 +167,13 @@ def test_a_growing_hash_is_split_and_keeps_everything(redis: RedisCalls) -> None
     assert redis.run("HGETALL", "moved") == expected
 
 
-def test_a_hash_with_one_large_value_is_split_at_once(redis: RedisCalls) -> None:
+def test_a_hash_with_one_large_value_is_split_at_once(redis: DirectClient) -> None:
     assert redis.run("HSET", "h", "f", b"x" * 100_000, "g", "1") == 2
     assert elements(redis) == 2
     assert redis.run("HSTRLEN", "h", "f") == 100_000
 
 
-def test_replies_are_not_changed_by_later_commands(redis: RedisCalls) -> None:
+def test_replies_are_not_changed_by_later_commands(redis: DirectClient) -> None:
     """EXEC encodes its replies after all commands were executed."""
     redis.run("HSET", "h", "f", "1")
     first = redis.reply([b"HGETALL", b"h"])
@@ -182,7 +183,7 @@ def test_replies_are_not_changed_by_later_commands(redis: RedisCalls) -> None:
     assert (encode(first, 2), encode(second, 3)) == (b"*2\r\n$1\r\nf\r\n$1\r\n1\r\n", b"%1\r\n$1\r\nf\r\n$1\r\n2\r\n")
 
 
-def test_a_small_hash_keeps_its_order(redis: RedisCalls) -> None:
+def test_a_small_hash_keeps_its_order(redis: DirectClient) -> None:
     redis.run("HSET", "h", "z", "1", "a", "2", "m", "3")
     redis.run("HSET", "h", "a", "4")
     assert list(redis.run("HGETALL", "h")) == [b"z", b"a", b"m"]  # type: ignore[call-overload]
@@ -191,7 +192,7 @@ def test_a_small_hash_keeps_its_order(redis: RedisCalls) -> None:
 # HSCAN and HRANDFIELD
 
 
-def test_hscan_returns_every_field_that_is_not_deleted(redis: RedisCalls) -> None:
+def test_hscan_returns_every_field_that_is_not_deleted(redis: DirectClient) -> None:
     redis.run("HSET", "h", *(word for number in range(1000) for word in (f"stays:{number}", number)))
     met: Counter[bytes] = Counter()
     cursor = b"0"
@@ -212,7 +213,7 @@ def test_hscan_returns_every_field_that_is_not_deleted(redis: RedisCalls) -> Non
 
 
 @pytest.mark.parametrize("count", [5, 60, 120])
-def test_every_field_is_drawn_equally_often(hashes: RedisCalls, count: int) -> None:
+def test_every_field_is_drawn_equally_often(hashes: DirectClient, count: int) -> None:
     hashes.run("HSET", "h", *(word for number in range(count) for word in (number, number)))
     draws = 40 * count
     one_by_one = Counter(hashes.run("HRANDFIELD", "h") for _ in range(draws))
@@ -223,7 +224,7 @@ def test_every_field_is_drawn_equally_often(hashes: RedisCalls, count: int) -> N
         assert chi_square < count + 6 * (2 * count) ** 0.5
 
 
-def test_hrandfield_shapes(hashes: RedisCalls) -> None:
+def test_hrandfield_shapes(hashes: DirectClient) -> None:
     hashes.run("HSET", "h", *(word for number in range(100) for word in (number, f"v{number}")))
     for wanted in (1, 5, 50, 99):
         fields = hashes.run("HRANDFIELD", "h", wanted)
@@ -239,7 +240,7 @@ def test_hrandfield_shapes(hashes: RedisCalls) -> None:
     assert all(len(pair) == 2 and pair[1] == b"v" + pair[0] for pair in pairs)
 
 
-def test_events(hashes: RedisCalls) -> None:
+def test_events(hashes: DirectClient) -> None:
     heard: list[tuple[int, bytes]] = []
     hashes.databases.listener = lambda database, kind, event, key: heard.append((kind, event))
     hashes.run("HSET", "h", "f", "1")
@@ -258,7 +259,7 @@ def test_events(hashes: RedisCalls) -> None:
     ]
 
 
-def test_watch_notices_a_field_that_changes_in_place(hashes: RedisCalls) -> None:
+def test_watch_notices_a_field_that_changes_in_place(hashes: DirectClient) -> None:
     hashes.run("HSET", "h", "f", "1")
     told: list[str] = []
     hashes.databases.watch(hashes.call.db, b"h", lambda: told.append("changed"))
@@ -266,7 +267,7 @@ def test_watch_notices_a_field_that_changes_in_place(hashes: RedisCalls) -> None
     assert told == ["changed"]
 
 
-def test_memory_usage_includes_the_records_of_the_fields(redis: RedisCalls) -> None:
+def test_memory_usage_includes_the_records_of_the_fields(redis: DirectClient) -> None:
     redis.run("HSET", "small", "f", "v")
     redis.run("HSET", "large", *(word for number in range(1000) for word in (f"field:{number}", "v" * 100)))
     small, sampled, exact = (

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from elastickv.redis_api.values import events
-from tests.kit.clients.redis_calls import RedisCalls
+from tests.kit.clients.direct_client import DirectClient
 
 WRONG_TYPE = b"WRONGTYPE Operation against a key holding the wrong kind of value"
 NO_SKETCH = b"WRONGTYPE Key is not a valid HyperLogLog string value."
 
 
-def test_add_count_and_merge(redis: RedisCalls) -> None:
+def test_add_count_and_merge(redis: DirectClient) -> None:
     run = redis.run
     assert run("PFADD", "h") == 1
     assert run("PFADD", "h") == 0
@@ -33,7 +33,7 @@ def test_add_count_and_merge(redis: RedisCalls) -> None:
     assert run("PFSELFTEST") == b"OK"
 
 
-def test_errors(redis: RedisCalls) -> None:
+def test_errors(redis: DirectClient) -> None:
     redis.run("SET", "text", "abc")
     redis.run("SADD", "set", "a")
     redis.run("SET", "damaged", b"HYLL\x01" + bytes(10) + b"\x80" + b"\x00")
@@ -50,7 +50,7 @@ def test_errors(redis: RedisCalls) -> None:
     assert redis.error("PFDEBUG", "DECODE", "h") == b"ERR HLL encoding is not sparse"
 
 
-def test_the_deadline_is_kept_and_events_are_sent(redis: RedisCalls) -> None:
+def test_the_deadline_is_kept_and_events_are_sent(redis: DirectClient) -> None:
     redis.run("PFADD", "h", "a")
     redis.run("PEXPIRE", "h", 500)
     heard: list[bytes] = []
@@ -62,7 +62,7 @@ def test_the_deadline_is_kept_and_events_are_sent(redis: RedisCalls) -> None:
     assert redis.run("PTTL", "h") == 500
 
 
-def test_a_cached_sketch_is_not_used_after_the_stored_bytes_changed(redis: RedisCalls) -> None:
+def test_a_cached_sketch_is_not_used_after_the_stored_bytes_changed(redis: DirectClient) -> None:
     """SET restores the old bytes, as the undo of a write does."""
     redis.run("PFADD", "k", *range(50))
     before = redis.run("GET", "k")

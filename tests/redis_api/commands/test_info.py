@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from elastickv.kv.ports import Leader
-from tests.kit.clients.redis_clients import DirectClient
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
 from tests.kit.references.redis_server import RedisReference
@@ -71,7 +72,7 @@ def shown(client: DirectClient) -> dict[str, str]:
 
 
 def test_every_field_of_redis_is_there(client: DirectClient, redis_reference: RedisReference) -> None:
-    theirs = [name for name, _ in pairs(redis_reference.raw(b"INFO\r\n").decode())]
+    theirs = [name for name, _ in pairs(BlockingClient(redis_reference.port).exchange(b"INFO\r\n").decode())]
     ours = shown(client)
     expected = {name for name in theirs if not name.startswith(("db", "errorstat_"))}
     assert len(expected) > 150

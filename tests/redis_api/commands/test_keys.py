@@ -7,7 +7,8 @@ import pytest
 from elastickv.redis_api.codecs.crc64 import crc64
 from elastickv.redis_api.codecs.rdb import dump_string
 from elastickv.redis_api.table.registry import COMMANDS
-from tests.kit.clients.redis_calls import RedisCalls, Word
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import Word
 
 NOW = 1_700_000_000_000
 MAX = 2**63 - 1
@@ -23,7 +24,7 @@ OURS = [
 
 
 @pytest.mark.parametrize("name", OURS)
-def test_arity(redis: RedisCalls, name: str) -> None:
+def test_arity(redis: DirectClient, name: str) -> None:
     error = b"ERR wrong number of arguments for '%b' command" % name.encode()
     arity = COMMANDS[name].arity
     if abs(arity) > 1:
@@ -32,7 +33,7 @@ def test_arity(redis: RedisCalls, name: str) -> None:
         assert redis.error(name, *["1"] * arity) == error
 
 
-def test_del_unlink_exists_touch(redis: RedisCalls) -> None:
+def test_del_unlink_exists_touch(redis: DirectClient) -> None:
     redis.run("MSET", "a", 1, "b", 2, "c", 3)
     assert redis.run("EXISTS", "a", "a", "x", "alist") == 3
     assert redis.run("TOUCH", "a", "b", "x") == 2
@@ -41,7 +42,7 @@ def test_del_unlink_exists_touch(redis: RedisCalls) -> None:
     assert redis.run("KEYS", "*") == []
 
 
-def test_expired_keys_do_not_exist(redis: RedisCalls) -> None:
+def test_expired_keys_do_not_exist(redis: DirectClient) -> None:
     redis.run("SET", "k", "v", "PX", 5)
     redis.sleep(5)
     assert redis.run("EXISTS", "k") == 0
@@ -51,14 +52,14 @@ def test_expired_keys_do_not_exist(redis: RedisCalls) -> None:
     assert redis.error("RENAME", "k", "l") == b"ERR no such key"
 
 
-def test_type(redis: RedisCalls) -> None:
+def test_type(redis: DirectClient) -> None:
     redis.run("SET", "s", "")
     assert redis.run("TYPE", "s") == b"string"
     assert redis.run("TYPE", "alist") == b"list"
     assert redis.run("TYPE", "none") == b"none"
 
 
-def test_rename(redis: RedisCalls) -> None:
+def test_rename(redis: DirectClient) -> None:
     redis.run("SET", "a", "1", "EX", 10)
     redis.run("SET", "b", "2")
     assert redis.run("RENAME", "a", "b") == b"OK"
@@ -72,7 +73,7 @@ def test_rename(redis: RedisCalls) -> None:
     assert redis.error("RENAME", "none", "none") == b"ERR no such key"
 
 
-def test_renamenx(redis: RedisCalls) -> None:
+def test_renamenx(redis: DirectClient) -> None:
     redis.run("MSET", "a", "1", "b", "2")
     assert redis.run("RENAMENX", "a", "b") == 0
     assert redis.run("RENAMENX", "a", "a") == 0
@@ -80,7 +81,7 @@ def test_renamenx(redis: RedisCalls) -> None:
     assert redis.error("RENAMENX", "a", "d") == b"ERR no such key"
 
 
-def test_copy(redis: RedisCalls) -> None:
+def test_copy(redis: DirectClient) -> None:
     redis.run("SET", "a", "1", "EX", 10)
     assert redis.run("COPY", "a", "b") == 1
     assert redis.run("TTL", "b") == 10
@@ -100,7 +101,7 @@ def test_copy(redis: RedisCalls) -> None:
     assert redis.error("COPY", "a", "b", "DB") == SYNTAX
 
 
-def test_move(redis: RedisCalls) -> None:
+def test_move(redis: DirectClient) -> None:
     redis.run("SET", "a", "1", "EX", 10)
     assert redis.run("MOVE", "a", 1) == 1
     assert redis.run("MOVE", "a", 1) == 0
@@ -125,7 +126,7 @@ def test_move(redis: RedisCalls) -> None:
         ("PEXPIREAT", NOW + 1500, 1500),
     ],
 )
-def test_expire(redis: RedisCalls, name: str, time: int, left: int) -> None:
+def test_expire(redis: DirectClient, name: str, time: int, left: int) -> None:
     assert redis.run(name, "k", time) == 0
     redis.run("SET", "k", "v")
     assert redis.run(name, "k", time) == 1
@@ -142,7 +143,7 @@ def test_expire(redis: RedisCalls, name: str, time: int, left: int) -> None:
 @pytest.mark.parametrize(
     "argv", [("EXPIRE", 0), ("EXPIRE", -1), ("PEXPIRE", -(2**62)), ("EXPIREAT", 1), ("PEXPIREAT", NOW)]
 )
-def test_a_deadline_that_is_not_in_the_future_deletes(redis: RedisCalls, argv: tuple[Word, Word]) -> None:
+def test_a_deadline_that_is_not_in_the_future_deletes(redis: DirectClient, argv: tuple[Word, Word]) -> None:
     redis.run("SET", "k", "v")
     assert redis.run(argv[0], "k", argv[1]) == 1
     assert redis.run("EXISTS", "k") == 0
@@ -158,7 +159,7 @@ def test_a_deadline_that_is_not_in_the_future_deletes(redis: RedisCalls, argv: t
     ],
 )  # fmt: skip
 @pytest.mark.parametrize("name", ["EXPIRE", "PEXPIRE", "EXPIREAT", "PEXPIREAT"])
-def test_conditions(redis: RedisCalls, name: str, present: int, condition: str, wanted: int, done: int) -> None:
+def test_conditions(redis: DirectClient, name: str, present: int, condition: str, wanted: int, done: int) -> None:
     redis.run("SET", "k", "v", *(("EX", present) if present else ()))
     time = {
         "EXPIRE": wanted,
@@ -170,7 +171,7 @@ def test_conditions(redis: RedisCalls, name: str, present: int, condition: str, 
     assert redis.run("TTL", "k") == (wanted if done else present or -1)
 
 
-def test_conditions_that_contradict_each_other(redis: RedisCalls) -> None:
+def test_conditions_that_contradict_each_other(redis: DirectClient) -> None:
     for other in ("XX", "GT", "LT"):
         assert redis.error("EXPIRE", "k", 1, "NX", other) == (
             b"ERR NX and XX, GT or LT options at the same time are not compatible"
@@ -187,27 +188,27 @@ def test_conditions_that_contradict_each_other(redis: RedisCalls) -> None:
         ("EXPIREAT", -(MAX // 1000) - 1),
     ],
 )  # fmt: skip
-def test_times_that_overflow(redis: RedisCalls, name: str, time: int) -> None:
+def test_times_that_overflow(redis: DirectClient, name: str, time: int) -> None:
     redis.run("SET", "k", "v")
     assert redis.error(name, "k", time) == b"ERR invalid expire time in '%b' command" % name.lower().encode()
     assert redis.run("TTL", "k") == -1
 
 
-def test_the_latest_possible_deadline(redis: RedisCalls) -> None:
+def test_the_latest_possible_deadline(redis: DirectClient) -> None:
     redis.run("SET", "k", "v")
     assert redis.run("PEXPIREAT", "k", MAX) == 1
     assert redis.run("PEXPIRETIME", "k") == MAX
     assert redis.error("EXPIRE", "k", "1.5") == NO_INTEGER
 
 
-def test_ttl_of_keys_without_a_deadline(redis: RedisCalls) -> None:
+def test_ttl_of_keys_without_a_deadline(redis: DirectClient) -> None:
     redis.run("SET", "k", "v")
     for name in ("TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME"):
         assert redis.run(name, "k") == -1
         assert redis.run(name, "none") == -2
 
 
-def test_persist(redis: RedisCalls) -> None:
+def test_persist(redis: DirectClient) -> None:
     redis.run("SET", "k", "v")
     assert redis.run("PERSIST", "k") == 0
     assert redis.run("PERSIST", "none") == 0
@@ -225,7 +226,7 @@ def names(reply: object) -> list[bytes]:
     return sorted(reply)
 
 
-def test_keys(redis: RedisCalls) -> None:
+def test_keys(redis: DirectClient) -> None:
     redis.run("MSET", "user:1", 1, "user:2", 2, "users", 3, "", 4, "a*b", 5)
     assert names(redis.run("KEYS", "*")) == [b"", b"a*b", b"alist", b"user:1", b"user:2", b"users"]
     assert names(redis.run("KEYS", "user:*")) == [b"user:1", b"user:2"]
@@ -236,7 +237,7 @@ def test_keys(redis: RedisCalls) -> None:
     assert redis.run("KEYS", "none") == []
 
 
-def test_scan(redis: RedisCalls) -> None:
+def test_scan(redis: DirectClient) -> None:
     for number in range(50):
         redis.run("SET", f"k:{number}", number)
     met: list[bytes] = []
@@ -256,7 +257,7 @@ def test_scan(redis: RedisCalls) -> None:
     assert redis.run("SCAN", 0, "type", "zset", "count", 100) == [b"0", []]
 
 
-def test_scan_errors(redis: RedisCalls) -> None:
+def test_scan_errors(redis: DirectClient) -> None:
     for cursor in ("x", "1.0", " 1", "18446744073709551616", "-", "1 "):
         assert redis.error("SCAN", cursor) == b"ERR invalid cursor"
     assert redis.run("SCAN", 2**64 - 1) == [b"0", []]
@@ -265,7 +266,7 @@ def test_scan_errors(redis: RedisCalls) -> None:
     assert redis.error("SCAN", 0, "COUNT", "x") == NO_INTEGER
 
 
-def test_randomkey(redis: RedisCalls) -> None:
+def test_randomkey(redis: DirectClient) -> None:
     redis.run("SET", "k", "v")
     assert {redis.run("RANDOMKEY") for _ in range(60)} == {b"k", b"alist"}
     redis.run("DEL", "k", "alist")
@@ -295,13 +296,13 @@ def test_randomkey(redis: RedisCalls) -> None:
         ([("SETBIT", "a", "0", "1"), ("EXPIRE", "a", "9"), ("RENAME", "a", "k"), ("PERSIST", "k")], b"raw"),
     ],
 )
-def test_object_encoding(redis: RedisCalls, commands: list[tuple[str, ...]], encoding: bytes) -> None:
+def test_object_encoding(redis: DirectClient, commands: list[tuple[str, ...]], encoding: bytes) -> None:
     for argv in commands:
         redis.run(*argv)
     assert redis.run("OBJECT", "ENCODING", "k") == encoding
 
 
-def test_object(redis: RedisCalls) -> None:
+def test_object(redis: DirectClient) -> None:
     redis.run("MSET", "k", "v", "small", 9999, "large", 10000)
     assert redis.run("object", "refcount", "k") == 1
     assert redis.run("OBJECT", "REFCOUNT", "small") == 2**31 - 1
@@ -323,7 +324,7 @@ def test_object(redis: RedisCalls) -> None:
 # DUMP and RESTORE
 
 
-def test_dump_and_restore(redis: RedisCalls) -> None:
+def test_dump_and_restore(redis: DirectClient) -> None:
     redis.run("SET", "k", "value", "EX", 10)
     payload = redis.run("DUMP", "k")
     assert isinstance(payload, bytes)
@@ -342,7 +343,7 @@ def test_dump_and_restore(redis: RedisCalls) -> None:
     assert redis.run("EXISTS", "copy") == 0
 
 
-def test_restore_errors(redis: RedisCalls) -> None:
+def test_restore_errors(redis: DirectClient) -> None:
     payload = dump_string(b"v")
     damaged = payload[:-1] + bytes((payload[-1] ^ 1,))
     a_list = b"\x12\x00\x0a\x00"

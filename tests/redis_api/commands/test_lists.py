@@ -5,16 +5,17 @@ from __future__ import annotations
 import pytest
 
 from elastickv.redis_api.codecs.replies import encode
-from tests.kit.clients.redis_calls import RedisCalls, words
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import words
 
 WRONG_TYPE = b"WRONGTYPE Operation against a key holding the wrong kind of value"
 
 
-def everything(redis: RedisCalls, key: str = "l") -> object:
+def everything(redis: DirectClient, key: str = "l") -> object:
     return redis.run("LRANGE", key, 0, -1)
 
 
-def test_push_and_pop(redis: RedisCalls) -> None:
+def test_push_and_pop(redis: DirectClient) -> None:
     assert redis.run("RPUSH", "l", "a", "b", "c") == 3
     assert redis.run("LPUSH", "l", "x", "y") == 5
     assert everything(redis) == [b"y", b"x", b"a", b"b", b"c"]
@@ -24,12 +25,12 @@ def test_push_and_pop(redis: RedisCalls) -> None:
     assert redis.run("LPOP", "l", 9) == [b"x", b"a"]
     assert redis.run("EXISTS", "l") == 0
     assert redis.run("LPOP", "l") is None
-    assert redis.wire(words("LPOP", "l", 2), 2) == b"*-1\r\n"
+    assert redis.encoded(words("LPOP", "l", 2), 2) == b"*-1\r\n"
     assert redis.error("LPOP", "l", "-1") == b"ERR value is out of range, must be positive"
     assert redis.error("LPOP", "l", 1, 2) == b"ERR wrong number of arguments for 'lpop' command"
 
 
-def test_pushx_makes_no_list(redis: RedisCalls) -> None:
+def test_pushx_makes_no_list(redis: DirectClient) -> None:
     assert redis.run("LPUSHX", "l", "a") == redis.run("RPUSHX", "l", "a") == 0
     redis.run("RPUSH", "l", "b")
     assert redis.run("LPUSHX", "l", "a") == 2
@@ -37,7 +38,7 @@ def test_pushx_makes_no_list(redis: RedisCalls) -> None:
     assert everything(redis) == [b"a", b"b", b"c", b"d"]
 
 
-def test_other_types_are_refused(redis: RedisCalls) -> None:
+def test_other_types_are_refused(redis: DirectClient) -> None:
     redis.run("SET", "s", "text")
     for argv in (
         ("LPUSH", "s", "a"),
@@ -61,7 +62,7 @@ def test_other_types_are_refused(redis: RedisCalls) -> None:
     assert everything(redis) == [b"a"]
 
 
-def test_indexes(redis: RedisCalls) -> None:
+def test_indexes(redis: DirectClient) -> None:
     redis.run("RPUSH", "l", *range(300))
     for index in (0, 1, 127, 128, 150, 299, -1, -300):
         assert redis.run("LINDEX", "l", index) == b"%d" % (index % 300)
@@ -77,7 +78,7 @@ def test_indexes(redis: RedisCalls) -> None:
     assert redis.error("LSET", "none", 0, "x") == b"ERR no such key"
 
 
-def test_insert_remove_trim(redis: RedisCalls) -> None:
+def test_insert_remove_trim(redis: DirectClient) -> None:
     assert redis.run("LINSERT", "l", "BEFORE", "a", "b") == 0
     redis.run("RPUSH", "l", "a", "b", "a", "b", "a")
     assert redis.run("LINSERT", "l", "before", "b", "x") == 6
@@ -95,7 +96,7 @@ def test_insert_remove_trim(redis: RedisCalls) -> None:
     assert redis.run("EXISTS", "l") == 0
 
 
-def test_positions(redis: RedisCalls) -> None:
+def test_positions(redis: DirectClient) -> None:
     redis.run("RPUSH", "l", *"abcabcabc")
     assert redis.run("LPOS", "l", "b") == 1
     assert redis.run("LPOS", "l", "b", "RANK", 2) == 4
@@ -112,7 +113,7 @@ def test_positions(redis: RedisCalls) -> None:
     assert redis.error("LPOS", "l", "b", "RANK") == b"ERR syntax error"
 
 
-def test_moves(redis: RedisCalls) -> None:
+def test_moves(redis: DirectClient) -> None:
     redis.run("RPUSH", "l", "a", "b", "c")
     assert redis.run("LMOVE", "l", "m", "LEFT", "RIGHT") == b"a"
     assert redis.run("RPOPLPUSH", "l", "m") == b"c"
@@ -125,11 +126,11 @@ def test_moves(redis: RedisCalls) -> None:
     assert redis.error("LMOVE", "m", "l", "LEFT", "UP") == b"ERR syntax error"
 
 
-def test_pops_of_several_keys(redis: RedisCalls) -> None:
+def test_pops_of_several_keys(redis: DirectClient) -> None:
     redis.run("RPUSH", "b", "1", "2", "3")
     assert redis.run("LMPOP", 2, "a", "b", "RIGHT", "COUNT", 2) == [b"b", [b"3", b"2"]]
     assert redis.run("BLPOP", "a", "b", 0) == [b"b", b"1"]
-    assert redis.wire(words("LMPOP", 1, "b", "LEFT"), 2) == b"*-1\r\n"
+    assert redis.encoded(words("LMPOP", 1, "b", "LEFT"), 2) == b"*-1\r\n"
     for argv, text in (
         (("LMPOP", 0, "b", "LEFT"), b"ERR numkeys should be greater than 0"),
         (("LMPOP", 2, "b", "LEFT"), b"ERR syntax error"),
@@ -154,19 +155,19 @@ def test_pops_of_several_keys(redis: RedisCalls) -> None:
         ("9223372036854775", b"ERR timeout is out of range"),
     ],
 )
-def test_timeouts(redis: RedisCalls, timeout: str, text: bytes) -> None:
+def test_timeouts(redis: DirectClient, timeout: str, text: bytes) -> None:
     redis.run("RPUSH", "l", "a")
     assert redis.error("BLPOP", "l", timeout) == text
     assert redis.error("BLMOVE", "l", "m", "LEFT", "LEFT", timeout) == text
     assert redis.error("BLMPOP", timeout, 1, "l", "LEFT") == text
 
 
-def test_nulls_of_both_protocols(redis: RedisCalls) -> None:
+def test_nulls_of_both_protocols(redis: DirectClient) -> None:
     assert encode(redis.reply(words("LPOP", "none", 1)), 3) == b"_\r\n"
-    assert redis.wire(words("RPOP", "none"), 2) == b"$-1\r\n"
+    assert redis.encoded(words("RPOP", "none"), 2) == b"$-1\r\n"
 
 
-def test_encodings(redis: RedisCalls) -> None:
+def test_encodings(redis: DirectClient) -> None:
     redis.run("RPUSH", "l", "a", "12345", "x" * 100)
     assert redis.run("OBJECT", "ENCODING", "l") == b"listpack"
     redis.run("RPUSH", "l", *range(100_000, 101_500))

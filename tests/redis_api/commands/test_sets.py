@@ -9,32 +9,33 @@ import pytest
 from elastickv.kv.keyspace import ELEMENT, prefix_end
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.values import events
-from tests.kit.clients.redis_calls import RedisCalls, Word
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import Word
 
 WRONG_TYPE = b"WRONGTYPE Operation against a key holding the wrong kind of value"
 LONG = b"m" * 1000
 
 
 @pytest.fixture(params=["inline", "split"])
-def sets(request: pytest.FixtureRequest, redis: RedisCalls) -> RedisCalls:
+def sets(request: pytest.FixtureRequest, redis: DirectClient) -> DirectClient:
     """A server whose sets are all in one record, or all split."""
     if request.param == "split":
         redis.databases.limits.inline_bytes = 0
     return redis
 
 
-def members(redis: RedisCalls, *argv: Word) -> set[bytes]:
+def members(redis: DirectClient, *argv: Word) -> set[bytes]:
     reply = redis.run(*argv)
     assert isinstance(reply, list)
     assert len(set(reply)) == len(reply)
     return set(reply)
 
 
-def elements(redis: RedisCalls) -> int:
+def elements(redis: DirectClient) -> int:
     return len(list(redis.store.view.scan(ELEMENT, prefix_end(ELEMENT))))
 
 
-def test_adding_and_removing_members(sets: RedisCalls) -> None:
+def test_adding_and_removing_members(sets: DirectClient) -> None:
     run = sets.run
     assert run("SADD", "s", "a", "b", "a", LONG) == 3
     assert run("SADD", "s", "b", "c") == 1
@@ -63,12 +64,12 @@ def test_adding_and_removing_members(sets: RedisCalls) -> None:
         ("SRANDMEMBER", "alist", 1), ("SSCAN", "alist", 0),
     ],
 )  # fmt: skip
-def test_another_type(redis: RedisCalls, argv: tuple[Word, ...]) -> None:
+def test_another_type(redis: DirectClient, argv: tuple[Word, ...]) -> None:
     redis.run("SADD", "s", "m")
     assert redis.error(*argv) == WRONG_TYPE
 
 
-def test_errors(sets: RedisCalls) -> None:
+def test_errors(sets: DirectClient) -> None:
     sets.run("SADD", "s", "a")
     error = sets.error
     assert error("SPOP", "s", -1) == b"ERR value is out of range, must be positive"
@@ -85,7 +86,7 @@ def test_errors(sets: RedisCalls) -> None:
     assert error("SSCAN", "s", "x") == b"ERR invalid cursor"
 
 
-def test_smove(sets: RedisCalls) -> None:
+def test_smove(sets: DirectClient) -> None:
     sets.run("SADD", "s", "a", "b")
     assert sets.run("SMOVE", "s", "t", "a") == 1
     assert sets.run("SMOVE", "s", "t", "a") == 0
@@ -95,7 +96,7 @@ def test_smove(sets: RedisCalls) -> None:
     assert sets.run("SMOVE", "s", "t", "b") == 0
 
 
-def test_algebra(sets: RedisCalls) -> None:
+def test_algebra(sets: DirectClient) -> None:
     sets.run("SADD", "a", *range(20))
     sets.run("SADD", "b", *range(10, 40, 2))
     sets.run("SADD", "c", *range(0, 40, 4))
@@ -115,17 +116,17 @@ def test_algebra(sets: RedisCalls) -> None:
     assert sets.run("EXISTS", "d") == 0
 
 
-def test_replies_are_sets_in_resp3_but_srandmember_is_an_array(redis: RedisCalls) -> None:
+def test_replies_are_sets_in_resp3_but_srandmember_is_an_array(redis: DirectClient) -> None:
     redis.run("SADD", "s", "a")
     for argv in ([b"SMEMBERS", b"s"], [b"SINTER", b"s"], [b"SUNION", b"s"], [b"SDIFF", b"s"], [b"SPOP", b"s", b"5"]):
-        assert redis.wire(argv, 3) == b"~1\r\n$1\r\na\r\n"
+        assert redis.encoded(argv, 3) == b"~1\r\n$1\r\na\r\n"
         redis.run("SADD", "s", "a")
-    assert redis.wire([b"SRANDMEMBER", b"s", b"5"], 3) == b"*1\r\n$1\r\na\r\n"
-    assert redis.wire([b"SMEMBERS", b"none"], 3) == b"~0\r\n"
-    assert redis.wire([b"SPOP", b"none"], 2) == b"$-1\r\n"
+    assert redis.encoded([b"SRANDMEMBER", b"s", b"5"], 3) == b"*1\r\n$1\r\na\r\n"
+    assert redis.encoded([b"SMEMBERS", b"none"], 3) == b"~0\r\n"
+    assert redis.encoded([b"SPOP", b"none"], 2) == b"$-1\r\n"
 
 
-def test_replies_are_not_changed_by_later_commands(redis: RedisCalls) -> None:
+def test_replies_are_not_changed_by_later_commands(redis: DirectClient) -> None:
     redis.run("SADD", "s", "a")
     first = redis.reply([b"SMEMBERS", b"s"])
     redis.run("SADD", "s", "b")
@@ -135,11 +136,11 @@ def test_replies_are_not_changed_by_later_commands(redis: RedisCalls) -> None:
 # Encodings
 
 
-def encoding(redis: RedisCalls, key: str = "s") -> object:
+def encoding(redis: DirectClient, key: str = "s") -> object:
     return redis.run("OBJECT", "ENCODING", key)
 
 
-def test_encodings_of_redis_7_2(redis: RedisCalls) -> None:
+def test_encodings_of_redis_7_2(redis: DirectClient) -> None:
     redis.run("SADD", "s", *range(512))
     assert encoding(redis) == b"intset"
     redis.run("SADD", "s", 512)
@@ -168,7 +169,7 @@ def test_encodings_of_redis_7_2(redis: RedisCalls) -> None:
     assert encoding(redis, "ints") == b"hashtable", "arguments are counted before they are looked at"
 
 
-def test_encodings_of_results(redis: RedisCalls) -> None:
+def test_encodings_of_results(redis: DirectClient) -> None:
     redis.run("SADD", "ints", *range(10))
     redis.run("SADD", "mixed", *range(10), "text")
     redis.run("SADD", "long", *range(10), "x" * 100)
@@ -184,7 +185,7 @@ def test_encodings_of_results(redis: RedisCalls) -> None:
         assert encoding(redis, "d") == expected, argv
 
 
-def test_an_intset_is_in_order(redis: RedisCalls) -> None:
+def test_an_intset_is_in_order(redis: DirectClient) -> None:
     redis.run("SADD", "s", 5, -3, 100)
     redis.run("SADD", "s", 7)
     assert redis.run("SMEMBERS", "s") == [b"-3", b"5", b"7", b"100"]
@@ -193,7 +194,7 @@ def test_an_intset_is_in_order(redis: RedisCalls) -> None:
     assert redis.run("SMEMBERS", "s") == [b"-3", b"5", b"7", b"100", b"x", b"6"]
 
 
-def test_dump_and_restore_keep_members(sets: RedisCalls) -> None:
+def test_dump_and_restore_keep_members(sets: DirectClient) -> None:
     for values in (range(50), [f"m{number}" for number in range(300)], [LONG]):
         sets.run("DEL", "s", "t")
         sets.run("SADD", "s", *values)
@@ -207,7 +208,7 @@ def test_dump_and_restore_keep_members(sets: RedisCalls) -> None:
 # SSCAN, SRANDMEMBER and SPOP
 
 
-def test_sscan_of_a_split_set_returns_every_member_that_is_not_removed(redis: RedisCalls) -> None:
+def test_sscan_of_a_split_set_returns_every_member_that_is_not_removed(redis: DirectClient) -> None:
     redis.run("SADD", "s", *(f"stays:{number}" for number in range(2000)))
     assert elements(redis) == 2000
     met: Counter[bytes] = Counter()
@@ -228,7 +229,7 @@ def test_sscan_of_a_split_set_returns_every_member_that_is_not_removed(redis: Re
 
 
 @pytest.mark.parametrize("count", [5, 60, 150])
-def test_every_member_is_drawn_equally_often(sets: RedisCalls, count: int) -> None:
+def test_every_member_is_drawn_equally_often(sets: DirectClient, count: int) -> None:
     sets.run("SADD", "s", *range(count))
     draws = 40 * count
     one_by_one = Counter(sets.run("SRANDMEMBER", "s") for _ in range(draws))
@@ -240,7 +241,7 @@ def test_every_member_is_drawn_equally_often(sets: RedisCalls, count: int) -> No
         assert chi_square < count + 6 * (2 * count) ** 0.5
 
 
-def test_spop_returns_every_member_equally_often(sets: RedisCalls) -> None:
+def test_spop_returns_every_member_equally_often(sets: DirectClient) -> None:
     met: Counter[bytes] = Counter()
     for _ in range(400):
         sets.run("SADD", "s", *range(10))
@@ -250,7 +251,7 @@ def test_spop_returns_every_member_equally_often(sets: RedisCalls) -> None:
     assert sum((met[b"%d" % number] - 160) ** 2 / 160 for number in range(10)) < 40
 
 
-def test_single_pops_of_a_large_set_are_fair(redis: RedisCalls) -> None:
+def test_single_pops_of_a_large_set_are_fair(redis: DirectClient) -> None:
     redis.databases.limits.inline_bytes = 0
     popped: Counter[bytes] = Counter()
     for _ in range(100):
@@ -264,7 +265,7 @@ def test_single_pops_of_a_large_set_are_fair(redis: RedisCalls) -> None:
     assert chi_square < 256 + 6 * (2 * 256 * 8) ** 0.5
 
 
-def test_spop_does_not_return_removed_members(redis: RedisCalls) -> None:
+def test_spop_does_not_return_removed_members(redis: DirectClient) -> None:
     redis.databases.limits.inline_bytes = 0
     redis.run("SADD", "s", *range(600))
     left = set(range(600))
@@ -277,7 +278,7 @@ def test_spop_does_not_return_removed_members(redis: RedisCalls) -> None:
     assert members(redis, "SMEMBERS", "s") == {b"%d" % number for number in left}
 
 
-def test_spop_until_nothing_is_left(sets: RedisCalls) -> None:
+def test_spop_until_nothing_is_left(sets: DirectClient) -> None:
     sets.run("SADD", "s", *range(1000))
     popped: list[bytes] = []
     for count in (0, 1, 10, 300, 600):
@@ -290,7 +291,7 @@ def test_spop_until_nothing_is_left(sets: RedisCalls) -> None:
     assert sets.run("EXISTS", "s") == 0
 
 
-def test_srandmember_shapes(sets: RedisCalls) -> None:
+def test_srandmember_shapes(sets: DirectClient) -> None:
     sets.run("SADD", "s", *range(100))
     for wanted in (1, 3, 50, 99):
         assert len(members(sets, "SRANDMEMBER", "s", wanted)) == wanted
@@ -299,7 +300,7 @@ def test_srandmember_shapes(sets: RedisCalls) -> None:
     assert (sets.run("SRANDMEMBER", "none"), sets.run("SRANDMEMBER", "none", 3)) == (None, [])
 
 
-def test_events(sets: RedisCalls) -> None:
+def test_events(sets: DirectClient) -> None:
     heard: list[tuple[int, bytes, bytes]] = []
     sets.databases.listener = lambda database, kind, event, key: heard.append((kind, event, key))
     sets.run("SADD", "s", "a", "b")

@@ -7,19 +7,20 @@ import math
 import pytest
 
 from elastickv.redis_api.table.registry import COMMANDS
-from tests.kit.clients.redis_calls import RedisCalls, Word, words
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import Word, words
 
 SYNTAX = b"ERR syntax error"
 
 
 @pytest.fixture
-def redis(redis: RedisCalls) -> RedisCalls:
+def redis(redis: DirectClient) -> DirectClient:
     redis.run("ZADD", "a", 1, "one", 2, "two", 3, "three")
     redis.run("ZADD", "b", 10, "two", 20, "three", 30, "four")
     return redis
 
 
-def test_union(redis: RedisCalls) -> None:
+def test_union(redis: DirectClient) -> None:
     assert redis.run("ZUNION", 2, "a", "b") == [b"one", b"two", b"three", b"four"]
     assert redis.run("ZUNION", 2, "a", "b", "WITHSCORES") == [b"one", 1.0, b"two", 12.0, b"three", 23.0, b"four", 30.0]
     assert redis.run("ZUNION", 2, "a", "b", "WEIGHTS", 2, "0.5", "WITHSCORES") == (
@@ -31,7 +32,7 @@ def test_union(redis: RedisCalls) -> None:
     assert redis.run("ZUNION", 1, "none") == []
 
 
-def test_intersection(redis: RedisCalls) -> None:
+def test_intersection(redis: DirectClient) -> None:
     assert redis.run("ZINTER", 2, "a", "b", "WITHSCORES") == [b"two", 12.0, b"three", 23.0]
     assert redis.run("ZINTER", 2, "a", "b", "AGGREGATE", "MAX", "WITHSCORES") == [b"two", 10.0, b"three", 20.0]
     assert redis.run("ZINTER", 2, "a", "none") == []
@@ -41,20 +42,20 @@ def test_intersection(redis: RedisCalls) -> None:
     assert redis.run("ZINTERCARD", 2, "a", "b", "LIMIT", 0) == 2
 
 
-def test_difference(redis: RedisCalls) -> None:
+def test_difference(redis: DirectClient) -> None:
     assert redis.run("ZDIFF", 2, "a", "b", "WITHSCORES") == [b"one", 1.0]
     assert redis.run("ZDIFF", 2, "a", "none") == [b"one", b"two", b"three"]
     assert redis.run("ZDIFF", 2, "a", "a") == []
 
 
-def test_what_is_not_a_number_is_zero(redis: RedisCalls) -> None:
+def test_what_is_not_a_number_is_zero(redis: DirectClient) -> None:
     redis.run("ZADD", "inf", "inf", "m", 0, "zero")
     redis.run("ZADD", "minus", "-inf", "m", 5, "zero")
     assert redis.run("ZUNION", 2, "inf", "minus", "WITHSCORES") == [b"m", 0.0, b"zero", 5.0]
     assert redis.run("ZINTER", 2, "inf", "minus", "WEIGHTS", 0, 1, "WITHSCORES") == [b"m", -math.inf, b"zero", 5.0]
 
 
-def test_stores(redis: RedisCalls) -> None:
+def test_stores(redis: DirectClient) -> None:
     redis.run("SET", "d", "string")
     assert redis.run("ZUNIONSTORE", "d", 2, "a", "b") == 4
     assert redis.run("ZINTERSTORE", "d", 2, "d", "a") == 3
@@ -82,7 +83,7 @@ def test_stores(redis: RedisCalls) -> None:
         (("ZINTERCARD", 1, "a", "WITHSCORES"), SYNTAX),
     ],
 )
-def test_errors(redis: RedisCalls, argv: tuple[Word, ...], error: bytes) -> None:
+def test_errors(redis: DirectClient, argv: tuple[Word, ...], error: bytes) -> None:
     assert redis.error(*argv) == error
 
 

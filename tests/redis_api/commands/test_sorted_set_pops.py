@@ -4,20 +4,21 @@ from __future__ import annotations
 
 import pytest
 
-from tests.kit.clients.redis_calls import RedisCalls, Word
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import Word
 
 SYNTAX = b"ERR syntax error"
 
 
 @pytest.fixture(params=["inline", "split"])
-def redis(redis: RedisCalls, request: pytest.FixtureRequest) -> RedisCalls:
+def redis(redis: DirectClient, request: pytest.FixtureRequest) -> DirectClient:
     if request.param == "split":
         redis.databases.limits.inline_bytes = 0
     redis.run("ZADD", "z", 1, "a", 2, "b", 3, "c", 4, "d")
     return redis
 
 
-def test_zpopmin_zpopmax(redis: RedisCalls) -> None:
+def test_zpopmin_zpopmax(redis: DirectClient) -> None:
     assert redis.run("ZPOPMIN", "z") == [b"a", 1.0]
     assert redis.run("ZPOPMAX", "z", 2) == [b"d", 4.0, b"c", 3.0]
     assert redis.run("ZPOPMAX", "z", 0) == []
@@ -29,16 +30,16 @@ def test_zpopmin_zpopmax(redis: RedisCalls) -> None:
     assert redis.error("ZPOPMIN", "z", 1, 2) == SYNTAX
 
 
-def test_pairs_are_nested_in_resp3_when_a_count_is_given(redis: RedisCalls) -> None:
+def test_pairs_are_nested_in_resp3_when_a_count_is_given(redis: DirectClient) -> None:
     redis.call.protocol = 3
     assert redis.run("ZPOPMIN", "z") == [b"a", 1.0]
     assert redis.run("ZPOPMIN", "z", 1) == [[b"b", 2.0]]
 
 
-def test_zmpop(redis: RedisCalls) -> None:
+def test_zmpop(redis: DirectClient) -> None:
     assert redis.run("ZMPOP", 2, "none", "z", "MIN") == [b"z", [[b"a", 1.0]]]
     assert redis.run("ZMPOP", 1, "z", "max", "COUNT", 2) == [b"z", [[b"d", 4.0], [b"c", 3.0]]]
-    assert redis.wire([b"ZMPOP", b"1", b"none", b"MIN"], 2) == b"*-1\r\n"
+    assert redis.encoded([b"ZMPOP", b"1", b"none", b"MIN"], 2) == b"*-1\r\n"
 
 
 @pytest.mark.parametrize(
@@ -53,27 +54,27 @@ def test_zmpop(redis: RedisCalls) -> None:
         ((1, "z", "MIN", "COUNT", 1, "COUNT", 1), SYNTAX),
     ],
 )
-def test_zmpop_errors(redis: RedisCalls, words: tuple[Word, ...], error: bytes) -> None:
+def test_zmpop_errors(redis: DirectClient, words: tuple[Word, ...], error: bytes) -> None:
     assert redis.error("ZMPOP", *words) == error
 
 
-def test_bzpopmin_bzpopmax(redis: RedisCalls) -> None:
+def test_bzpopmin_bzpopmax(redis: DirectClient) -> None:
     assert redis.run("BZPOPMIN", "none", "z", 0) == [b"z", b"a", 1.0]
     assert redis.run("BZPOPMAX", "z", "0.5") == [b"z", b"d", 4.0]
-    assert redis.wire([b"BZPOPMIN", b"none", b"0.01"], 2) == b"*-1\r\n"
+    assert redis.encoded([b"BZPOPMIN", b"none", b"0.01"], 2) == b"*-1\r\n"
     assert redis.error("BZPOPMIN", "z", -1) == b"ERR timeout is negative"
     assert redis.error("BZPOPMIN", "z", "x") == b"ERR timeout is not a float or out of range"
     assert redis.run("ZCARD", "z") == 2
 
 
-def test_bzmpop(redis: RedisCalls) -> None:
+def test_bzmpop(redis: DirectClient) -> None:
     assert redis.run("BZMPOP", 0, 2, "none", "z", "MAX", "COUNT", 2) == [b"z", [[b"d", 4.0], [b"c", 3.0]]]
-    assert redis.wire([b"BZMPOP", b"0.01", b"1", b"none", b"MIN"], 3) == b"_\r\n"
+    assert redis.encoded([b"BZMPOP", b"0.01", b"1", b"none", b"MIN"], 3) == b"_\r\n"
     assert redis.error("BZMPOP", 0, 1, "z", "LEFT") == SYNTAX
     assert redis.error("BZMPOP", "x", 1, "z", "MIN") == b"ERR timeout is not a float or out of range"
 
 
-def test_zrandmember(redis: RedisCalls) -> None:
+def test_zrandmember(redis: DirectClient) -> None:
     members = {b"a", b"b", b"c", b"d"}
     assert {redis.run("ZRANDMEMBER", "z") for _ in range(100)} == members
     some = redis.run("ZRANDMEMBER", "z", 3)
@@ -91,7 +92,7 @@ def test_zrandmember(redis: RedisCalls) -> None:
     assert redis.error("ZRANDMEMBER", "z", 2**62, "WITHSCORES") == b"ERR value is out of range"
 
 
-def test_zscan(redis: RedisCalls) -> None:
+def test_zscan(redis: DirectClient) -> None:
     def scan(*options: Word) -> dict[bytes, bytes]:
         found: dict[bytes, bytes] = {}
         cursor: Word = 0

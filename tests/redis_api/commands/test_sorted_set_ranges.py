@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from tests.kit.clients.redis_calls import RedisCalls, Word
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import Word
 
 SYNTAX = b"ERR syntax error"
 NO_FLOATS = b"ERR min or max is not a float"
@@ -12,7 +13,7 @@ NO_MEMBERS = b"ERR min or max not valid string range item"
 
 
 @pytest.fixture(params=["inline", "split", "skiplist"])
-def redis(redis: RedisCalls, request: pytest.FixtureRequest) -> RedisCalls:
+def redis(redis: DirectClient, request: pytest.FixtureRequest) -> DirectClient:
     if request.param != "inline":
         redis.databases.limits.inline_bytes = 0
     if request.param == "skiplist":
@@ -47,7 +48,7 @@ def redis(redis: RedisCalls, request: pytest.FixtureRequest) -> RedisCalls:
         (("0x2", 2, "BYSCORE"), "bc"),
     ],
 )
-def test_zrange(redis: RedisCalls, words: tuple[Word, ...], expected: str) -> None:
+def test_zrange(redis: DirectClient, words: tuple[Word, ...], expected: str) -> None:
     assert redis.run("ZRANGE", "z", *words) == [bytes((one,)) for one in expected.encode()]
     assert redis.run("ZRANGESTORE", "copy", "z", *words) == len(expected)
     assert redis.run("ZCARD", "copy") == len(expected)
@@ -68,7 +69,7 @@ def test_zrange(redis: RedisCalls, words: tuple[Word, ...], expected: str) -> No
         (("[\xff", "+"), []),
     ],
 )
-def test_by_member(redis: RedisCalls, words: tuple[Word, ...], expected: list[str]) -> None:
+def test_by_member(redis: DirectClient, words: tuple[Word, ...], expected: list[str]) -> None:
     members = [one.encode() for one in expected]
     assert redis.run("ZRANGEBYLEX", "lex", *words) == members
     assert redis.run("ZRANGE", "lex", *words, "BYLEX") == members
@@ -80,7 +81,7 @@ def test_by_member(redis: RedisCalls, words: tuple[Word, ...], expected: list[st
         assert redis.run("ZCARD", "lex") == 5 - len(members)
 
 
-def test_bylex_with_different_scores_has_the_result_of_small_sets_in_redis(redis: RedisCalls) -> None:
+def test_bylex_with_different_scores_has_the_result_of_small_sets_in_redis(redis: DirectClient) -> None:
     if redis.databases.limits.zset_entries == 0:
         return  # the result is random in Redis
     redis.run("ZADD", "m", 1, "c", 2, "a", 3, "b", 4, "d")
@@ -88,7 +89,7 @@ def test_bylex_with_different_scores_has_the_result_of_small_sets_in_redis(redis
     assert redis.run("ZREVRANGEBYLEX", "m", "[c", "[b") == [b"b"]
 
 
-def test_old_names(redis: RedisCalls) -> None:
+def test_old_names(redis: DirectClient) -> None:
     assert redis.run("ZREVRANGE", "z", 0, 1, "withscores") == [b"e", float("inf"), b"d", 3.0]
     assert redis.run("ZRANGEBYSCORE", "z", 2, 3, "WITHSCORES", "LIMIT", 1, 1) == [b"c", 2.0]
     assert redis.run("ZREVRANGEBYSCORE", "z", 3, "(2") == [b"d"]
@@ -121,17 +122,17 @@ def test_old_names(redis: RedisCalls) -> None:
         (("ZREMRANGEBYRANK", "z", 0, "x"), b"ERR value is not an integer or out of range"),
     ],
 )  # fmt: skip
-def test_errors(redis: RedisCalls, argv: tuple[Word, ...], error: bytes) -> None:
+def test_errors(redis: DirectClient, argv: tuple[Word, ...], error: bytes) -> None:
     assert redis.error(*argv) == error
 
 
-def test_bounds_are_read_as_strtod_reads(redis: RedisCalls) -> None:
+def test_bounds_are_read_as_strtod_reads(redis: DirectClient) -> None:
     assert redis.run("ZCOUNT", "z", "", " 2") == 3
     assert redis.run("ZCOUNT", "z", "(", "1e999") == 5
     assert redis.run("ZCOUNT", "z", b"1\0x", "2") == 3
 
 
-def test_removing(redis: RedisCalls) -> None:
+def test_removing(redis: DirectClient) -> None:
     assert redis.run("ZREMRANGEBYRANK", "z", 1, -3) == 2
     assert redis.run("ZRANGE", "z", 0, -1) == [b"a", b"d", b"e"]
     assert redis.run("ZREMRANGEBYSCORE", "z", "(1", "(inf") == 1
@@ -141,7 +142,7 @@ def test_removing(redis: RedisCalls) -> None:
     assert redis.run("ZREMRANGEBYSCORE", "z", 0, 1) == 0
 
 
-def test_zrangestore(redis: RedisCalls) -> None:
+def test_zrangestore(redis: DirectClient) -> None:
     redis.run("SET", "d", "string")
     assert redis.run("ZRANGESTORE", "d", "z", 3, 2, "BYSCORE", "REV", "LIMIT", 0, 2) == 2
     assert redis.run("ZRANGE", "d", 0, -1, "WITHSCORES") == [b"c", 2.0, b"d", 3.0]

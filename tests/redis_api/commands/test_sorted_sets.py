@@ -7,7 +7,8 @@ import math
 import pytest
 
 from elastickv.redis_api.table.registry import COMMANDS
-from tests.kit.clients.redis_calls import RedisCalls, Word
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import Word
 
 WRONG_TYPE = b"WRONGTYPE Operation against a key holding the wrong kind of value"
 NO_FLOAT = b"ERR value is not a valid float"
@@ -16,14 +17,14 @@ OURS = [command.name for command in COMMANDS.values() if command.group == "sorte
 
 
 @pytest.fixture(params=["inline", "split"])
-def redis(redis: RedisCalls, request: pytest.FixtureRequest) -> RedisCalls:
+def redis(redis: DirectClient, request: pytest.FixtureRequest) -> DirectClient:
     if request.param == "split":
         redis.databases.limits.inline_bytes = 0
     return redis
 
 
 @pytest.mark.parametrize("name", OURS)
-def test_arity(redis: RedisCalls, name: str) -> None:
+def test_arity(redis: DirectClient, name: str) -> None:
     error = b"ERR wrong number of arguments for '%b' command" % name.encode()
     arity = COMMANDS[name].arity
     assert redis.error(name, *["1"] * (abs(arity) - 2)) == error
@@ -67,13 +68,13 @@ def test_arity(redis: RedisCalls, name: str) -> None:
         ("ZINTERCARD", 1, "s"),
     ],
 )
-def test_other_types_are_refused(redis: RedisCalls, argv: tuple[Word, ...]) -> None:
+def test_other_types_are_refused(redis: DirectClient, argv: tuple[Word, ...]) -> None:
     redis.run("SET", "s", "string")
     redis.run("ZADD", "z", 1, "a")
     assert redis.error(*argv) == WRONG_TYPE
 
 
-def test_zadd(redis: RedisCalls) -> None:
+def test_zadd(redis: DirectClient) -> None:
     assert redis.run("ZADD", "z", 1, "a", 2, "b", 3, "a") == 2
     assert redis.run("ZRANGE", "z", 0, -1, "WITHSCORES") == [b"b", 2.0, b"a", 3.0]
     assert redis.run("ZADD", "z", 5, "b", 6, "c") == 1
@@ -81,7 +82,7 @@ def test_zadd(redis: RedisCalls) -> None:
     assert redis.run("TYPE", "z") == b"zset"
 
 
-def test_zadd_errors(redis: RedisCalls) -> None:
+def test_zadd_errors(redis: DirectClient) -> None:
     assert redis.error("ZADD", "z", 1, "a", 2) == SYNTAX
     assert redis.error("ZADD", "z", "NX", "CH") == SYNTAX
     for word in ("nan", "", "1x", " 1", "1e999"):
@@ -96,7 +97,7 @@ def test_zadd_errors(redis: RedisCalls) -> None:
     assert redis.run("EXISTS", "z") == 0
 
 
-def test_zadd_conditions(redis: RedisCalls) -> None:
+def test_zadd_conditions(redis: DirectClient) -> None:
     assert redis.run("ZADD", "z", "XX", 1, "a") == 0
     assert redis.run("EXISTS", "z") == 0
     redis.run("ZADD", "z", 5, "a")
@@ -109,7 +110,7 @@ def test_zadd_conditions(redis: RedisCalls) -> None:
     assert redis.run("ZSCORE", "z", "x") is None
 
 
-def test_zadd_incr(redis: RedisCalls) -> None:
+def test_zadd_incr(redis: DirectClient) -> None:
     assert redis.run("ZADD", "z", "INCR", "2.5", "a") == 2.5
     assert redis.run("ZADD", "z", "incr", 1, "a") == 3.5
     assert redis.run("ZADD", "z", "INCR", "NX", 1, "a") is None
@@ -120,7 +121,7 @@ def test_zadd_incr(redis: RedisCalls) -> None:
     assert redis.run("ZADD", "z", "INCR", "LT", 0, "a") is None
 
 
-def test_zincrby(redis: RedisCalls) -> None:
+def test_zincrby(redis: DirectClient) -> None:
     assert redis.run("ZINCRBY", "z", "1.5", "a") == 1.5
     assert redis.run("ZINCRBY", "z", "-2", "a") == -0.5
     assert redis.run("ZINCRBY", "z", "inf", "a") == math.inf
@@ -130,19 +131,19 @@ def test_zincrby(redis: RedisCalls) -> None:
     assert redis.error("ZINCRBY", "z", "nx", "a") == SYNTAX
 
 
-def test_scores_on_the_wire(redis: RedisCalls) -> None:
+def test_scores_on_the_wire(redis: DirectClient) -> None:
     redis.run("ZADD", "z", "0.1", "a", "1e20", "b", "-inf", "c", 3, "d", "-0", "e")
-    assert redis.wire([b"ZSCORE", b"z", b"a"], 2) == b"$3\r\n0.1\r\n"
-    assert redis.wire([b"ZSCORE", b"z", b"a"], 3) == b",0.1\r\n"
-    assert redis.wire([b"ZMSCORE", b"z", b"b", b"c", b"d", b"x", b"e"], 3) == (
+    assert redis.encoded([b"ZSCORE", b"z", b"a"], 2) == b"$3\r\n0.1\r\n"
+    assert redis.encoded([b"ZSCORE", b"z", b"a"], 3) == b",0.1\r\n"
+    assert redis.encoded([b"ZMSCORE", b"z", b"b", b"c", b"d", b"x", b"e"], 3) == (
         b"*5\r\n,1e+20\r\n,-inf\r\n,3\r\n_\r\n,0\r\n"
     )
-    assert redis.wire([b"ZRANGE", b"z", b"0", b"0", b"WITHSCORES"], 2) == b"*2\r\n$1\r\nc\r\n$4\r\n-inf\r\n"
+    assert redis.encoded([b"ZRANGE", b"z", b"0", b"0", b"WITHSCORES"], 2) == b"*2\r\n$1\r\nc\r\n$4\r\n-inf\r\n"
     redis.call.protocol = 3
-    assert redis.wire([b"ZRANGE", b"z", b"0", b"0", b"WITHSCORES"], 3) == b"*1\r\n*2\r\n$1\r\nc\r\n,-inf\r\n"
+    assert redis.encoded([b"ZRANGE", b"z", b"0", b"0", b"WITHSCORES"], 3) == b"*1\r\n*2\r\n$1\r\nc\r\n,-inf\r\n"
 
 
-def test_zrem_zcard(redis: RedisCalls) -> None:
+def test_zrem_zcard(redis: DirectClient) -> None:
     redis.run("ZADD", "z", 1, "a", 2, "b", 3, "c")
     assert redis.run("ZREM", "z", "a", "x", "a") == 1
     assert redis.run("ZCARD", "z") == 2
@@ -152,20 +153,20 @@ def test_zrem_zcard(redis: RedisCalls) -> None:
     assert redis.run("ZCARD", "z") == 0
 
 
-def test_zrank(redis: RedisCalls) -> None:
+def test_zrank(redis: DirectClient) -> None:
     redis.run("ZADD", "z", 1, "b", 1, "a", 2, "c")
     assert [redis.run("ZRANK", "z", member) for member in "abc"] == [0, 1, 2]
     assert [redis.run("ZREVRANK", "z", member) for member in "abc"] == [2, 1, 0]
     assert redis.run("ZRANK", "z", "c", "withscore") == [2, 2.0]
     assert redis.run("ZREVRANK", "z", "c", "WITHSCORE") == [0, 2.0]
     assert redis.run("ZRANK", "z", "x") is None
-    assert redis.wire([b"ZRANK", b"z", b"x"], 2) == b"$-1\r\n"
-    assert redis.wire([b"ZRANK", b"z", b"x", b"WITHSCORE"], 2) == b"*-1\r\n"
+    assert redis.encoded([b"ZRANK", b"z", b"x"], 2) == b"$-1\r\n"
+    assert redis.encoded([b"ZRANK", b"z", b"x", b"WITHSCORE"], 2) == b"*-1\r\n"
     assert redis.error("ZRANK", "z", "a", "WITHSCORES") == SYNTAX
     assert redis.error("ZRANK", "z", "a", "WITHSCORE", "x") == b"ERR wrong number of arguments for 'zrank' command"
 
 
-def test_members_of_any_length(redis: RedisCalls) -> None:
+def test_members_of_any_length(redis: DirectClient) -> None:
     members = [b"", b"x" * 400, b"x" * 401, b"x" * 400 + b"y", b"x" * 5000, b"x" * 5000 + b"y"]
     for score, member in enumerate(members):
         assert redis.run("ZADD", "z", score // 2, member) == 1
@@ -174,7 +175,7 @@ def test_members_of_any_length(redis: RedisCalls) -> None:
     assert redis.run("ZREM", "z", *members) == 6
 
 
-def test_object_encoding(redis: RedisCalls) -> None:
+def test_object_encoding(redis: DirectClient) -> None:
     redis.databases.limits.zset_entries = 3
     redis.run("ZADD", "z", 1, "a", 2, "b", 3, "c")
     assert redis.run("OBJECT", "ENCODING", "z") == b"listpack"

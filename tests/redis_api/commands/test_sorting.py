@@ -6,13 +6,14 @@ import pytest
 
 from elastickv.redis_api.table.registry import COMMANDS
 from elastickv.redis_api.values import events
-from tests.kit.clients.redis_calls import RedisCalls, Word
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import Word
 
 WRONG_TYPE = b"WRONGTYPE Operation against a key holding the wrong kind of value"
 
 
 @pytest.fixture
-def filled(redis: RedisCalls) -> RedisCalls:
+def filled(redis: DirectClient) -> DirectClient:
     run = redis.run
     run("RPUSH", "l", 10, 9, 2, 11)
     run("SADD", "s", "b", "a", "c")
@@ -50,18 +51,18 @@ def filled(redis: RedisCalls) -> RedisCalls:
         (("none",), []),
     ],
 )
-def test_replies(filled: RedisCalls, argv: tuple[Word, ...], expected: list[bytes | None]) -> None:
+def test_replies(filled: DirectClient, argv: tuple[Word, ...], expected: list[bytes | None]) -> None:
     assert filled.run("SORT", *argv) == expected
     assert filled.run("SORT_RO", *argv) == expected
 
 
-def test_equal_weights_are_ordered_by_element(filled: RedisCalls) -> None:
+def test_equal_weights_are_ordered_by_element(filled: DirectClient) -> None:
     filled.run("SADD", "same", "b", "a", "c")
     assert filled.run("SORT", "same", "BY", "none_*") == [b"a", b"b", b"c"]
     assert filled.run("SORT", "same", "BY", "none_*", "DESC") == [b"c", b"b", b"a"]
 
 
-def test_store(filled: RedisCalls) -> None:
+def test_store(filled: DirectClient) -> None:
     heard: list[tuple[int, bytes, bytes]] = []
     filled.databases.listener = lambda database, kind, event, key: heard.append((kind, event, key))
     assert filled.run("SORT", "l", "STORE", "d") == 4
@@ -81,7 +82,7 @@ def test_store(filled: RedisCalls) -> None:
     ]
 
 
-def test_errors(filled: RedisCalls) -> None:
+def test_errors(filled: DirectClient) -> None:
     error = filled.error
     assert error("SORT", "s") == b"ERR One or more scores can't be converted into double"
     assert error("SORT", "l", "BY", "name_*") == b"ERR One or more scores can't be converted into double"
@@ -93,7 +94,7 @@ def test_errors(filled: RedisCalls) -> None:
     assert error("SORT_RO", "l", "STORE", "d") == b"ERR syntax error"
 
 
-def test_numbers_are_read_as_strtod_does(redis: RedisCalls) -> None:
+def test_numbers_are_read_as_strtod_does(redis: DirectClient) -> None:
     redis.run("RPUSH", "l", " 5", "", "0x10", "1e1", "-inf")
     assert redis.run("SORT", "l") == [b"-inf", b"", b" 5", b"1e1", b"0x10"]
     redis.run("RPUSH", "l", "5 ")

@@ -7,12 +7,13 @@ import pytest
 from elastickv.kv.keyspace import prefix_end
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.values.collections import elements, incarnation_of
-from tests.kit.clients.redis_calls import RedisCalls, words
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import words
 
 WRONG_TYPE = b"WRONGTYPE Operation against a key holding the wrong kind of value"
 
 
-def fill(redis: RedisCalls, *entry_ids: str) -> None:
+def fill(redis: DirectClient, *entry_ids: str) -> None:
     for id in entry_ids:
         redis.run("XADD", "s", id, "f", id)
 
@@ -22,7 +23,7 @@ def ids_of(entries: object) -> list[bytes]:
     return [id for id, _ in entries]
 
 
-def records(redis: RedisCalls) -> list[bytes]:
+def records(redis: DirectClient) -> list[bytes]:
     """Return the kinds of the records of the stream `s`: entries, groups, consumers, names, pending entries."""
     record = redis.call.db.lookup(b"s")
     assert record is not None
@@ -32,7 +33,7 @@ def records(redis: RedisCalls) -> list[bytes]:
     return sorted(key[len(prefix) :][:1] for key, _ in redis.store.view.scan(prefix, prefix_end(prefix)))
 
 
-def test_ids_come_from_the_clock_and_never_go_back(redis: RedisCalls) -> None:
+def test_ids_come_from_the_clock_and_never_go_back(redis: DirectClient) -> None:
     now = redis.now_ms
     assert redis.run("XADD", "s", "*", "f", "v") == b"%d-0" % now
     assert redis.run("XADD", "s", "*", "f", "v") == b"%d-1" % now
@@ -51,7 +52,7 @@ def test_ids_come_from_the_clock_and_never_go_back(redis: RedisCalls) -> None:
     )
 
 
-def test_nomkstream(redis: RedisCalls) -> None:
+def test_nomkstream(redis: DirectClient) -> None:
     assert redis.run("XADD", "s", "NOMKSTREAM", "*", "f", "v") is None
     assert redis.run("EXISTS", "s") == 0
     assert redis.error("XADD", "s", "0-0", "f", "v") == b"ERR The ID specified in XADD must be greater than 0-0"
@@ -59,7 +60,7 @@ def test_nomkstream(redis: RedisCalls) -> None:
     assert redis.run("EXISTS", "s") == 0
 
 
-def test_ranges_and_deletions(redis: RedisCalls) -> None:
+def test_ranges_and_deletions(redis: DirectClient) -> None:
     fill(redis, "1-0", "1-1", "2-0", "3-0")
     assert redis.run("XRANGE", "s", "1-1", "2") == [[b"1-1", [b"f", b"1-1"]], [b"2-0", [b"f", b"2-0"]]]
     assert ids_of(redis.run("XREVRANGE", "s", "+", "(1-0", "COUNT", 2)) == [b"3-0", b"2-0"]
@@ -75,7 +76,7 @@ def test_ranges_and_deletions(redis: RedisCalls) -> None:
     assert redis.run("EXISTS", "s") == 1
 
 
-def test_trimming_exactly_and_by_nodes(redis: RedisCalls) -> None:
+def test_trimming_exactly_and_by_nodes(redis: DirectClient) -> None:
     redis.databases.limits.stream_node_entries = 10
     fill(redis, *(f"{number}-0" for number in range(1, 36)))
     assert redis.run("XTRIM", "s", "MAXLEN", "~", 19) == 10
@@ -90,7 +91,7 @@ def test_trimming_exactly_and_by_nodes(redis: RedisCalls) -> None:
     assert records(redis) == []
 
 
-def test_setid_does_not_go_back_behind_deletions(redis: RedisCalls) -> None:
+def test_setid_does_not_go_back_behind_deletions(redis: DirectClient) -> None:
     fill(redis, "5-0", "6-0")
     redis.run("XDEL", "s", "6-0")
     assert redis.error("XSETID", "s", "5-5") == (
@@ -100,7 +101,7 @@ def test_setid_does_not_go_back_behind_deletions(redis: RedisCalls) -> None:
     assert redis.error("XADD", "s", "7-0", "f", "v").startswith(b"ERR The ID specified in XADD is equal or smaller")
 
 
-def test_deliver_acknowledge_claim(redis: RedisCalls) -> None:
+def test_deliver_acknowledge_claim(redis: DirectClient) -> None:
     fill(redis, "1-0", "2-0", "3-0")
     assert redis.run("XGROUP", "CREATE", "s", "g", "0") == b"OK"
     assert redis.error("XGROUP", "CREATE", "s", "g", "0") == b"BUSYGROUP Consumer Group name already exists"
@@ -129,7 +130,7 @@ def test_deliver_acknowledge_claim(redis: RedisCalls) -> None:
     assert records(redis) == [b"e", b"e"]
 
 
-def test_a_consumer_is_created_also_when_it_gets_no_entries(redis: RedisCalls) -> None:
+def test_a_consumer_is_created_also_when_it_gets_no_entries(redis: DirectClient) -> None:
     """New in 7.2, with the time since which it has been inactive."""
     fill(redis, "1-0")
     redis.run("XGROUP", "CREATE", "s", "g", "$")
@@ -160,7 +161,7 @@ def test_a_consumer_is_created_also_when_it_gets_no_entries(redis: RedisCalls) -
     }
 
 
-def test_lag_is_null_when_it_is_unknown(redis: RedisCalls) -> None:
+def test_lag_is_null_when_it_is_unknown(redis: DirectClient) -> None:
     fill(redis, "1-0", "2-0", "3-0", "4-0")
     redis.run("XGROUP", "CREATE", "s", "g", "0")
 
@@ -178,7 +179,7 @@ def test_lag_is_null_when_it_is_unknown(redis: RedisCalls) -> None:
     assert progress() == (4, 0)
 
 
-def test_huge_pending_lists_are_never_rewritten(redis: RedisCalls) -> None:
+def test_huge_pending_lists_are_never_rewritten(redis: DirectClient) -> None:
     fill(redis, *(f"{number}-0" for number in range(1, 2001)))
     redis.run("XGROUP", "CREATE", "s", "g", "0")
     redis.run("XREADGROUP", "GROUP", "g", "a", "STREAMS", "s", ">")
@@ -193,7 +194,7 @@ def test_huge_pending_lists_are_never_rewritten(redis: RedisCalls) -> None:
     assert records(redis).count(b"p") == records(redis).count(b"q") == 1
 
 
-def test_names_of_any_length(redis: RedisCalls) -> None:
+def test_names_of_any_length(redis: DirectClient) -> None:
     fill(redis, "1-0")
     for name in ("n" * 384, "n" * 385, "n" * 386, "n" * 5000):
         assert redis.run("XGROUP", "CREATE", "s", name, "0") == b"OK"
@@ -207,7 +208,7 @@ def test_names_of_any_length(redis: RedisCalls) -> None:
     assert [len(group[b"name"]) for group in groups] == [384, 385, 386, 5000]
 
 
-def test_maps_in_resp3_also_when_a_stream_is_named_twice(redis: RedisCalls) -> None:
+def test_maps_in_resp3_also_when_a_stream_is_named_twice(redis: DirectClient) -> None:
     fill(redis, "1-0")
     once = encode(redis.reply(words("XREAD", "STREAMS", "s", "0")), 2)
     assert once.startswith(b"*1\r\n*2\r\n$1\r\ns\r\n")
@@ -239,14 +240,14 @@ def test_maps_in_resp3_also_when_a_stream_is_named_twice(redis: RedisCalls) -> N
         ("XINFO STREAM none", b"ERR no such key"),
     ],
 )  # fmt: skip
-def test_errors(redis: RedisCalls, argv: str, text: bytes) -> None:
+def test_errors(redis: DirectClient, argv: str, text: bytes) -> None:
     redis.run("SET", "text", "x")
     fill(redis, "1-0")
     redis.run("XGROUP", "CREATE", "s", "g", "0")
     assert redis.error(*argv.split()) == text
 
 
-def test_copies_keep_their_groups(redis: RedisCalls) -> None:
+def test_copies_keep_their_groups(redis: DirectClient) -> None:
     fill(redis, "1-0", "2-0")
     redis.run("XGROUP", "CREATE", "s", "g", "0")
     redis.run("XREADGROUP", "GROUP", "g", "a", "COUNT", 1, "STREAMS", "s", ">")

@@ -12,7 +12,8 @@ from elastickv.redis_api.codecs import lcs
 from elastickv.redis_api.codecs.long_double import parse
 from elastickv.redis_api.table.registry import COMMANDS
 from elastickv.redis_api.values.records import RecordType
-from tests.kit.clients.redis_calls import RedisCalls, Word
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import Word
 
 WRONG_TYPE = b"WRONGTYPE Operation against a key holding the wrong kind of value"
 NO_INTEGER = b"ERR value is not an integer or out of range"
@@ -32,13 +33,13 @@ MAX = 2**63 - 1
         ("SET", "alist", "x", "GET"), ("SET", "alist", "x", "NX", "GET"),
     ],
 )  # fmt: skip
-def test_another_type_is_refused_and_not_changed(redis: RedisCalls, argv: tuple[Word, ...]) -> None:
+def test_another_type_is_refused_and_not_changed(redis: DirectClient, argv: tuple[Word, ...]) -> None:
     assert redis.error(*argv) == WRONG_TYPE
     assert redis.run("TYPE", "alist") == b"list"
 
 
 @pytest.mark.parametrize("name", sorted(name for name, command in COMMANDS.items() if command.group == "string"))
-def test_arity(redis: RedisCalls, name: str) -> None:
+def test_arity(redis: DirectClient, name: str) -> None:
     error = b"ERR wrong number of arguments for '%b' command" % name.encode()
     arity = COMMANDS[name].arity
     too_few = abs(arity) - 1
@@ -50,7 +51,7 @@ def test_arity(redis: RedisCalls, name: str) -> None:
 # GET and SET
 
 
-def test_set_and_get(redis: RedisCalls) -> None:
+def test_set_and_get(redis: DirectClient) -> None:
     assert redis.run("GET", "k") is None
     assert redis.run("SET", "k", b"\x00\r\n\xff") == b"OK"
     assert redis.run("GET", "k") == b"\x00\r\n\xff"
@@ -58,7 +59,7 @@ def test_set_and_get(redis: RedisCalls) -> None:
     assert redis.run("GET", "alist") == b"now a string"
 
 
-def test_set_removes_the_deadline_without_keepttl(redis: RedisCalls) -> None:
+def test_set_removes_the_deadline_without_keepttl(redis: DirectClient) -> None:
     redis.run("SET", "k", "1", "EX", 100)
     redis.run("SET", "k", "2", "KEEPTTL")
     assert redis.run("TTL", "k") == 100
@@ -72,7 +73,7 @@ def test_set_removes_the_deadline_without_keepttl(redis: RedisCalls) -> None:
     ("option", "time", "left"),
     [("EX", 7, 7000), ("px", 1234, 1234), ("EXAT", 1_700_000_050, 50_000), ("pXaT", 1_700_000_000_123, 123)],
 )
-def test_set_with_a_deadline(redis: RedisCalls, option: str, time: int, left: int) -> None:
+def test_set_with_a_deadline(redis: DirectClient, option: str, time: int, left: int) -> None:
     redis.run("SET", "k", "v", option, time)
     assert redis.run("PTTL", "k") == left
     redis.sleep(left - 1)
@@ -82,13 +83,13 @@ def test_set_with_a_deadline(redis: RedisCalls, option: str, time: int, left: in
 
 
 @pytest.mark.parametrize("option", ["EXAT", "PXAT"])
-def test_set_with_a_deadline_in_the_past_leaves_nothing(redis: RedisCalls, option: str) -> None:
+def test_set_with_a_deadline_in_the_past_leaves_nothing(redis: DirectClient, option: str) -> None:
     redis.run("SET", "k", "old")
     assert redis.run("SET", "k", "v", option, 5) == b"OK"
     assert redis.run("EXISTS", "k") == 0
 
 
-def test_set_conditions(redis: RedisCalls) -> None:
+def test_set_conditions(redis: DirectClient) -> None:
     assert redis.run("SET", "k", "1", "XX") is None
     assert redis.run("SET", "k", "1", "NX") == b"OK"
     assert redis.run("SET", "k", "2", "nx") is None
@@ -96,7 +97,7 @@ def test_set_conditions(redis: RedisCalls) -> None:
     assert redis.run("GET", "k") == b"2"
 
 
-def test_set_get(redis: RedisCalls) -> None:
+def test_set_get(redis: DirectClient) -> None:
     assert redis.run("SET", "k", "1", "GET") is None
     assert redis.run("SET", "k", "2", "GET", "EX", 5) == b"1"
     assert redis.run("SET", "k", "3", "NX", "GET") == b"2"
@@ -114,7 +115,7 @@ def test_set_get(redis: RedisCalls) -> None:
         ("PERSIST",), ("nonsense",), ("EX", "1", "EXAT", "1"), ("GET", "GETT"),
     ],
 )  # fmt: skip
-def test_set_syntax(redis: RedisCalls, options: tuple[str, ...]) -> None:
+def test_set_syntax(redis: DirectClient, options: tuple[str, ...]) -> None:
     assert redis.error("SET", "k", "v", *options) == SYNTAX
     assert redis.run("EXISTS", "k") == 0
 
@@ -128,7 +129,7 @@ def test_set_syntax(redis: RedisCalls, options: tuple[str, ...]) -> None:
         (("GETEX", "there", "EX", "{}"), "getex"),
     ],
 )
-def test_invalid_expire_time(redis: RedisCalls, argv: tuple[str, ...], name: str, time: int) -> None:
+def test_invalid_expire_time(redis: DirectClient, argv: tuple[str, ...], name: str, time: int) -> None:
     redis.run("SET", "there", "v")
     words = [word.format(time) for word in argv]
     assert redis.error(*words) == b"ERR invalid expire time in '%b' command" % name.encode()
@@ -137,14 +138,14 @@ def test_invalid_expire_time(redis: RedisCalls, argv: tuple[str, ...], name: str
 
 
 @pytest.mark.parametrize("argv", [("SET", "k", "v", "PX"), ("PSETEX", "k")])
-def test_milliseconds_overflow(redis: RedisCalls, argv: tuple[str, ...]) -> None:
+def test_milliseconds_overflow(redis: DirectClient, argv: tuple[str, ...]) -> None:
     name = argv[0].lower().encode()
     tail = () if name == b"set" else ("v",)
     assert redis.error(*argv, MAX, *tail) == b"ERR invalid expire time in '%b' command" % name
     assert redis.error(*argv, "1.5", *tail) == NO_INTEGER
 
 
-def test_setnx_setex_psetex_getset(redis: RedisCalls) -> None:
+def test_setnx_setex_psetex_getset(redis: DirectClient) -> None:
     assert redis.run("SETNX", "k", "1") == 1
     assert redis.run("SETNX", "k", "2") == 0
     assert redis.run("SETEX", "k", 10, "3") == b"OK"
@@ -156,13 +157,13 @@ def test_setnx_setex_psetex_getset(redis: RedisCalls) -> None:
     assert redis.run("GETSET", "other", "1") is None
 
 
-def test_getdel(redis: RedisCalls) -> None:
+def test_getdel(redis: DirectClient) -> None:
     redis.run("SET", "k", "v")
     assert redis.run("GETDEL", "k") == b"v"
     assert redis.run("GETDEL", "k") is None
 
 
-def test_getex(redis: RedisCalls) -> None:
+def test_getex(redis: DirectClient) -> None:
     assert redis.run("GETEX", "k", "EX", 10) is None
     redis.run("SET", "k", "v")
     assert redis.run("GETEX", "k") == b"v"
@@ -179,7 +180,7 @@ def test_getex(redis: RedisCalls) -> None:
         assert redis.error("GETEX", "k", *options) == SYNTAX
 
 
-def test_mget_mset_msetnx(redis: RedisCalls) -> None:
+def test_mget_mset_msetnx(redis: DirectClient) -> None:
     assert redis.run("MSET", "a", "1", "b", "2", "a", "3") == b"OK"
     assert redis.run("MGET", "a", "b", "c", "alist", "a") == [b"3", b"2", None, None, b"3"]
     assert redis.run("MSETNX", "c", "1", "a", "9") == 0
@@ -193,7 +194,7 @@ def test_mget_mset_msetnx(redis: RedisCalls) -> None:
 # Parts
 
 
-def test_append_and_strlen(redis: RedisCalls) -> None:
+def test_append_and_strlen(redis: DirectClient) -> None:
     assert redis.run("STRLEN", "k") == 0
     assert redis.run("APPEND", "k", "Hello") == 5
     assert redis.run("APPEND", "k", "") == 5
@@ -212,19 +213,19 @@ def test_append_and_strlen(redis: RedisCalls) -> None:
         (-100, 3, b"This"), (100, 200, b""), (0, -100, b"T"), (-(2**63), MAX, b"This is a string"), (-100, -100, b"T"),
     ],
 )  # fmt: skip
-def test_getrange(redis: RedisCalls, start: int, end: int, part: bytes) -> None:
+def test_getrange(redis: DirectClient, start: int, end: int, part: bytes) -> None:
     redis.run("SET", "k", "This is a string")
     assert redis.run("GETRANGE", "k", start, end) == part
     assert redis.run("SUBSTR", "k", start, end) == part
     assert redis.run("GETRANGE", "missing", start, end) == b""
 
 
-def test_getrange_errors(redis: RedisCalls) -> None:
+def test_getrange_errors(redis: DirectClient) -> None:
     assert redis.error("GETRANGE", "k", "x", 1) == NO_INTEGER
     assert redis.error("GETRANGE", "k", 1, 2**63) == NO_INTEGER
 
 
-def test_setrange(redis: RedisCalls) -> None:
+def test_setrange(redis: DirectClient) -> None:
     assert redis.run("SETRANGE", "k", 3, "abc") == 6
     assert redis.run("GET", "k") == b"\0\0\0abc"
     assert redis.run("SETRANGE", "k", 0, "xy") == 6
@@ -242,7 +243,8 @@ def test_setrange(redis: RedisCalls) -> None:
 
 
 def test_strings_have_a_limit() -> None:
-    redis = RedisCalls(max_bulk_bytes=100)
+    redis = DirectClient.alone()
+    redis.state.max_bulk_bytes = 100
     assert redis.run("SETRANGE", "k", 99, "x") == 100
     assert redis.error("SETRANGE", "k", 100, "x") == TOO_LONG
     assert redis.error("APPEND", "k", "x") == TOO_LONG
@@ -258,7 +260,7 @@ def test_strings_have_a_limit() -> None:
 # Numbers
 
 
-def test_incr_and_decr(redis: RedisCalls) -> None:
+def test_incr_and_decr(redis: DirectClient) -> None:
     assert redis.run("INCR", "k") == 1
     assert redis.run("INCRBY", "k", 41) == 42
     assert redis.run("DECR", "k") == 41
@@ -272,14 +274,14 @@ def test_incr_and_decr(redis: RedisCalls) -> None:
 
 
 @pytest.mark.parametrize("value", ["", " 1", "1 ", "+1", "01", "-0", "1.0", "9223372036854775808", "a"])
-def test_what_is_no_integer(redis: RedisCalls, value: str) -> None:
+def test_what_is_no_integer(redis: DirectClient, value: str) -> None:
     redis.run("SET", "k", value)
     assert redis.error("INCR", "k") == NO_INTEGER
     assert redis.error("INCRBY", "fresh", value) == NO_INTEGER
     assert redis.run("GET", "k") == value.encode()
 
 
-def test_integer_overflow(redis: RedisCalls) -> None:
+def test_integer_overflow(redis: DirectClient) -> None:
     overflow = b"ERR increment or decrement would overflow"
     redis.run("SET", "k", MAX)
     assert redis.error("INCR", "k") == overflow
@@ -301,13 +303,13 @@ def test_integer_overflow(redis: RedisCalls) -> None:
         ("3.0e3", "0.001", b"3000.00099999999999989"),
     ],
 )  # fmt: skip
-def test_incrbyfloat(redis: RedisCalls, start: str, step: str, result: bytes) -> None:
+def test_incrbyfloat(redis: DirectClient, start: str, step: str, result: bytes) -> None:
     redis.run("SET", "k", start)
     assert redis.run("INCRBYFLOAT", "k", step) == result
     assert redis.run("GET", "k") == result
 
 
-def test_incrbyfloat_on_nothing_and_with_a_deadline(redis: RedisCalls) -> None:
+def test_incrbyfloat_on_nothing_and_with_a_deadline(redis: DirectClient) -> None:
     assert redis.run("INCRBYFLOAT", "k", "1.25") == b"1.25"
     redis.run("EXPIRE", "k", 10)
     assert redis.run("INCRBYFLOAT", "k", "1") == b"2.25"
@@ -315,13 +317,13 @@ def test_incrbyfloat_on_nothing_and_with_a_deadline(redis: RedisCalls) -> None:
 
 
 @pytest.mark.parametrize("word", ["", " 1", "1 ", "a", "nan", "1e", "1e5000", "1e-5000", "0x", "1_0", "--1"])
-def test_what_is_no_float(redis: RedisCalls, word: str) -> None:
+def test_what_is_no_float(redis: DirectClient, word: str) -> None:
     assert redis.error("INCRBYFLOAT", "k", word) == NO_FLOAT
     redis.run("SET", "k", word)
     assert redis.error("INCRBYFLOAT", "k", "1") == NO_FLOAT
 
 
-def test_float_overflow(redis: RedisCalls) -> None:
+def test_float_overflow(redis: DirectClient) -> None:
     error = b"ERR increment would produce NaN or Infinity"
     assert redis.error("INCRBYFLOAT", "k", "inf") == error
     assert redis.error("INCRBYFLOAT", "k", "-Infinity") == error
@@ -338,7 +340,7 @@ def test_sums_of_integers_are_exact_up_to_64_bits(one: int, other: int) -> None:
         assert (left + right).text() == b"%d" % (one + other)
 
 
-def test_the_longest_number_prints(redis: RedisCalls) -> None:
+def test_the_longest_number_prints(redis: DirectClient) -> None:
     reply = redis.run("INCRBYFLOAT", "k", "1.18e4932")
     assert isinstance(reply, bytes)
     assert len(reply) == 4933
@@ -347,7 +349,7 @@ def test_the_longest_number_prints(redis: RedisCalls) -> None:
 # LCS
 
 
-def test_lcs(redis: RedisCalls) -> None:
+def test_lcs(redis: DirectClient) -> None:
     redis.run("MSET", "a", "ohmytext", "b", "mynewtext")
     assert redis.run("LCS", "a", "b") == b"mytext"
     assert redis.run("LCS", "a", "b", "LEN") == 6
@@ -363,7 +365,7 @@ def test_lcs(redis: RedisCalls) -> None:
     assert redis.run("LCS", "missing", "b", "IDX") == {b"matches": [], b"len": 0}
 
 
-def test_lcs_errors(redis: RedisCalls) -> None:
+def test_lcs_errors(redis: DirectClient) -> None:
     assert redis.error("LCS", "a", "alist") == b"ERR The specified keys must contain string values"
     assert redis.error("LCS", "a", "b", "LEN", "IDX") == (
         b"ERR If you want both the length and indexes, please just use IDX."
@@ -428,7 +430,7 @@ def test_lcs_of_the_largest_strings_is_fast(one: int, other: int) -> None:
 # Large values
 
 
-def test_reading_a_part_of_a_large_string_does_not_copy_it(redis: RedisCalls) -> None:
+def test_reading_a_part_of_a_large_string_does_not_copy_it(redis: DirectClient) -> None:
     size = 64 << 20
     redis.call.view.most_bytes = 2 * size
     redis.call.db.store(b"k", RecordType.STRING, bytes(size))

@@ -5,11 +5,11 @@ from __future__ import annotations
 import time
 
 from elastickv.clock import SystemClock
-from tests.kit.clients.server_calls import ServerCalls
+from tests.kit.clients.direct_client import DirectClient
 
 
 def test_time_has_microseconds_and_does_not_change_in_a_script() -> None:
-    server = ServerCalls()
+    server = DirectClient.alone()
     server.state.clock = SystemClock()
     told = []
     for _ in range(100):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.kit.clients.redis_clients import connected
+from tests.kit.clients.socket_client import connected
 from tests.kit.clusters.redis_node import RedisNode
 
 

@@ -6,8 +6,8 @@ from collections.abc import Iterator, Sequence
 
 import pytest
 
-from tests.kit.clients.raw_redis import RawRedis
-from tests.kit.clients.server_calls import ServerCalls
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.references.redis_server import RedisReference
 from tests.redis_api.scripting import cases
 
@@ -16,15 +16,15 @@ class Both:
     """This server and the reference, both empty."""
 
     def __init__(self, reference: RedisReference, protocol: int) -> None:
-        self.ours = ServerCalls()
+        self.ours = DirectClient.alone()
         self.ours.call.protocol = protocol
-        self.theirs = RawRedis(reference.host, reference.port)
+        self.theirs = BlockingClient(reference.port)
         self.theirs.many([[b"HELLO", b"%d" % protocol], [b"FLUSHALL"], [b"SCRIPT", b"FLUSH"], [b"FUNCTION", b"FLUSH"]])
 
     def differences(self, commands: Sequence[Sequence[bytes]]) -> list[tuple[Sequence[bytes], bytes, bytes]]:
         found = []
         for argv in commands:
-            ours = self.ours.wire(list(argv))
+            ours = self.ours.encoded(list(argv))
             theirs = self.theirs.one(*argv)
             if ours != theirs:
                 found.append((argv, ours, theirs))
@@ -59,10 +59,10 @@ def test_loading_of_libraries(both: Both) -> None:
 
 def test_payloads_of_functions_go_both_ways(redis_reference: RedisReference) -> None:
     code = b"#!lua name=mine\nredis.register_function('f', function(keys, args) return args[1] end)\n" + b"--" * 100
-    theirs = RawRedis(redis_reference.host, redis_reference.port)
+    theirs = BlockingClient(redis_reference.port)
     theirs.many([[b"FUNCTION", b"FLUSH"], [b"FUNCTION", b"LOAD", code]])
     dumped = theirs.one(b"FUNCTION", b"DUMP")
-    ours = ServerCalls()
+    ours = DirectClient.alone()
     assert ours.run("FUNCTION", "RESTORE", dumped.split(b"\r\n", 1)[1][:-2]) == b"OK"
     assert ours.run("FCALL", "f", 0, "here") == b"here"
     payload = ours.run("FUNCTION", "DUMP")

@@ -15,7 +15,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Leader
 from elastickv.redis_api.scripting.scripts import scripts_of
 from elastickv.redis_api.scripting.slices import LEADER_CHANGED
-from tests.kit.clients.resp_client import NoAnswer, RespConnection
+from tests.kit.clients.socket_client import NoAnswer, SocketClient
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
 
@@ -42,12 +42,12 @@ async def node() -> AsyncIterator[RedisNode]:
         yield node
         scripts(node).stop()
     for connection in OPEN:
-        connection.close()
+        connection.abort()
     OPEN.clear()
     await asyncio.sleep(0)
 
 
-OPEN: list[RespConnection] = []
+OPEN: list[SocketClient] = []
 """Connections of the current test."""
 
 
@@ -60,13 +60,13 @@ async def started(node: RedisNode) -> None:
     await eventually(lambda: scripts(node).slices.suspended is not None, pause=0)
 
 
-async def client(node: RedisNode) -> RespConnection:
-    connection = await RespConnection.open("127.0.0.1", node.port)
+async def client(node: RedisNode) -> SocketClient:
+    connection = await SocketClient.open(node.port)
     OPEN.append(connection)
     return connection
 
 
-async def run(node: RedisNode, *words: str | int) -> tuple[RespConnection, asyncio.Task[Any]]:
+async def run(node: RedisNode, *words: str | int) -> tuple[SocketClient, asyncio.Task[Any]]:
     """Run a script with a new client, and return when the script is suspended for the first time."""
     connection = await client(node)
     task = asyncio.create_task(connection.call(*words, timeout=60))
@@ -262,7 +262,7 @@ async def test_a_script_ends_without_effect_when_leadership_is_lost(node: RedisN
 
 async def test_a_script_continues_when_its_client_disconnects(node: RedisNode) -> None:
     connection, task = await run(node, "EVAL", counting(8_000_000), 1, "k")
-    connection.close()
+    connection.abort()
     with pytest.raises(NoAnswer):
         await task
     other = await client(node)
@@ -324,7 +324,7 @@ async def test_stopping_the_node_ends_the_script() -> None:
     await node.server.stop(1.0)
     assert scripts(node).slices.suspended is None
     assert "the node stops" in str(await task)
-    connection.close()
+    connection.abort()
     OPEN.clear()
 
 
@@ -362,5 +362,5 @@ async def test_a_long_script_is_not_a_latency_event_and_is_counted_without_its_c
     assert state.latency.worst.get("command", 0) < spent // 1000
     gone, task = await run(node, "EVAL", counting(4_000_000), 1, "k")
     task.cancel()
-    gone.close()
+    gone.abort()
     await eventually(lambda: node.server.router.stats["eval"].calls == 2)

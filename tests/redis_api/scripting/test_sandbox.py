@@ -6,7 +6,7 @@ import pytest
 
 from elastickv.config import RedisSettings
 from elastickv.redis_api.scripting.scripts import scripts_of
-from tests.kit.clients.server_calls import ServerCalls
+from tests.kit.clients.direct_client import DirectClient
 
 FILL = (
     "local t = {} "
@@ -18,16 +18,16 @@ FILL = (
 
 
 @pytest.fixture
-def server() -> ServerCalls:
-    return ServerCalls()
+def server() -> DirectClient:
+    return DirectClient.alone()
 
 
 @pytest.fixture
-def small() -> ServerCalls:
-    return ServerCalls(RedisSettings(script_memory=16 << 20))
+def small() -> DirectClient:
+    return DirectClient.alone(settings=RedisSettings(script_memory=16 << 20))
 
 
-def test_nothing_of_the_host_can_be_reached(server: ServerCalls) -> None:
+def test_nothing_of_the_host_can_be_reached(server: DirectClient) -> None:
     """Walk over everything that can be reached from the globals: no userdata but cjson.null, no debug, no python."""
     walk = """
     local seen, found = {}, {}
@@ -56,12 +56,12 @@ def test_nothing_of_the_host_can_be_reached(server: ServerCalls) -> None:
 @pytest.mark.parametrize(
     "name", ["debug", "python", "io", "package", "require", "module", "newproxy", "setfenv", "getfenv"]
 )
-def test_these_do_not_exist(server: ServerCalls, name: str) -> None:
+def test_these_do_not_exist(server: DirectClient, name: str) -> None:
     assert b"nonexistent global variable '%b'" % name.encode() in server.eval_error(f"return {name}")
     assert server.eval(f"return tostring(rawget(_G, '{name}'))") == b"nil"
 
 
-def test_failures_of_the_host_are_strings(server: ServerCalls, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failures_of_the_host_are_strings(server: DirectClient, monkeypatch: pytest.MonkeyPatch) -> None:
     def broken(*_: object) -> object:
         raise SystemError("secret")
 
@@ -75,7 +75,7 @@ def test_failures_of_the_host_are_strings(server: ServerCalls, monkeypatch: pyte
 @pytest.mark.parametrize(
     "loader", ["loadstring(%s)", "load(function() local s = %s; _s = nil return s end)", "loadstring('\\27' .. %s)"]
 )
-def test_byte_code_is_not_loaded(server: ServerCalls, loader: str) -> None:
+def test_byte_code_is_not_loaded(server: DirectClient, loader: str) -> None:
     code = "string.dump(function() return 1 end)"
     expression = loader % code
     if "load(function" in loader:
@@ -104,7 +104,7 @@ def test_byte_code_is_not_loaded(server: ServerCalls, loader: str) -> None:
         "table.foreach(_G, function(k) _G[k] = 1 end) _G.x = 1",
     ],
 )
-def test_nothing_shared_can_be_changed(server: ServerCalls, attempt: str) -> None:
+def test_nothing_shared_can_be_changed(server: DirectClient, attempt: str) -> None:
     error = server.eval_error(attempt)
     assert b"readonly table" in error or b"attempt to" in error
     assert server.eval("return {type(redis.call), type(string.format), tostring(rawget(_G, 'x'))}") == [
@@ -114,12 +114,12 @@ def test_nothing_shared_can_be_changed(server: ServerCalls, attempt: str) -> Non
     ]
 
 
-def test_values_inserted_into_readonly_tables_are_gone_after_the_script(server: ServerCalls) -> None:
+def test_values_inserted_into_readonly_tables_are_gone_after_the_script(server: DirectClient) -> None:
     server.eval("table.insert(redis, 'left') table.insert(_G, 'left') table.insert(string, 'left')")
     assert server.eval("return {tostring(redis[1]), tostring(rawget(_G, 1)), tostring(string[1])}") == [b"nil"] * 3
 
 
-def test_pairs_does_not_return_the_writable_tables(server: ServerCalls) -> None:
+def test_pairs_does_not_return_the_writable_tables(server: DirectClient) -> None:
     script = (
         "local f, t = pairs(string) local ok = pcall(function() t.x = 1 end) "
         "return {tostring(ok), tostring(t == string)}"
@@ -127,13 +127,13 @@ def test_pairs_does_not_return_the_writable_tables(server: ServerCalls) -> None:
     assert server.eval(script) == [b"false", b"true"]
 
 
-def test_garbage_collection_stays_on(server: ServerCalls) -> None:
+def test_garbage_collection_stays_on(server: DirectClient) -> None:
     server.eval("collectgarbage('stop') collectgarbage('setpause', 100000)")
     server.eval("for i = 1, 200000 do local x = {} end")
     assert scripts_of(server.state).engine.used_bytes < 20 << 20
 
 
-def test_changes_of_keys_and_argv_do_not_affect_later_scripts(server: ServerCalls) -> None:
+def test_changes_of_keys_and_argv_do_not_affect_later_scripts(server: DirectClient) -> None:
     server.run("EVAL", "KEYS.mine = 1 ARGV[5] = 2", 1, "k", "a")
     assert server.run("EVAL", "return {#KEYS, #ARGV, tostring(KEYS.mine)}", 2, "a", "b", "c") == [2, 1, b"nil"]
 
@@ -142,7 +142,7 @@ def test_changes_of_keys_and_argv_do_not_affect_later_scripts(server: ServerCall
     ("count", "keys"),
     [(count, keys) for count in (0, 1, 2, 3, 999, 1000, 1001, 2500) for keys in (0, 1, 2, 1001) if keys <= count],
 )
-def test_any_number_of_keys_and_arguments(server: ServerCalls, count: int, keys: int) -> None:
+def test_any_number_of_keys_and_arguments(server: DirectClient, count: int, keys: int) -> None:
     words = [b"%d" % number for number in range(count)]
     reply = server.run("EVAL", "return {#KEYS, #ARGV, KEYS[#KEYS], ARGV[#ARGV]}", keys, *words)
     expected = [keys, count - keys]
@@ -172,7 +172,7 @@ def test_any_number_of_keys_and_arguments(server: ServerCalls, count: int, keys:
         "return redis.call('get', 'large')",
     ],
 )
-def test_a_script_that_needs_too_much_memory_fails(small: ServerCalls, script: str) -> None:
+def test_a_script_that_needs_too_much_memory_fails(small: DirectClient, script: str) -> None:
     small.run("SET", "large", b"x" * (12 << 20))
     error = small.eval_error(script)
     assert b"not enough memory" in error
@@ -180,30 +180,30 @@ def test_a_script_that_needs_too_much_memory_fails(small: ServerCalls, script: s
     assert scripts_of(small.state).engine.used_bytes <= 16 << 20
 
 
-def test_memory_can_run_out_inside_pcall(small: ServerCalls) -> None:
+def test_memory_can_run_out_inside_pcall(small: DirectClient) -> None:
     script = "local ok, e = pcall(string.rep, 'x', 1e9) return {tostring(ok), e}"
     assert small.eval(script) == [b"false", b"not enough memory"]
 
 
-def test_arguments_that_need_too_much_memory(small: ServerCalls) -> None:
+def test_arguments_that_need_too_much_memory(small: DirectClient) -> None:
     assert small.eval_error("return #ARGV[1]", b"x" * (12 << 20)) == b"ERR not enough memory"
     assert small.eval("return #ARGV[1]", b"x" * (2 << 20)) == 2 << 20
 
 
-def test_deep_recursion_is_an_error(server: ServerCalls) -> None:
+def test_deep_recursion_is_an_error(server: DirectClient) -> None:
     assert b"stack overflow" in server.eval_error("local function f() return 1 + f() end return f()")
     assert server.eval("local function f() pcall(f) return redis.call('ping') end return f()") == b"PONG"
 
 
-def test_tail_calls_of_local_functions_stay_tail_calls(server: ServerCalls) -> None:
+def test_tail_calls_of_local_functions_stay_tail_calls(server: DirectClient) -> None:
     assert (
         server.eval("local function f(n) if n == 0 then return 'end' end return f(n - 1) end return f(100000)")
         == b"end"
     )
 
 
-def test_a_reply_with_a_cycle_contains_an_error(server: ServerCalls) -> None:
-    wire = server.wire([b"EVAL", b"local t = {} t[1] = t return t", b"0"])
+def test_a_reply_with_a_cycle_contains_an_error(server: DirectClient) -> None:
+    wire = server.encoded([b"EVAL", b"local t = {} t[1] = t return t", b"0"])
     assert wire.startswith(b"*1\r\n*1\r\n")
     assert wire.endswith(b"-ERR reached lua stack limit\r\n")
 
@@ -211,31 +211,31 @@ def test_a_reply_with_a_cycle_contains_an_error(server: ServerCalls) -> None:
 @pytest.mark.parametrize(
     "bounds", ["0, 2^31 - 1", "2^31 + 10, 2^31 + 9.5", "-2^31, 2^31 - 1", "2^32, 2^33", "0/0", "1, 1/0"]
 )
-def test_unpack_with_too_large_ranges_is_an_error(server: ServerCalls, bounds: str) -> None:
+def test_unpack_with_too_large_ranges_is_an_error(server: DirectClient, bounds: str) -> None:
     """Lua 5.1 would write beyond its stack (CVE-2025-46817)."""
     assert server.eval(f"return {{pcall(unpack, {{}}, {bounds})}}") in ([1], [None, b"too many results to unpack"])
 
 
 @pytest.mark.parametrize("call", ["find", "match", "gsub", "gmatch"])
 @pytest.mark.parametrize("item", ["a?", "(", "()", "a*", "[a]-"])
-def test_no_pattern_recurses_until_the_process_ends(server: ServerCalls, call: str, item: str) -> None:
+def test_no_pattern_recurses_until_the_process_ends(server: DirectClient, call: str, item: str) -> None:
     by = ", ''" if call == "gsub" else ""
     script = f"local f = string.{call}('a', string.rep('{item}', 200000){by}) if type(f) == 'function' then f() end"
     assert b"pattern too complex" in server.eval_error(script)
 
 
-def test_a_long_pattern_without_recursion_is_fine(server: ServerCalls) -> None:
+def test_a_long_pattern_without_recursion_is_fine(server: DirectClient) -> None:
     script = "local word = string.rep('ab.', 5000) return {(word .. 'x'):match(word) == word, #word:gsub(word, 'y')}"
     assert server.eval(script) == [1, 1]
 
 
-def test_insert_at_a_position_with_more_than_31_bits(server: ServerCalls) -> None:
+def test_insert_at_a_position_with_more_than_31_bits(server: DirectClient) -> None:
     """Lua 5.1 would convert the position to -2147483648, and move two billion elements."""
     assert server.eval("local t = {'a'} table.insert(t, 2^31, 'b') return {t[1], t[2^31]}") == [b"a", b"b"]
 
 
 @pytest.mark.parametrize("values", [100_000, 200_000, 300_000, 400_000, 600_000, 1_000_000])
-def test_large_texts_that_scripts_compile(small: ServerCalls, values: int) -> None:
+def test_large_texts_that_scripts_compile(small: DirectClient, values: int) -> None:
     """The compiled program is copied to Python and back. Without enough memory for that, the process would hang."""
     script = (
         f"return tostring(pcall(function() return loadstring('return {{' .. string.rep('1,', {values}) .. '}}') end))"
@@ -244,7 +244,7 @@ def test_large_texts_that_scripts_compile(small: ServerCalls, values: int) -> No
     assert small.eval("return loadstring('return 5')()") == 5
 
 
-def test_a_program_that_would_take_long_to_compile_is_refused(server: ServerCalls) -> None:
+def test_a_program_that_would_take_long_to_compile_is_refused(server: DirectClient) -> None:
     problem = b"program is longer than 1000000 bytes"
     script = "local f, problem = loadstring('return 7' .. string.rep(' ', %d)) return f and f() or problem"
     assert server.eval(script % (1_000_000 - 8)) == 7

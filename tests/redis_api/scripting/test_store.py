@@ -8,23 +8,23 @@ from elastickv.kv.keyspace import prefix_end
 from elastickv.redis_api.scripting import functions, store
 from elastickv.redis_api.scripting.scripts import Scripts, scripts_of
 from elastickv.redis_api.scripting.store import MAX_EVALUATED
-from tests.kit.clients.server_calls import ServerCalls
+from tests.kit.clients.direct_client import DirectClient
 
 NO_SCRIPT = b"NOSCRIPT No matching script. Please use EVAL."
 LIBRARY = "#!lua name=lib\nlocal calls = 0\nredis.register_function('f', function() calls = calls + 1 return calls end)"
 
 
-def another_leader(server: ServerCalls) -> None:
+def another_leader(server: DirectClient) -> None:
     """Continue as a new leader, which has the same records and an empty cache."""
     server.state.scripts = Scripts(server.state, server.router)
 
 
-def records(server: ServerCalls, prefix: bytes) -> list[bytes]:
+def records(server: DirectClient, prefix: bytes) -> list[bytes]:
     return [key for key, _ in server.store.view.scan(prefix, prefix_end(prefix))]
 
 
 def test_scripts_are_known_to_the_next_leader() -> None:
-    server = ServerCalls()
+    server = DirectClient.alone()
     loaded = server.run("SCRIPT", "LOAD", "return 'loaded'")
     server.eval("return 'seen'")
     seen = hashlib.sha1(b"return 'seen'").hexdigest().encode()
@@ -39,7 +39,7 @@ def test_scripts_are_known_to_the_next_leader() -> None:
 
 
 def test_scripts_whose_write_was_undone_are_unknown() -> None:
-    server = ServerCalls()
+    server = DirectClient.alone()
     server.state.view.begin()
     sha = scripts_of(server.state).store.load(b"return 1").sha
     scripts_of(server.state).functions.load([LIBRARY.encode()], replace=False)
@@ -52,7 +52,7 @@ def test_scripts_whose_write_was_undone_are_unknown() -> None:
 
 
 def test_a_script_is_written_once() -> None:
-    server = ServerCalls()
+    server = DirectClient.alone()
     server.eval("return 1")
     server.state.view.forming.puts.clear()
     server.router.execute(server.call, [b"EVAL", b"return 1", b"0"])
@@ -61,7 +61,7 @@ def test_a_script_is_written_once() -> None:
 
 
 def test_the_oldest_scripts_of_eval_are_deleted_and_those_of_script_load_are_kept() -> None:
-    server = ServerCalls()
+    server = DirectClient.alone()
     loaded = server.run("SCRIPT", "LOAD", "return 'loaded'")
     for number in range(MAX_EVALUATED + 20):
         server.eval(f"return {number}")
@@ -75,14 +75,14 @@ def test_the_oldest_scripts_of_eval_are_deleted_and_those_of_script_load_are_kep
 
 
 def test_a_script_that_does_not_compile_leaves_nothing() -> None:
-    server = ServerCalls()
+    server = DirectClient.alone()
     server.eval_error("return (")
     server.error("SCRIPT", "LOAD", "return (")
     assert records(server, store.PREFIX) == []
 
 
 def test_libraries_are_loaded_by_the_next_leader() -> None:
-    server = ServerCalls()
+    server = DirectClient.alone()
     server.run("FUNCTION", "LOAD", LIBRARY)
     assert [server.run("FCALL", "f", 0) for _ in range(2)] == [1, 2]
     scripts_of(server.state).reset()
@@ -95,7 +95,7 @@ def test_libraries_are_loaded_by_the_next_leader() -> None:
 
 
 def test_a_payload_is_restored_as_a_whole_or_not_at_all() -> None:
-    server = ServerCalls()
+    server = DirectClient.alone()
     server.run("FUNCTION", "LOAD", LIBRARY)
     server.run("FUNCTION", "LOAD", "#!lua name=two\nredis.register_function('g', function() return 2 end)")
     payload = server.run("FUNCTION", "DUMP")
@@ -112,7 +112,7 @@ def test_a_payload_is_restored_as_a_whole_or_not_at_all() -> None:
 
 
 def test_scripts_have_the_permissions_of_their_user() -> None:
-    server = ServerCalls()
+    server = DirectClient.alone()
     server.run("ACL", "SETUSER", "u", "on", ">p", "+eval", "+set", "+publish", "~k*", "&c*")
     server.run("AUTH", "u", "p")
     for script, reason in (

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from elastickv.redis_api.scripting.tail_calls import HEADER, without_tail_calls
-from tests.kit.clients.server_calls import ServerCalls
+from tests.kit.clients.direct_client import DirectClient
 
 
 def test_other_formats_are_refused() -> None:
@@ -30,11 +30,11 @@ def test_other_formats_are_refused() -> None:
     ],
 )
 def test_errors_have_the_correct_line(script: str, line: int) -> None:
-    assert ServerCalls().eval_error(script).endswith(b", on @user_script:%d." % line)
+    assert DirectClient.alone().eval_error(script).endswith(b", on @user_script:%d." % line)
 
 
 def test_programs_have_the_same_result() -> None:
-    server = ServerCalls()
+    server = DirectClient.alone()
     script = (
         "local function sum(...) local all = 0 for _, one in ipairs({...}) do all = all + one end return all end "
         "local lib = {sum = function(...) return sum(...) end} "

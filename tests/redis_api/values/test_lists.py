@@ -14,12 +14,12 @@ from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.list_ends import open_ends
 from elastickv.redis_api.values.lists import List, open_list, store_list
 from elastickv.redis_api.values.records import RecordType
-from tests.kit.clients.redis_calls import RedisCalls
+from tests.kit.clients.direct_client import DirectClient
 
 
 @pytest.fixture(params=["small", "usual"])
 def db(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Database:
-    calls = RedisCalls()
+    calls = DirectClient.alone()
     if request.param == "small":
         monkeypatch.setattr(list_directory, "PAGE_CHUNKS", 4)
         monkeypatch.setattr(list_chunks, "MAX_COUNT", 5)
@@ -155,7 +155,7 @@ def test_a_deadline_stays_and_what_was_there_before_is_replaced(db: Database) ->
 
 
 def test_an_end_of_a_long_list_costs_one_chunk() -> None:
-    calls = RedisCalls()
+    calls = DirectClient.alone()
     store_list(calls.call.db, b"k", [b"%d" % number for number in range(3000)])
     calls.store.settle()
     for left in (True, False):
@@ -170,7 +170,7 @@ def test_an_end_of_a_long_list_costs_one_chunk() -> None:
 @pytest.mark.parametrize("seed", range(6))
 def test_ranges_that_are_read_again_are_those_of_the_list(seed: int) -> None:
     rng = Random(seed)
-    redis = RedisCalls(batch=rng.choice((1, 20)))
+    redis = DirectClient.alone(batch=rng.choice((1, 20)))
     redis.databases.limits.inline_bytes = 60
     redis.databases.decoded = DecodedCache(limit_bytes=rng.choice((800, 20_000)))
     model: list[bytes] = []
@@ -199,5 +199,5 @@ def test_ranges_that_are_read_again_are_those_of_the_list(seed: int) -> None:
                 for _ in range(3):
                     expected = model[start : end + 1]
                     assert redis.run("LRANGE", "l", start, end) == expected
-                    assert redis.wire([b"LRANGE", b"l", b"%d" % start, b"%d" % end], 3) == encode(expected, 3)
+                    assert redis.encoded([b"LRANGE", b"l", b"%d" % start, b"%d" % end], 3) == encode(expected, 3)
     assert redis.databases.decoded._size <= 20_000

@@ -8,10 +8,10 @@ from random import Random
 import pytest
 
 from elastickv.redis_api.values import reservoirs
-from tests.kit.clients.redis_calls import RedisCalls
+from tests.kit.clients.direct_client import DirectClient
 
 
-def large_set(redis: RedisCalls, size: int) -> set[bytes]:
+def large_set(redis: DirectClient, size: int) -> set[bytes]:
     members = {b"member:%d" % number for number in range(size)}
     redis.databases.limits.inline_bytes = 64
     redis.run("SADD", "s", *sorted(members))
@@ -19,14 +19,14 @@ def large_set(redis: RedisCalls, size: int) -> set[bytes]:
 
 
 @pytest.fixture(params=["whole", "windows"])
-def redis(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> RedisCalls:
+def redis(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> DirectClient:
     if request.param == "windows":
         monkeypatch.setattr(reservoirs, "_WHOLE", 64)
         monkeypatch.setattr(reservoirs, "_WHOLE_DRAINED", 128)
-    return RedisCalls()
+    return DirectClient.alone()
 
 
-def test_every_member_is_popped_once_while_others_are_added_and_removed(redis: RedisCalls) -> None:
+def test_every_member_is_popped_once_while_others_are_added_and_removed(redis: DirectClient) -> None:
     there = large_set(redis, 2000)
     rng = Random(3)
     for number in range(6000):
@@ -55,8 +55,9 @@ def test_every_member_is_popped_once_while_others_are_added_and_removed(redis: R
 
 def test_new_and_returned_members_are_popped_with_the_same_probability() -> None:
     first: Counter[object] = Counter()
-    for seed in range(600):
-        redis = RedisCalls(seed=seed)
+    redis = DirectClient.alone()
+    for _ in range(600):
+        redis.run("DEL", "s")
         large_set(redis, 10)
         redis.run("SPOP", "s")
         redis.run("SADD", "s", "back", "new")
@@ -72,7 +73,7 @@ def test_new_and_returned_members_are_popped_with_the_same_probability() -> None
 def test_reservoirs_do_not_grow_without_bound(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(reservoirs, "_WHOLE_DRAINED", 100)
     monkeypatch.setattr(reservoirs, "_MOST_RESERVOIRS", 4)
-    redis = RedisCalls()
+    redis = DirectClient.alone()
     there = large_set(redis, 50)
     there.remove(redis.run("SPOP", "s"))  # type: ignore[arg-type]
     for number in range(200):
@@ -88,7 +89,7 @@ def test_reservoirs_do_not_grow_without_bound(monkeypatch: pytest.MonkeyPatch) -
     assert popped == there
 
 
-def test_reservoirs_are_dropped_when_the_databases_are_loaded_again(redis: RedisCalls) -> None:
+def test_reservoirs_are_dropped_when_the_databases_are_loaded_again(redis: DirectClient) -> None:
     there = large_set(redis, 200)
     there.remove(redis.run("SPOP", "s"))  # type: ignore[arg-type]
     redis.databases.load()

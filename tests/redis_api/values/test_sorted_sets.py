@@ -11,39 +11,39 @@ from elastickv.redis_api.values import sorted_sets
 from elastickv.redis_api.values.counted_tree import Shape
 from elastickv.redis_api.values.sorted_sets import INLINE_BYTES, InlineSet, SplitSet
 from elastickv.redis_api.values.tree_cache import TreeCache
-from tests.kit.clients.redis_calls import RedisCalls
+from tests.kit.clients.direct_client import DirectClient
 
 TINY = Shape(leaf_entries=4, leaf_bytes=200, slots=3, lower_children=3, upper_children=4)
 
 
 @pytest.fixture
-def redis() -> RedisCalls:
-    calls = RedisCalls()
+def redis() -> DirectClient:
+    calls = DirectClient.alone()
     calls.databases.trees.shape = TINY
     return calls
 
 
-def add(redis: RedisCalls, key: str, count: int, start: int = 0) -> None:
+def add(redis: DirectClient, key: str, count: int, start: int = 0) -> None:
     redis.run(
         "ZADD", key, *(word for number in range(start, start + count) for word in (number, f"member:{number:06}"))
     )
 
 
-def members(redis: RedisCalls, key: str) -> list[bytes]:
+def members(redis: DirectClient, key: str) -> list[bytes]:
     reply = redis.run("ZRANGE", key, 0, -1)
     assert isinstance(reply, list)
     return reply
 
 
-def elements(redis: RedisCalls) -> int:
+def elements(redis: DirectClient) -> int:
     return sum(1 for _ in redis.store.view.scan(ELEMENT, prefix_end(ELEMENT)))
 
 
-def layout(redis: RedisCalls, key: bytes) -> type:
+def layout(redis: DirectClient, key: bytes) -> type:
     return type(sorted_sets.find(redis.call.db, key))
 
 
-def test_a_small_sorted_set_is_one_record(redis: RedisCalls) -> None:
+def test_a_small_sorted_set_is_one_record(redis: DirectClient) -> None:
     add(redis, "z", 20)
     assert layout(redis, b"z") is InlineSet
     assert elements(redis) == 0
@@ -55,7 +55,7 @@ def test_a_small_sorted_set_is_one_record(redis: RedisCalls) -> None:
 
 
 @pytest.mark.parametrize("pop", [("ZPOPMIN", "z"), ("ZPOPMAX", "z"), ("ZMPOP", 1, "z", "MIN"), ("ZPOPMIN", "z", 1)])
-def test_an_empty_member_can_be_popped_and_added_again(redis: RedisCalls, pop: tuple[str | int, ...]) -> None:
+def test_an_empty_member_can_be_popped_and_added_again(redis: DirectClient, pop: tuple[str | int, ...]) -> None:
     add(redis, "z", 200)
     redis.run("ZADD", "z", 999 if pop[0] == "ZPOPMAX" else -1, "")
     redis.run(*pop)
@@ -64,13 +64,13 @@ def test_an_empty_member_can_be_popped_and_added_again(redis: RedisCalls, pop: t
     assert redis.run("ZRANK", "z", "") == 5
 
 
-def test_a_large_member_splits(redis: RedisCalls) -> None:
+def test_a_large_member_splits(redis: DirectClient) -> None:
     redis.run("ZADD", "z", 1, "m" * INLINE_BYTES)
     assert layout(redis, b"z") is SplitSet
     assert members(redis, "z") == [b"m" * INLINE_BYTES]
 
 
-def test_removing_the_last_member_deletes_the_key_and_its_elements(redis: RedisCalls) -> None:
+def test_removing_the_last_member_deletes_the_key_and_its_elements(redis: DirectClient) -> None:
     add(redis, "z", 200)
     redis.run("ZREM", "z", *members(redis, "z"))
     assert redis.run("EXISTS", "z") == 0
@@ -80,7 +80,7 @@ def test_removing_the_last_member_deletes_the_key_and_its_elements(redis: RedisC
 
 
 @pytest.mark.parametrize("command", ["DEL z", "SET z x", "ZREMRANGEBYRANK z 0 -1", "ZUNIONSTORE z 1 none", "FLUSHALL"])
-def test_every_way_to_delete_the_key_deletes_its_elements(redis: RedisCalls, command: str) -> None:
+def test_every_way_to_delete_the_key_deletes_its_elements(redis: DirectClient, command: str) -> None:
     add(redis, "z", 200)
     redis.store.settle()
     assert elements(redis) > 200
@@ -93,7 +93,7 @@ def test_every_way_to_delete_the_key_deletes_its_elements(redis: RedisCalls, com
     assert elements(redis) == 0
 
 
-def test_rename_and_copy(redis: RedisCalls) -> None:
+def test_rename_and_copy(redis: DirectClient) -> None:
     add(redis, "z", 100)
     redis.run("COPY", "z", "copy")
     redis.run("RENAME", "z", "other")
@@ -105,7 +105,7 @@ def test_rename_and_copy(redis: RedisCalls) -> None:
     assert len(members(redis, "copy")) == 99
 
 
-def test_an_undone_change_is_not_in_the_cache(redis: RedisCalls) -> None:
+def test_an_undone_change_is_not_in_the_cache(redis: DirectClient) -> None:
     view = redis.store.view
     for count in (10, 100):
         add(redis, "z", count)
@@ -125,13 +125,13 @@ def test_an_undone_change_is_not_in_the_cache(redis: RedisCalls) -> None:
         assert redis.run("ZRANK", "z", "member:000009") == 9
 
 
-def members_now(redis: RedisCalls) -> list[bytes]:
+def members_now(redis: DirectClient) -> list[bytes]:
     found = sorted_sets.find(redis.call.db, b"z")
     assert found is not None
     return [entry[8:] for entry in found.slice(0, len(found))]
 
 
-def test_changes_of_a_command_that_fails_halfway_are_not_in_the_cache(redis: RedisCalls) -> None:
+def test_changes_of_a_command_that_fails_halfway_are_not_in_the_cache(redis: DirectClient) -> None:
     view = redis.store.view
     add(redis, "z", 100)
     view.begin()
@@ -143,7 +143,7 @@ def test_changes_of_a_command_that_fails_halfway_are_not_in_the_cache(redis: Red
     assert redis.run("ZCARD", "z") == len(members(redis, "z")) == 100
 
 
-def test_the_size_of_cached_trees_is_limited(redis: RedisCalls) -> None:
+def test_the_size_of_cached_trees_is_limited(redis: DirectClient) -> None:
     redis.databases.trees = TreeCache(limit_bytes=40_000)
     redis.databases.trees.shape = TINY
     rng = Random(1)
@@ -162,7 +162,7 @@ def test_the_size_of_cached_trees_is_limited(redis: RedisCalls) -> None:
         assert members(redis, key) == expected[key]
 
 
-def test_the_number_of_cached_trees_is_limited(redis: RedisCalls) -> None:
+def test_the_number_of_cached_trees_is_limited(redis: DirectClient) -> None:
     redis.databases.trees = TreeCache(trees_limit=3)
     for number in range(10):
         add(redis, f"z{number}", 60)
@@ -171,13 +171,13 @@ def test_the_number_of_cached_trees_is_limited(redis: RedisCalls) -> None:
         assert redis.run("ZRANK", f"z{number}", "member:000033") == 33
 
 
-def test_a_reply_from_a_cached_tree_waits_for_the_last_change(redis: RedisCalls) -> None:
+def test_a_reply_from_a_cached_tree_waits_for_the_last_change(redis: DirectClient) -> None:
     add(redis, "z", 100)
     view = redis.store.view
     view.dependency = None
     redis.call.argv = [b"ZADD", b"z", b"5", b"new"]
-    redis._find(redis.call.argv).handler(redis.call)
+    redis.router.find(redis.call.argv).command.handler(redis.call)
     view.dependency = None
     redis.call.argv = [b"ZRANGE", b"z", b"90", b"99"]
-    redis._find(redis.call.argv).handler(redis.call)
+    redis.router.find(redis.call.argv).command.handler(redis.call)
     assert view.dependency is view.forming

@@ -6,18 +6,18 @@ from random import Random
 
 import pytest
 
-from tests.kit.clients.redis_calls import RedisCalls
+from tests.kit.clients.direct_client import DirectClient
 
 
 @pytest.fixture(params=[1, 7])
-def redis(request: pytest.FixtureRequest) -> RedisCalls:
-    redis = RedisCalls(batch=request.param)
+def redis(request: pytest.FixtureRequest) -> DirectClient:
+    redis = DirectClient.alone(batch=request.param)
     redis.databases.limits.inline_bytes = 100
     return redis
 
 
 def test_the_reply_for_an_unchanged_hash_is_cached() -> None:
-    redis = RedisCalls()
+    redis = DirectClient.alone()
     redis.databases.limits.inline_bytes = 100
     redis.run("HSET", "h", *range(200))
     first = redis.reply([b"HGETALL", b"h"])
@@ -29,7 +29,7 @@ def test_the_reply_for_an_unchanged_hash_is_cached() -> None:
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_cached_replies_are_never_outdated(redis: RedisCalls, seed: int) -> None:
+def test_cached_replies_are_never_outdated(redis: DirectClient, seed: int) -> None:
     rng = Random(seed)
     fields: dict[bytes, bytes] = {}
     members: set[bytes] = set()

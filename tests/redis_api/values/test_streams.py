@@ -6,18 +6,18 @@ from random import Random
 
 import pytest
 
-from tests.kit.clients.redis_calls import RedisCalls
+from tests.kit.clients.direct_client import DirectClient
 
 LONG_RECORD = 1 + 17 + 104
 YOUNG_RECORD = 1 + 17 + 36
 
 
 @pytest.fixture
-def redis() -> RedisCalls:
-    return RedisCalls()
+def redis() -> DirectClient:
+    return DirectClient.alone()
 
 
-def record(calls: RedisCalls, key: bytes = b"s") -> bytes:
+def record(calls: DirectClient, key: bytes = b"s") -> bytes:
     found = calls.call.db.lookup(key)
     assert found is not None
     return found.raw
@@ -50,20 +50,20 @@ def test_both_ways_to_add_leave_the_same_records(seed: int) -> None:
     replies = []
     # With an option, XADD does not use the fast path. This limit is never reached.
     for options in ([], [b"MAXLEN", b"1000"]):
-        calls = RedisCalls(seed=1)
+        calls = DirectClient.alone()
         calls.databases.limits.stream_node_entries = 7
         calls.databases.limits.stream_node_bytes = 600
         found = []
         for number, argv in enumerate(commands_run):
             calls.sleep(number % 3 - 1)
-            found.append(calls.wire(argv[:2] + options + argv[2:] if argv[0] == b"XADD" else argv, 2))
+            found.append(calls.encoded(argv[:2] + options + argv[2:] if argv[0] == b"XADD" else argv, 2))
         replies.append(found)
         stored.append(list(calls.store.view.scan(b"", b"")))
     assert replies[0] == replies[1]
     assert stored[0] == stored[1]
 
 
-def test_a_young_stream_has_a_short_record_until_it_is_more(redis: RedisCalls) -> None:
+def test_a_young_stream_has_a_short_record_until_it_is_more(redis: DirectClient) -> None:
     redis.run("XADD", "s", "*", "f", "v")
     assert len(record(redis)) == YOUNG_RECORD
     redis.run("XADD", "s", "*", "f", "v", "f", "v")

@@ -1,0 +1,136 @@
+"""Sends Redis commands to a server in the same process, without a socket."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any
+
+from elastickv.redis_api.client.connection import Connection
+from elastickv.redis_api.codecs.errors import INTERNAL, RedisError
+from elastickv.redis_api.codecs.replies import NULL_ARRAY, Raw, Simple, Verbatim, encode
+from elastickv.redis_api.codecs.resp import encode_command
+from elastickv.redis_api.commands import COMMANDS
+from elastickv.redis_api.execution.session import Block
+from elastickv.redis_api.table.registry import Flag
+from tests.kit.clients.resp import Word, decode, pipeline, words
+from tests.kit.clusters.redis_node import RedisNode
+from tests.kit.eventually import eventually
+from tests.kit.fakes.wire import Wire
+
+_IN_STEPS = Flag.LONG_READ | Flag.SLICED | Flag.SLICED_IF_LONG
+_LONG = {
+    name.encode()
+    for name, command in COMMANDS.items()
+    if any(one.flags & _IN_STEPS for one in (command, *command.subcommands.values()))
+}
+"""The commands that the server may execute in steps."""
+
+
+class DirectClient:
+    """A client of a node.
+
+    `send`, `ask` and `receive` go through the connection, and return what the server writes in the same turn of the
+    event loop. `reply`, `encoded`, `run` and `error` go straight to the router, and need no event loop.
+    """
+
+    def __init__(self, node: RedisNode, *, batch: int = 1) -> None:
+        """`batch` is the number of commands that `reply` commits together."""
+        self.store, self.databases = node.store, node.databases
+        self.state, self.router = node.server.state, node.server.router
+        self.wire = Wire()
+        self.connection = Connection(node.server.hub)
+        self.connection.connection_made(self.wire)
+        self.call = self.connection.session.call
+        self._batch = batch
+        self._executed = 0
+
+    @classmethod
+    def alone(cls, *, batch: int = 1, **options: Any) -> DirectClient:
+        """The only client of a new `RedisNode` with these options, for code without an event loop."""
+
+        async def connect() -> DirectClient:
+            return cls(RedisNode(**options), batch=batch)
+
+        with asyncio.Runner(loop_factory=asyncio.new_event_loop) as runner:
+            return runner.run(connect())
+
+    def send(self, *commands: str | bytes) -> bytes:
+        """Send a pipeline of commands, whose words are separated by spaces."""
+        return self.receive(pipeline(*commands))
+
+    def ask(self, *argv: Word) -> bytes:
+        """Send one command."""
+        return self.receive(encode_command(words(*argv)))
+
+    def receive(self, data: bytes) -> bytes:
+        """Let the server receive these bytes."""
+        self.connection.data_received(data)
+        self.connection.hub.sender.send_all()
+        return self.wire.take()
+
+    async def later(self) -> bytes:
+        """Wait until the server writes something, and return it."""
+        await eventually(lambda: bool(self.wire.written))
+        return self.wire.take()
+
+    def reply(self, argv: list[bytes]) -> object:
+        """Return the reply before it is encoded. Errors are returned, and blocking commands time out at once."""
+        # In a transaction, such a command is not divided into steps, which would need an event loop.
+        self.call.session.in_exec = argv[0].lower() in _LONG
+        reply = self.router.execute(self.call, argv)
+        self.call.session.in_exec = False
+        assert reply is not INTERNAL, f"{argv[0]!r} has raised an exception, which is in the log"
+        self._executed += 1
+        if not self._executed % self._batch:
+            self.store.settle()
+        return NULL_ARRAY if isinstance(reply, Block) else reply
+
+    def encoded(self, argv: list[bytes], protocol: int | None = None) -> bytes:
+        """Return the encoded reply. `protocol` also holds for later commands."""
+        self.call.protocol = protocol or self.call.protocol
+        return encode(self.reply(argv), self.call.protocol)
+
+    def run(self, *argv: Word) -> Any:
+        """Return the reply as Python values. Errors are raised."""
+        reply = self.reply(words(*argv))
+        if isinstance(reply, RedisError):
+            raise reply
+        return _plain(reply)
+
+    def error(self, *argv: Word) -> bytes:
+        """Return the text of the error of a command that must fail."""
+        reply = self.reply(words(*argv))
+        assert isinstance(reply, RedisError), f"no error: {reply!r}"
+        return reply.text
+
+    def eval(self, script: str | bytes, *rest: Word) -> Any:
+        """Run EVAL without keys."""
+        return self.run("EVAL", script, 0, *rest)
+
+    def eval_error(self, script: str | bytes, *rest: Word) -> bytes:
+        return self.error("EVAL", script, 0, *rest)
+
+    @property
+    def now_ms(self) -> int:
+        return self.store.view.now_ms
+
+    def sleep(self, milliseconds: int) -> None:
+        """Move the time of the commands that go straight to the router."""
+        self.store.view.now_ms += milliseconds
+
+    def select(self, number: int) -> None:
+        self.run("SELECT", number)
+
+
+def _plain(reply: object) -> object:
+    if isinstance(reply, Raw):
+        return decode(reply.encoded)
+    if isinstance(reply, Simple | Verbatim):
+        return reply.text
+    if isinstance(reply, memoryview | bytearray):
+        return bytes(reply)
+    if isinstance(reply, list | tuple):
+        return [_plain(one) for one in reply]
+    if isinstance(reply, dict):
+        return {_plain(key): _plain(value) for key, value in reply.items()}
+    return reply
