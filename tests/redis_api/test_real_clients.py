@@ -32,7 +32,7 @@ async def test_redis_py_asyncio(node: RedisNode, protocol: int) -> None:
     assert (me["name"], me["resp"]) == ("me", str(protocol))
     assert (await client.config_get("maxclients"))["maxclients"] == "10000"
     assert "get" in await client.command()
-    assert await client.role() == ["master", 10, []]
+    assert await client.role() == ["master", node.control.status().last_log_index, []]
     await client.aclose()
 
 
