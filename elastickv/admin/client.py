@@ -11,7 +11,7 @@ import grpc
 from google.protobuf.message import Message
 
 from elastickv.config import TlsClientSettings
-from elastickv.observability.facts import Facts, from_stats
+from elastickv.observability.status import Facts, from_stats
 from elastickv.pb import raftadmin_pb2 as pb
 
 Answer = TypeVar("Answer", bound=Message)

@@ -15,8 +15,8 @@ from elastickv.grpc_api.server import GrpcServer
 from elastickv.kv.keyspace import BACKUP_KEY, read_u64
 from elastickv.metadata.events import EVENTS_KEY, EventLog
 from elastickv.network.tls import Tls, TlsFiles
-from elastickv.observability.facts import Facts
 from elastickv.observability.sources import GrpcCounts
+from elastickv.observability.status import Facts
 from elastickv.pb.console_pb2 import ObserveRequest
 from elastickv.redis_api.execution.state import NodeFacts
 from elastickv.redis_api.server import RedisServer

@@ -36,10 +36,11 @@ from elastickv.grpc_api.futures import Futures, Operation, UnknownToken
 from elastickv.grpc_api.stats import peers, stats
 from elastickv.kv.forwarding import execute_at_leader
 from elastickv.kv.keyspace import BACKUP_KEY, read_u64, u64
-from elastickv.kv.ports import ClusterControl, Leader, MemberStatus, Store
+from elastickv.kv.ports import ClusterControl, Leader, Store
 from elastickv.kv.view import View
 from elastickv.metadata import access_keys, archives
 from elastickv.metadata.access_keys import AccessKey
+from elastickv.observability.status import MemberStatus
 from elastickv.pb import raftadmin_pb2 as pb
 
 log = logging.getLogger(__name__)

@@ -2,11 +2,8 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Final
-
-import grpc
 
 from elastickv.admin.client import AdminError
 from elastickv.errors import Fault, KvError
@@ -25,9 +22,6 @@ Figures = Callable[[pb.ObserveRequest], Awaitable[bytes]]
 
 _OBSERVE: Final = Method(OBSERVE, pb.ObserveResponse, write=False)
 _RECORD_REPORT: Final = Method(RECORD_REPORT, pb.RecordReportResponse, write=True)
-_STATUS: Final = Method("/RaftAdmin/Status", admin_pb.RaftAdminStatusResponse, write=False)
-_CONFIGURATION: Final = Method("/RaftAdmin/Configuration", admin_pb.RaftAdminConfigurationResponse, write=False)
-_STATS: Final = Method("/RaftAdmin/Stats", admin_pb.StatsResponse, write=False)
 _TRANSFER: Final = Method("/RaftAdmin/TransferLeadership", admin_pb.RaftAdminTransferLeadershipResponse, write=True)
 
 
@@ -61,24 +55,9 @@ class ConsoleCarrier:
             response: pb.ObserveResponse = await self._forwarder.send(_OBSERVE, request, member, timeout)
             return response
         except Relayed as error:
-            if error.code is grpc.StatusCode.UNIMPLEMENTED:
-                return await self._ask_older_release(member, timeout)
             raise AdminError(error.details) from None
         except KvError as error:
             raise AdminError("not reachable" if error.fault is Fault.NOT_LEADER else error.message) from None
-
-    async def _ask_older_release(self, member: Leader, timeout: float) -> pb.ObserveResponse:
-        """A node without this service has at least a status. During an upgrade, some nodes do not have it yet."""
-        send = self._forwarder.send
-        try:
-            status, configuration, stats = await asyncio.gather(
-                send(_STATUS, admin_pb.RaftAdminStatusRequest(), member, timeout),
-                send(_CONFIGURATION, admin_pb.RaftAdminConfigurationRequest(), member, timeout),
-                send(_STATS, admin_pb.StatsRequest(), member, timeout),
-            )
-        except (KvError, Relayed) as error:
-            raise AdminError(str(error)) from None
-        return pb.ObserveResponse(status=status, configuration=configuration, stats=stats, figures=b"{}")
 
     async def transfer_leadership(self, leader: Leader, target: str, max_lag: int, timeout: float) -> None:
         """Let the leader, which is another node, transfer its leadership. Raises KvError."""

@@ -8,8 +8,7 @@ names of our own.
 from __future__ import annotations
 
 from elastickv import __version__
-from elastickv.kv.ports import ClusterStatus
-from elastickv.observability.facts import to_stats
+from elastickv.observability.status import ClusterStatus, to_stats
 
 # These are the versions that hashicorp/raft reports. Our nodes use another protocol between each other, but the
 # administration calls behave like those of these versions, and tools rely on that.

@@ -6,13 +6,13 @@
 from __future__ import annotations
 
 from collections.abc import AsyncGenerator, Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Protocol, TypeVar
 
 from elastickv.kv.hooks import Hooks
 from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.kv.view import View
-from elastickv.observability.facts import Facts
+from elastickv.observability.status import ClusterStatus
 
 T = TypeVar("T")
 
@@ -129,78 +129,6 @@ class Store(Protocol):
         Works on every node. Raises KvError(NO_QUORUM).
         """
         ...
-
-
-@dataclass(frozen=True, slots=True)
-class MemberStatus:
-    """What this node knows of a member of the configuration."""
-
-    id: str
-    address: str
-    voter: bool
-    instance: str
-    """Its instance ID; empty until the leader has learned it."""
-    leader: bool
-    match_index: int | None = None
-    """Only the leader knows it."""
-    last_contact_seconds: float | None = None
-    """Time since its last message; None when there was none."""
-    refused: str = ""
-    """Why its connections are refused ("amnesiac", "wrong_cluster", ...); empty when they are accepted."""
-    redis_address: str = ""
-    """Where other members reach its Redis server; empty when they cannot."""
-    dynamo_address: str = ""
-    """The same for its DynamoDB server."""
-    connected: bool = True
-    """False if this node is the leader, and has no connection to the member or has had no message from it for an
-    election timeout."""
-    stuck: str = ""
-    """Why it cannot catch up; empty when it can. Only the leader knows it."""
-
-
-@dataclass(frozen=True, slots=True)
-class ClusterStatus:
-    """The state of one node and what it knows of its Raft group. An index or term is 0 when there is none."""
-
-    group_id: int
-    node_id: str
-    instance: str
-    cluster_id: str
-    role: str
-    """follower, candidate (also during a pre-vote), leader or shutdown."""
-    term: int
-    leader_id: str
-    leader_address: str
-    commit_index: int
-    applied_index: int
-    flushed_index: int
-    first_log_index: int
-    last_log_index: int
-    last_log_term: int
-    snapshot_index: int
-    snapshot_term: int
-    pending_entries: int
-    """Committed but not applied."""
-    configuration_index: int
-    pending_configuration_change: bool
-    members: tuple[MemberStatus, ...]
-    last_contact_unix_nano: int
-    """When this node received the last message of the leader: 0 when never; on the leader, the present time."""
-    last_contact_seconds: float | None
-    format_version: int = 1
-    """The format version of the cluster (see `elastickv.formats`)."""
-    next_format_version: int = 0
-    """The one after the upgrade is finalised; the present one when there is nothing to finalise. Only the leader knows
-    it, and followers say 0."""
-    upgrade_obstacle: str = ""
-    """Why the upgrade cannot be finalised yet; empty when it can."""
-    problem: str = ""
-    """Why this node does not work normally ("amnesiac: …", "waiting for …", "disk full"); empty when it does."""
-    transferring_to: str = ""
-    """The member to which this leader is transferring the leadership."""
-    counters: dict[str, int] = field(default_factory=dict)
-    """How often things have happened since the node has started. Only people read them."""
-    facts: Facts = field(default_factory=Facts)
 
 
 @dataclass(frozen=True, slots=True)

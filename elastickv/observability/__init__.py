@@ -1,5 +1,4 @@
 """Logs, metrics and health checks of a node, and the HTTP server for them.
 
-This package does not import the packages that it observes. `app` connects them through the protocols in health.py and
-sources.py.
+This package does not import the packages that it observes. `app` connects them through the protocols in sources.py.
 """

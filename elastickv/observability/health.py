@@ -8,69 +8,9 @@ the operator what to do.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Protocol
 
-
-class MemberView(Protocol):
-    """The fields of `elastickv.kv.ports.MemberStatus` that health checks and metrics use."""
-
-    @property
-    def id(self) -> str: ...
-    @property
-    def address(self) -> str: ...
-    @property
-    def voter(self) -> bool: ...
-    @property
-    def leader(self) -> bool: ...
-    @property
-    def match_index(self) -> int | None: ...
-    @property
-    def last_contact_seconds(self) -> float | None: ...
-    @property
-    def refused(self) -> str: ...
-    @property
-    def stuck(self) -> str: ...
-
-
-class StatusView(Protocol):
-    """The fields of `elastickv.kv.ports.ClusterStatus` that health checks and metrics use."""
-
-    @property
-    def group_id(self) -> int: ...
-    @property
-    def node_id(self) -> str: ...
-    @property
-    def role(self) -> str: ...
-    @property
-    def term(self) -> int: ...
-    @property
-    def leader_id(self) -> str: ...
-    @property
-    def leader_address(self) -> str: ...
-    @property
-    def commit_index(self) -> int: ...
-    @property
-    def applied_index(self) -> int: ...
-    @property
-    def flushed_index(self) -> int: ...
-    @property
-    def first_log_index(self) -> int: ...
-    @property
-    def last_log_index(self) -> int: ...
-    @property
-    def snapshot_index(self) -> int: ...
-    @property
-    def pending_entries(self) -> int: ...
-    @property
-    def pending_configuration_change(self) -> bool: ...
-    @property
-    def members(self) -> Sequence[MemberView]: ...
-    @property
-    def last_contact_seconds(self) -> float | None: ...
-    @property
-    def problem(self) -> str: ...
+from elastickv.observability.status import ClusterStatus
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,13 +23,13 @@ class Health:
 HEALTHY = Health(True)
 
 
-def liveness(status: StatusView) -> Health:
+def liveness(status: ClusterStatus) -> Health:
     if status.role == "shutdown":
         return Health(False, ("this node has shut down",))
     return HEALTHY
 
 
-def readiness(status: StatusView, *, contact_limit_seconds: float, pending_limit: int = 100_000) -> Health:
+def readiness(status: ClusterStatus, *, contact_limit_seconds: float, pending_limit: int = 100_000) -> Health:
     """Check whether clients can send requests to this node.
 
     It is not ready when its last contact with the leader is longer ago than `contact_limit_seconds` (a few election

@@ -10,7 +10,8 @@ from typing import Protocol
 
 from elastickv.observability import metrics as m
 from elastickv.observability.durations import Durations
-from elastickv.observability.health import Health, StatusView
+from elastickv.observability.health import Health
+from elastickv.observability.status import ClusterStatus
 
 ROLES = ("follower", "candidate", "leader", "shutdown")
 
@@ -18,7 +19,7 @@ ROLES = ("follower", "candidate", "leader", "shutdown")
 class StatusSource(Protocol):
     """The part of `elastickv.kv.ports.ClusterControl` that is used here."""
 
-    def status(self) -> StatusView: ...
+    def status(self) -> ClusterStatus: ...
     def watch(self, callback: Callable[[], None]) -> Callable[[], None]: ...
 
 

@@ -2,8 +2,7 @@
 
 from collections.abc import Callable
 
-from elastickv.kv.ports import ClusterStatus
-from elastickv.observability.facts import Facts
+from elastickv.observability.status import ClusterStatus, Facts
 from elastickv.runtime.copies import Copies
 from elastickv.runtime.group import Group
 from elastickv.runtime.leadership import Leadership

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from elastickv.kv.ports import ClusterStatus, MemberStatus
-from elastickv.observability.facts import Facts
+from elastickv.observability.status import ClusterStatus, Facts, MemberStatus
 from elastickv.raft.types import Role
 from elastickv.runtime.group import Group
 from elastickv.runtime.upgrades import Upgrade, next_upgrade

@@ -15,7 +15,7 @@ from contextlib import ExitStack, closing
 import pytest
 
 from elastickv.config import RedisSettings
-from elastickv.kv.ports import MemberStatus
+from elastickv.observability.status import MemberStatus
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.clusters.redis_cluster import RAFT, RedisCluster

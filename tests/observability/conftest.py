@@ -8,7 +8,7 @@ from functools import partial
 
 import pytest
 
-from elastickv.kv.ports import ClusterStatus, MemberStatus
+from elastickv.observability.status import ClusterStatus, MemberStatus
 from tests.kit.fakes.control import healthy_status
 
 MakeStatus = Callable[..., ClusterStatus]

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from elastickv.kv.ports import ClusterStatus
 from elastickv.observability.health import HEALTHY, Health, liveness, readiness
+from elastickv.observability.status import ClusterStatus
 
 MakeStatus = Callable[..., ClusterStatus]
 

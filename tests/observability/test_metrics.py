@@ -10,7 +10,6 @@ import pytest
 from prometheus_client.openmetrics.parser import text_string_to_metric_families as parse_openmetrics
 from prometheus_client.parser import text_string_to_metric_families as parse
 
-from elastickv.kv.ports import ClusterStatus
 from elastickv.observability import metrics as m
 from elastickv.observability.durations import Durations
 from elastickv.observability.health import HEALTHY, Health
@@ -21,6 +20,7 @@ from elastickv.observability.sources import (
     health,
     redis_commands,
 )
+from elastickv.observability.status import ClusterStatus
 from tests.kit.fakes.control import FakeControl
 
 MakeStatus = Callable[..., ClusterStatus]

@@ -8,7 +8,7 @@ from collections.abc import AsyncIterator
 import pytest
 
 from elastickv.config import RedisSettings
-from elastickv.kv.ports import MemberStatus
+from elastickv.observability.status import MemberStatus
 from elastickv.redis_api.execution import topology
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import ErrorLine, decode

@@ -13,8 +13,9 @@ from typing import Final
 
 from elastickv.config import parse_address
 from elastickv.errors import Fault, KvError
-from elastickv.kv.ports import Leader, MemberStatus
+from elastickv.kv.ports import Leader
 from elastickv.metadata import events
+from elastickv.observability.status import MemberStatus
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.arguments import positive, string_to_integer, timeout_milliseconds
 from elastickv.redis_api.codecs.errors import (

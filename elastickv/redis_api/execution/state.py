@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING, Final, Protocol
 
 from elastickv.clock import Clock
 from elastickv.config import OutputLimits, RedisSettings
-from elastickv.kv.ports import ClusterControl, Leader, MemberStatus, Store
+from elastickv.kv.ports import ClusterControl, Leader, Store
 from elastickv.network.tls import Tls
+from elastickv.observability.status import MemberStatus
 from elastickv.redis_api.acl.audit import AuditLog
 from elastickv.redis_api.acl.users import Users
 from elastickv.redis_api.codecs.errors import RedisError

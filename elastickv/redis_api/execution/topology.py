@@ -14,7 +14,8 @@ from typing import TYPE_CHECKING, Final
 
 from elastickv.config import parse_address
 from elastickv.errors import KvError
-from elastickv.kv.ports import Leader, MemberStatus
+from elastickv.kv.ports import Leader
+from elastickv.observability.status import MemberStatus
 from elastickv.redis_api.execution.session import Call, Later
 from elastickv.redis_api.messages.pubsub import Kind
 

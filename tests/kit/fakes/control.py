@@ -7,7 +7,8 @@ import time
 from collections.abc import AsyncGenerator, Callable
 from dataclasses import replace
 
-from elastickv.kv.ports import ClusterStatus, Digest, Leader, MemberStatus
+from elastickv.kv.ports import Digest, Leader
+from elastickv.observability.status import ClusterStatus, MemberStatus
 from tests.kit.fakes.store import FakeStore
 
 

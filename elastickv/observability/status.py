@@ -1,0 +1,120 @@
+"""The status of a node, and the form of its facts in `RaftAdmin/Stats`."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Final, TypedDict
+
+_STUCK: Final = "cannot_catch_up."
+
+
+class Facts(TypedDict, total=False):
+    """What a node reports about itself besides the state of Raft."""
+
+    warnings: list[str]
+    """About the settings of the node."""
+    cannot_catch_up: dict[str, str]
+    """On the leader: the reason for each member that cannot catch up."""
+    disk_bytes: int
+    """The size of the fullest file system of the data directory; 0 when it is unknown."""
+    disk_free_bytes: int
+    certificate_expires: float | None
+    """Unix time; 0 without TLS, None when it is unknown."""
+    archive_restorable: float | None
+    """The newest time that the archive can restore, in Unix time; 0 when there is none, None without an archive."""
+    backup_verified: float | None
+    """When the newest verified backup was made, in Unix time; 0 when there is none, None when it is unknown."""
+
+
+@dataclass(frozen=True, slots=True)
+class MemberStatus:
+    """What this node knows of a member of the configuration."""
+
+    id: str
+    address: str
+    voter: bool
+    instance: str
+    """Its instance ID; empty until the leader has learned it."""
+    leader: bool
+    match_index: int | None = None
+    """Only the leader knows it."""
+    last_contact_seconds: float | None = None
+    """Time since its last message; None when there was none."""
+    refused: str = ""
+    """Why its connections are refused ("amnesiac", "wrong_cluster", ...); empty when they are accepted."""
+    redis_address: str = ""
+    """Where other members reach its Redis server; empty when they cannot."""
+    dynamo_address: str = ""
+    """The same for its DynamoDB server."""
+    connected: bool = True
+    """False if this node is the leader, and has no connection to the member or has had no message from it for an
+    election timeout."""
+    stuck: str = ""
+    """Why it cannot catch up; empty when it can. Only the leader knows it."""
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterStatus:
+    """The state of one node and what it knows of its Raft group. An index or term is 0 when there is none."""
+
+    group_id: int
+    node_id: str
+    instance: str
+    cluster_id: str
+    role: str
+    """follower, candidate (also during a pre-vote), leader or shutdown."""
+    term: int
+    leader_id: str
+    leader_address: str
+    commit_index: int
+    applied_index: int
+    flushed_index: int
+    first_log_index: int
+    last_log_index: int
+    last_log_term: int
+    snapshot_index: int
+    snapshot_term: int
+    pending_entries: int
+    """Committed but not applied."""
+    configuration_index: int
+    pending_configuration_change: bool
+    members: tuple[MemberStatus, ...]
+    last_contact_unix_nano: int
+    """When this node received the last message of the leader: 0 when never; on the leader, the present time."""
+    last_contact_seconds: float | None
+    format_version: int = 1
+    """The format version of the cluster (see `elastickv.formats`)."""
+    next_format_version: int = 0
+    """The one after the upgrade is finalised; the present one when there is nothing to finalise. Only the leader knows
+    it, and followers say 0."""
+    upgrade_obstacle: str = ""
+    """Why the upgrade cannot be finalised yet; empty when it can."""
+    problem: str = ""
+    """Why this node does not work normally ("amnesiac: …", "waiting for …", "disk full"); empty when it does."""
+    transferring_to: str = ""
+    """The member to which this leader is transferring the leadership."""
+    counters: dict[str, int] = field(default_factory=dict)
+    """How often things have happened since the node has started. Only people read them."""
+    facts: Facts = field(default_factory=Facts)
+
+
+def to_stats(facts: Facts) -> dict[str, str]:
+    stats = {name: "" if value is None else str(value) for name, value in facts.items() if name != "cannot_catch_up"}
+    stats["warnings"] = "\n".join(facts.get("warnings", ()))
+    return stats | {_STUCK + member: reason for member, reason in facts.get("cannot_catch_up", {}).items()}
+
+
+def from_stats(stats: Mapping[str, str]) -> Facts:
+    """Older releases do not report all of them."""
+
+    def time(name: str) -> float | None:
+        return float(stats[name]) if stats.get(name) else None
+
+    return {
+        "warnings": stats.get("warnings", "").splitlines(),
+        "cannot_catch_up": {key.removeprefix(_STUCK): stats[key] for key in sorted(stats) if key.startswith(_STUCK)},
+        "disk_bytes": int(stats.get("disk_bytes", "0")),
+        "disk_free_bytes": int(stats.get("disk_free_bytes", "0")),
+        "certificate_expires": time("certificate_expires"),
+        "archive_restorable": time("archive_restorable"),
+        "backup_verified": time("backup_verified"),
+    }
