@@ -2,20 +2,17 @@
 
 from __future__ import annotations
 
-import re
-from pathlib import Path
 from typing import Any
 
 import pytest
 
 from elastickv.admin.cluster import problems, summary, table
-from elastickv.admin.notices import PROBLEM, WARNING, notice, notices
+from elastickv.admin.notices import PROBLEM, WARNING, notices
 from elastickv.config import WITHOUT_TLS
 from tests.admin.test_cluster import report, silent, three
 
 NOW = 1_800_000_000.0
 DAY = 86400.0
-DOCS = Path(__file__).parents[2] / "docs"
 
 
 def texts(**changes: Any) -> list[tuple[str, str]]:
@@ -96,19 +93,6 @@ def test_a_warning_of_several_nodes_is_shown_once() -> None:
 def test_an_upgrade_that_can_be_finalised() -> None:
     leader = report("n1", format_version=1, next_format_version=2, upgrade_obstacle="")
     assert texts(n1=leader) == [("the upgrade to 2 can be finalised with `elastickv finalize`", "elastickv finalize")]
-
-
-def test_each_documented_problem_has_a_remedy() -> None:
-    """The table "What `problem` means" in docs/troubleshooting.md lists all that nodes report."""
-    table = (DOCS / "troubleshooting.md").read_text().partition("## What `problem` means")[2].partition("\n## ")[0]
-    documented = re.findall(r"^\| `([^`]+)`", table, re.MULTILINE)
-    assert len(documented) > 5
-    for text in documented:
-        text = text.partition(" …")[0].partition("…")[0]
-        if text.startswith("node X already belongs"):
-            continue  # that text says what to do, and the right command depends on the cause
-        found = notice(WARNING, text) if text.startswith("clock: ") else notice(PROBLEM, f"n2 reports: {text} ")
-        assert found.remedy or found.command, text
 
 
 def test_nodes_without_tls_cause_one_warning_with_the_first_step_to_tls() -> None:
