@@ -119,7 +119,7 @@ test: $(READY) ## run check, compiled, e2e, simulate and deployment, and show ho
 
 .PHONY: e2e
 e2e: $(READY) ## test real processes with real clients: the guide, kill -9, lost and full disks, job queues, SDKs
-	@pytest -q -m e2e -n 3 --dist loadfile --no-loadscope-reorder tests/ansible tests/images tests/drill tests/e2e
+	@pytest -q -m e2e -n 3 --dist loadfile --no-loadscope-reorder tests/ansible tests/images tests/drill tests/docs tests/e2e
 
 .PHONY: simulate
 simulate: $(READY) ## run the simulation with SEEDS=600 seeds
@@ -148,7 +148,7 @@ local-clusters: $(READY) ## test `make cluster` with containers and with process
 .PHONY: installation
 installation: $(READY) ## make a release, install it in all documented ways, and deploy a cluster from dist/ alone
 	@$(MAKE) release
-	@pytest -q -m slow tests/release
+	@pytest -q -m slow tests/release tests/docs
 
 .PHONY: molecule
 molecule: $(READY) ## test the playbooks on containers that act as machines; SCENARIO="default day2 ..."
@@ -247,13 +247,15 @@ proto: $(READY) ## generate elastickv/pb from proto/
 	@$(PYTHON) proto/generate.py
 
 .PHONY: docs
-docs: $(READY) ## generate docs/flags.md, docs/commands.md, docs/metrics.md, docs/dynamodb.md, docs/redis.md and the READMEs of the roles
+docs: $(READY) ## generate the reference pages and the READMEs of the roles, and build the site with search in build/site
 	@$(PYTHON) -m tests.ansible.role_docs
 	@$(PYTHON) -c 'import elastickv.config as c; open("docs/flags.md", "w", encoding="utf-8").write(c.markdown())'
 	@$(PYTHON) -c 'import elastickv.cli as c; open("docs/commands.md", "w", encoding="utf-8").write(c.markdown())'
 	@$(PYTHON) -m elastickv.observability.reference docs/metrics.md
 	@$(PYTHON) -m elastickv.dynamodb_api.reference docs/dynamodb.md
 	@$(PYTHON) -m elastickv.redis_api.reference docs/redis.md
+	@zensical build --clean --strict
+	@echo "To read it at http://localhost:8080: python3 -m http.server -b 127.0.0.1 -d build/site 8080"
 
 .PHONY: lock
 lock: ## generate the lock files from pyproject.toml
@@ -261,4 +263,4 @@ lock: ## generate the lock files from pyproject.toml
 
 .PHONY: clean
 clean: ## remove generated files, except .venv and the cluster
-	@rm -rf build dist .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache *.egg-info
+	@rm -rf build dist .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache .cache *.egg-info

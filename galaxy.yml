@@ -38,3 +38,4 @@ build_ignore:
   - setup.py
   - site.yml
   - tests
+  - zensical.toml

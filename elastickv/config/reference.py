@@ -110,6 +110,6 @@ def flag_table(flags: Iterable[Flag], *, environment: bool = False) -> Iterator[
     yield f"| flag |{' environment |' * environment} default | meaning |"
     yield "|---" * (3 + environment) + "|"
     for flag in flags:
-        shown = f"--{flag.name} {flag.kind.placeholder}".rstrip().replace("|", "\\|")
+        shown = f"--{flag.name} {flag.kind.placeholder}".rstrip().replace("|", "/")
         default = f"`{flag.default}`" if flag.default else "empty"
         yield f"| `{shown}` |{f' `{flag.environment}` |' * environment} {default} | {flag.help} |"

@@ -36,7 +36,8 @@ def default_of(option: dict[str, Any], defaults: dict[str, Any], name: str) -> s
         return f"`{str(value).lower()}`"
     if value in ("", [], {}, None):
         return "empty"
-    return f"`{value}`".replace("|", "\\|")
+    # Between backticks, the site would show the backslash that a table needs before "|".
+    return f"<code>{value}</code>".replace("|", "\\|") if "|" in str(value) else f"`{value}`"
 
 
 def readme(role: Path) -> str:
