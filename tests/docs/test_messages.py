@@ -1,0 +1,134 @@
+"""docs/problems.md has every problem and warning, and the messages that pages quote are in the source.
+
+In a quoted message, `…` stands for any text, and `n1` and `n2` for the IDs of nodes.
+"""
+
+from __future__ import annotations
+
+import ast
+import re
+from functools import cache
+
+import pytest
+
+from elastickv.admin.notices import PROBLEM, REMEDIES, notice
+from elastickv.transport import base
+from tests.docs.pages import files, pages, rows, section, text
+
+PAGE = "docs/problems.md"
+WRITERS = {
+    "admin/cluster.py": ("problems", "compare_data", "wait_until_healthy", "upgrade_of"),
+    "admin/notices.py": ("notices", "_space", "_certificates", "_archive", "_backup"),
+    "config/load.py": ("_probable_mistakes",),
+    "runtime/addresses.py": ("_moved",),
+    "runtime/bootstrap.py": ("_obstacle",),
+    "runtime/cluster_clock.py": ("check",),
+    "runtime/disk_faults.py": ("_overdue",),
+    "runtime/flushing.py": ("_check_space",),
+    "runtime/snapshots.py": ("obstacle",),
+    "runtime/stragglers.py": ("check",),
+    "tools/doctor.py": ("about_members", "about_machines"),
+}
+"""The functions that write the texts of `status` and `doctor`. Add those that report a new kind of problem."""
+HOLE = re.compile(r"…|\bn[12]\b")
+
+
+def sources():
+    return [name for name in files() if name.startswith("elastickv/") and name.endswith(".py") and "/pb/" not in name]
+
+
+def templates(node):
+    """Yield the texts below a node of the syntax tree, with `…` for their values. Docstrings and logs do not count."""
+    match node:
+        case ast.Expr(ast.Constant() | ast.Call(ast.Attribute(ast.Name("_log")))):
+            pass
+        case ast.Constant(str(value)):
+            yield value
+        case ast.JoinedStr(parts):
+            yield "".join(part.value if isinstance(part, ast.Constant) else "…" for part in parts)
+        case _:
+            for child in ast.iter_child_nodes(node):
+                yield from templates(child)
+
+
+def quoted(markdown):
+    return [message for row in rows(markdown, "message") for message in row[0]]
+
+
+def beginning(template):
+    """Return the first words of a message that tell it from others: up to five, without a value between them."""
+    pieces = [piece.split() for piece in re.split(r"[…:;,`]", template)]
+    return " ".join(next((piece for piece in pieces if len(piece) > 1), max(pieces, key=len))[:5])
+
+
+def undocumented(found):
+    documented = "\n".join(quoted(text(PAGE)))
+    # These are no messages: remedies, which begin with a capital letter, commands, and a text that is searched for.
+    messages = [
+        each
+        for each in found
+        if len(re.findall(r"\w+", each)) > 1 and not re.match(r"[A-Z]|docker |archive --|newer index", each)
+    ]
+    assert messages
+    return [each for each in messages if beginning(each) not in documented]
+
+
+@pytest.mark.parametrize(("file", "name"), [(file, name) for file, names in WRITERS.items() for name in names])
+def test_every_problem_and_warning_is_explained(file, name):
+    functions = [node for node in ast.walk(ast.parse(text(f"elastickv/{file}"))) if isinstance(node, ast.FunctionDef)]
+    (function,) = [each for each in functions if each.name == name]
+    assert undocumented(templates(function)) == []
+
+
+def test_every_reason_for_which_a_node_ends_is_explained():
+    trees = [ast.parse(text(name)) for name in sources() if ".fatal(" in text(name)]
+    calls = [node for tree in trees for node in ast.walk(tree) if isinstance(node, ast.Call)]
+    fatal = [call for call in calls if getattr(call.func, "attr", "") == "fatal"]
+    assert undocumented(template for call in fatal for template in templates(call)) == []
+
+
+def test_every_code_with_which_nodes_refuse_each_other_is_explained():
+    codes = {value for name, value in vars(base).items() if name.isupper() and value == name.lower()}
+    reported = {message.removesuffix(": …") for message in quoted(text(PAGE))}
+    assert codes - reported == {row[0][0] for row in rows(text(PAGE), "code")}
+
+
+def as_shown():
+    """Return the messages of the page as `status` shows them."""
+    own = [f"n2 reports: {message}" for message in quoted(section(PAGE, "What a node reports"))]
+    stuck = [f"n2 cannot catch up: {message}" for message in quoted(section(PAGE, "A member cannot catch up"))]
+    return own + stuck + quoted(text(PAGE))
+
+
+@pytest.mark.parametrize("pattern", [pattern for pattern, *_ in REMEDIES])
+def test_every_problem_with_a_remedy_is_explained(pattern):
+    assert any(re.match(pattern, message) for message in as_shown())
+
+
+def test_status_has_a_remedy_for_each_problem_with_a_code():
+    coded = [message for message in as_shown() if re.fullmatch(r"n2 reports: \w+( \w+)?: …", message)]
+    assert len(coded) > 5
+    assert [message for message in coded if not notice(PROBLEM, message).remedy] == []
+
+
+@cache
+def source_text():
+    """Return all source, with the strings joined that continue on the next line."""
+    return re.sub(r'"\s*\n\s*f?b?"', "", "\n".join(map(text, sources())))
+
+
+NOT_IN_ONE_PIECE = ("it has acknowledged no entry for", "it has not answered the leader for")
+OF_OPENSSL = ("peer did not return a certificate", "unable to get local issuer certificate", "certificate has expired")
+
+
+@pytest.mark.parametrize("page", [page for page in pages() if quoted(text(page))])
+def test_quoted_messages_are_in_the_source(page):
+    """The program puts messages together, so each part between two values or colons is looked up alone."""
+    pieces = {
+        piece.strip(" ,")
+        for message in quoted(text(page))
+        for part in HOLE.split(message)
+        for piece in part.split(": ")
+    }
+    pieces = {piece.removeprefix("ERR ").rstrip(":") for piece in pieces} - {*NOT_IN_ONE_PIECE, *OF_OPENSSL}
+    assert sorted(piece for piece in pieces if piece not in source_text()) == []
