@@ -10,7 +10,6 @@ from typing import Final
 
 from elastickv.clock import Clock
 from elastickv.config import RedisSettings
-from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import ClusterControl, Store
 from elastickv.network.closing import LINGER_SECONDS, until
 from elastickv.network.listener import Listener
@@ -19,17 +18,15 @@ from elastickv.process.tasks import cancel
 from elastickv.redis_api.client.connection import Connection
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.stopping import close_between_commands
-from elastickv.redis_api.codecs.errors import from_fault
 from elastickv.redis_api.commands import COMMANDS, INTERNAL
 from elastickv.redis_api.commands.parameters import apply_shared, shared_defaults
 from elastickv.redis_api.execution.dispatch import Router
 from elastickv.redis_api.execution.login import apply_user_changes
-from elastickv.redis_api.execution.memory_limit import OUT_OF_MEMORY
 from elastickv.redis_api.execution.required_password import announce_passwords
 from elastickv.redis_api.execution.state import NodeFacts, ServerState
 from elastickv.redis_api.execution.topology import SentinelEvents
 from elastickv.redis_api.housekeeping import Housekeeping
-from elastickv.redis_api.scripting.scripts import Scripts
+from elastickv.redis_api.scripting.scripts import Scripts, scripts_of
 from elastickv.redis_api.values.databases import Databases
 
 log = logging.getLogger(__name__)
@@ -50,14 +47,14 @@ class RedisServer:
         databases: Databases,
         clock: Clock,
     ) -> None:
-        self.state = ServerState(settings, facts, store, control, databases, clock)
         self.router = Router(COMMANDS, INTERNAL)
-        self.state.commands = self.router.stats
-        self.scripts = self.state.scripts = Scripts(self.state, self.router)
+        make_scripts = partial(Scripts, router=self.router)
+        self.state = ServerState(
+            settings, facts, store, control, databases, clock, self.router, make_scripts, self._evict_soon
+        )
+        self.scripts = scripts_of(self.state)
         self.hub = Hub(self.state, self.router)
-        self.state.memory.changed = lambda exceeded: self.update_growth_refusal()
         self.housekeeping = Housekeeping(self.state)
-        self.state.memory.evict_soon = self.housekeeping.evict_soon
         self.on_users: Callable[[], None] = lambda: None
         """Called after each change of users or their passwords."""
         self._was_leader = False
@@ -70,13 +67,12 @@ class RedisServer:
         self._background: asyncio.Task[None] | None = None
         self._calls = 0
         self._bytes = (0, 0)
-        self.state.waiting = self.hub.blocking.stats
         self._last_leader = ""
         self._sentinel_events = SentinelEvents(self.state)
         self._unwatch = control.watch(self._leadership_changed)
         store.hooks.on_serving.append(self.on_serving)
         store.hooks.on_not_serving.append(self.on_not_serving)
-        store.hooks.on_full.append(self.update_growth_refusal)
+        store.hooks.on_full.append(self.state.update_growth_refusal)
         store.hooks.on_overload.append(self.on_overload)
         store.hooks.before_proposal += [databases.save_sizes, self.state.memory.before_proposal]
 
@@ -153,19 +149,11 @@ class RedisServer:
         self.state.users.reload()
         self.state.memory.begin()
         self.scripts.reset()
-        self.update_growth_refusal()
+        self.state.update_growth_refusal()
         self._leadership_changed()
 
-    def update_growth_refusal(self) -> None:
-        """Refuse commands that add data while maxmemory is exceeded or the leader's disk is full."""
-        state = self.state
-        refused = None
-        if state.memory.exceeded:
-            refused = OUT_OF_MEMORY
-        elif state.store.serving and state.view.full:  # a follower forwards commands to the leader, which refuses them
-            refused = from_fault(KvError(Fault.DISK_FULL, state.view.full))
-        state.growth_refused = refused
-        self.router.refuse_growth(refused)
+    def _evict_soon(self) -> None:
+        self.housekeeping.evict_soon()
 
     def on_overload(self) -> None:
         """Make writes wait while too many bytes are not committed, and continue them afterwards."""
@@ -183,7 +171,7 @@ class RedisServer:
         """This node is no longer the leader."""
         self._was_leader = False
         self.hub.blocking.unblock_all()
-        self.update_growth_refusal()
+        self.state.update_growth_refusal()
         self.state.shared.reload()
         self.state.users.reload()
         self.state.memory.begin()

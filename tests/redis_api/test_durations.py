@@ -110,7 +110,7 @@ async def test_a_forwarded_command_counts_once(cluster: RedisCluster, clock: Sto
         await client.expect("+OK $1 1")
         assert shown(follower.writes) == (2, 2 * SECOND)
         client.send("BLPOP list 0")
-        await eventually(lambda: cluster.nodes["n1"].server.state.waiting().keys == 1)
+        await eventually(lambda: len(cluster.nodes["n1"].server.hub.blocking) == 1)
         store.hold = False
         async with cluster.client("n2") as other:
             await other.ask("RPUSH list x", ":1")

@@ -90,11 +90,11 @@ async def test_a_pipeline_behind_a_blocking_command(cluster: RedisCluster, name:
 async def test_a_blocked_client_that_leaves_behind_a_pipeline_takes_no_element(
     cluster: RedisCluster, name: str
 ) -> None:
-    leader = cluster.nodes["n1"].server.state
+    blocked = cluster.nodes["n1"].server.hub.blocking
     async with writer(cluster, name) as (client, _):
         await write(client, b"BLPOP list 0\r\n" + b"GET a\r\n" * (2 * MAX_BACKLOG))
-        await eventually(lambda: leader.waiting().keys == 1)
-    await eventually(lambda: leader.waiting().keys == 0)
+        await eventually(lambda: len(blocked) == 1)
+    await eventually(lambda: len(blocked) == 0)
 
 
 @on_leader_and_follower

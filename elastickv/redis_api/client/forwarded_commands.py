@@ -9,8 +9,9 @@ from typing import Final
 from elastickv.redis_api.acl.permissions import denial
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.resp import Words
-from elastickv.redis_api.execution.dispatch import Route, Router
+from elastickv.redis_api.execution.dispatch import Router
 from elastickv.redis_api.execution.pending import Transaction
+from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Session
 from elastickv.redis_api.table.registry import Flag
 from elastickv.redis_api.values.database import MANY

@@ -289,7 +289,7 @@ class Forwarder:
                     end_caching(session, route)
         if state.monitors:
             for argv in executed:
-                feed(session, self.hub.router, (argv,))
+                feed(session, (argv,))
         state.stats.forwarded += len(commands)
         self._waiting_since = 0.0
         upstream.send(data, commands, 0 if may_wait else session.arrived_at, writes=writes)

@@ -138,8 +138,8 @@ class GeneralLoop:
         if self._blocking.served:
             self._blocking.deliver(ticket)
         if later is not None:
-            if type(later) is Later and later.ticket is not None:
-                later.ticket.after(depends_on)
+            if type(later) is Later and later.depends_on is not None:
+                later.depends_on(depends_on)
             self._start(later, commands[-1])
         output.flush()
         if self._state.outgoing:
@@ -162,7 +162,7 @@ class GeneralLoop:
     def run_local(self, argv: Words) -> None:
         """Run a command that does not need the store. All earlier commands have been answered."""
         session = self._session
-        if argv is not self._refreshed_for and would_refuse(session, self._router, argv):
+        if argv is not self._refreshed_for and would_refuse(session, argv):
             self._refresh_users(argv)
             return
         self._refreshed_for = None

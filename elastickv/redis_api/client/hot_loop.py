@@ -20,9 +20,10 @@ from elastickv.redis_api.client.repeated import run_together
 from elastickv.redis_api.codecs.replies import encode, encoders
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.announcements import Announcements
-from elastickv.redis_api.execution.dispatch import Route, failure
+from elastickv.redis_api.execution.dispatch import failure
 from elastickv.redis_api.execution.monitor import feed
 from elastickv.redis_api.execution.pending import PendingReplies
+from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Session
 from elastickv.redis_api.values.database import MANY, TooMany
 
@@ -42,7 +43,6 @@ class HotLoop:
         "_output",
         "_plain",
         "_ready",
-        "_router",
         "_served",
         "_session",
         "_settle",
@@ -67,7 +67,6 @@ class HotLoop:
         self._call = session.call
         self._state = hub.state
         self._settle = hub.state.store.settle
-        self._router = hub.router
         self._plain = hub.router.plain
         self._blocking = hub.blocking
         self._ready = hub.blocking.ready
@@ -212,7 +211,7 @@ class HotLoop:
         session = self._session
         session.last_command = commands[-1]
         if state.monitors:
-            feed(session, self._router, commands)
+            feed(session, commands)
         ticket = self._settle()
         if ticket is None and not output.outbox:
             if session.measured:

@@ -40,7 +40,7 @@ class Hub:
         self.loop = asyncio.get_running_loop()
         self.sender = Sender(self.loop)
         self.blocking = Blocking(state, router, self.loop)
-        self.peers = Peers(state)
+        self.peers = Peers(state, self.clients)
         self.follower_reads = FollowerReads(state)
         self.waiting: dict[Owner, None] = {}
         """Connections that are checked every CHECK_SECONDS, the one that waits longest first."""

@@ -12,7 +12,8 @@ from typing import Final
 from elastickv.errors import KvError
 from elastickv.redis_api.codecs.replies import encoders
 from elastickv.redis_api.codecs.resp import Words
-from elastickv.redis_api.execution.dispatch import Route, failure
+from elastickv.redis_api.execution.dispatch import failure
+from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Call
 
 MAX_REPEATED: Final = 256

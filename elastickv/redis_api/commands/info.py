@@ -18,6 +18,7 @@ from typing import Final
 from elastickv.observability.memory import total_memory
 from elastickv.redis_api.codecs.replies import Verbatim
 from elastickv.redis_api.commands.server import redis_address, replicas
+from elastickv.redis_api.execution.blocking import Blocked
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.execution.state import REDIS_VERSION
 from elastickv.redis_api.execution.topology import run_id
@@ -105,7 +106,8 @@ def _server(call: Call) -> Lines:
 def _clients(call: Call) -> Lines:
     clients = call.session.clients
     connections = [one.link.stats() for one in clients.values()]
-    waiting = call.state.waiting()
+    blocked = [one.blocked for one in clients.values() if type(one.blocked) is Blocked]
+    queues = {queue for one in blocked for queue in one.queues}
     yield "connected_clients", len(clients)
     yield "cluster_connections", sum(bool(one.forwarded_from) for one in clients.values())
     yield "maxclients", call.state.max_clients
@@ -119,9 +121,9 @@ def _clients(call: Call) -> Lines:
         ),
     )
     yield "tracking_clients", len(call.state.tracking.sessions)
-    yield "clients_in_timeout_table", waiting.with_timeout
-    yield "total_blocking_keys", waiting.keys
-    yield "total_blocking_keys_on_nokey", waiting.keys_on_removal
+    yield "clients_in_timeout_table", sum(one.timer is not None for one in blocked)
+    yield "total_blocking_keys", len(queues)
+    yield "total_blocking_keys_on_nokey", sum(queue.any_change > 0 for queue in queues)
     yield "clients_in_monitor", len(call.state.monitors)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hmac
 from typing import Final
 
 from elastickv.redis_api.codecs.arguments import string_to_integer
@@ -15,6 +16,12 @@ from elastickv.redis_api.table.registry import Flag, Registry, Reply
 
 INTERNAL: Final = Registry()
 _OF_NODES: Final = Flag.NOSCRIPT | Flag.NO_MULTI | Flag.SKIP_SLOWLOG | Flag.SESSION
+
+
+def _is_node(call: Call, secret: bytes) -> bool:
+    """Whether the secret, and with TLS the certificate, prove that the connection comes from a node of this cluster."""
+    own = call.state.node_secret
+    return bool(own) and hmac.compare_digest(own, secret) and call.session.link.may_be_node()
 
 
 @INTERNAL.command("elastickv.session", arity=10, flags=_OF_NODES | Flag.NO_AUTH | Flag.LOCAL, group="connection")
@@ -32,7 +39,7 @@ def elastickv_session(call: Call) -> Reply:
     node, _, address = node.partition(b" ")
     if not state.node_secret:
         raise RedisError(b"NOTLEADER unknown")  # this was the leader, and has restarted without its data
-    if not state.is_node(call.session, secret):
+    if not _is_node(call, secret):
         raise WRONG_PASSWORD
     number = string_to_integer(db)
     if number is None or not 0 <= number < len(call.databases.numbered):
@@ -74,7 +81,7 @@ def elastickv_peer(call: Call) -> Reply:
     state = call.state
     if not state.node_secret:
         raise RedisError(b"NOTREADY this node does not belong to a cluster yet")
-    if not state.is_node(call.session, call.argv[2]):
+    if not _is_node(call, call.argv[2]):
         raise WRONG_PASSWORD
     node = call.argv[1].decode("utf-8", "replace")
     if node == state.facts.id:
@@ -94,7 +101,7 @@ def elastickv_requirepass(call: Call) -> Reply:
     """
     state = call.state
     node, digests, secret = call.argv[1:]
-    if not state.is_node(call.session, secret):
+    if not _is_node(call, secret):
         raise WRONG_PASSWORD
     if not state.store.serving:
         raise RedisError(b"NOTLEADER this node is not the leader")

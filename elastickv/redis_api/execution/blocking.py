@@ -27,7 +27,7 @@ from elastickv.redis_api.execution.announcements import Announcements
 from elastickv.redis_api.execution.dispatch import Router, failure, finish
 from elastickv.redis_api.execution.policy import RESUMED
 from elastickv.redis_api.execution.session import Block, Session
-from elastickv.redis_api.execution.state import ServerState, Waiting
+from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.values.database import Database
 
 ROLE_CHANGED: Final = RedisError(
@@ -128,13 +128,6 @@ class Blocking:
 
     def __len__(self) -> int:
         return len(self._clients)
-
-    def stats(self) -> Waiting:
-        return Waiting(
-            keys=len(self._queues),
-            keys_on_removal=sum(queue.any_change > 0 for queue in self._queues.values()),
-            with_timeout=sum(one.timer is not None for one in self._clients),
-        )
 
     def add(self, client: Client, block: Block) -> None:
         """Append a client to the queues of its keys."""

@@ -3,13 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
 
 from elastickv.redis_api.codecs.resp import encode_command
+from elastickv.redis_api.execution.session import Session
 from elastickv.redis_api.messages.pubsub import Kind
-
-if TYPE_CHECKING:
-    from elastickv.redis_api.execution.session import Session
 
 
 def describe(session: Session, argv: list[bytes] | None = None) -> bytes:

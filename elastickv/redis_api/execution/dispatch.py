@@ -1,4 +1,4 @@
-"""Executes a command: finds it in the table, checks it, queues or runs it, counts it, and turns exceptions into errors.
+"""Executes a command: checks it, queues or runs it, counts it, and turns exceptions into errors.
 
 `Router.perform` executes all commands, whether they come from a client, EXEC or a script, or are blocked and run again.
 The rules that depend on the caller are in a `Policy`. Only `client.hot_loop` has a fast path for the commands in
@@ -21,17 +21,15 @@ from elastickv.redis_api.codecs.errors import (
     RedisError,
     from_fault,
     not_while_subscribed,
-    unknown_command,
-    unknown_subcommand,
     wrong_arity,
 )
 from elastickv.redis_api.codecs.replies import QUEUED
-from elastickv.redis_api.codecs.resp import REFUSED
 from elastickv.redis_api.execution.login import log_denial
 from elastickv.redis_api.execution.long_reads import LongReads, in_slices, interruptible
 from elastickv.redis_api.execution.monitor import show
 from elastickv.redis_api.execution.pending import queue_in
 from elastickv.redis_api.execution.policy import CLIENT, IN_MULTI, Policy
+from elastickv.redis_api.execution.route import Route, Routes
 from elastickv.redis_api.execution.session import Call, Session, Unfinished
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.execution.traits import Traits, traits_of
@@ -43,8 +41,7 @@ log = logging.getLogger(__name__)
 
 _WHEN_OUT_OF_MEMORY: Final = frozenset(("discard", "quit", "reset"))
 """Commands that are accepted after MULTI when memory is used up; the queue must not grow."""
-_MAX_SPELLINGS: Final = 8192
-"""Spellings of command names (GET, get, Get) that are remembered."""
+_NOT_ONLY_DATA: Final = Flag.LONG_READ | Flag.BLOCKING | Flag.SCRIPT | Flag.SESSION
 
 
 def size_limited(handler: Callable[[Call], object]) -> Callable[[Call], object]:
@@ -60,166 +57,26 @@ def size_limited(handler: Callable[[Call], object]) -> Callable[[Call], object]:
     return run
 
 
-class Route(CommandStats):
-    """A command of the table, prepared for execution, with its statistics."""
-
-    __slots__ = (
-        "allow_busy",
-        "arity",
-        "blocking",
-        "command",
-        "deny_oom",
-        "executes_queue",
-        "flag_bits",
-        "handler",
-        "immediate",
-        "in_slices",
-        "internal",
-        "local",
-        "long_read",
-        "no_auth",
-        "plain",
-        "readonly",
-        "reads_keys",
-        "replicates",
-        "run_repeated",
-        "runs_script",
-        "shown_first",
-        "skip_slow_log",
-        "subroutes",
-        "while_subscribed",
-        "write",
-    )
-
-    def __init__(self, command: Command) -> None:
-        super().__init__(command.name)
-        flags = command.flags
-        self.command = command
-        self.long_read = Flag.LONG_READ in flags
-        body = size_limited(command.handler) if Flag.MANY_VALUES in flags else command.handler
-        self.handler = interruptible(body) if flags & (Flag.LONG_READ | Flag.SLICED_IF_LONG) else body
-        self.run_repeated = command.run_repeated
-        self.arity = command.arity
-        self.write = Flag.WRITE in flags
-        self.readonly = Flag.READONLY in flags
-        self.reads_keys = self.readonly and Flag.MAY_REPLICATE not in flags and bool(command.keys.first)
-        self.replicates = bool(flags & (Flag.WRITE | Flag.MAY_REPLICATE))
-        """CLIENT PAUSE WRITE delays it."""
-        self.deny_oom = Flag.DENYOOM in flags
-        self.executes_queue = command.name in ("exec", "elastickv.exec")
-        self.runs_script = Flag.SCRIPT in flags
-        self.local = Flag.LOCAL in flags
-        self.allow_busy = Flag.ALLOW_BUSY in flags
-        self.blocking = Flag.BLOCKING in flags
-        self.no_auth = Flag.NO_AUTH in flags
-        self.flag_bits: int = flags.value
-        self.skip_slow_log = Flag.SKIP_SLOWLOG in flags
-        self.shown_first = Flag.SKIP_MONITOR in flags
-        """MONITOR shows it before it runs, so that a script comes before the commands that it calls."""
-        self.immediate = Flag.IMMEDIATE in flags
-        self.internal = command.name.startswith("elastickv.")
-        """Only nodes send it to each other."""
-        self.while_subscribed = Flag.WHILE_SUBSCRIBED in flags
-        self.plain = not (
-            command.subcommands
-            or flags & (Flag.SLICED | Flag.SESSION | Flag.BLOCKING | Flag.NO_AUTH | Flag.SKIP_SLOWLOG)
-        )
-        self.in_slices = self.handler
-        """The handler for calls with many arguments: if the command only reads and writes data, it runs in slices."""
-        if Flag.SLICED_IF_LONG in flags or (
-            (self.write or self.readonly)
-            and not (self.long_read or self.blocking or self.runs_script or Flag.SESSION in flags)
-        ):
-            self.in_slices = in_slices(body)
-        if Flag.SLICED in flags:
-            self.handler = self.in_slices
-        self.subroutes: dict[bytes, Route] = {}
-
-    def is_local(self, argv: list[bytes]) -> bool:
-        """Return whether this node answers the command even when it is not the leader."""
-        at_leader = self.command.at_leader
-        return self.local and (at_leader is None or not at_leader(argv))
-
-    def accepts(self, words: int) -> bool:
-        arity = self.arity
-        return words == arity if arity > 0 else words >= -arity
+def _route(command: Command) -> Route:
+    """Wrap the handlers of a command and its subcommands, as their flags require."""
+    flags = command.flags
+    body = size_limited(command.handler) if Flag.MANY_VALUES in flags else command.handler
+    handler = sliced = interruptible(body) if flags & (Flag.LONG_READ | Flag.SLICED_IF_LONG) else body
+    only_data = flags & (Flag.WRITE | Flag.READONLY) and not flags & _NOT_ONLY_DATA
+    if only_data or Flag.SLICED_IF_LONG in flags:
+        sliced = in_slices(body)
+    route = Route(command, sliced if Flag.SLICED in flags else handler, sliced)
+    for name, sub in command.subcommands.items():
+        route.subroutes[name.encode()] = route.subroutes[name.upper().encode()] = _route(sub)
+    return route
 
 
-class Router:
-    """All commands of a server by name, in any spelling."""
+class Router(Routes):
+    """Executes the commands of these registries."""
 
     def __init__(self, *registries: Registry) -> None:
-        self.stats: dict[str, CommandStats] = {}
-        self.plain: dict[bytes, Route] = {}
-        """Commands for the hot loop: they do not use the session, and reply at once."""
-        self.readable: dict[bytes, Route] = {}
-        """Commands for the hot loop that only read the given keys, so a follower can answer them."""
-        self._known: dict[bytes, Route] = {}
-        """All commands by lower-case name."""
-        self._spelled: dict[bytes, Route] = {}
-        self._growth_refused: RedisError | None = None
+        super().__init__([_route(command) for registry in registries for command in registry.values()])
         self.long_reads = LongReads()
-        for registry in registries:
-            for name, command in registry.items():
-                route = self._add(command)
-                self._known[name.encode()] = route
-                for spelling in (name, name.upper(), name.capitalize()):
-                    self._remember(spelling.encode(), route)
-
-    def _add(self, command: Command) -> Route:
-        route = Route(command)
-        self.stats[command.name] = route
-        for name, sub in command.subcommands.items():
-            subroute = self._add(sub)
-            route.subroutes[name.encode()] = subroute
-            route.subroutes[name.upper().encode()] = subroute
-        return route
-
-    def _remember(self, spelling: bytes, route: Route) -> None:
-        if len(self._spelled) < _MAX_SPELLINGS:
-            self._spelled[spelling] = route
-            if route.plain and not (route.deny_oom and self._growth_refused):
-                self.plain[spelling] = route
-                if route.reads_keys:
-                    self.readable[spelling] = route
-
-    def refuse_growth(self, refused: RedisError | None) -> None:
-        """Refuse commands that add data with this error (maxmemory, a full disk); None ends that. The hot loop does not
-        run them meanwhile, so that `_check` refuses them."""
-        self._growth_refused = refused
-        for spelling, route in self._spelled.items():
-            if route.plain and route.deny_oom:
-                if refused:
-                    self.plain.pop(spelling, None)
-                else:
-                    self.plain[spelling] = route
-
-    def knows(self, name: bytes) -> bool:
-        """Return whether there is a command of this name."""
-        return name in self._spelled or name.lower() in self._known
-
-    def is_plain(self, argv: list[bytes]) -> bool:
-        """Return whether the hot loop can run this command."""
-        route = self.plain.get(argv[0])
-        return route is not None and route.accepts(len(argv))
-
-    def find(self, argv: list[bytes]) -> Route:
-        """Return the route of a command or subcommand; raise RedisError if there is none."""
-        name = argv[0]
-        route = self._spelled.get(name)
-        if route is None:
-            route = self._known.get(name.lower())
-            if route is None:
-                raise RedisError(argv[1]) if name is REFUSED else unknown_command(argv)
-            self._remember(name, route)
-        subroutes = route.subroutes
-        if not subroutes or len(argv) < 2:
-            return route
-        sub = argv[1]
-        subroute = subroutes.get(sub) or subroutes.get(sub.lower())
-        if subroute is None:
-            raise unknown_subcommand(argv[0], sub)
-        return subroute
 
     def _adds_data(self, session: Session, route: Route, argv: list[bytes]) -> bool:
         """Return whether the command is refused while maxmemory is exceeded or the disk is full."""
@@ -285,8 +142,8 @@ class Router:
                 log_denial(session, found, policy.context)
                 raise RedisError(policy.denied(found))
         if policy.from_client:
-            if self._growth_refused and self._adds_data(session, route, argv):
-                raise self._growth_refused
+            if self.growth_refused and self._adds_data(session, route, argv):
+                raise self.growth_refused
             if not route.while_subscribed and session.in_subscribed_mode:
                 raise not_while_subscribed(route.name)
         if policy.last_check is not None:

@@ -2,18 +2,15 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from elastickv.redis_api.acl.permissions import Denial, Denied, denial, may_subscribe
 from elastickv.redis_api.acl.rules import User
 from elastickv.redis_api.acl.users import DEFAULT
 from elastickv.redis_api.codecs.errors import WRONG_PASSWORD, RedisError
 from elastickv.redis_api.execution.client_info import describe
+from elastickv.redis_api.execution.session import Session
 from elastickv.redis_api.messages.pubsub import Kind
-
-if TYPE_CHECKING:
-    from elastickv.redis_api.execution.dispatch import Router
-    from elastickv.redis_api.execution.session import Session
 
 _REASONS: Final = {Denied.COMMAND: b"command", Denied.KEY: b"key", Denied.CHANNEL: b"channel"}
 
@@ -35,11 +32,11 @@ def log_in(session: Session, name: bytes, password: bytes, command: bytes) -> No
     session.link.authentication_changed()
 
 
-def would_refuse(session: Session, router: Router, argv: list[bytes]) -> bool:
+def would_refuse(session: Session, argv: list[bytes]) -> bool:
     """Return whether this node would refuse the command for lack of permissions, or the password of AUTH and HELLO.
     A follower asks this because it may not have the newest users yet."""
     try:
-        route = router.find(argv)
+        route = session.state.routes.find(argv)
     except RedisError:
         return False
     if not route.accepts(len(argv)):

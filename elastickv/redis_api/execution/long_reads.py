@@ -17,18 +17,16 @@ from collections.abc import Callable, Iterator
 from itertools import islice
 from random import Random
 from time import perf_counter_ns
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from greenlet import GreenletExit, getcurrent, greenlet
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Ticket
 from elastickv.redis_api.codecs.replies import Members, Raw, encode, encoders
+from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Call, Later
 from elastickv.redis_api.values.databases import Databases
-
-if TYPE_CHECKING:
-    from elastickv.redis_api.execution.dispatch import Route
 
 SLICE_NS: Final = 2_000_000
 """How long a long read may run before other clients get a turn."""
@@ -134,7 +132,7 @@ class LongReads:
         self.begun += 1
         read = _LongRead(call, route, argv)
         ticket = FutureTicket()
-        later = Later(self._run(read, ticket), ticket=ticket)
+        later = Later(self._run(read, ticket), depends_on=ticket.after)
         read.later = later
         return later
 

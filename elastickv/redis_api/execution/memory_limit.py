@@ -49,7 +49,9 @@ def step_ns(tenacity: int) -> int:
 
 
 class MemoryLimit:
-    def __init__(self, store: Store, databases: Databases) -> None:
+    def __init__(
+        self, store: Store, databases: Databases, changed: Callable[[], None], evict_soon: Callable[[], None]
+    ) -> None:
         self.maximum = 0
         """maxmemory in bytes; 0 for no limit."""
         self.tenacity = 10
@@ -59,9 +61,9 @@ class MemoryLimit:
         """How long the limit has been exceeded, in total and since it was last met, in steps of CHECK_SECONDS."""
         self.peak = 0
         """The highest value of `used`."""
-        self.changed: Callable[[bool], None] = lambda exceeded: None
+        self.changed = changed
         """Called after each change of `exceeded`."""
-        self.evict_soon: Callable[[], None] = lambda: None
+        self.evict_soon = evict_soon
         """Called when `evict` must be executed, as a request of its own."""
         self.eviction = databases.eviction
         self._databases = databases
@@ -154,7 +156,7 @@ class MemoryLimit:
     def _refuse(self, exceeded: bool) -> None:
         if exceeded != self.exceeded:
             self.exceeded = exceeded
-            self.changed(exceeded)
+            self.changed()
 
     def evict(self) -> None:
         """Execute one eviction step, as a request of its own."""

@@ -7,14 +7,12 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from elastickv.redis_api.codecs.errors import RedisError
+from elastickv.redis_api.execution.route import Route
+from elastickv.redis_api.execution.session import Call, Session
 from elastickv.redis_api.table.registry import Flag
-
-if TYPE_CHECKING:
-    from elastickv.redis_api.execution.dispatch import Route, Router
-    from elastickv.redis_api.execution.session import Call, Session
 
 _REDACTED: Final = b'"(redacted)"'
 _SAMPLED_OF_PIPELINE: Final = 20
@@ -64,7 +62,7 @@ class KeySample:
         """How often each key occurred in them, by database and name."""
         self._left = 0
 
-    def take(self, monitors: dict[Session | KeySample, None], commands: int) -> None:
+    def take(self, monitors: dict[object, None], commands: int) -> None:
         """Count the keys of the next commands."""
         self._left = commands
         monitors[self] = None
@@ -79,7 +77,7 @@ class KeySample:
             session.state.monitors.pop(self, None)
 
 
-def feed(session: Session, router: Router, commands: Sequence[list[bytes]]) -> None:
+def feed(session: Session, commands: Sequence[list[bytes]]) -> None:
     """Show commands of a client that were just executed here or sent to the leader."""
     if session.forwarded_from or session.peer is not None:
         return  # the client's own node shows them
@@ -88,7 +86,7 @@ def feed(session: Session, router: Router, commands: Sequence[list[bytes]]) -> N
     lines = []
     for argv in commands if clients else commands[:: len(commands) // _SAMPLED_OF_PIPELINE + 1]:
         try:
-            route = router.find(argv)
+            route = session.state.routes.find(argv)
         except RedisError:
             continue
         if route.accepts(len(argv)) and not _is_hidden(route):
@@ -121,7 +119,7 @@ def _watchers(session: Session) -> tuple[list[KeySample], list[Session]]:
     """Return the samples, and the clients in MONITOR."""
     monitors = session.state.monitors
     samples = [one for one in monitors if isinstance(one, KeySample)]
-    return samples, [one for one in monitors if not isinstance(one, KeySample)]
+    return samples, [one for one in monitors if isinstance(one, Session)]
 
 
 def _is_hidden(route: Route) -> bool:

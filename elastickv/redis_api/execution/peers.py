@@ -26,18 +26,16 @@ import logging
 from collections import deque
 from collections.abc import Callable
 from enum import Enum
-from typing import TYPE_CHECKING, Final, cast
+from typing import Final, cast
 
 import hiredis
 
 from elastickv.config import parse_address
 from elastickv.network.tls import options_for_nodes
 from elastickv.redis_api.codecs.resp import Words, encode_command
+from elastickv.redis_api.execution.session import Clients, Session
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages.pubsub import KINDS, Event, Kind, PubSub, RemoteSubscribers
-
-if TYPE_CHECKING:
-    from elastickv.redis_api.execution.session import Session
 
 log = logging.getLogger(__name__)
 
@@ -284,8 +282,9 @@ def _finish(waiter: asyncio.Future[None]) -> None:
 class Peers:
     """The links of this node to all others (`pubsub.Nodes`)."""
 
-    def __init__(self, state: ServerState) -> None:
+    def __init__(self, state: ServerState, clients: Clients) -> None:
         self._state = state
+        self._clients = clients
         self._links: dict[PeerLink, asyncio.Task[None]] = {}
         self._ending: set[asyncio.Task[None]] = set()
         """Tasks of links that were removed and have not ended yet."""
@@ -326,7 +325,7 @@ class Peers:
         for task in self._links.values():
             self._end(task)
         await asyncio.gather(*self._ending, return_exceptions=True)
-        for session in list(self._state.peers):
+        for session in list(self._clients.peers):
             session.link.abort()
 
     @property
@@ -357,7 +356,7 @@ class Peers:
         """Close connections in both directions whose other end does not answer; called once a second."""
         for link in self._links:
             link.check()
-        for session in list(self._state.peers):
+        for session in list(self._clients.peers):
             if session.link.stats().idle_seconds > DEAD_SECONDS:
                 session.link.abort()
 
@@ -371,7 +370,7 @@ class PeerReceiver:
         self._pubsub = pubsub
         self._subscribers = RemoteSubscribers()
         pubsub.remote_subscribers[node] = self._subscribers
-        session.state.peers.append(session)
+        session.clients.peers.append(session)
         session.clients.pop(session.id, None)  # CLIENT LIST and CLIENT KILL must not see it
         if pubsub.nodes is not None:
             pubsub.nodes.node_connected()
@@ -398,7 +397,7 @@ class PeerReceiver:
         pubsub.settle()
 
     def close(self) -> None:
-        self.session.state.peers.remove(self.session)
+        self.session.clients.peers.remove(self.session)
         if self._pubsub.remote_subscribers.get(self.node) is self._subscribers:
             del self._pubsub.remote_subscribers[self.node]
             self._pubsub.peer_connection_changed()

@@ -5,14 +5,12 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from elastickv.redis_api.acl.permissions import Denial, text_in_exec
 from elastickv.redis_api.codecs.errors import NOT_IN_MULTI, RedisError
+from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.table.registry import Flag
-
-if TYPE_CHECKING:
-    from elastickv.redis_api.execution.dispatch import Route
 
 
 def _no_permission(denial: Denial) -> bytes:

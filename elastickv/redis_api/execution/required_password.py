@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from elastickv.config import parse_address
 from elastickv.errors import KvError
@@ -18,9 +18,7 @@ from elastickv.kv.ports import Leader
 from elastickv.kv.view import View
 from elastickv.network.tls import options_for_nodes
 from elastickv.redis_api.codecs.resp import encode_command
-
-if TYPE_CHECKING:
-    from elastickv.redis_api.execution.state import ServerState
+from elastickv.redis_api.execution.state import ServerState
 
 log = logging.getLogger(__name__)
 

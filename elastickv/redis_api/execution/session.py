@@ -8,24 +8,21 @@ from __future__ import annotations
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from dataclasses import dataclass
 from time import perf_counter_ns
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import Any, Protocol
 
+from elastickv.kv.ports import Ticket
 from elastickv.kv.view import View
 from elastickv.observability import audit
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import NULL_ARRAY
+from elastickv.redis_api.execution.policy import Policy
+from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages.pubsub import Subscriptions
+from elastickv.redis_api.messages.tracking import TrackingOptions
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.databases import Databases
 from elastickv.redis_api.values.records import RecordType, parse
-
-if TYPE_CHECKING:
-    from elastickv.redis_api.execution.dispatch import Route
-    from elastickv.redis_api.execution.long_reads import FutureTicket
-    from elastickv.redis_api.execution.peers import PeerReceiver
-    from elastickv.redis_api.execution.policy import Policy
-    from elastickv.redis_api.messages.tracking import TrackingOptions
 
 
 class Call:
@@ -108,18 +105,18 @@ class Later(Unfinished):
     Only commands with Flag.SESSION or Flag.BLOCKING may return it, and not while `session.in_exec`.
     """
 
-    __slots__ = ("coroutine", "ticket", "unblock")
+    __slots__ = ("coroutine", "depends_on", "unblock")
 
     def __init__(
         self,
         coroutine: Coroutine[Any, Any, object],
         unblock: Callable[[RedisError | None], None] | None = None,
         *,
-        ticket: FutureTicket | None = None,
+        depends_on: Callable[[Ticket | None], None] | None = None,
     ) -> None:
         self.coroutine = coroutine
-        self.ticket = ticket
-        """Gets the ticket that the reply must wait for."""
+        self.depends_on = depends_on
+        """Called with the ticket that the reply must wait for."""
         self.unblock = unblock
         """Called by CLIENT UNBLOCK to end the command as if by timeout (None) or with an error; None if not
         possible."""
@@ -205,6 +202,14 @@ class Link(Protocol):
     def stats(self) -> ConnectionStats: ...
 
 
+class Receiver(Protocol):
+    """Handles the messages of another node (`peers.PeerReceiver`)."""
+
+    def handle(self, commands: list[list[bytes]]) -> None: ...
+
+    def close(self) -> None: ...
+
+
 class WatchedKey:
     """A key that the session watches. It is called when the key changes."""
 
@@ -242,6 +247,8 @@ class Clients(dict[int, "Session"]):
     def __init__(self) -> None:
         super().__init__()
         self._last_id = 0
+        self.peers: list[Session] = []
+        """Connections over which other nodes send messages. They are not among the clients."""
 
     def next_id(self) -> int:
         self._last_id += 1
@@ -340,7 +347,7 @@ class Session:
         """The address of the client that another node forwards for; else empty."""
         self.origin = b""
         """The cluster-wide name of the client that another node forwards for, if it tracks keys; else empty."""
-        self.peer: PeerReceiver | None = None
+        self.peer: Receiver | None = None
         """Handles the input when another node uses this connection for messages (ELASTICKV.PEER)."""
         self.subscriptions = Subscriptions()
         self.held_pushes: list[bytes] | None = None

@@ -2,30 +2,27 @@
 
 from __future__ import annotations
 
-import hmac
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final, Protocol
+from typing import Final, Protocol
 
 from elastickv.clock import Clock
 from elastickv.config import OutputLimits, RedisSettings
+from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import ClusterControl, Leader, Store
 from elastickv.network.tls import Tls
 from elastickv.observability.status import MemberStatus
 from elastickv.redis_api.acl.audit import AuditLog
 from elastickv.redis_api.acl.users import Users
-from elastickv.redis_api.codecs.errors import RedisError
-from elastickv.redis_api.execution.memory_limit import MemoryLimit
+from elastickv.redis_api.codecs.errors import from_fault
+from elastickv.redis_api.execution.memory_limit import OUT_OF_MEMORY, MemoryLimit
+from elastickv.redis_api.execution.route import Routes
 from elastickv.redis_api.messages.notifications import Notifier
 from elastickv.redis_api.messages.pubsub import Event, PubSub
 from elastickv.redis_api.messages.tracking import Tracking
-from elastickv.redis_api.table.stats import CommandStats, LatencyMonitor, SlowLog, Statistics
+from elastickv.redis_api.table.stats import LatencyMonitor, SlowLog, Statistics
 from elastickv.redis_api.values.databases import Databases
 from elastickv.redis_api.values.shared import SharedSettings
-
-if TYPE_CHECKING:
-    from elastickv.redis_api.execution.monitor import KeySample
-    from elastickv.redis_api.execution.session import Session
 
 REDIS_VERSION: Final = "7.2.4"
 """The release whose behaviour this server has. Clients use it to choose features."""
@@ -54,18 +51,6 @@ class NodeFacts:
     shutdown_timeout: float = 0.0
     """Seconds."""
     tls: Tls | None = None
-
-
-@dataclass(frozen=True, slots=True)
-class Waiting:
-    """Statistics of blocked clients on this node, for INFO."""
-
-    keys: int = 0
-    """Keys that clients wait for."""
-    keys_on_removal: int = 0
-    """Those of them whose deletion also unblocks a client."""
-    with_timeout: int = 0
-    """Clients with a timeout."""
 
 
 class Slices(Protocol):
@@ -98,6 +83,9 @@ class ServerState:
         control: ClusterControl,
         databases: Databases,
         clock: Clock,
+        routes: Routes,
+        make_scripts: Callable[[ServerState], ScriptHost],
+        evict_soon: Callable[[], None],
     ) -> None:
         self.settings = settings
         self.facts = facts
@@ -105,28 +93,22 @@ class ServerState:
         self.control = control
         self.databases = databases
         self.clock = clock
+        self.routes = routes
+        self.commands = routes.stats
         self.view = store.view
         self.stats = Statistics()
         self.slow_log = SlowLog()
         self.latency = LatencyMonitor()
         self.pubsub = PubSub()
         self.tracking = Tracking(facts.id, self.pubsub)
-        self.monitors: dict[Session | KeySample, None] = {}
-        """Clients in MONITOR, and samples for the web console."""
-        self.peers: list[Session] = []
-        """Connections over which other nodes send messages."""
+        self.monitors: dict[object, None] = {}
+        """The sessions in MONITOR, and samples for the web console (see `monitor`)."""
         self.outgoing: list[Event] = []
         """Messages of the commands that are being executed (see `announcements`)."""
         self.notifier = Notifier(databases, self.outgoing_of)
         self.pubsub.tracked_changed = lambda: self.notifier.track(self.pubsub.tracked)
-        self.memory = MemoryLimit(store, databases)
-        self.growth_refused: RedisError | None = None
-        """The error for commands that add data, when maxmemory is exceeded or the disk is full; else None."""
+        self.memory = MemoryLimit(store, databases, self.update_growth_refusal, evict_soon)
         self.shared = SharedSettings(store)
-        self.commands: dict[str, CommandStats] = {}
-        """Statistics by full name, "container|sub" for subcommands."""
-        self.scripts: ScriptHost
-        """Set by `server`, because scripts need the router."""
         self.started_at = clock.monotonic()
         self.port = settings.address.port
         """The port of the listener; it differs from the settings when they say 0."""
@@ -176,13 +158,22 @@ class ServerState:
         """Commands in the last full second."""
         self.input_per_second = self.output_per_second = 0
         """Bytes in the last full second."""
-        self.waiting: Callable[[], Waiting] = Waiting
         self.settings_changed()
+        self.scripts = make_scripts(self)
 
     def use_passwords(self, require_pass: str) -> None:
         """--redisRequirePass has other passwords now, one per line."""
         self.require_pass = require_pass.encode().partition(b"\n")[0]
         self.users.use_passwords(require_pass.encode())
+
+    def update_growth_refusal(self) -> None:
+        """Refuse commands that add data while maxmemory is exceeded or the leader's disk is full."""
+        refused = None
+        if self.memory.exceeded:
+            refused = OUT_OF_MEMORY
+        elif self.store.serving and self.view.full:  # a follower forwards commands to the leader, which refuses them
+            refused = from_fault(KvError(Fault.DISK_FULL, self.view.full))
+        self.routes.refuse_growth(refused)
 
     def outgoing_of(self) -> list[Event]:
         return self.outgoing
@@ -222,12 +213,6 @@ class ServerState:
     @property
     def node_secret(self) -> bytes:
         return self.facts.node_secret()
-
-    def is_node(self, session: Session, secret: bytes) -> bool:
-        """Return whether the secret, and with TLS the certificate, prove that the connection comes from a node of this
-        cluster."""
-        known = bool(self.node_secret) and hmac.compare_digest(self.node_secret, secret)
-        return known and session.link.may_be_node()
 
     def leader(self) -> Leader | None:
         return self.store.leader()

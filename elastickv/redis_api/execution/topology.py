@@ -10,17 +10,15 @@ import random
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import cache
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from elastickv.config import parse_address
 from elastickv.errors import KvError
 from elastickv.kv.ports import Leader
 from elastickv.observability.status import MemberStatus
 from elastickv.redis_api.execution.session import Call, Later
+from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages.pubsub import Kind
-
-if TYPE_CHECKING:
-    from elastickv.redis_api.execution.state import ServerState
 
 ELECTION_SECONDS: Final = 1.0
 """How long a client that asks for the master may have to wait for the end of an election. This usually takes less than

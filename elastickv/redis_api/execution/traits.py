@@ -6,11 +6,10 @@ of the script. A script without a shebang may write, and maxmemory is checked fo
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
-if TYPE_CHECKING:
-    from elastickv.redis_api.execution.dispatch import Route
-    from elastickv.redis_api.execution.state import ServerState
+from elastickv.redis_api.execution.route import Route
+from elastickv.redis_api.execution.state import ServerState
 
 
 class Traits(NamedTuple):

@@ -8,8 +8,9 @@ from typing import Final
 from elastickv.errors import KvError
 from elastickv.redis_api.acl.permissions import denial
 from elastickv.redis_api.codecs.errors import RedisError, from_fault
-from elastickv.redis_api.execution.dispatch import Route, Router
+from elastickv.redis_api.execution.dispatch import Router
 from elastickv.redis_api.execution.policy import Policy
+from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Call, Session
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.scripting.lua_state import ERROR, LuaState
@@ -114,7 +115,7 @@ class Bridge:
         if route.replicates:
             if self.read_only:
                 raise _READ_ONLY
-            refused = self._state.growth_refused
+            refused = self._state.routes.growth_refused
             if refused is not None and route.deny_oom and not (self.wrote or self.allow_oom):
                 raise refused
             view = self._state.view

@@ -1,0 +1,163 @@
+"""The commands of the table, prepared for execution, and how they are found by name. `dispatch` executes them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+
+from elastickv.redis_api.codecs.errors import RedisError, unknown_command, unknown_subcommand
+from elastickv.redis_api.codecs.resp import REFUSED
+from elastickv.redis_api.table.registry import Command, Flag, Handler
+from elastickv.redis_api.table.stats import CommandStats
+
+_MAX_SPELLINGS: Final = 8192
+"""Spellings of command names (GET, get, Get) that are remembered."""
+
+
+class Route(CommandStats):
+    """A command of the table, prepared for execution, with its statistics."""
+
+    __slots__ = (
+        "allow_busy",
+        "arity",
+        "blocking",
+        "command",
+        "deny_oom",
+        "executes_queue",
+        "flag_bits",
+        "handler",
+        "immediate",
+        "in_slices",
+        "internal",
+        "local",
+        "no_auth",
+        "plain",
+        "readonly",
+        "reads_keys",
+        "replicates",
+        "run_repeated",
+        "runs_script",
+        "shown_first",
+        "skip_slow_log",
+        "subroutes",
+        "while_subscribed",
+        "write",
+    )
+
+    def __init__(self, command: Command, handler: Handler, in_slices: Handler) -> None:
+        super().__init__(command.name)
+        flags = command.flags
+        self.command = command
+        self.handler = handler
+        self.in_slices = in_slices
+        """The handler for calls with many arguments: if the command only reads and writes data, it runs in slices."""
+        self.run_repeated = command.run_repeated
+        self.arity = command.arity
+        self.write = Flag.WRITE in flags
+        self.readonly = Flag.READONLY in flags
+        self.reads_keys = self.readonly and Flag.MAY_REPLICATE not in flags and bool(command.keys.first)
+        self.replicates = bool(flags & (Flag.WRITE | Flag.MAY_REPLICATE))
+        """CLIENT PAUSE WRITE delays it."""
+        self.deny_oom = Flag.DENYOOM in flags
+        self.executes_queue = command.name in ("exec", "elastickv.exec")
+        self.runs_script = Flag.SCRIPT in flags
+        self.local = Flag.LOCAL in flags
+        self.allow_busy = Flag.ALLOW_BUSY in flags
+        self.blocking = Flag.BLOCKING in flags
+        self.no_auth = Flag.NO_AUTH in flags
+        self.flag_bits: int = flags.value
+        self.skip_slow_log = Flag.SKIP_SLOWLOG in flags
+        self.shown_first = Flag.SKIP_MONITOR in flags
+        """MONITOR shows it before it runs, so that a script comes before the commands that it calls."""
+        self.immediate = Flag.IMMEDIATE in flags
+        self.internal = command.name.startswith("elastickv.")
+        """Only nodes send it to each other."""
+        self.while_subscribed = Flag.WHILE_SUBSCRIBED in flags
+        self.plain = not (
+            command.subcommands
+            or flags & (Flag.SLICED | Flag.SESSION | Flag.BLOCKING | Flag.NO_AUTH | Flag.SKIP_SLOWLOG)
+        )
+        self.subroutes: dict[bytes, Route] = {}
+
+    def is_local(self, argv: list[bytes]) -> bool:
+        """Return whether this node answers the command even when it is not the leader."""
+        at_leader = self.command.at_leader
+        return self.local and (at_leader is None or not at_leader(argv))
+
+    def accepts(self, words: int) -> bool:
+        arity = self.arity
+        return words == arity if arity > 0 else words >= -arity
+
+
+class Routes:
+    """All commands of a server by name, in any spelling."""
+
+    def __init__(self, routes: Iterable[Route]) -> None:
+        self.stats: dict[str, CommandStats] = {}
+        """Statistics by full name, "container|sub" for subcommands."""
+        self.plain: dict[bytes, Route] = {}
+        """Commands for the hot loop: they do not use the session, and reply at once."""
+        self.readable: dict[bytes, Route] = {}
+        """Commands for the hot loop that only read the given keys, so a follower can answer them."""
+        self._known: dict[bytes, Route] = {}
+        """All commands by lower-case name."""
+        self._spelled: dict[bytes, Route] = {}
+        self.growth_refused: RedisError | None = None
+        """The error for commands that add data, when maxmemory is exceeded or the disk is full; else None."""
+        for route in routes:
+            name = route.name
+            self._add_stats(route)
+            self._known[name.encode()] = route
+            for spelling in (name, name.upper(), name.capitalize()):
+                self._remember(spelling.encode(), route)
+
+    def _add_stats(self, route: Route) -> None:
+        self.stats[route.name] = route
+        for subroute in route.subroutes.values():
+            self._add_stats(subroute)
+
+    def _remember(self, spelling: bytes, route: Route) -> None:
+        if len(self._spelled) < _MAX_SPELLINGS:
+            self._spelled[spelling] = route
+            if route.plain and not (route.deny_oom and self.growth_refused):
+                self.plain[spelling] = route
+                if route.reads_keys:
+                    self.readable[spelling] = route
+
+    def refuse_growth(self, refused: RedisError | None) -> None:
+        """Refuse commands that add data with this error (maxmemory, a full disk); None ends that. The hot loop does not
+        run them meanwhile, so that `Router.perform` refuses them."""
+        self.growth_refused = refused
+        for spelling, route in self._spelled.items():
+            if route.plain and route.deny_oom:
+                if refused:
+                    self.plain.pop(spelling, None)
+                else:
+                    self.plain[spelling] = route
+
+    def knows(self, name: bytes) -> bool:
+        """Return whether there is a command of this name."""
+        return name in self._spelled or name.lower() in self._known
+
+    def is_plain(self, argv: list[bytes]) -> bool:
+        """Return whether the hot loop can run this command."""
+        route = self.plain.get(argv[0])
+        return route is not None and route.accepts(len(argv))
+
+    def find(self, argv: list[bytes]) -> Route:
+        """Return the route of a command or subcommand; raise RedisError if there is none."""
+        name = argv[0]
+        route = self._spelled.get(name)
+        if route is None:
+            route = self._known.get(name.lower())
+            if route is None:
+                raise RedisError(argv[1]) if name is REFUSED else unknown_command(argv)
+            self._remember(name, route)
+        subroutes = route.subroutes
+        if not subroutes or len(argv) < 2:
+            return route
+        sub = argv[1]
+        subroute = subroutes.get(sub) or subroutes.get(sub.lower())
+        if subroute is None:
+            raise unknown_subcommand(argv[0], sub)
+        return subroute
