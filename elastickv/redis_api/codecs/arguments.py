@@ -7,7 +7,14 @@ import re
 from typing import Final
 
 from elastickv.redis_api.codecs import long_double
-from elastickv.redis_api.codecs.errors import MUST_BE_POSITIVE, NOT_A_FLOAT, NOT_AN_INTEGER, OUT_OF_RANGE, RedisError
+from elastickv.redis_api.codecs.errors import (
+    MUST_BE_POSITIVE,
+    NOT_A_FLOAT,
+    NOT_AN_INTEGER,
+    OUT_OF_RANGE,
+    SYNTAX,
+    RedisError,
+)
 
 INT64_MIN: Final = -(1 << 63)
 INT64_MAX: Final = (1 << 63) - 1
@@ -71,6 +78,16 @@ def draw_count(word: bytes) -> int:
     if count == INT64_MIN:
         raise RedisError(b"ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807")
     return count
+
+
+def draw_options(argv: list[bytes], option: bytes) -> tuple[int, bool]:
+    """Parse the count of HRANDFIELD or ZRANDMEMBER, and whether it is followed by the option that doubles the reply."""
+    count = draw_count(argv[2])
+    if len(argv) > 4 or (len(argv) == 4 and argv[3].upper() != option):
+        raise SYNTAX
+    if len(argv) == 4 and abs(count) > INT64_MAX // 2:
+        raise OUT_OF_RANGE
+    return count, len(argv) == 4
 
 
 def string_to_float(word: bytes) -> float | None:

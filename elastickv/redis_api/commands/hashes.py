@@ -6,9 +6,9 @@ from functools import partial
 from typing import Final
 
 from elastickv.redis_api.codecs import long_double
-from elastickv.redis_api.codecs.arguments import INT64_MAX, INT64_MIN, MOST_DRAWS, draw_count
+from elastickv.redis_api.codecs.arguments import INT64_MAX, INT64_MIN, MOST_DRAWS, draw_options
 from elastickv.redis_api.codecs.arguments import integer as read_integer
-from elastickv.redis_api.codecs.errors import NOT_A_FLOAT, OUT_OF_RANGE, OVERFLOW, SYNTAX, RedisError, wrong_arity
+from elastickv.redis_api.codecs.errors import NOT_A_FLOAT, OUT_OF_RANGE, OVERFLOW, RedisError, wrong_arity
 from elastickv.redis_api.codecs.replies import OK, CachedMap
 from elastickv.redis_api.commands import scan_options
 from elastickv.redis_api.execution.session import Call
@@ -184,12 +184,7 @@ def hrandfield(call: Call) -> Reply:
     if len(argv) == 2:
         found = hashes.read(call.db, argv[1])
         return None if found is None else found.draw()[0]
-    count = draw_count(argv[2])
-    if len(argv) > 4 or (len(argv) == 4 and argv[3].upper() != b"WITHVALUES"):
-        raise SYNTAX
-    with_values = len(argv) == 4
-    if with_values and not -(INT64_MAX // 2) <= count <= INT64_MAX // 2:
-        raise OUT_OF_RANGE
+    count, with_values = draw_options(argv, b"WITHVALUES")
     found = hashes.read(call.db, argv[1])
     if found is None or not count:
         return []

@@ -4,13 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from elastickv.redis_api.codecs.arguments import (
-    INT64_MAX,
-    MOST_DRAWS,
-    draw_count,
-    positive,
-    timeout_seconds,
-)
+from elastickv.redis_api.codecs.arguments import MOST_DRAWS, draw_options, positive, timeout_seconds
 from elastickv.redis_api.codecs.errors import OUT_OF_RANGE, SYNTAX
 from elastickv.redis_api.codecs.replies import Raw, format_double
 from elastickv.redis_api.commands import counted_pops, scan_options
@@ -135,12 +129,7 @@ def zrandmember(call: Call) -> Reply:
             return None
         rank = rng.randrange(len(found))
         return member_of(found.slice(rank, rank + 1)[0])
-    count = draw_count(argv[2])
-    if len(argv) > 4 or (len(argv) == 4 and argv[3].upper() != b"WITHSCORES"):
-        raise SYNTAX
-    with_scores = len(argv) == 4
-    if with_scores and not -(INT64_MAX // 2) <= count <= INT64_MAX // 2:
-        raise OUT_OF_RANGE
+    count, with_scores = draw_options(argv, b"WITHSCORES")
     found = sorted_sets.read(call.db, argv[1])
     if found is None or not count:
         return []

@@ -1,6 +1,6 @@
 """Scripts and functions in Lua 5.1, as Redis 7.2 runs them.
 
-    commands/scripts, commands/functions     the commands of clients: EVAL, SCRIPT, FCALL, FUNCTION
+    commands/scripts     the commands of clients: EVAL, SCRIPT, FCALL, FUNCTION
     engine       runs one script at a time
     slices       suspends a long script between slices, so that it does not block the event loop
     bridge       redis.call: executes a command for a script
