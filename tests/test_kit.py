@@ -42,3 +42,12 @@ def test_the_table_of_make_test_shows_skips(tmp_path: Path) -> None:
     environment = os.environ | {"PYTHONPATH": str(REPOSITORY), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "MAKEFLAGS": ""}
     done = subprocess.run([tmp_path / ".ci" / "test"], env=environment, capture_output=True, text=True)
     assert re.search(r"^unit .* passed\n +2 skipped: needs root\ncompiled ", done.stdout, re.MULTILINE), done.stdout
+
+
+def test_nothing_imports_a_test_file() -> None:
+    """What several tests need belongs in tests/kit, or in a module beside them."""
+    imports_a_test = re.compile(r"^ *(?:from|import) tests\b(?:[^(\n]*|.*\([^)]*)\btest_\w+", re.MULTILINE)
+    assert imports_a_test.search("from tests.kv.test_view import play")
+    assert imports_a_test.search("from tests.kv import (\n    test_view,\n)")
+    files = (REPOSITORY / "tests").rglob("*.py")
+    assert [file for file in files if imports_a_test.search(file.read_text(encoding="utf-8"))] == []

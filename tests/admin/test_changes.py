@@ -11,7 +11,7 @@ from elastickv.admin import changes
 from elastickv.admin.changes import Wanted, change_member, choose, plan, why_not, with_leader
 from elastickv.admin.client import AdminError, Member, Report
 from elastickv.admin.cluster import ask_members
-from tests.admin.test_cluster import MEMBERS, report, silent, three
+from tests.kit.fakes.reports import MEMBERS, report, silent, three
 
 LEARNER: Member = {"id": "n4", "address": "d:1", "suffrage": "learner"}
 VOTER: Member = {"id": "n4", "address": "d:1", "suffrage": "voter"}

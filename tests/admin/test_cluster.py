@@ -10,29 +10,7 @@ import pytest
 from elastickv.admin import cluster
 from elastickv.admin.client import AdminError, Member, Report
 from elastickv.admin.cluster import ask, problems, quorum_of, summary, wait_until_healthy
-
-NODES = {"n1": "a:1", "n2": "b:1", "n3": "c:1"}
-MEMBERS: list[Member] = [{"id": i, "address": a, "suffrage": "voter"} for i, a in NODES.items()]
-
-
-def report(name: str, /, **changes: Any) -> Report:
-    good: Any = {
-        "id": name, "address": NODES.get(name, "x:1"), "reachable": True, "node_id": name,
-        "state": "leader" if name == "n1" else "follower", "leader_id": "n1", "term": 3, "commit_index": 9,
-        "applied_index": 9, "last_log_index": 9, "configuration_index": 3, "members": MEMBERS, "cluster_id": "c",
-        "problem": "", "lag": 0, "version": "1.0", "format_version": 1,
-        "next_format_version": 1, "upgrade_obstacle": "",
-    }  # fmt: skip
-    changed: Report = good | changes
-    return changed
-
-
-def silent(node_id: str) -> Report:
-    return {"id": node_id, "address": NODES[node_id], "reachable": False, "error": "not reachable"}
-
-
-def three(**changes: Any) -> list[Report]:
-    return [changes.get(node_id) or report(node_id) for node_id in NODES]
+from tests.kit.fakes.reports import MEMBERS, NODES, report, silent, three
 
 
 def test_a_healthy_cluster_has_no_problems() -> None:

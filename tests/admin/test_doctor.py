@@ -11,7 +11,7 @@ from elastickv.admin.playbooks import PLAIN
 from elastickv.tools import top
 from elastickv.tools.doctor import about_machines, about_members
 from elastickv.tools.load import busy, requests
-from tests.admin.test_cluster import report, silent, three
+from tests.kit.fakes.reports import report, silent, three
 
 HEALTHY = {
     "log_sync_p99": 0.01,

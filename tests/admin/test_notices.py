@@ -9,7 +9,7 @@ import pytest
 from elastickv.admin.cluster import problems, summary, table
 from elastickv.admin.notices import PROBLEM, WARNING, notices
 from elastickv.config import WITHOUT_TLS
-from tests.admin.test_cluster import report, silent, three
+from tests.kit.fakes.reports import report, silent, three
 
 NOW = 1_800_000_000.0
 DAY = 86400.0

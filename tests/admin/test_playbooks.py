@@ -11,29 +11,17 @@ import pytest
 from elastickv import cli
 from elastickv.admin.cluster import problems
 from elastickv.admin.notices import REMEDIES, notices
-from elastickv.admin.playbooks import PLAIN, Playbooks, read_playbooks
+from elastickv.admin.playbooks import PLAIN, read_playbooks
 from elastickv.tools.doctor import about_members
-from tests.admin.test_cluster import report, silent, three
-from tests.admin.test_command import Served, two_nodes  # noqa: F401  a fixture
-
-PROGRAM = "/opt/venv/bin/ansible-playbook -i '/home/ops/my cluster/hosts.yml'"
-NOTED = {"command": PROGRAM, "hosts": {"n3": "db-3.example"}}
-FOR_A_DEAD_NODE = [
-    f"{PROGRAM} elastickv.cluster.start --limit db-3.example",
-    f"{PROGRAM} elastickv.cluster.scale -e elastickv_replace=db-3.example",
-    f"{PROGRAM} elastickv.cluster.scale -e elastickv_remove=n3",
-]
-
-
-def note_playbooks(data_dir: Path) -> Playbooks:
-    (data_dir / "playbooks.json").write_text(json.dumps(NOTED))
-    return read_playbooks(data_dir)
+from tests.admin.conftest import Served
+from tests.kit.fakes.playbooks import FOR_A_DEAD_NODE, PROGRAM, note_playbooks
+from tests.kit.fakes.reports import report, silent, three
 
 
 @pytest.mark.parametrize("tool", ["status", "doctor", "top"])
 def test_the_three_ways_for_a_dead_node(
     tool: str,
-    two_nodes: tuple[Served, Served],  # noqa: F811
+    two_nodes: tuple[Served, Served],
     tmp_path: Path,
     capsys: pytest.CaptureFixture[str],
     monkeypatch: pytest.MonkeyPatch,

@@ -15,7 +15,7 @@ from elastickv.admin.notices import notices
 from elastickv.metadata.archives import Archives, Report
 from elastickv.tools.backups.archiver import Archiver
 from elastickv.tools.backups.follower import Follower, Schedule
-from tests.admin.test_cluster import report, three
+from tests.kit.fakes.reports import report, three
 
 
 def test_the_archive_of_the_former_cluster_restores_nothing_of_this_one() -> None:

@@ -23,7 +23,7 @@ from elastickv.admin.client import AdminClient
 from elastickv.pb import raftadmin_pb2 as pb
 from tests.bench import dynamodb_load
 from tests.bench.comparison import BUILD, compile_nodes
-from tests.kit.clusters import dynamo_node
+from tests.kit.clients import dynamo_client
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 VALUE = b"x" * 100
@@ -203,7 +203,7 @@ def run(keys: int, members: int, items: int, value_megabytes: int) -> None:
             assert reader.dbsize() == keys + 1 + bool(members) + bool(value_megabytes)
             assert not members or reader.zcard("scores") == members
         if items:
-            table = dynamo_node.client(f"http://{others[0].dynamo_address}").describe_table(TableName="bench")
+            table = dynamo_client.client(f"http://{others[0].dynamo_address}").describe_table(TableName="bench")
             assert table["Table"]["ItemCount"] == items
 
 

@@ -16,7 +16,7 @@ import httptools
 import orjson
 import uvloop
 
-from tests.kit.clusters.dynamo_node import client
+from tests.kit.clients.dynamo_client import client
 
 TABLE = "bench"
 PARTITIONS, SORTED = 1000, 10

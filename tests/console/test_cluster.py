@@ -11,8 +11,8 @@ import pytest
 from elastickv.admin.playbooks import PLAIN, Playbooks
 from elastickv.console import cluster as module
 from elastickv.pb import console_pb2 as pb
-from tests.admin.test_cluster import silent, three
-from tests.admin.test_playbooks import FOR_A_DEAD_NODE, PROGRAM, note_playbooks
+from tests.kit.fakes.playbooks import FOR_A_DEAD_NODE, PROGRAM, note_playbooks
+from tests.kit.fakes.reports import silent, three
 
 
 class WithDeadNode(module.Cluster):

@@ -17,7 +17,7 @@ from elastickv.drill.figures import figures
 from elastickv.drill.history import dump
 from elastickv.drill.page import page
 from elastickv.drill.recording import Mark, Recording, Sample, append_event, load, sample_line, save_run
-from tests.drill.test_figures import every, recording
+from tests.drill.recordings import every, recording
 from tests.kit.tools import node
 
 HOSTILE = "</script><script>alert(1)</script> & <b>\u2028{{figures}}"

@@ -13,8 +13,8 @@ from typing import Any
 
 import pytest
 
-from tests.e2e.conftest import fresh_network
 from tests.kit.clusters.local_cluster import LocalCluster
+from tests.kit.ports import fresh_network
 from tests.kit.tools import operate
 
 pytestmark = pytest.mark.e2e

@@ -10,7 +10,7 @@ from botocore.exceptions import ClientError
 from elastickv.dynamodb_api.items.backfill import STEP, Backfill
 from elastickv.dynamodb_api.items.items import every
 from elastickv.dynamodb_api.tables import tables
-from tests.dynamodb_api.operations.test_create_table import PLAIN, definitions, index
+from tests.dynamodb_api.definitions import PLAIN, definitions, index
 from tests.kit.clusters.dynamo_node import DynamoNode
 
 

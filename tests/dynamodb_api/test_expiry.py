@@ -5,7 +5,7 @@ from typing import Any
 
 from elastickv.dynamodb_api.items.expiry import OLDEST_SECONDS, Expiry
 from elastickv.dynamodb_api.tables.streams import TTL_IDENTITY
-from tests.dynamodb_api.operations.test_create_table import PLAIN, index
+from tests.dynamodb_api.definitions import PLAIN, index
 from tests.kit.clusters.dynamo_node import DynamoNode
 
 NOW = 1_700_000_000

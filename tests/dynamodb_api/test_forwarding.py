@@ -17,7 +17,8 @@ from elastickv.dynamodb_api.http.upstream import Upstream, Upstreams
 from elastickv.errors import Fault, KvError
 from elastickv.kv.forwarding import connect
 from elastickv.kv.ports import Leader
-from tests.kit.clusters.dynamo_node import DynamoNode, post, read_all, running_node
+from tests.kit.clients.dynamo_client import post, read_all
+from tests.kit.clusters.dynamo_node import DynamoNode, running_node
 from tests.kit.fakes.store import FakeStore
 
 LEADER = Leader("n1", "10.0.0.1:50051")

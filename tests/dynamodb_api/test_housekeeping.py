@@ -10,7 +10,7 @@ from elastickv.dynamodb_api.items import backfill
 from elastickv.dynamodb_api.tables import tables
 from elastickv.errors import Fault, KvError
 from elastickv.kv.view import View
-from tests.dynamodb_api.operations.test_create_table import PLAIN, definitions, index
+from tests.dynamodb_api.definitions import PLAIN, definitions, index
 from tests.kit.clients.dynamo_store import DynamoStore, S
 from tests.kit.eventually import eventually
 from tests.kit.fakes.store import FakeStore

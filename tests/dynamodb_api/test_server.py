@@ -20,7 +20,8 @@ from elastickv.config import Address, DynamoSettings
 from elastickv.dynamodb_api.http import connection as connection_module
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Ticket
-from tests.kit.clusters.dynamo_node import DynamoNode, parse, post, read_all, running_node
+from tests.kit.clients.dynamo_client import parse, post, read_all
+from tests.kit.clusters.dynamo_node import DynamoNode, running_node
 
 LIST = post(b"{}", target="DynamoDB_20120810.ListTables")
 TABLES = b'{"TableNames":[]}'

@@ -21,8 +21,9 @@ from elastickv.dynamodb_api.http.signing import CredentialsError, Verifier, read
 from elastickv.dynamodb_api.model.errors import ApiError
 from elastickv.dynamodb_api.model.request import Request
 from elastickv.dynamodb_api.operations import OPERATIONS
-from tests.dynamodb_api.test_malformed_requests import damaged_texts
-from tests.kit.clusters.dynamo_node import DynamoNode, post, read_all, running_node
+from tests.dynamodb_api.damage import damaged_texts
+from tests.kit.clients.dynamo_client import post, read_all
+from tests.kit.clusters.dynamo_node import DynamoNode, running_node
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.store import FakeStore
 

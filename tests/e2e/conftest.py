@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import itertools
 import os
 from collections.abc import Callable, Generator, Iterator
 from contextlib import ExitStack
@@ -12,8 +11,8 @@ from typing import Any, Protocol
 import pytest
 
 from tests.kit.clusters.local_cluster import LocalCluster
+from tests.kit.ports import fresh_network
 
-_NUMBERS = itertools.count(1)
 _LOGS: list[Callable[[], str]] = []
 """Functions that return the logs to show when a test fails."""
 
@@ -33,11 +32,6 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:
         if item.path.is_relative_to(here):
             item.add_marker(pytest.mark.e2e)
-
-
-def fresh_network() -> str:
-    """Return a part of 127.0.0.0/8 ("127.x.y.") that no other test uses, and hardly any other run on this machine."""
-    return f"127.{64 + os.getpid() % 128}.{next(_NUMBERS)}."
 
 
 @pytest.fixture

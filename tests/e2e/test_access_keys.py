@@ -15,7 +15,7 @@ from elastickv import cli
 from elastickv.admin.client import AdminClient
 from elastickv.pb import raftadmin_pb2 as pb
 from tests.e2e.conftest import ClusterFactory
-from tests.e2e.test_dynamodb import TABLE, client
+from tests.e2e.dynamodb import TABLE, client
 from tests.kit.clusters.local_cluster import Node
 
 ITEM = {"a": {"S": "x"}}

@@ -10,8 +10,9 @@ import sys
 import pytest
 import redis
 
-from tests.e2e.conftest import ClusterFactory, fresh_network
+from tests.e2e.conftest import ClusterFactory
 from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster, Node
+from tests.kit.ports import fresh_network
 
 
 def elastickv(*words: object) -> subprocess.CompletedProcess[str]:

@@ -14,7 +14,7 @@ from botocore.exceptions import ClientError
 from elastickv.admin.client import AdminClient
 from elastickv.pb import raftadmin_pb2 as pb
 from tests.e2e.conftest import ClusterFactory
-from tests.e2e.test_dynamodb import client
+from tests.e2e.dynamodb import client
 from tests.kit.clusters.local_cluster import Node
 
 KEYS = {"AKIAOLD": "old-secret", "AKIANEW": "new-secret"}

@@ -23,28 +23,13 @@ from botocore.config import Config
 from botocore.exceptions import BotoCoreError, ClientError
 
 from tests.e2e.conftest import ClusterFactory
-from tests.kit.clusters import dynamo_node
-from tests.kit.clusters.dynamo_node import CREDENTIALS
+from tests.e2e.dynamodb import TABLE, client, url
+from tests.kit.clients.dynamo_client import CREDENTIALS
 from tests.kit.clusters.local_cluster import LocalCluster, Node
-
-TABLE: dict[str, Any] = {
-    "AttributeDefinitions": [{"AttributeName": "a", "AttributeType": "S"}],
-    "KeySchema": [{"AttributeName": "a", "KeyType": "HASH"}],
-    "BillingMode": "PAY_PER_REQUEST",
-}
 
 
 def dynamo_map(nodes: list[Node]) -> str:
     return ",".join(f"{node.address}={node.dynamo_address}" for node in nodes)
-
-
-def url(node: Node) -> str:
-    return f"http://{node.dynamo_address}"
-
-
-def client(node: Node, **options: Any) -> Any:
-    """A client without retries."""
-    return dynamo_node.client(url(node), **options)
 
 
 def retrying_client(node: Node, service: str = "dynamodb") -> Any:

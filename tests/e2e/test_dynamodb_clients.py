@@ -27,7 +27,7 @@ from pynamodb.indexes import AllProjection, GlobalSecondaryIndex, KeysOnlyProjec
 from pynamodb.models import Model
 
 from tests.e2e.conftest import ClusterFactory
-from tests.kit.clusters.dynamo_node import CREDENTIALS
+from tests.kit.clients.dynamo_client import CREDENTIALS
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 TOWNS = ("ulm", "aalen", "bonn")

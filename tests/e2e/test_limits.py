@@ -10,8 +10,8 @@ import pytest
 
 from elastickv.redis_api.codecs.resp import encode_command
 from tests.e2e.conftest import ClusterFactory
+from tests.kit.clients.dynamo_client import post
 from tests.kit.clients.hostile import memory_mb
-from tests.kit.clusters.dynamo_node import post
 from tests.kit.clusters.local_cluster import Node
 
 

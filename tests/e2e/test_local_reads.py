@@ -11,7 +11,7 @@ import pytest
 import redis
 
 from tests.e2e.conftest import ClusterFactory
-from tests.kit.clusters import dynamo_node
+from tests.kit.clients import dynamo_client
 from tests.kit.clusters.local_cluster import FAULTY_MACHINE, LocalCluster, Node
 
 WRITES: tuple[tuple[Any, ...], ...] = (
@@ -193,7 +193,7 @@ def dynamodb(cluster: LocalCluster) -> Iterator[tuple[Any, Any]]:
     """Clients of the leader and of a follower. There is a table "items"."""
     leader = cluster.wait_for_leader()
     follower = next(node for node in cluster.nodes if node is not leader)
-    at_leader, at_follower = (dynamo_node.client(f"http://{node.dynamo_address}") for node in (leader, follower))
+    at_leader, at_follower = (dynamo_client.client(f"http://{node.dynamo_address}") for node in (leader, follower))
     create_table(at_leader, "p", "s")
     yield at_leader, at_follower
     at_leader.delete_table(TableName="items")

@@ -13,10 +13,9 @@ from contextlib import ExitStack, contextmanager
 import pytest
 import redis
 
-from tests.e2e.conftest import fresh_network
 from tests.kit.clusters.local_cluster import LocalCluster
 from tests.kit.eventually import wait_until
-from tests.kit.ports import free_port
+from tests.kit.ports import free_port, fresh_network
 from tests.kit.references.redis_server import running_redis_server
 
 LIBRARY = "#!lua name={0}\nredis.register_function('{0}', function() return 1 end)"

@@ -26,7 +26,7 @@ from redis.retry import Retry
 from elastickv.pb import rawkv_pb2 as pb
 from elastickv.redis_api.codecs.resp import encode_command
 from tests.e2e.conftest import ClusterFactory
-from tests.kit.clusters.dynamo_node import CREDENTIALS
+from tests.kit.clients.dynamo_client import CREDENTIALS
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 NAME = "elastickv.test"

@@ -25,7 +25,7 @@ from elastickv.pb import raftadmin_pb2 as pb
 from elastickv.transport.packets import PREFACE
 from tests.e2e.conftest import ClusterFactory
 from tests.kit.certificates import Authority
-from tests.kit.clusters.dynamo_node import client
+from tests.kit.clients.dynamo_client import client
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.ports import free_port
 from tests.kit.tools import program

@@ -1,6 +1,6 @@
 """Runs the commands of the guide with the image, in five containers on loopback addresses of this machine.
 
-The commands are those of `tests.e2e.test_guide`. Because all nodes run on one machine, the addresses, the names of the
+The commands are in `kit/references/guide.py`. Because all nodes run on one machine, the addresses, the names of the
 containers and the data directories are replaced, and each node gets its own metrics address. The name of the image is
 replaced, too.
 """
@@ -19,8 +19,8 @@ from typing import Any
 import pytest
 
 from elastickv import __version__
-from tests.e2e import test_guide as guide
 from tests.kit.eventually import wait_until
+from tests.kit.references import guide
 from tests.kit.tools import redis_cli, start_docker
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow, pytest.mark.timeout(900)]

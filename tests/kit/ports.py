@@ -1,16 +1,17 @@
-"""Finds free ports for servers in tests."""
+"""Finds free ports and loopback addresses for servers in tests."""
 
 from __future__ import annotations
 
 import os
 import socket
-from itertools import cycle, islice
+from itertools import count, cycle, islice
 from typing import Final
 
 _WORKER: Final = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
 _PORTS: Final = range(12_000 + _WORKER % 20 * 1000, 13_000 + _WORKER % 20 * 1000)
 """Each process of pytest has its own. The system chooses the ports of clients from 32768 on, so none of these."""
 _next_ports: Final = cycle(_PORTS)
+_NUMBERS: Final = count(1)
 
 
 def free_port() -> int:
@@ -24,3 +25,8 @@ def free_port() -> int:
                 continue
             return port
     raise AssertionError("all ports are in use")
+
+
+def fresh_network() -> str:
+    """Return a part of 127.0.0.0/8 ("127.x.y.") that no other test uses, and hardly any other run on this machine."""
+    return f"127.{64 + os.getpid() % 128}.{next(_NUMBERS)}."

@@ -17,8 +17,8 @@ from packaging.utils import canonicalize_name
 
 from elastickv import __version__
 from tests.ansible.plugins import PROJECT, load
-from tests.images.test_lock import pins
 from tests.kit.clusters.local_cluster import LocalCluster
+from tests.kit.lock_files import pins
 from tests.kit.tools import ask, program, redis_cli, start_docker
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(1200)]

@@ -6,7 +6,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from elastickv.dynamodb_api.operations import OPERATIONS
-from tests.dynamodb_api.operations.test_create_table import PLAIN
+from tests.dynamodb_api.definitions import PLAIN
 from tests.kit.clusters.dynamo_node import DynamoNode
 
 

@@ -11,7 +11,7 @@ from elastickv.dynamodb_api.items.restores import STEP
 from elastickv.dynamodb_api.items.versions import Trim
 from elastickv.dynamodb_api.tables import backups, tables
 from elastickv.errors import KvError
-from tests.dynamodb_api.operations.test_create_table import PLAIN, definitions, index, keys
+from tests.dynamodb_api.definitions import PLAIN, definitions, index, keys
 from tests.kit.clients.dynamo_store import DynamoStore, N, S
 
 ARN = "arn:aws:dynamodb:us-east-1:123456789012:table/abc"

@@ -5,34 +5,10 @@ from typing import Any
 import pytest
 from botocore.exceptions import ClientError
 
+from tests.dynamodb_api.definitions import INVALID, PLAIN, PROVISIONED, UNITS, definitions, index, keys
 from tests.kit.clusters.dynamo_node import DynamoNode
 
 S = {"AttributeType": "S"}
-
-
-def definitions(*names: str) -> list[dict[str, str]]:
-    return [{"AttributeName": name, "AttributeType": "S"} for name in names]
-
-
-def keys(*names: str) -> list[dict[str, str]]:
-    return [
-        {"AttributeName": name, "KeyType": kind}
-        for name, kind in zip(names, ("HASH", *["RANGE"] * len(names)), strict=False)
-    ]
-
-
-def index(name: str, *names: str, **more: Any) -> dict[str, Any]:
-    return {"IndexName": name, "KeySchema": keys(*names), "Projection": {"ProjectionType": "ALL"}, **more}
-
-
-UNITS = {"ReadCapacityUnits": 5, "WriteCapacityUnits": 6}
-PLAIN: dict[str, Any] = {
-    "TableName": "abc",
-    "AttributeDefinitions": definitions("a"),
-    "KeySchema": keys("a"),
-    "BillingMode": "PAY_PER_REQUEST",
-}
-INVALID = "One or more parameter values were invalid: "
 
 
 def test_a_provisioned_table(dynamodb: Any) -> None:
@@ -157,7 +133,6 @@ def test_a_table_name_must_be_unique(dynamodb: Any) -> None:
     assert caught.value.response["Error"]["Code"] == "ResourceInUseException"
 
 
-PROVISIONED = {key: value for key, value in PLAIN.items() if key != "BillingMode"} | {"ProvisionedThroughput": UNITS}
 RANGED = PLAIN | {"AttributeDefinitions": definitions("a", "b"), "KeySchema": keys("a", "b")}
 
 

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from botocore.exceptions import ClientError
 
-from tests.dynamodb_api.operations.test_create_table import PLAIN, definitions, index, keys
+from tests.dynamodb_api.definitions import PLAIN, definitions, index, keys
 
 INVALID = "One or more parameter values were invalid: "
 

@@ -10,7 +10,7 @@ from botocore.exceptions import ClientError
 from elastickv.dynamodb_api.model.registry import STREAMS
 from elastickv.dynamodb_api.tables import streams, tables
 from elastickv.kv.view import View
-from tests.dynamodb_api.operations.test_create_table import PLAIN
+from tests.dynamodb_api.definitions import PLAIN
 from tests.kit.clusters.dynamo_node import DynamoNode
 
 HOUR_MS = 3600 * 1000

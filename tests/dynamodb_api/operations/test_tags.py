@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from tests.dynamodb_api.operations.test_create_table import PLAIN
+from tests.dynamodb_api.definitions import PLAIN
 from tests.kit.clusters.dynamo_node import DynamoNode
 
 ARN = "arn:aws:dynamodb:us-east-1:123456789012:table/abc"

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 from botocore.exceptions import ClientError
 
-from tests.dynamodb_api.operations.test_create_table import INVALID, PLAIN, PROVISIONED, UNITS, definitions, index
+from tests.dynamodb_api.definitions import INVALID, PLAIN, PROVISIONED, UNITS, definitions, index
 from tests.kit.clusters.dynamo_node import DynamoNode
 
 MORE = {"ReadCapacityUnits": 7, "WriteCapacityUnits": 3}

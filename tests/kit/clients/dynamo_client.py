@@ -1,11 +1,16 @@
-"""Sends requests to any server with the DynamoDB API. Unlike an SDK, it does not check them first."""
+"""Sends requests to any server with the DynamoDB API: with boto3, or unchecked."""
 
 from __future__ import annotations
 
 import json
+import socket
 import urllib.error
 import urllib.request
 from typing import Any
+
+import boto3
+import orjson
+from botocore.config import Config
 
 Response = dict[str, Any]
 
@@ -44,3 +49,38 @@ def normal(value: Any) -> Any:
     if isinstance(value, dict):
         return {name: sorted(one) if name in ("SS", "NS", "BS") else normal(one) for name, one in value.items()}
     return [normal(one) for one in value] if isinstance(value, list) else value
+
+
+CREDENTIALS = {"aws_access_key_id": "test", "aws_secret_access_key": "secret"}
+
+
+def client(url: str, service: str = "dynamodb", region: str = "us-east-1", **options: Any) -> Any:
+    """A boto3 client without retries, so that tests see every failure."""
+    return boto3.client(
+        service,
+        endpoint_url=url,
+        region_name=region,
+        config=Config(retries={"max_attempts": 0}, connect_timeout=5, read_timeout=20),
+        **{**CREDENTIALS, **options},
+    )
+
+
+def post(body: bytes, *, target: str, headers: str = "", close: bool = False) -> bytes:
+    lines = [
+        "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/x-amz-json-1.0\r\n",
+        f"X-Amz-Target: {target}\r\nContent-Length: {len(body)}\r\n{headers}",
+        "Connection: close\r\n\r\n" if close else "\r\n",
+    ]
+    return "".join(lines).encode() + body
+
+
+def read_all(connection: socket.socket) -> bytes:
+    parts = []
+    while part := connection.recv(1 << 16):
+        parts.append(part)
+    return b"".join(parts)
+
+
+def parse(response: bytes) -> tuple[int, Any]:
+    head, _, body = response.partition(b"\r\n\r\n")
+    return int(head.split()[1]), orjson.loads(body) if body else None

@@ -34,7 +34,7 @@ import orjson
 from elastickv.dynamodb_api.operations import OPERATIONS
 from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.redis_api.commands import COMMANDS
-from tests.kit.clusters.dynamo_node import client, post
+from tests.kit.clients.dynamo_client import client, post
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 PASSWORD = "a-password"

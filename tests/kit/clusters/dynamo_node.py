@@ -13,12 +13,12 @@ from typing import Any, TypeVar
 
 import boto3
 import orjson
-from botocore.config import Config
 
 from elastickv.config import Address, DynamoSettings
 from elastickv.dynamodb_api.http.forwarding import Carrier
 from elastickv.dynamodb_api.server import DynamoServer
 from elastickv.kv.view import View
+from tests.kit.clients.dynamo_client import CREDENTIALS, client, parse, post, read_all
 from tests.kit.event_loop import EventLoop
 from tests.kit.fakes.store import FakeStore
 
@@ -68,41 +68,6 @@ class DynamoNode:
             body = request if isinstance(request, bytes) else orjson.dumps(request)
             connection.sendall(post(body, target=f"{service}.{operation}", close=True))
             return parse(read_all(connection))
-
-
-CREDENTIALS = {"aws_access_key_id": "test", "aws_secret_access_key": "secret"}
-
-
-def client(url: str, service: str = "dynamodb", region: str = "us-east-1", **options: Any) -> Any:
-    """A boto3 client without retries, so that tests see every failure."""
-    return boto3.client(
-        service,
-        endpoint_url=url,
-        region_name=region,
-        config=Config(retries={"max_attempts": 0}, connect_timeout=5, read_timeout=20),
-        **{**CREDENTIALS, **options},
-    )
-
-
-def post(body: bytes, *, target: str, headers: str = "", close: bool = False) -> bytes:
-    lines = [
-        "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/x-amz-json-1.0\r\n",
-        f"X-Amz-Target: {target}\r\nContent-Length: {len(body)}\r\n{headers}",
-        "Connection: close\r\n\r\n" if close else "\r\n",
-    ]
-    return "".join(lines).encode() + body
-
-
-def read_all(connection: socket.socket) -> bytes:
-    parts = []
-    while part := connection.recv(1 << 16):
-        parts.append(part)
-    return b"".join(parts)
-
-
-def parse(response: bytes) -> tuple[int, Any]:
-    head, _, body = response.partition(b"\r\n\r\n")
-    return int(head.split()[1]), orjson.loads(body) if body else None
 
 
 @contextmanager
