@@ -34,7 +34,8 @@ from redis.retry import Retry
 
 from tests.ansible.leaks import ProcessLists, leaks
 from tests.ansible.plugins import PROJECT
-from tests.kit.tools import redis_cli, start_docker
+from tests.kit.clients.programs import redis_cli
+from tests.kit.tools import start_docker
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(1200)]
 

@@ -13,7 +13,8 @@ import pytest
 import yaml
 
 from tests.ansible.plugins import PROJECT
-from tests.kit.tools import program, redis_cli
+from tests.kit.clients.programs import redis_cli
+from tests.kit.tools import program
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 

@@ -17,8 +17,8 @@ from pathlib import Path
 from statistics import median
 
 from tests.bench.comparison import BUILD, compile_nodes
-from tests.kit.clients.hostile import cpu_seconds
 from tests.kit.clusters.local_cluster import LocalCluster, Node
+from tests.kit.processes import cpu_seconds
 
 
 def scrape(cluster: LocalCluster) -> None:

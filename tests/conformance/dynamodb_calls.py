@@ -9,15 +9,9 @@ from __future__ import annotations
 
 from typing import Any
 
+from tests.kit.clients.dynamo_store import N, S
+
 Call = tuple[str, str, dict[str, Any]]
-
-
-def S(text: str) -> dict[str, Any]:
-    return {"S": text}
-
-
-def N(number: object) -> dict[str, Any]:
-    return {"N": str(number)}
 
 
 def _schema(*names: str) -> list[dict[str, str]]:

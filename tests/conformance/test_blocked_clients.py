@@ -10,6 +10,7 @@ import pytest
 
 from elastickv.redis_api.codecs.resp import encode_command
 from tests.conformance.words import Words
+from tests.kit.clients.socket_client import SocketClient
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.references.redis_server import running_redis_server
 
@@ -28,28 +29,26 @@ FREE = CLIENTS - 1
 class Stage:
     """Some clients of one server, and another one that finds out when all earlier commands were executed."""
 
-    def __init__(self, host: str, port: int) -> None:
-        self._address = (host, port)
-        self._streams: list[tuple[asyncio.StreamReader, asyncio.StreamWriter]] = []
+    def __init__(self, port: int) -> None:
+        self._port = port
+        self._clients: list[SocketClient] = []
 
     async def open(self) -> None:
-        self._streams = [await asyncio.open_connection(*self._address) for _ in range(CLIENTS + 1)]
+        self._clients = [await SocketClient.open(self._port) for _ in range(CLIENTS + 1)]
 
     def close(self) -> None:
-        for _, writer in self._streams:
-            writer.close()
+        for client in self._clients:
+            client.writer.close()
 
     async def send(self, client: int, words: Words) -> list[bytes]:
         """Send a command with one client, and return what each client receives afterwards."""
-        self._streams[client][1].write(encode_command(words))
+        self._clients[client].writer.write(encode_command(words))
         # The server may read a later command of another client first if this one has not arrived yet.
         await asyncio.sleep(0.002)
-        reader, writer = self._streams[CLIENTS]
         for _ in range(2):
-            writer.write(encode_command([b"PING"]))
-            assert await reader.readline() == b"+PONG\r\n"
+            assert await self._clients[CLIENTS].call("PING") == b"PONG"
         await asyncio.sleep(0.002)
-        return [self._take(reader) for reader, _ in self._streams[:CLIENTS]]
+        return [self._take(one.reader) for one in self._clients[:CLIENTS]]
 
     def _take(self, reader: asyncio.StreamReader) -> bytes:
         buffer = reader._buffer  # type: ignore[attr-defined]  # the data that has arrived, without waiting for more
@@ -62,7 +61,7 @@ class Stage:
 async def stages() -> AsyncIterator[tuple[Stage, Stage]]:
     with running_redis_server() as reference:
         async with RedisNode() as node:
-            ours, theirs = Stage("127.0.0.1", node.port), Stage(reference.host, reference.port)
+            ours, theirs = Stage(node.port), Stage(reference.port)
             await ours.open()
             await theirs.open()
             yield ours, theirs

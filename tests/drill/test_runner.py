@@ -13,9 +13,9 @@ from typing import Any
 
 import pytest
 
+from tests.kit.clients.programs import operate
 from tests.kit.clusters.local_cluster import LocalCluster
 from tests.kit.ports import fresh_network
-from tests.kit.tools import operate
 
 pytestmark = pytest.mark.e2e
 

@@ -18,15 +18,12 @@ from elastickv.dynamodb_api.operations import OPERATIONS
 from elastickv.kv.view import View
 from elastickv.metadata.access_keys import AccessKey, Permission
 from tests.dynamodb_api.damage import damaged
+from tests.dynamodb_api.definitions import keys as key_schema
 from tests.kit.clients.dynamo_store import DynamoStore, N, S
 
 Json = dict[str, Any]
 
 TARGETS = {one.name: one for one in OPERATIONS.values()}
-
-
-def key_schema(*names: str) -> list[Json]:
-    return [{"AttributeName": name, "KeyType": kind} for name, kind in zip(names, ("HASH", "RANGE"), strict=False)]
 
 
 TABLE = {"TableName": "abc"}

@@ -17,9 +17,10 @@ from grpc_health.v1 import health_pb2, health_pb2_grpc
 
 from tests.e2e.conftest import ClusterFactory
 from tests.e2e.failover import transfer
+from tests.kit.clients.programs import ask, grpcurl, redis_cli
 from tests.kit.clients.socket_client import SocketClient
 from tests.kit.clusters.local_cluster import LocalCluster, Node
-from tests.kit.tools import ask, grpcurl, program, redis_cli
+from tests.kit.tools import program
 
 SERVING, NOT_SERVING = health_pb2.HealthCheckResponse.SERVING, health_pb2.HealthCheckResponse.NOT_SERVING
 

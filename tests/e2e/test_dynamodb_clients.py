@@ -27,6 +27,7 @@ from pynamodb.indexes import AllProjection, GlobalSecondaryIndex, KeysOnlyProjec
 from pynamodb.models import Model
 
 from tests.e2e.conftest import ClusterFactory
+from tests.e2e.dynamodb import url
 from tests.kit.clients.dynamo_client import CREDENTIALS
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 
@@ -70,10 +71,6 @@ class Order(Model):
     address: MapAttribute[Any, Any] = MapAttribute(null=True)  # type: ignore[no-untyped-call]  # pynamodb
     by_town = ByTown()
     by_title = ByTitle()
-
-
-def url(node: Node) -> str:
-    return f"http://{node.dynamo_address}"
 
 
 RETRYING = Config(retries={"max_attempts": 3, "mode": "standard"}, connect_timeout=2, read_timeout=10)

@@ -14,6 +14,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.kit.clients.programs import redis_cli
 from tests.kit.eventually import wait_until
 from tests.kit.fakes.guide_vm import Vm
 from tests.kit.references.guide import (
@@ -33,7 +34,6 @@ from tests.kit.references.guide import (
     for_four,
     start_block,
 )
-from tests.kit.tools import redis_cli
 
 REQUEST_TIMEOUT = 5.0
 """The default of --requestTimeout."""

@@ -11,8 +11,8 @@ import pytest
 from elastickv.redis_api.codecs.resp import encode_command
 from tests.e2e.conftest import ClusterFactory
 from tests.kit.clients.dynamo_client import post
-from tests.kit.clients.hostile import memory_mb
 from tests.kit.clusters.local_cluster import Node
+from tests.kit.processes import memory_mb
 
 
 def peak_bytes(node: Node) -> int:

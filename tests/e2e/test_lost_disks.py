@@ -10,8 +10,8 @@ from elastickv.admin.client import AdminError
 from elastickv.transport.base import AMNESIAC, WRONG_CLUSTER
 from tests.e2e.conftest import ClusterFactory
 from tests.e2e.failover import transfer
+from tests.kit.clients.programs import operate, redis_cli
 from tests.kit.clusters.local_cluster import LocalCluster, Node
-from tests.kit.tools import operate, redis_cli
 
 
 def say(node: Node, *words: str) -> str:

@@ -10,8 +10,8 @@ import pytest
 
 from elastickv.transport.base import REMOVED
 from tests.e2e.conftest import ClusterFactory
+from tests.kit.clients.programs import operate, redis_cli
 from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster, Node
-from tests.kit.tools import operate, redis_cli
 
 
 def say(node: Node, *words: str) -> str:

@@ -15,9 +15,9 @@ import pytest
 
 from tests.e2e.conftest import ClusterFactory
 from tests.kit.clients.load import Load
+from tests.kit.clients.programs import redis_cli
 from tests.kit.clusters.local_cluster import REPOSITORY, Node
 from tests.kit.eventually import attempt
-from tests.kit.tools import redis_cli
 
 LISTENERS = {"--address": 50051, "--redisAddress": 6379, "--dynamoAddress": 8000, "--metricsAddress": 9090}
 

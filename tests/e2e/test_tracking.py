@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-import socket
 from collections.abc import Iterator
 from contextlib import ExitStack
 from functools import partial
 
-import hiredis
 import pytest
 
 from tests.e2e.conftest import ClusterFactory
+from tests.kit.clients.resp import decode
+from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 
@@ -20,29 +20,20 @@ class Reader:
     def __init__(self, node: Node) -> None:
         host, port = node.redis_address.rsplit(":", 1)
         self.node = node
-        self._socket = socket.create_connection((host, int(port)), timeout=60)
-        self._parser = hiredis.Reader()
+        self._client = BlockingClient(int(port), host)
         self.invalidated: list[object] = []
         self.ask("HELLO", "3")
         assert self.ask("CLIENT", "TRACKING", "ON") == b"OK"
 
     def close(self) -> None:
-        self._socket.close()
+        self._client.close()
 
     def ask(self, *words: str) -> object:
-        self._socket.sendall(hiredis.pack_command(words))  # type: ignore[arg-type]  # its type allows one word only
-        while True:
-            reply = self._next()
-            if not isinstance(reply, hiredis.PushNotification):
-                return reply
-            self.invalidated.append(reply[1])
-
-    def _next(self) -> object:
-        while (reply := self._parser.gets()) is False:
-            data = self._socket.recv(1 << 16)
-            assert data, f"{self.node.id} closed the connection"
-            self._parser.feed(data)
-        return reply
+        wire = self._client.one(*words)
+        while wire.startswith(b">"):
+            self.invalidated.append(decode(wire)[1])
+            wire = self._client.next()
+        return decode(wire)
 
     def heard(self, keys: list[bytes] | None) -> bool:
         """Whether these keys (None: all) were invalidated since this last returned True."""

@@ -16,10 +16,9 @@ from elastickv.admin.client import AdminClient, AdminError
 from elastickv.config import UsageError
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.access import PROTECTED, Access, client_of_grpc, is_own, read_tokens
-from elastickv.kv.ports import Leader
 from elastickv.network.tls import Certificate
 from elastickv.pb import raftadmin_pb2 as pb
-from tests.kit.clusters.grpc_node import Node, grpc_node
+from tests.kit.clusters.grpc_node import Node, follower_of, grpc_node
 from tests.kit.fakes.control import FakeControl
 from tests.kit.fakes.store import FakeStore
 
@@ -140,10 +139,7 @@ async def test_the_client_for_administrators(node: Node, caller: list[str]) -> N
 
 
 async def test_a_follower_checks_the_caller_before_it_forwards_a_change(node: Node, caller: list[str]) -> None:
-    store = FakeStore()
-    store.serving = False
-    store.known_leader = Leader("n1", node.address)
-    async with grpc_node(store=store, secret=SECRET.encode, client=lambda _: caller[0]) as follower:
+    async with grpc_node(store=follower_of(node), secret=SECRET.encode, client=lambda _: caller[0]) as follower:
         change: dict[str, Any] = {"id": "n3", "address": "h:3"}
         with pytest.raises(grpc.aio.AioRpcError, match="refused to strangers"):
             await follower.call("RaftAdmin/AddVoter", **change)

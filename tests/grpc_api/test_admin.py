@@ -14,11 +14,9 @@ import pytest
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.calls import HOP_KEY
 from elastickv.kv.keyspace import BACKUP_KEY, u64
-from elastickv.kv.ports import Leader
 from elastickv.pb import raftadmin_pb2 as pb
-from tests.kit.clusters.grpc_node import Node, grpc_node
+from tests.kit.clusters.grpc_node import Node, follower_of, grpc_node, refused
 from tests.kit.fakes.control import healthy_status
-from tests.kit.fakes.store import FakeStore
 
 NOT_LEADER = KvError(Fault.NOT_LEADER, "not the leader", leader_id="n2", leader_address="10.0.0.12:50051")
 
@@ -30,12 +28,6 @@ SECRET = (("authorization", "Bearer secret"),)
 async def node() -> AsyncIterator[Node]:
     async with grpc_node(secret=lambda: b"secret") as node:
         yield node
-
-
-async def refused(call: Any) -> grpc.aio.AioRpcError:
-    with pytest.raises(grpc.aio.AioRpcError) as caught:
-        await call
-    return caught.value
 
 
 # ---- first generation -----------------------------------------------------------------------------------------------
@@ -109,13 +101,6 @@ async def test_call_await_forget(
     await node.call("RaftAdmin/Forget", operation_token=future.operation_token)
     error = await refused(node.call("RaftAdmin/Await", operation_token=future.operation_token))
     assert error.code() is grpc.StatusCode.NOT_FOUND
-
-
-def follower_of(leader: Node) -> FakeStore:
-    store = FakeStore()
-    store.serving = False
-    store.known_leader = Leader("n1", leader.address)
-    return store
 
 
 LOCAL_OPERATIONS = ("Barrier", "Snapshot", "VerifyLeader")

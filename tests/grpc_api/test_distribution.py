@@ -1,21 +1,11 @@
 from __future__ import annotations
 
-from collections.abc import AsyncIterator
-
-import pytest
-
 from elastickv.kv.hybrid_clock import milliseconds
 from elastickv.kv.ports import Leader
 from elastickv.pb import distribution_pb2 as pb
 from tests.kit.clusters.grpc_node import Node, grpc_node
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.store import FakeStore
-
-
-@pytest.fixture
-async def node() -> AsyncIterator[Node]:
-    async with grpc_node() as node:
-        yield node
 
 
 async def test_timestamps_grow_also_when_the_clock_runs_backwards() -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import socket
 import time
 from collections.abc import AsyncIterator
 from typing import Any
@@ -17,17 +16,11 @@ from elastickv.grpc_api.calls import HOP_KEY
 from elastickv.grpc_api.errors import STATUS, Relayed, trailers
 from elastickv.grpc_api.forwarding import MAX_CHANNELS, Forwarder, _translate
 from elastickv.kv.ports import Leader
-from tests.kit.clusters.grpc_node import Node, grpc_node
+from tests.kit.clusters.grpc_node import Node, follower_of, grpc_node, refused
 from tests.kit.fakes.store import FakeStore
+from tests.kit.ports import free_port
 
 HOP = ((HOP_KEY, "1"),)
-
-
-def follower_of(leader: Node | None) -> FakeStore:
-    store = FakeStore()
-    store.serving = False
-    store.known_leader = Leader("n2", leader.address) if leader else None
-    return store
 
 
 @pytest.fixture
@@ -42,22 +35,10 @@ async def follower(leader: Node) -> AsyncIterator[Node]:
         yield node
 
 
-async def refused(call: Any) -> grpc.aio.AioRpcError:
-    with pytest.raises(grpc.aio.AioRpcError) as caught:
-        await call
-    return caught.value
-
-
-def closed_port() -> int:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return int(probe.getsockname()[1])
-
-
 @pytest.mark.parametrize("variable", ["http_proxy", "https_proxy", "grpc_proxy"])
 async def test_proxy_variables_are_ignored(follower: Node, monkeypatch: pytest.MonkeyPatch, variable: str) -> None:
     await follower.call("RaftAdmin/Status")  # the test's own channel connects without the proxy
-    monkeypatch.setenv(variable, f"http://127.0.0.1:{closed_port()}")
+    monkeypatch.setenv(variable, f"http://127.0.0.1:{free_port()}")
     for name in ("no_proxy", "no_grpc_proxy"):
         monkeypatch.delenv(name, raising=False)
     assert (await follower.call("RawKV/RawPut", key=b"k", value=b"v")).success
@@ -169,7 +150,7 @@ async def test_a_read_has_time_for_another_leader_when_the_first_is_silent(leade
 
 async def test_a_write_is_repeated_when_there_was_no_connection(leader: Node) -> None:
     store = follower_of(None)
-    store.known_leader = Leader("n9", f"127.0.0.1:{closed_port()}")
+    store.known_leader = Leader("n9", f"127.0.0.1:{free_port()}")
     async with grpc_node(store=store, request_timeout=5) as follower:
         call = asyncio.create_task(follower.call("RawKV/RawPut", key=b"k", value=b"v"))
         await asyncio.sleep(0.1)
@@ -199,7 +180,7 @@ async def test_without_a_leader_a_call_fails_at_its_deadline(timeout: float | No
 
 async def test_a_leader_that_cannot_be_reached_is_no_quorum() -> None:
     store = follower_of(None)
-    store.known_leader = Leader("n9", f"127.0.0.1:{closed_port()}")
+    store.known_leader = Leader("n9", f"127.0.0.1:{free_port()}")
     async with grpc_node(store=store) as follower:
         error = await refused(follower.call("RawKV/RawPut", key=b"k", timeout=0.4))
         assert error.code() is grpc.StatusCode.UNAVAILABLE
@@ -208,7 +189,7 @@ async def test_a_leader_that_cannot_be_reached_is_no_quorum() -> None:
 
 async def test_a_closed_forwarder_refuses_calls() -> None:
     store = follower_of(None)
-    store.known_leader = Leader("n9", f"127.0.0.1:{closed_port()}")
+    store.known_leader = Leader("n9", f"127.0.0.1:{free_port()}")
     async with grpc_node(store=store) as follower:
         await follower.server._forwarder.close()
         error = await refused(follower.call("RawKV/RawGet", key=b"k"))

@@ -5,22 +5,15 @@ from __future__ import annotations
 import asyncio
 import json
 import sys
-from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
 
 import pytest
 from grpc_reflection.v1alpha import reflection_pb2
 
-from tests.kit.clusters.grpc_node import Node, grpc_node
+from tests.kit.clusters.grpc_node import Node
 
 GRPCURL = Path(sys.executable).with_name("grpcurl")
-
-
-@pytest.fixture
-async def node() -> AsyncIterator[Node]:
-    async with grpc_node() as node:
-        yield node
 
 
 async def grpcurl(node: Node, *arguments: str, data: str | None = None, status: int = 0) -> str:

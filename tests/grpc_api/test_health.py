@@ -1,7 +1,6 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator
 from typing import Any, cast
 
 import grpc
@@ -17,12 +16,6 @@ from tests.kit.fakes.store import FakeStore
 
 SERVING, NOT_SERVING = HealthCheckResponse.SERVING, HealthCheckResponse.NOT_SERVING
 CHECK, WATCH, LIST = (f"grpc.health.v1.Health/{name}" for name in ("Check", "Watch", "List"))
-
-
-@pytest.fixture
-async def node() -> AsyncIterator[Node]:
-    async with grpc_node() as node:
-        yield node
 
 
 def follow(node: Node) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator
 from typing import Any
 
 import grpc
@@ -12,13 +11,7 @@ import pytest
 from elastickv.errors import Fault, KvError
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.raw import MAX_KEY_BYTES
-from tests.kit.clusters.grpc_node import Node, grpc_node
-
-
-@pytest.fixture
-async def node() -> AsyncIterator[Node]:
-    async with grpc_node() as node:
-        yield node
+from tests.kit.clusters.grpc_node import Node
 
 
 async def code_of(call: Any) -> grpc.StatusCode:

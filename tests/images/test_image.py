@@ -19,9 +19,10 @@ from typing import Any
 import pytest
 
 from elastickv import __version__
+from tests.kit.clients.programs import redis_cli
 from tests.kit.eventually import wait_until
 from tests.kit.references import guide
-from tests.kit.tools import redis_cli, start_docker
+from tests.kit.tools import start_docker
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow, pytest.mark.timeout(900)]
 

@@ -9,7 +9,7 @@ import pytest
 
 from elastickv.raft.proposal import DropReason, ProposalDropped
 from elastickv.raft.types import Entry, Kind, Message, Role
-from tests.kit.clusters.raft_cluster import TICK_SECONDS, Cluster, hard, parse_change, storage_with
+from tests.kit.clusters.raft_cluster import TICK_SECONDS, Cluster, hard, parse_change, replies, storage_with
 
 
 def cluster_of(logs: dict[str, list[int]]) -> Cluster:
@@ -35,14 +35,6 @@ def sent(cluster: Cluster, kind: Kind, **fields: object) -> list[Message]:
         for message in cluster.wire
         if message.kind is kind and all(getattr(message, name) == value for name, value in fields.items())
     ]
-
-
-def replies(cluster: Cluster, message: Message) -> list[Message]:
-    """Deliver a message, and return what its receiver sends after its write to disk."""
-    cluster.wire.clear()
-    cluster[message.to].step(message, cluster.now)
-    cluster.drain(message.to)
-    return list(cluster.wire)
 
 
 # -- 3.3 basics ---------------------------------------------------------------------------------------------------

@@ -8,19 +8,11 @@ import pytest
 
 from elastickv.raft.step import HANDLERS
 from elastickv.raft.types import Kind, Message, Role
-from tests.kit.clusters.raft_cluster import Cluster
+from tests.kit.clusters.raft_cluster import Cluster, replies
 
 
 def test_every_role_answers_every_message() -> None:
     assert set(HANDLERS) == set(product(Role, Kind))
-
-
-def replies(cluster: Cluster, message: Message) -> list[Message]:
-    """Deliver a message, and return what its receiver sends."""
-    cluster.wire.clear()
-    cluster[message.to].step(message, cluster.now)
-    cluster.drain(message.to)
-    return list(cluster.wire)
 
 
 @pytest.mark.parametrize("kind", [Kind.APPEND, Kind.HEARTBEAT, Kind.SNAPSHOT])

@@ -6,6 +6,7 @@ import pytest
 
 from elastickv.redis_api.client import connection, general_loop, hot_loop
 from elastickv.redis_api.scripting import slices
+from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.references.redis_server import RedisReference, running_redis_server
@@ -22,6 +23,11 @@ def redis_reference() -> Iterator[RedisReference]:
 async def node() -> AsyncIterator[RedisNode]:
     async with RedisNode() as node:
         yield node
+
+
+@pytest.fixture
+async def client(node: RedisNode) -> DirectClient:
+    return DirectClient(node)
 
 
 @pytest.fixture

@@ -26,11 +26,6 @@ from tests.kit.eventually import eventually, turns
 pytestmark = pytest.mark.usefixtures("endless_turns")
 
 
-@pytest.fixture
-async def client(node: RedisNode) -> DirectClient:
-    return DirectClient(node)
-
-
 async def test_a_pipeline_is_answered_with_one_write(client: DirectClient) -> None:
     assert client.send("SET a 1", "GET a", "INCR a", "PING", "NOPE", "GET") == (
         b"+OK\r\n$1\r\n1\r\n:2\r\n+PONG\r\n-ERR unknown command 'NOPE', with args beginning with: \r\n"

@@ -21,11 +21,6 @@ EVICTING = [policy for policy in POLICIES if policy != "noeviction"]
 VALUE = "x" * 100
 
 
-@pytest.fixture
-def client(node: RedisNode) -> DirectClient:
-    return DirectClient(node)
-
-
 def limit(client: DirectClient, policy: str, maximum: int) -> None:
     assert client.ask("CONFIG", "SET", "maxmemory", str(maximum), "maxmemory-policy", policy) == OK
 

@@ -14,6 +14,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.redis_api.codecs.arguments import string_to_float, string_to_integer
 from elastickv.redis_api.codecs.errors import WRONG_TYPE, RedisError, from_fault, unknown_command
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, OK, Push, Raw, Verbatim, encode, format_double
+from elastickv.redis_api.codecs.resp import encode_command
 from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.references.redis_server import RedisReference
 
@@ -95,7 +96,7 @@ def test_line_breaks_in_errors_are_replaced() -> None:
     "argv", [[b"nope"], [b"NOPE", b"a", b"b" * 200, b"c"], [b"x" * 300, b"a"], [b"nope", *[b"abc"] * 40]]
 )
 def test_the_error_for_unknown_commands_is_that_of_redis(argv: list[bytes], redis_reference: RedisReference) -> None:
-    data = b"*%d\r\n" % len(argv) + b"".join(b"$%d\r\n%b\r\n" % (len(word), word) for word in argv)
+    data = encode_command(argv)
     assert BlockingClient(redis_reference.port).exchange(data) == encode(unknown_command(argv))
 
 

@@ -17,9 +17,10 @@ from packaging.utils import canonicalize_name
 
 from elastickv import __version__
 from tests.ansible.plugins import PROJECT, load
+from tests.kit.clients.programs import ask, redis_cli
 from tests.kit.clusters.local_cluster import LocalCluster
 from tests.kit.lock_files import pins
-from tests.kit.tools import ask, program, redis_cli, start_docker
+from tests.kit.tools import program, start_docker
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(1200)]
 

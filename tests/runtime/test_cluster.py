@@ -6,8 +6,6 @@ import asyncio
 import shutil
 import threading
 import time
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
 from pathlib import Path
 
 import pytest
@@ -20,18 +18,9 @@ from elastickv.transport.base import Hello
 from elastickv.transport.packets import connect
 from elastickv.transport.peer_client import MESSAGES
 from elastickv.transport.settings import TransportSettings
-from tests.kit.clusters.group_cluster import GroupCluster
+from tests.kit.clusters.group_cluster import GroupCluster, cluster
 from tests.kit.clusters.transport_worlds import RecordingInbox
 from tests.kit.eventually import eventually
-
-
-@asynccontextmanager
-async def cluster(path: Path, size: int = 3, **changes: float) -> AsyncIterator[GroupCluster]:
-    made = GroupCluster(path, size, changes)
-    try:
-        yield made
-    finally:
-        await made.stop()
 
 
 async def test_the_first_node_alone_does_not_create_the_cluster(tmp_path: Path) -> None:

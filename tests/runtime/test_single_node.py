@@ -26,7 +26,8 @@ from elastickv.storage.lmdb_env import LmdbEnvironment
 from elastickv.storage.snapshot_file import SnapshotStore
 from elastickv.transport.base import LOST_LOG, Refusal
 from tests.kit.eventually import eventually
-from tests.kit.fakes.silent_transport import SilentTransport
+from tests.kit.fakes.in_memory_transport import InMemoryNetwork
+from tests.kit.fakes.schedulers import LoopScheduler
 
 
 @asynccontextmanager
@@ -44,7 +45,7 @@ async def node(path: Path, **changes: float) -> AsyncIterator[tuple[Group, Group
     )
     data_dir = DataDirectory.open(path, "n1")
     replica = Replica(settings, data_dir, SystemClock(), asyncio.get_running_loop(), random.Random(1))
-    group = Group(replica, SilentTransport())
+    group = Group(replica, InMemoryNetwork(LoopScheduler(), random.Random(1)).transport(settings.address))
     await group.start(bootstrap=True, members=())
     store = GroupStore(group)
     try:

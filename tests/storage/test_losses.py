@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import shutil
-from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from collections.abc import Callable
 from pathlib import Path
 
 import orjson
@@ -18,18 +17,9 @@ from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
-from tests.kit.clusters.group_cluster import GroupCluster, RunningNode
+from tests.kit.clusters.group_cluster import GroupCluster, RunningNode, cluster
 from tests.kit.eventually import eventually
 from tests.kit.ports import free_port
-
-
-@asynccontextmanager
-async def cluster(path: Path, size: int = 1, **changes: float) -> AsyncIterator[GroupCluster]:
-    made = GroupCluster(path, size, changes)
-    try:
-        yield made
-    finally:
-        await made.stop()
 
 
 async def start_with_data(nodes: GroupCluster) -> None:

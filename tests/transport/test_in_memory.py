@@ -11,7 +11,8 @@ from elastickv.raft.types import Kind, Member, Message, SnapshotMeta
 from elastickv.transport.base import Hello
 from tests.kit.clusters.transport_worlds import RecordingInbox
 from tests.kit.fakes.clock import ManualClock
-from tests.kit.fakes.in_memory_transport import Faults, InMemoryNetwork, InMemoryTransport, ManualScheduler, run_now
+from tests.kit.fakes.in_memory_transport import Faults, InMemoryNetwork, InMemoryTransport
+from tests.kit.fakes.schedulers import ManualScheduler, run_now
 
 
 class Net:

@@ -17,38 +17,26 @@ from elastickv.transport.links import Links
 from elastickv.transport.packets import HEADER_BYTES, PacketStream
 from elastickv.transport.settings import TransportSettings
 from tests.kit.clusters.transport_worlds import RecordingInbox
+from tests.kit.fakes.wire import Wire
 
 
-class FakeSocket(asyncio.Transport):
+class FakeSocket(Wire):
     """Keeps what a stream sends."""
 
     def __init__(self, stream: PacketStream) -> None:
         super().__init__()
         self.stream = stream
-        self.written: list[bytes] = []
-        self.has_ended = False
+        self.packets: list[bytes] = []
 
     def get_extra_info(self, name: str, default: Any = None) -> Any:
         return Mock()  # its options do not matter here
 
-    def set_write_buffer_limits(self, high: int | None = None, low: int | None = None) -> None:
-        pass
-
     def write(self, data: bytes | bytearray | memoryview) -> None:
-        self.written.append(bytes(data))
-
-    def pause_reading(self) -> None:
-        pass
-
-    def resume_reading(self) -> None:
-        pass
-
-    def is_closing(self) -> bool:
-        return self.has_ended
+        self.packets.append(bytes(data))
 
     def close(self) -> None:
-        if not self.has_ended:
-            self.has_ended = True
+        if not self.closed:
+            self.closed = True
             asyncio.get_running_loop().call_soon(self.stream.connection_lost, None)
 
     def abort(self) -> None:
@@ -69,7 +57,7 @@ class FakeStream(PacketStream):
 
     @property
     def packets(self) -> list[bytes]:
-        return [written[HEADER_BYTES:] for written in self.socket.written]
+        return [written[HEADER_BYTES:] for written in self.socket.packets]
 
     def terms(self) -> list[list[int]]:
         """Return the terms of the messages in each packet."""

@@ -14,7 +14,6 @@ import argparse
 import asyncio
 import contextlib
 import gzip
-import os
 import random
 import socket
 import statistics
@@ -36,6 +35,7 @@ from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.redis_api.commands import COMMANDS
 from tests.kit.clients.dynamo_client import client, post
 from tests.kit.clusters.local_cluster import LocalCluster, Node
+from tests.kit.processes import cpu_seconds, memory_mb
 
 PASSWORD = "a-password"
 CREDENTIALS = {"aws_access_key_id": "AKIAFRIEND", "aws_secret_access_key": "a-secret"}
@@ -274,16 +274,6 @@ def protected_node(root: Path, base: str) -> LocalCluster:
     credentials.write_text(" ".join(CREDENTIALS.values()))
     flags = ["--redisRequirePass", PASSWORD, "--dynamoCredentialsFile", str(credentials), "--metricsToken", "a-token"]
     return LocalCluster(root, nodes=1, base=base, extra_flags=flags)
-
-
-def memory_mb(pid: int) -> int:
-    pages = int(Path(f"/proc/{pid}/statm").read_text().split()[1])
-    return pages * os.sysconf("SC_PAGE_SIZE") >> 20
-
-
-def cpu_seconds(pid: int) -> float:
-    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
 def main() -> int:

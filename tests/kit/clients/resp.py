@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import Any
 
 from elastickv.redis_api.codecs.resp import encode_command
 
@@ -27,7 +28,7 @@ class ErrorLine:
     text: bytes
 
 
-def decode(wire: bytes) -> object:
+def decode(wire: bytes) -> Any:
     """Convert a reply to Python values: strings to bytes, and maps, sets and pushes to flat lists."""
     value, end = _decode(wire, 0)
     assert end == len(wire)

@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 import random
 import shutil
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -130,3 +132,12 @@ class GroupCluster:
         await eventually(
             lambda: all(self.running[one].group.replica.machine.index >= target for one in names), timeout=15
         )
+
+
+@asynccontextmanager
+async def cluster(path: Path, size: int = 3, **changes: float) -> AsyncIterator[GroupCluster]:
+    made = GroupCluster(path, size, changes)
+    try:
+        yield made
+    finally:
+        await made.stop()

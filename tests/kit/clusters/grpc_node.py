@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import grpc.aio
+import pytest
 from google.protobuf import descriptor_pool
 from google.protobuf.message import Message
 from google.protobuf.message_factory import GetMessageClass
@@ -17,6 +18,7 @@ from elastickv.config import GrpcSettings
 from elastickv.config.kinds import Address
 from elastickv.grpc_api.admin import AdminLimits
 from elastickv.grpc_api.server import GrpcServer
+from elastickv.kv.ports import Leader
 from tests.kit.fakes.control import FakeControl
 from tests.kit.fakes.store import FakeStore
 
@@ -93,3 +95,16 @@ async def grpc_node(
     finally:
         await channel.close(None)
         await server.stop(0.2)
+
+
+def follower_of(leader: Node | None) -> FakeStore:
+    """The store of a node that takes this one for the leader."""
+    store = FakeStore()
+    store.change(serving=False, leader=Leader("n2", leader.address) if leader else None)
+    return store
+
+
+async def refused(call: Any) -> grpc.aio.AioRpcError:
+    with pytest.raises(grpc.aio.AioRpcError) as caught:
+        await call
+    return caught.value

@@ -420,3 +420,11 @@ def storage_with(
         [Entry(entry_term, index, b"%d" % index) for index, entry_term in enumerate(terms, 1)],
     )
     return storage
+
+
+def replies(cluster: Cluster, message: Message) -> list[Message]:
+    """Deliver a message, and return what its receiver sends."""
+    cluster.wire.clear()
+    cluster[message.to].step(message, cluster.now)
+    cluster.drain(message.to)
+    return list(cluster.wire)

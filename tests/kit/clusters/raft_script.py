@@ -128,10 +128,6 @@ class RaftScript:
         index = node.propose_config(" ".join(words).encode())
         self.say(f"{node.id}: {index}/{node.term}")
 
-    def do_campaign(self, words: list[str], options: dict[str, str]) -> None:
-        self.cluster[words[0]].campaign()
-        self.cluster.drain(words[0])
-
     def do_transfer(self, words: list[str], options: dict[str, str]) -> None:
         self.cluster.leader.transfer_leadership(words[0])
 

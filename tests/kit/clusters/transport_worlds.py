@@ -15,7 +15,8 @@ from elastickv.transport.settings import TransportSettings
 from elastickv.transport.shared_port import SharedPort
 from elastickv.transport.tcp_transport import TcpTransport
 from tests.kit.fakes.chaos import ChaosProxy
-from tests.kit.fakes.in_memory_transport import InMemoryNetwork, InMemoryTransport, LoopScheduler
+from tests.kit.fakes.in_memory_transport import InMemoryNetwork, InMemoryTransport
+from tests.kit.fakes.schedulers import LoopScheduler
 
 MARKER = b"<damage here>"
 """Tests with damaged data write these bytes to the files of a snapshot. They are damaged on the way."""

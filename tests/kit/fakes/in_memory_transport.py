@@ -1,8 +1,7 @@
 """A `PeerTransport` for tests that delays, loses, duplicates and reorders messages and simulates partitions.
 
-A seed determines all faults. `ManualScheduler` has virtual time and does not use asyncio: the test executes one event
-after the other, and the same seed always results in the same run. `LoopScheduler` uses the time of an asyncio loop. The
-coroutines in this module never suspend, so `run_now` can execute them without a loop.
+A seed determines all faults. The coroutines in this module never suspend, so `schedulers.run_now` can execute them
+without a loop.
 
 For its callers, this transport behaves like the gRPC transport: nodes connect to the addresses of their members and
 identify themselves, both sides can refuse, a link carries messages in both directions, queues are limited, and a broken
@@ -12,14 +11,11 @@ link is reported and opened again. When the network is cut, messages are lost, a
 
 from __future__ import annotations
 
-import asyncio
-import heapq
 import logging
-from collections.abc import Callable, Collection, Coroutine, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
 from random import Random
-from typing import Any, Protocol, TypeVar
 
 from elastickv.raft.types import Member, Message, NodeId, SnapshotMeta
 from elastickv.transport import handshake
@@ -27,89 +23,9 @@ from elastickv.transport.base import Hello, Inbox, Refusal
 from elastickv.transport.settings import TransportSettings
 from elastickv.transport.snapshot_files import Damaged, IncomingFiles, OutgoingFiles, is_disk_full, snapshot_id
 from elastickv.transport.wire import WireError, message_bytes, read_opening
-from tests.kit.fakes.clock import ManualClock
+from tests.kit.fakes.schedulers import Scheduler
 
 logger = logging.getLogger(__name__)
-
-T = TypeVar("T")
-
-
-def run_now(coroutine: Coroutine[Any, Any, T]) -> T:
-    """Execute a coroutine that never suspends, without an event loop."""
-    try:
-        coroutine.send(None)
-    except StopIteration as stop:
-        result: T = stop.value
-        return result
-    coroutine.close()
-    raise RuntimeError("the coroutine waits for something")
-
-
-class Scheduler(Protocol):
-    def now(self) -> float: ...
-
-    def call_at(self, at: float, callback: Callable[[], None]) -> None:
-        """Schedule a callback. It is never called immediately, and callbacks for the same time keep their order."""
-        ...
-
-
-class ManualScheduler:
-    """Executes events in the order of their virtual time."""
-
-    def __init__(self, clock: ManualClock | None = None) -> None:
-        self.clock = clock or ManualClock()
-        self._events: list[tuple[float, int, Callable[[], None]]] = []
-        self._count = 0
-
-    def now(self) -> float:
-        return self.clock.monotonic()
-
-    def call_at(self, at: float, callback: Callable[[], None]) -> None:
-        self._count += 1
-        heapq.heappush(self._events, (at, self._count, callback))
-
-    def step(self) -> bool:
-        """Execute the next event. Returns False if there is none."""
-        if not self._events:
-            return False
-        at, _, callback = heapq.heappop(self._events)
-        if at > self.now():
-            self.clock.advance(at - self.now())
-        callback()
-        return True
-
-    def run_for(self, seconds: float) -> None:
-        """Execute all events of the next `seconds`."""
-        end = self.now() + seconds
-        while self._events and self._events[0][0] <= end:
-            self.step()
-        if end > self.now():
-            self.clock.advance(end - self.now())
-
-
-class LoopScheduler:
-    """Uses the time of the running asyncio loop."""
-
-    def __init__(self) -> None:
-        self._loop = asyncio.get_running_loop()
-        # asyncio does not keep the order of callbacks with the same time. So each timer executes the earliest
-        # event, which need not be the one it was created for.
-        self._events: list[tuple[float, int, Callable[[], None]]] = []
-        self._count = 0
-
-    def now(self) -> float:
-        return self._loop.time()
-
-    def call_at(self, at: float, callback: Callable[[], None]) -> None:
-        self._count += 1
-        heapq.heappush(self._events, (at, self._count, callback))
-        if at <= self.now():
-            self._loop.call_soon(self._next)
-        else:
-            self._loop.call_at(at, self._next)
-
-    def _next(self) -> None:
-        heapq.heappop(self._events)[2]()
 
 
 @dataclass(slots=True)

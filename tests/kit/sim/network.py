@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING
 from elastickv.raft.types import Message, NodeId, SnapshotMeta
 from elastickv.transport.base import Hello, Inbox, Refusal
 from elastickv.transport.settings import TransportSettings
-from tests.kit.fakes.in_memory_transport import Faults, InMemoryNetwork, InMemoryTransport, Link, run_now
+from tests.kit.fakes.in_memory_transport import Faults, InMemoryNetwork, InMemoryTransport, Link
+from tests.kit.fakes.schedulers import run_now
 from tests.kit.sim.loop import World
 
 if TYPE_CHECKING:

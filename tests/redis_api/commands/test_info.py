@@ -58,11 +58,6 @@ EXPORTED = """
 servers, of modules and of other releases than 7.2."""
 
 
-@pytest.fixture
-def client(node: RedisNode) -> DirectClient:
-    return DirectClient(node)
-
-
 def pairs(text: str) -> list[tuple[str, str]]:
     return [(name, value) for name, colon, value in (line.partition(":") for line in text.split("\r\n")) if colon]
 
