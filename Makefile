@@ -249,11 +249,7 @@ proto: $(READY) ## generate elastickv/pb from proto/
 .PHONY: docs
 docs: $(READY) ## generate the reference pages and the READMEs of the roles, and build the site with search in build/site
 	@$(PYTHON) -m tests.ansible.role_docs
-	@$(PYTHON) -c 'import elastickv.config as c; open("docs/flags.md", "w", encoding="utf-8").write(c.markdown())'
-	@$(PYTHON) -c 'import elastickv.cli as c; open("docs/commands.md", "w", encoding="utf-8").write(c.markdown())'
-	@$(PYTHON) -m elastickv.observability.reference docs/metrics.md
-	@$(PYTHON) -m elastickv.dynamodb_api.reference docs/dynamodb.md
-	@$(PYTHON) -m elastickv.redis_api.reference docs/redis.md
+	@$(PYTHON) -m tests.docs.generated
 	@zensical build --clean --strict
 	@echo "To read it at http://localhost:8080: python3 -m http.server -b 127.0.0.1 -d build/site 8080"
 

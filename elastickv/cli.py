@@ -100,12 +100,5 @@ def overview() -> str:
     return _OVERVIEW + "".join(f"  {name:12}{summary}\n" for name, summary in summaries.items())
 
 
-def markdown() -> str:
-    """Return docs/commands.md."""
-    from elastickv.tools.reference import page
-
-    return page([(name, each.summary, each.load()) for name, each in SUBCOMMANDS.items()])
-
-
 def _print(text: str) -> None:
     print(text, end="" if text.endswith("\n") else "\n", flush=True)

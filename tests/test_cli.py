@@ -45,11 +45,6 @@ def test_each_subcommand_has_its_own_help(name: str, capsys: pytest.CaptureFixtu
         assert is_tls == sorted(is_tls), "the flags for TLS are the last"
 
 
-def test_the_documentation_of_subcommands_is_current() -> None:
-    page = Path(__file__).parents[1] / "docs" / "commands.md"
-    assert page.read_text(encoding="utf-8") == cli.markdown(), "run `make docs`"
-
-
 @pytest.mark.parametrize("argument", ["--version", "-version", "version"])
 def test_version(argument: str) -> None:
     done = elastickv(argument)

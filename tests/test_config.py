@@ -22,7 +22,6 @@ from elastickv.config import (
     flags_of,
     help_text,
     load,
-    markdown,
     parse_address,
     parse_duration,
     parse_output_limits,
@@ -107,10 +106,6 @@ def test_every_flag_is_declared_once() -> None:
 def test_the_documented_default_is_the_default_of_the_field(flag: Flag) -> None:
     section = next(name for name, cls in SECTIONS.items() if flag in flags_of(cls))
     assert getattr(getattr(Settings(), section), flag.field) == flag.kind.parse(flag.default)
-
-
-def test_the_documentation_of_flags_is_current() -> None:
-    assert (REPOSITORY / "docs" / "flags.md").read_text(encoding="utf-8") == markdown(), "run `make docs`"
 
 
 def test_help_names_every_flag_and_fits_a_terminal() -> None:

@@ -2,16 +2,10 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Mapping
-from pathlib import Path
-from typing import Final
 
 from elastickv.dynamodb_api.model.kinds import Kind
 from elastickv.dynamodb_api.model.registry import STREAMS, Operation
-
-BEGIN: Final = "<!-- operations: begin, written by `make docs` -->"
-END: Final = "<!-- operations: end -->"
 
 
 def _parameter(name: str, kind: Kind, operation: Operation) -> str:
@@ -28,22 +22,3 @@ def table(operations: Mapping[str, Operation]) -> str:
         notes = "".join(f" {note[0].upper()}{note[1:]}." for note in one.notes)
         lines.append(f"| {one.name}{suffix} | {parameters} | {one.summary}{notes} |")
     return "\n".join(lines)
-
-
-def inserted(page: str, operations: Mapping[str, Operation]) -> str:
-    """Return the page with a new table of operations."""
-    before, _, rest = page.partition(BEGIN)
-    _, _, after = rest.partition(END)
-    return f"{before}{BEGIN}\n\n{table(operations)}\n\n{END}{after}"
-
-
-def main() -> None:
-    """Update the table in the file that the command line names."""
-    from elastickv.dynamodb_api.operations import OPERATIONS
-
-    page = Path(sys.argv[1])
-    page.write_text(inserted(page.read_text(encoding="utf-8"), OPERATIONS), encoding="utf-8")
-
-
-if __name__ == "__main__":
-    main()

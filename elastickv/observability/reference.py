@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Iterator
-from pathlib import Path
 from typing import Final
 
 from elastickv.observability.metrics import METRICS, Metric, Type
@@ -88,12 +86,3 @@ def _lines() -> Iterator[str]:
 
 def markdown() -> str:
     return "\n".join(_lines()) + "\n"
-
-
-def main() -> None:
-    """Write the page that is given on the command line."""
-    Path(sys.argv[1]).write_text(markdown(), encoding="utf-8")
-
-
-if __name__ == "__main__":
-    main()

@@ -2,16 +2,11 @@
 
 from __future__ import annotations
 
-import sys
-from pathlib import Path
 from typing import Final
 
 from elastickv.redis_api.commands import COMMANDS
 from elastickv.redis_api.table.documentation import documentation
 from elastickv.redis_api.table.registry import Command
-
-BEGIN: Final = "<!-- commands: begin, written by `make docs` -->"
-END: Final = "<!-- commands: end -->"
 
 UNKNOWN: Final = {"restore-asking": "server"}
 """The commands of Redis 7.2 that are not declared here, and their groups."""
@@ -46,20 +41,3 @@ def table() -> str:
         if missing:
             parts.append(f"Unknown to this server: {', '.join(missing)}.")
     return "\n\n".join(parts)
-
-
-def inserted(page: str) -> str:
-    """The page with an updated table of commands."""
-    before, _, rest = page.partition(BEGIN)
-    _, _, after = rest.partition(END)
-    return f"{before}{BEGIN}\n\n{table()}\n\n{END}{after}"
-
-
-def main() -> None:
-    """Update the page that is given on the command line."""
-    page = Path(sys.argv[1])
-    page.write_text(inserted(page.read_text(encoding="utf-8")), encoding="utf-8")
-
-
-if __name__ == "__main__":
-    main()

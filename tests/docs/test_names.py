@@ -11,12 +11,14 @@ from elastickv.cli import SUBCOMMANDS
 from elastickv.config import SECTIONS, flags_of
 from elastickv.config.settings import CheckSettings
 from elastickv.dynamodb_api.model.errors import FAULTS
+from elastickv.dynamodb_api.operations import OPERATIONS
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.errors import STATUS
 from elastickv.observability.metrics import METRICS
 from elastickv.observability.reference import series
 from elastickv.pb import distribution_pb2, raftadmin_pb2, rawkv_pb2
 from elastickv.redis_api.codecs.errors import from_fault
+from tests.docs.generated import PAGES
 from tests.docs.pages import code, each_page, files, rows, section, spans, text
 
 OF_OTHER_PROGRAMS = {
@@ -178,3 +180,12 @@ def test_the_page_on_retries_has_the_errors_of_each_api():
     for fault, (_, redis, dynamodb, grpc, *_) in zip(faults, answered, strict=True):
         assert from_fault(KvError(fault, "why")).text.decode().startswith(redis[0])
         assert (dynamodb[0], grpc[0]) == (FAULTS[fault].__name__, STATUS[fault].name)
+
+
+@pytest.mark.parametrize("name", PAGES)
+def test_generated_pages_are_current(name):
+    assert text(f"docs/{name}") == PAGES[name], "run `make docs`"
+
+
+def test_every_operation_of_dynamodb_has_a_summary():
+    assert not [one.target for one in OPERATIONS.values() if not one.summary]

@@ -13,7 +13,7 @@ import pytest
 import yaml
 
 from elastickv.observability.metrics import METRICS
-from elastickv.observability.reference import QUESTIONS, markdown, series
+from elastickv.observability.reference import QUESTIONS, series
 from tests.kit.tools import program
 
 PROJECT = Path(__file__).resolve().parents[2]
@@ -39,10 +39,6 @@ EXPRESSIONS = [
     *dashboard(),
     *QUESTIONS.items(),
 ]
-
-
-def test_the_page_about_metrics_is_current() -> None:
-    assert (PROJECT / "docs" / "metrics.md").read_text(encoding="utf-8") == markdown(), "run `make docs`"
 
 
 @pytest.mark.parametrize(("where", "expression"), EXPRESSIONS, ids=[where for where, _ in EXPRESSIONS])

@@ -6,15 +6,10 @@ from pathlib import Path
 
 from elastickv.redis_api.acl.categories import all_commands
 from elastickv.redis_api.commands import COMMANDS
-from elastickv.redis_api.reference import inserted, supported
+from elastickv.redis_api.reference import supported
 from elastickv.redis_api.table.documentation import documentation
 
 PAGE = Path(__file__).resolve().parents[2] / "docs" / "redis.md"
-
-
-def test_the_page_is_up_to_date() -> None:
-    page = PAGE.read_text(encoding="utf-8")
-    assert page == inserted(page), "run `make docs`"
 
 
 def test_every_refusal_is_on_the_page() -> None:

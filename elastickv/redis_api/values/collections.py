@@ -16,11 +16,11 @@ keys, as long keys are.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from dataclasses import dataclass
 from hashlib import blake2b
 from struct import Struct
-from typing import Any, Final, TypeVar
+from typing import Final
 
 from xxhash import xxh3_64_digest
 
@@ -37,8 +37,6 @@ _TYPE_MASK: Final = 0x0F
 _PREFIX_LENGTH: Final = len(ELEMENT) + 8
 _HASH_END: Final = _PREFIX_LENGTH + 8
 _FOLDED_LENGTH: Final = _HASH_END + LONG_KEY + 1
-
-Value = TypeVar("Value")
 
 
 @dataclass(slots=True)
@@ -160,52 +158,3 @@ def encoding_of(record: Record) -> int:
     """The encoding of a hash or set in either layout: LISTPACK, HASHTABLE or INTSET."""
     raw, start = record.raw, record.start
     return raw[start + 1] if raw[start] == INLINE else raw[start + _HEADER.size]
-
-
-class DecodedCache:
-    """Caches the content of records as Python objects, so that frequently used ones are not decoded again.
-
-    An entry is valid only while the store holds exactly the bytes that it was decoded from. Dropped writes, a change of
-    leader and other writers therefore never leave a stale entry. Replies that have not been sent share the cached
-    values: to change one, change a copy and `put` that.
-    """
-
-    __slots__ = ("_entries", "_limit", "_size")
-
-    def __init__(self, limit_bytes: int = 16 << 20) -> None:
-        self._entries: dict[bytes, tuple[bytes, Any, int]] = {}
-        """Physical key -> (stored bytes, value, size in bytes), least recently stored first."""
-        self._limit = limit_bytes
-        self._size = 0
-
-    def get(self, record: Record, decode: Callable[[bytes], Value]) -> Value:
-        """The decoded payload. For a given type of key, `decode` must always return the same type."""
-        entry = self._entries.get(record.physical)
-        if entry is not None and entry[0] == record.raw:
-            value: Value = entry[1]
-            return value
-        value = decode(record.raw[record.start :])
-        self.put(record.physical, record.raw, value)
-        return value
-
-    def known(self, physical: bytes, raw: bytes) -> Any:
-        """The value that was put for exactly these bytes; None when there is none."""
-        entry = self._entries.get(physical)
-        return entry[1] if entry is not None and entry[0] == raw else None
-
-    def put(self, physical: bytes, raw: bytes, value: object, other_bytes: int = 0) -> None:
-        """Cache `value`, decoded from `raw` at `physical`. `other_bytes` is the size of other records in it."""
-        entries = self._entries
-        entry = entries.pop(physical, None)
-        cost = len(raw) + other_bytes
-        size = self._size + cost
-        if entry is not None:
-            size -= entry[2]
-        entries[physical] = (raw, value, cost)
-        while size > self._limit:
-            size -= entries.pop(next(iter(entries)))[2]
-        self._size = size
-
-    def clear(self) -> None:
-        self._entries.clear()
-        self._size = 0

@@ -18,8 +18,9 @@ from typing import Final
 from elastickv.kv.keyspace import META, read_u32, read_u64, u32, u64
 from elastickv.kv.view import View
 from elastickv.redis_api.values.clearing import Clearing
-from elastickv.redis_api.values.collections import DecodedCache, EncodingLimits
+from elastickv.redis_api.values.collections import EncodingLimits
 from elastickv.redis_api.values.database import SIZE, SIZE_PREFIX, Database
+from elastickv.redis_api.values.decoded import DecodedCache
 from elastickv.redis_api.values.eviction import Eviction
 from elastickv.redis_api.values.reservoirs import Reservoirs
 from elastickv.redis_api.values.tree_cache import TreeCache

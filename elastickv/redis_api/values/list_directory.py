@@ -17,7 +17,7 @@ from typing import Final
 
 from elastickv.kv.keyspace import read_u32, u32
 from elastickv.kv.view import View
-from elastickv.redis_api.values.collections import DecodedCache
+from elastickv.redis_api.values.decoded import DecodedCache
 
 PAGE_CHUNKS: Final = 256
 _ROOT: Final = b"r"

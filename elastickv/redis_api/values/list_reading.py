@@ -7,7 +7,7 @@ from typing import Final
 
 from elastickv.redis_api.codecs.replies import Bulks, encoded_bulks
 from elastickv.redis_api.values import list_chunks as chunks
-from elastickv.redis_api.values.collections import DecodedCache
+from elastickv.redis_api.values.decoded import DecodedCache
 from elastickv.redis_api.values.lists import ChunkPosition, List
 
 _LONGEST_CACHED: Final = 512

@@ -20,16 +20,10 @@ from elastickv.kv.layers import Layer
 from elastickv.kv.view import View
 from elastickv.redis_api.values import database as database_module
 from elastickv.redis_api.values import events, key_scans
-from elastickv.redis_api.values.collections import (
-    SPLIT,
-    DecodedCache,
-    elements,
-    incarnation_of,
-    read_split,
-    split_header,
-)
+from elastickv.redis_api.values.collections import SPLIT, elements, incarnation_of, read_split, split_header
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.databases import Databases
+from elastickv.redis_api.values.decoded import DecodedCache
 from elastickv.redis_api.values.records import HAS_DEADLINE, Record, RecordType
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.engine import DictEngine

@@ -9,8 +9,9 @@ import pytest
 from elastickv.kv.keyspace import prefix_end
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.values import list_chunks, list_directory, list_reading
-from elastickv.redis_api.values.collections import DecodedCache, elements, incarnation_of
+from elastickv.redis_api.values.collections import elements, incarnation_of
 from elastickv.redis_api.values.database import Database
+from elastickv.redis_api.values.decoded import DecodedCache
 from elastickv.redis_api.values.list_ends import open_ends
 from elastickv.redis_api.values.lists import List, open_list, store_list
 from elastickv.redis_api.values.records import RecordType

@@ -1,0 +1,59 @@
+"""Keeps the content of frequently used records as Python objects."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, TypeVar
+
+from elastickv.redis_api.values.records import Record
+
+Value = TypeVar("Value")
+
+
+class DecodedCache:
+    """Caches the content of records as Python objects, so that frequently used ones are not decoded again.
+
+    An entry is valid only while the store holds exactly the bytes that it was decoded from. Dropped writes, a change of
+    leader and other writers therefore never leave a stale entry. Replies that have not been sent share the cached
+    values: to change one, change a copy and `put` that.
+    """
+
+    __slots__ = ("_entries", "_limit", "_size")
+
+    def __init__(self, limit_bytes: int = 16 << 20) -> None:
+        self._entries: dict[bytes, tuple[bytes, Any, int]] = {}
+        """Physical key -> (stored bytes, value, size in bytes), least recently stored first."""
+        self._limit = limit_bytes
+        self._size = 0
+
+    def get(self, record: Record, decode: Callable[[bytes], Value]) -> Value:
+        """The decoded payload. For a given type of key, `decode` must always return the same type."""
+        entry = self._entries.get(record.physical)
+        if entry is not None and entry[0] == record.raw:
+            value: Value = entry[1]
+            return value
+        value = decode(record.raw[record.start :])
+        self.put(record.physical, record.raw, value)
+        return value
+
+    def known(self, physical: bytes, raw: bytes) -> Any:
+        """The value that was put for exactly these bytes; None when there is none."""
+        entry = self._entries.get(physical)
+        return entry[1] if entry is not None and entry[0] == raw else None
+
+    def put(self, physical: bytes, raw: bytes, value: object, other_bytes: int = 0) -> None:
+        """Cache `value`, decoded from `raw` at `physical`. `other_bytes` is the size of other records in it."""
+        entries = self._entries
+        entry = entries.pop(physical, None)
+        cost = len(raw) + other_bytes
+        size = self._size + cost
+        if entry is not None:
+            size -= entry[2]
+        entries[physical] = (raw, value, cost)
+        while size > self._limit:
+            size -= entries.pop(next(iter(entries)))[2]
+        self._size = size
+
+    def clear(self) -> None:
+        self._entries.clear()
+        self._size = 0

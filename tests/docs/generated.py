@@ -1,0 +1,33 @@
+"""Writes the pages that come from declarations in the source: `python -m tests.docs.generated`."""
+
+import re
+from pathlib import Path
+
+from elastickv import config
+from elastickv.cli import SUBCOMMANDS
+from elastickv.dynamodb_api import reference as dynamodb
+from elastickv.dynamodb_api.operations import OPERATIONS
+from elastickv.observability import reference as metrics
+from elastickv.redis_api import reference as redis
+from elastickv.tools import reference as commands
+
+DOCS = Path(__file__).resolve().parents[2] / "docs"
+
+
+def with_table(name, table):
+    page = (DOCS / name).read_text(encoding="utf-8")
+    before, _, after = re.split(r"(?<=`make docs` -->)(.*)(?=<!-- \w+: end -->)", page, flags=re.DOTALL)
+    return f"{before}\n\n{table}\n\n{after}"
+
+
+PAGES = {
+    "flags.md": config.markdown(),
+    "metrics.md": metrics.markdown(),
+    "commands.md": commands.page([(name, each.summary, each.load()) for name, each in SUBCOMMANDS.items()]),
+    "redis.md": with_table("redis.md", redis.table()),
+    "dynamodb.md": with_table("dynamodb.md", dynamodb.table(OPERATIONS)),
+}
+
+if __name__ == "__main__":
+    for name, page in PAGES.items():
+        (DOCS / name).write_text(page, encoding="utf-8")
