@@ -4,7 +4,7 @@ Each package decides what follows its prefix. All prefixes are listed here, so t
 
     R <generation:4> <hash:8> <key>              a Redis key's record (see redis_api.values.database)
     E <incarnation:8> <subkey>                   an element of a split collection (see redis_api.values.collections)
-    X <deadline ms:8> <the R key>                expiry index, ordered by deadline; empty value
+    X <deadline ms:8> <the R key>                deadlines of whole keys, for expiry, eviction and the tools; no value
     D <kind:1> …                                 DynamoDB's catalog, items, indexes and streams (dynamodb_api.tables)
     r <key> / h <key> <inverted ts> / p …        RawKV: current records, versions, purge index (see kv.raw)
     m <name>                                     metadata of the cluster, such as the newest timestamp

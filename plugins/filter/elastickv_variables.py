@@ -18,6 +18,7 @@ import yaml
 from ansible.module_utils.common.validation import check_type_float, check_type_int
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_flags import (
     SET_BY_ROLE,
+    SETTINGS,
     pairs,
     passwords,
     size_in_bytes,
@@ -36,6 +37,9 @@ _OLD_WAYS = {
     "ELASTICKV_METRICS_TOKEN": "elastickv_metrics_token",
     "dynamoCredentialsFile": "elastickv_dynamo_credentials",
 }
+_NEVER_EXTRA = ("raftRedisMap", "raftDynamoMap", "metricsAddress")
+_ONCE_EXTRA = {one.flag: one.variable for one in SETTINGS if not one.file and one.flag not in _NEVER_EXTRA}
+"""Releases without these variables accepted their flags in elastickv_extra_flags."""
 """Extra flags and environment variables in inventories of earlier releases, and the variables that replace them."""
 
 GRPC_ROLES = ("read", "write", "admin")
@@ -131,8 +135,8 @@ def old_ways(own: Any) -> dict[str, str]:
         if name in mapping(own, place) and not own.get(new)
     }
     for name in mapping(own, "elastickv_extra_flags"):
-        if str(name).lstrip("-") == "drainTime":
-            found[name] = "drainTime in elastickv_extra_flags is an old way; use elastickv_drain_seconds"
+        if new := _ONCE_EXTRA.get(flag := str(name).lstrip("-")):
+            found[name] = f"{flag} in elastickv_extra_flags is an old way; use {new}"
     return found
 
 

@@ -133,6 +133,7 @@ OURS = [
     for declared in COMMANDS.values()
     if declared.group in GROUPS and declared.name not in OTHER_FLAGS_IN_7_2
     for command in (declared, *declared.subcommands.values())
+    if documentation()[command.name].since < "7.3"  # the reference does not have later ones
 ]
 
 

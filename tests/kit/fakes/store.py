@@ -8,6 +8,7 @@ from typing import TypeVar
 
 from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError
+from elastickv.formats import SUPPORTED
 from elastickv.kv.hooks import Hooks
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Layer
@@ -51,6 +52,7 @@ class FakeStore:
         self.engine = engine or DictEngine()
         self.clock = clock or ManualClock()
         self.view = View(self.engine, HybridClock(self.clock))
+        self.view.format_version = SUPPORTED.newest
         self.view.now_ms = self.clock.wall_ms()
         self.serving = True
         self.known_leader: Leader | None = Leader("n1", "127.0.0.1:50051")
