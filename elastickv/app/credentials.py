@@ -80,6 +80,7 @@ class Credentials:
         parts.settings = replace(
             parts.settings, redis=replace(redis, require_pass=require_pass), metrics=replace(metrics, token=token)
         )
+        self._check_encryption()
         _log.info("SIGHUP: passwords and credentials %s", "were changed" if changes else "are as before", extra=changes)
         if changes:
             audit.record("SIGHUP", changes)
