@@ -175,11 +175,12 @@ def stop_seconds(variables: Any, to_end: int) -> int:
 
 
 def unlike(hosts: Sequence[str], hostvars: Mapping[str, Any]) -> list[str]:
-    """Return the first of each group of hosts that have the same extra flags and environment."""
+    """Return the first of each group of hosts that have the same flags and environment, apart from secrets."""
     first: dict[str, str] = {}
     for host in hosts:
         own = hostvars[host]
         settings = [texts(mapping(own, name)) for name in ("elastickv_extra_flags", "elastickv_node_environment")]
+        settings.append({one.flag: str(own.get(one.variable)) for one in SETTINGS if not one.file})
         first.setdefault(repr(settings), host)
     return list(first.values())
 

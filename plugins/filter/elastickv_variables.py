@@ -37,10 +37,10 @@ _OLD_WAYS = {
     "ELASTICKV_METRICS_TOKEN": "elastickv_metrics_token",
     "dynamoCredentialsFile": "elastickv_dynamo_credentials",
 }
+"""Extra flags and environment variables in inventories of earlier releases, and the variables that replace them."""
 _NEVER_EXTRA = ("raftRedisMap", "raftDynamoMap", "metricsAddress")
 _ONCE_EXTRA = {one.flag: one.variable for one in SETTINGS if not one.file and one.flag not in _NEVER_EXTRA}
 """Releases without these variables accepted their flags in elastickv_extra_flags."""
-"""Extra flags and environment variables in inventories of earlier releases, and the variables that replace them."""
 
 GRPC_ROLES = ("read", "write", "admin")
 

@@ -63,6 +63,7 @@ def test_one_host_checks_the_flags_for_all_that_have_the_same():
     debug = {"elastickv_extra_flags": {"logLevel": "debug"}}
     hostvars = {"n1": debug, "n2": {}, "n3": debug, "n4": {"elastickv_node_environment": {"TZ": "UTC"}}}
     assert filters("elastickv_flags").unlike(list(hostvars), hostvars) == ["n1", "n2", "n4"]
+    assert filters("elastickv_flags").unlike("ab", {"a": {}, "b": {"elastickv_drain_seconds": 9}}) == ["a", "b"]
 
 
 def test_an_internal_variable_is_not_suggested():
