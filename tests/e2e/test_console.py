@@ -16,7 +16,7 @@ from playwright.sync_api import Browser, Locator, Page, Route, expect, sync_play
 from elastickv import cli
 from elastickv.config import WITHOUT_TLS
 from tests.e2e.conftest import ClusterFactory
-from tests.kit.clusters.dynamo_node import client as dynamodb
+from tests.kit.clients.dynamo_client import client as dynamodb
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.tools import program
 

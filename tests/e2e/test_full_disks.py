@@ -11,9 +11,9 @@ from botocore.exceptions import ClientError
 
 from tests.e2e.conftest import ClusterFactory
 from tests.e2e.failover import transfer
+from tests.kit.clients.dynamo_client import client as dynamodb
 from tests.kit.clients.load import Load
 from tests.kit.clients.programs import redis_cli
-from tests.kit.clusters.dynamo_node import client as dynamodb
 from tests.kit.small_disk import mounted
 
 MEBIBYTES = 96

@@ -127,7 +127,7 @@ class BlockingClient:
         self._file.close()
         self._socket.close()
 
-    def many(self, commands: Sequence[Sequence[bytes]]) -> list[bytes]:
+    def many(self, commands: Sequence[list[bytes]]) -> list[bytes]:
         self._socket.sendall(b"".join(map(encode_command, commands)))
         return [self.next() for _ in commands]
 

@@ -6,13 +6,14 @@ import asyncio
 import time
 from collections.abc import AsyncGenerator, Callable
 from dataclasses import replace
+from typing import Any
 
 from elastickv.kv.ports import Digest, Leader
 from elastickv.observability.status import ClusterStatus, MemberStatus
 from tests.kit.fakes.store import FakeStore
 
 
-def healthy_status(**changes: object) -> ClusterStatus:
+def healthy_status(**changes: Any) -> ClusterStatus:
     """The status of node n1, which is the leader of three voters and a learner."""
     status = ClusterStatus(
         group_id=1,
@@ -68,7 +69,7 @@ class FakeControl:
         role = "leader" if self.store.serving else "follower"
         return replace(self.current, role=role, leader_id=leader.id, leader_address=leader.address)
 
-    def become(self, **changes: object) -> None:
+    def become(self, **changes: Any) -> None:
         """Change the status and call the watchers."""
         self.current = replace(self.current, **changes)
         for callback in list(self.callbacks):

@@ -73,6 +73,10 @@ class FakeStore:
         self._observers: dict[bytes, Callable[[bytes | None], None]] = {}
         self._changed = asyncio.Event()
 
+    @property
+    def accepts_writes(self) -> bool:
+        return self.serving
+
     def snapshot(self, look: Callable[[], None]) -> SnapshotView:
         held = DictEngine()
         held.data = dict(self.engine.data)
