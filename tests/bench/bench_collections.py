@@ -41,6 +41,7 @@ class Bench:
     def _apply(self) -> None:
         view = self._calls.store.view
         self._calls.databases.save_sizes()
+        view.write_out()
         view.applied.merge(view.forming)
         view.forming = Batch(view.forming.sequence + 1)
 

@@ -26,6 +26,7 @@ def apply(redis: DirectClient) -> None:
     """Commit the writes, which are not flushed yet."""
     redis.databases.save_sizes()
     view = redis.store.view
+    view.write_out()
     view.applied.merge(view.forming)
     view.forming = Batch()
     view.dependency = None
