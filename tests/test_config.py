@@ -1,7 +1,5 @@
 """Settings: the flag rules of Go, the values of each kind, the precedence of sources, and the checks of a cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The tests do not pass without having run, and do not fail because the machine is slow."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Python 3.11.2 (Debian 12) matches optional possessive groups incorrectly, so the package must not use them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 PACKAGE = Path(__file__).resolve().parents[1] / "elastickv"

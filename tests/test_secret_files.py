@@ -1,7 +1,5 @@
 """The files with passwords, tokens and access keys, as editors and shells save them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

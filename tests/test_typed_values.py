@@ -1,7 +1,5 @@
 """Values as people type them mean the same in flags, variables and files, or are refused with the cause."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime, timedelta
 from pathlib import Path

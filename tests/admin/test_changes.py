@@ -1,7 +1,5 @@
 """Which changes of members are made, and which are refused."""
 
-from __future__ import annotations
-
 import socket
 import time
 

@@ -1,7 +1,5 @@
 """How the answers of the nodes become the status of the cluster."""
 
-from __future__ import annotations
-
 import socket
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What `elastickv doctor` finds, and what `elastickv top` shows. tests/e2e/test_top.py runs both with real nodes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

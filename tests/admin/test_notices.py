@@ -1,7 +1,5 @@
 """What `elastickv status` and the console say that needs attention, with the command that fixes it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

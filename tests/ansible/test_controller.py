@@ -1,7 +1,5 @@
 """Tests paths on the controller, and the command that messages offer."""
 
-from __future__ import annotations
-
 import shlex
 import shutil
 from pathlib import Path

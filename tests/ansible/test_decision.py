@@ -1,7 +1,5 @@
 """Tests the decision which nodes to start (plugins/filter/elastickv_decision.py)."""
 
-from __future__ import annotations
-
 from itertools import product
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests the modules that change files: elastickv_files and elastickv_data."""
 
-from __future__ import annotations
-
 import json
 import os
 from pathlib import Path

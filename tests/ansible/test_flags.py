@@ -1,7 +1,5 @@
 """Tests the way from the variables of a host to the command of its node."""
 
-from __future__ import annotations
-
 import math
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests how hosts are judged by the results of the module elastickv_host."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests the checks of the image: its archive on the controller, and what the machines have."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import json

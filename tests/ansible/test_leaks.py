@@ -1,7 +1,5 @@
 """The search for secrets finds the leaks that playbooks can have."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Tests the modules of the playbooks without a cluster. The host module examines this machine."""
 
-from __future__ import annotations
-
 import ast
 import json
 import os

@@ -1,7 +1,5 @@
 """Tests the targets of Prometheus that are derived from the inventory."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.ansible.plugins import filters

@@ -1,7 +1,5 @@
 """Inventories and playbooks that were written for earlier releases keep their effect (docs/compatibility.md)."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -3,8 +3,6 @@
 These tests need no containers, because all hosts of the inventories are this machine.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

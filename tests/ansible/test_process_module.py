@@ -1,7 +1,5 @@
 """Tests the module elastickv_process with a program that only waits."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

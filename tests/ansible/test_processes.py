@@ -1,7 +1,5 @@
 """Without a container engine, `make cluster` starts the nodes as processes, and all targets work in the same way."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Which node continues a cluster that has lost its quorum, and what the verification and the status report."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Checks conventions of the roles: complete argument specs, no ignored errors, and current READMEs."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Every secret of an inventory is either refused, or reaches the node unchanged. The node's own reader decides."""
 
-from __future__ import annotations
-
 import tempfile
 from contextlib import contextmanager
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests how a running cluster begins and ends to use TLS."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

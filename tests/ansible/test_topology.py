@@ -1,7 +1,5 @@
 """Tests the values that are derived from the inventory, and the messages about its mistakes."""
 
-from __future__ import annotations
-
 from collections import UserString
 from typing import Any
 
@@ -114,7 +112,7 @@ BAD = {
 @pytest.mark.parametrize("name", BAD)
 def test_bad_input(name: str) -> None:
     changes, host, value, remedy = BAD[name]
-    text = only(inventory(5, **changes))  # type: ignore[arg-type]
+    text = only(inventory(5, **changes))
     assert text.startswith(f"{host}:")
     assert value in text
     assert remedy in text

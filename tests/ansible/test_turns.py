@@ -1,7 +1,5 @@
 """Tests which host is asked about the cluster, and in which order nodes may be stopped."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.ansible.inventories import nodes_of

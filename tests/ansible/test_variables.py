@@ -1,7 +1,5 @@
 """Tests variables as people write them in YAML, in INI files and with -e."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.ansible.plugins import filters

@@ -1,7 +1,5 @@
 """The directory of `elastickv archive`: which files it needs, and what it restores."""
 
-from __future__ import annotations
-
 import os
 import signal
 import time

@@ -1,7 +1,5 @@
 """The archive gives up a node whose machine has died, although nothing closes the connection."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Backups of a running group, and new clusters that begin with a backup or with the data of one survivor."""
 
-from __future__ import annotations
-
 import asyncio
 import io
 from collections.abc import AsyncIterator

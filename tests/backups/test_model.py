@@ -1,8 +1,6 @@
 """Random writes and faults of three real nodes and of their archive. Each time that the archive offers restores exactly
 the data of that time. The seed chooses the steps; ELASTICKV_ARCHIVE_SEEDS is the number of seeds."""
 
-from __future__ import annotations
-
 import errno
 import io
 import os

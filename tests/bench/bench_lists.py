@@ -63,21 +63,21 @@ def run(elements: int) -> None:
     for size in (10, elements):
         print(f"\na list of {size:,} elements of {len(VALUE)} bytes")
         redis = DirectClient.alone()
-        redis.store.settle = lambda: None  # type: ignore[method-assign]
+        redis.store.settle = lambda: None
         for start in range(0, size, 10_000):
             redis.run("RPUSH", "q", *[f"{VALUE[:50]}{n:014d}" for n in range(start, min(size, start + 10_000))])
         apply(redis)
         _ends_and_middle(redis, size // 2)
     print("\na stream")
     redis = DirectClient.alone()
-    redis.store.settle = lambda: None  # type: ignore[method-assign]
+    redis.store.settle = lambda: None
     measure(redis, "XADD *", lambda n: words("XADD", "s", "*", "field", VALUE), 20_000)
     redis.run("XGROUP", "CREATE", "s", "g", "0")
     apply(redis)
     measure(redis, "XADD MAXLEN ~ 1000", lambda n: words("XADD", "t", "MAXLEN", "~", 1000, "*", "field", VALUE), 5000)
     read = words("XREADGROUP", "GROUP", "g", "c", "COUNT", "1", "STREAMS", "s", ">")
     measure(redis, "XREADGROUP COUNT 1", lambda n: read, 2000)
-    ids = [id for id, *_ in redis.run("XPENDING", "s", "g", "-", "+", 2000)]  # type: ignore[attr-defined]
+    ids = [id for id, *_ in redis.run("XPENDING", "s", "g", "-", "+", 2000)]
     measure(redis, "XACK", lambda n: [b"XACK", b"s", b"g", ids[n]], 2000)
     measure(redis, "XRANGE - + COUNT 100", lambda n: words("XRANGE", "s", "-", "+", "COUNT", 100), 500)
 

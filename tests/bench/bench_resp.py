@@ -50,7 +50,7 @@ async def main() -> None:
         for name in ("ping", "get", "set"):
             data = burst(name, depth)
             parser = Parser()
-            parsing = best_ns(lambda data=data, parser=parser: parser.feed(data)) / depth  # type: ignore[misc]
+            parsing = best_ns(lambda data=data, parser=parser: parser.feed(data)) / depth
 
             def turn(data: bytes = data) -> None:
                 connection.data_received(data)

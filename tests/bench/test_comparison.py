@@ -1,7 +1,5 @@
 """The tables of `make bench`, on the terminal and in docs/performance.md."""
 
-from __future__ import annotations
-
 from tests.bench.comparison import (
     BEGIN,
     END,

@@ -1,7 +1,5 @@
 """Blocked clients get the same replies at the same time as clients of a real redis-server."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from random import Random
@@ -51,7 +49,7 @@ class Stage:
         return [self._take(one.reader) for one in self._clients[:CLIENTS]]
 
     def _take(self, reader: asyncio.StreamReader) -> bytes:
-        buffer = reader._buffer  # type: ignore[attr-defined]  # the data that has arrived, without waiting for more
+        buffer = reader._buffer  # the data that has arrived, without waiting for more
         taken = bytes(buffer)
         buffer.clear()
         return taken

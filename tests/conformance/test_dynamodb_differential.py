@@ -1,8 +1,6 @@
 """Sends the same requests (`dynamodb_calls`) to this server, to moto and to dynalite. The responses must be equal, or
 there must be an explanation of the difference, for example that AWS behaves like this server."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 

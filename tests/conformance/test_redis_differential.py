@@ -1,7 +1,5 @@
 """Random commands of all groups, COMMAND INFO and COMMAND DOCS have the same replies as in a real redis-server."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from random import Random
 from typing import Any

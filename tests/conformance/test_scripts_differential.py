@@ -3,8 +3,6 @@
 To run it for a longer time: python -m tests.conformance.test_scripts_differential SECONDS [SEED]
 """
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Iterator

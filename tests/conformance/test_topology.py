@@ -4,8 +4,6 @@ Both have one master and one replica. Addresses, IDs and times differ, so only t
 names of all fields in their order, and the types of the values.
 """
 
-from __future__ import annotations
-
 import random
 import re
 import time

@@ -51,7 +51,7 @@ class Browser:
         self.token = token
         self.dynamo = DynamoServer(DynamoSettings(), node.store, node.store.clock, dynamo_map={}, request_timeout=1.0)
         self.sessions = Sessions(node.server.hub, node.store.clock, lambda: self.token)
-        self.console = Console(self.sessions, self.cluster, self.dynamo.context, FakeDrills(), "n1")  # type: ignore[arg-type]
+        self.console = Console(self.sessions, self.cluster, self.dynamo.context, FakeDrills(), "n1")
         self.headers = {"host": "127.0.0.1:9090", "content-type": "application/json"}
         self.client = "127.0.0.1:4711"
 

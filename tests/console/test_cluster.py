@@ -17,7 +17,7 @@ from tests.kit.fakes.reports import silent, three
 
 class WithDeadNode(module.Cluster):
     def __init__(self, data_dir: Path) -> None:
-        super().__init__(None, None, None, data_dir)  # type: ignore[arg-type]
+        super().__init__(None, None, None, data_dir)
 
     async def observe(self, request: pb.ObserveRequest) -> Any:
         return three(n3=silent("n3")), {}

@@ -1,7 +1,5 @@
 """What a node tells the consoles about its load and its keys."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from typing import Any
@@ -23,7 +21,7 @@ def loads_of(recorder: Recorder) -> list[Any]:
 
 async def test_samples_contain_the_requests_since_the_last_one(browser: Browser) -> None:
     reads, others = Durations(), Durations()
-    recorder = Recorder(browser.node.control, {"redis reads": lambda: [reads, others]})  # type: ignore[arg-type]
+    recorder = Recorder(browser.node.control, {"redis reads": lambda: [reads, others]})
     reads.observe(1000, 3)
     others.observe(1000)
     recorder.take(NOW)
@@ -42,7 +40,7 @@ async def test_samples_contain_the_requests_since_the_last_one(browser: Browser)
 
 
 async def test_samples_are_kept_for_ten_minutes(browser: Browser) -> None:
-    recorder = Recorder(browser.node.control, {})  # type: ignore[arg-type]
+    recorder = Recorder(browser.node.control, {})
     for number in range(SAMPLES + 1):
         recorder.take(NOW - 2000 * (SAMPLES - number))
     assert len(recorder.last(10_000)) == SAMPLES
@@ -63,7 +61,7 @@ async def test_the_commands_of_the_console_do_not_count_as_load(browser: Browser
 
 async def test_keys_that_are_used_often(browser: Browser) -> None:
     state = browser.node.server.state
-    figures = NodeFigures(Recorder(browser.node.control, {}), state, dict)  # type: ignore[arg-type]
+    figures = NodeFigures(Recorder(browser.node.control, {}), state, dict)
     asked = asyncio.create_task(figures(pb.ObserveRequest(hot_keys=True)))
     async with connected(browser.node.port) as client:
         await client.ask("AUTH secret", "+OK")

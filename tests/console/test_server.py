@@ -1,7 +1,5 @@
 """What the console shows, and what it refuses."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

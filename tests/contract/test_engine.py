@@ -1,7 +1,5 @@
 """Tests of `Engine`, with the whole address space reserved and with a map that grows."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from pathlib import Path
 

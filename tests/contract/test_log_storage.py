@@ -1,7 +1,5 @@
 """Tests for all implementations of `LogStorage`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import TypeAlias

@@ -1,7 +1,5 @@
 """Tests for all implementations of `PeerTransport`: the in-memory one and gRPC."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable
 from dataclasses import replace
@@ -439,7 +437,7 @@ async def test_the_same_snapshot_may_come_again_while_the_first_is_still_there(w
     contents = make_snapshot(tmp_path / "snapshot")
     for _ in range(2):
         results = send(left, right, tmp_path / "snapshot")
-        await until(lambda results=results: results)  # type: ignore[misc]
+        await until(lambda results=results: results)
         assert results == [True]
     first, second = (directory for _, directory in right.inbox.snapshots)
     assert first != second

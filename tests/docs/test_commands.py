@@ -1,7 +1,5 @@
 """Runs the commands of the README and of docs/grpc.md, word for word, with a real node."""
 
-from __future__ import annotations
-
 import base64
 import json
 import os

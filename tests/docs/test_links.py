@@ -1,7 +1,5 @@
 """Every link leads to a file and a heading, and every page is in the tables of contents."""
 
-from __future__ import annotations
-
 import os
 import re
 import tomllib

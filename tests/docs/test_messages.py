@@ -3,8 +3,6 @@
 In a quoted message, `…` stands for any text, and `n1` and `n2` for the IDs of nodes.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from functools import cache

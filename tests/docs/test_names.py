@@ -1,7 +1,5 @@
 """The flags, subcommands, variables, metrics, targets and files that the pages name exist."""
 
-from __future__ import annotations
-
 import re
 from functools import cache
 

@@ -1,7 +1,5 @@
 """The site that `make docs` builds has all pages, needs no other host, and its search finds them."""
 
-from __future__ import annotations
-
 import html
 import re
 import subprocess

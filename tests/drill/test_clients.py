@@ -1,7 +1,5 @@
 """How a drill's clients behave when nodes close connections, refuse requests or do not reply."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
@@ -159,7 +157,7 @@ async def test_only_reads_are_repeated_when_the_reply_is_lost() -> None:
 
 async def test_a_transaction_has_no_effect_before_exec() -> None:
     for last, outcome in (("MULTI", Outcome.OK), ("EXEC", Outcome.UNKNOWN)):
-        async with two_nodes(lambda command, last=last: CLOSE if command == last else healthy(command)) as fixture:  # type: ignore[misc]
+        async with two_nodes(lambda command, last=last: CLOSE if command == last else healthy(command)) as fixture:
             client = fixture.client
             await client.request("cas", "k", None, lambda pending: client.compare_and_set(pending, "k", "new"))  # noqa: B023
             (operation,) = fixture.recorder.history()

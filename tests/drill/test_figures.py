@@ -1,7 +1,5 @@
 """The figures of simple recordings: interruptions, phases and leaders."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """How a drill finds the members of a cluster."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from elastickv.config.kinds import parse_address

@@ -1,7 +1,5 @@
 """What clients may do with the access keys that are stored in the cluster."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from functools import partial

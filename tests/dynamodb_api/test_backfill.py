@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 import random
 import time
 from typing import Any
@@ -54,7 +52,7 @@ def test_the_index_of_a_small_table_is_active_at_once(node: DynamoNode, dynamodb
 def test_a_large_table_can_be_written_while_its_index_is_filled(node: DynamoNode, dynamodb: Any) -> None:
     """With random writes between the steps, the index has the same entries as one that existed before all writes."""
     house = node.server.housekeeping
-    house._backfill.step = lambda view: 0  # type: ignore[method-assign]  # the test takes the steps
+    house._backfill.step = lambda view: 0  # the test takes the steps
     rng = random.Random(7)
     dynamodb.create_table(**PLAIN)
     total = 3 * STEP
@@ -96,7 +94,7 @@ def test_a_large_table_can_be_written_while_its_index_is_filled(node: DynamoNode
 
 def test_an_index_is_deleted_before_it_is_filled(node: DynamoNode, dynamodb: Any) -> None:
     house = node.server.housekeeping
-    house._backfill.step = lambda view: 0  # type: ignore[method-assign]  # the test takes the steps
+    house._backfill.step = lambda view: 0  # the test takes the steps
     dynamodb.create_table(**PLAIN)
     for number in range(3 * STEP):
         put(dynamodb, number, "v")

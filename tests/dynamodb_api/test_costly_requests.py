@@ -1,8 +1,6 @@
 """The most expensive requests that a client can send must not block the event loop for long. The limits are many times
 what they take now, but much less than algorithms with quadratic time would take."""
 
-from __future__ import annotations
-
 from time import thread_time
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What responses wait for when a request, or a part of it, was undone."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 import pytest
 
 from elastickv.dynamodb_api.model.hash_order import in_hash_order

@@ -4,8 +4,6 @@ Each part of a valid request of every operation is damaged in turn. If the resul
 readable afterwards.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -1,8 +1,6 @@
 """Random requests for all operations, valid and invalid. The status is 200 or 400 and never an internal error, and
 requests that fail change nothing."""
 
-from __future__ import annotations
-
 import os
 import random
 from typing import Any

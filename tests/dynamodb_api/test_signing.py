@@ -1,7 +1,5 @@
 """Signatures (SigV4) of botocore are accepted, and changed requests are refused."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from pathlib import Path

@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 from typing import Any
 
 import pytest
@@ -66,7 +64,7 @@ def test_missing_resources() -> None:
 def test_names_are_returned_in_order_and_in_pages() -> None:
     view = FakeView()
     for name in ("b", "a", "c", "ab"):
-        view.run(lambda view, name=name: tables.save(view, RECORD | {"TableName": name}))  # type: ignore[misc]
+        view.run(lambda view, name=name: tables.save(view, RECORD | {"TableName": name}))
     assert tables.names(view, "", 3) == ["a", "ab", "b"]
     assert tables.names(view, "ab", 3) == ["b", "c"]
     assert [one.name for one in tables.every(view)] == ["a", "ab", "b", "c"]

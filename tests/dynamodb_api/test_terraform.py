@@ -5,8 +5,6 @@ After each change, the provider reads the table. If it reads another value than 
 contains a change, although nothing has changed.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.kit.clusters.dynamo_node import DynamoNode

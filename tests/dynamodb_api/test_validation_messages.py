@@ -1,7 +1,5 @@
 """Which of the two kinds of AWS' validation messages a request receives."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import time
 
-import celery  # type: ignore[import-untyped]  # has no types
+import celery
 import redis
 
 BROKER = os.environ.get("ELASTICKV_E2E_BROKER", "redis://127.0.0.1:6379/0")
@@ -34,6 +34,6 @@ def count(number: int) -> int:
     raise RuntimeError("no node answers")
 
 
-@app.task(name="jobs.double")  # type: ignore[untyped-decorator]  # celery has no types
+@app.task(name="jobs.double")
 def double(number: int) -> int:
     return count(number)

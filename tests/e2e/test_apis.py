@@ -184,14 +184,14 @@ def test_transactions_and_watches(client: redis.Redis, cluster: LocalCluster) ->
         pipe.get("a")
         assert pipe.execute() == [True, 2, b"2"]
     with client.pipeline() as pipe, cluster.nodes[0].redis() as another:
-        pipe.watch("a")  # type: ignore[no-untyped-call]
+        pipe.watch("a")
         another.set("a", "changed")
         pipe.multi()
         pipe.set("a", "lost")
         with pytest.raises(redis.WatchError):
             pipe.execute()
         assert client.get("a") == b"changed"
-        pipe.watch("a")  # type: ignore[no-untyped-call]
+        pipe.watch("a")
         another.set("b", "unwatched")
         pipe.multi()
         pipe.set("a", "won")

@@ -1,7 +1,5 @@
 """`elastickv archive` beside real nodes: what the cluster knows of it, and what an operator can restore."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """The program with which systemd backs up a cluster on every machine, with the real restic. `docker` is replaced."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """A cluster is lost, and operators bring its data back with `elastickv backup`, `restore`, `inspect` and `recover`."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

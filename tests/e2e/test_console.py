@@ -1,7 +1,5 @@
 """The web console in a real browser (Chromium), with a real cluster."""
 
-from __future__ import annotations
-
 import json
 import re
 import time

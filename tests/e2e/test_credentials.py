@@ -1,7 +1,5 @@
 """Passwords and access keys are changed while clients are connected: SIGHUP makes a node read their files again."""
 
-from __future__ import annotations
-
 import json
 import signal
 from collections.abc import Callable

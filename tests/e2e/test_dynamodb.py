@@ -1,7 +1,5 @@
 """DynamoDB on a real cluster, with boto3, the AWS command line and an object mapper, also while nodes are killed."""
 
-from __future__ import annotations
-
 import json
 import os
 import random
@@ -319,7 +317,7 @@ def test_the_total_balance_does_not_change_while_leaders_are_killed(make_cluster
             future.result(60)
     assert sum(done) > 50
     for node in cluster.nodes:
-        rows = until_served(lambda node=node: client(node).scan(TableName="bank", ConsistentRead=True))["Items"]  # type: ignore[misc]
+        rows = until_served(lambda node=node: client(node).scan(TableName="bank", ConsistentRead=True))["Items"]
         assert sum(int(row["balance"]["N"]) for row in rows) == ACCOUNTS * START
         assert sum(int(row["changes"]["N"]) for row in rows) == 2 * sum(done)
     check_stream(retrying_client(cluster.nodes[1], "dynamodbstreams"), described["LatestStreamArn"], rows)

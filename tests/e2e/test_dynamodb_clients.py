@@ -34,7 +34,7 @@ from tests.kit.clusters.local_cluster import LocalCluster, Node
 TOWNS = ("ulm", "aalen", "bonn")
 
 
-class ByTown(GlobalSecondaryIndex[Any]):  # type: ignore[no-untyped-call]  # pynamodb, in part
+class ByTown(GlobalSecondaryIndex[Any]):
     class Meta:
         index_name = "by-town"
         projection = AllProjection()
@@ -43,7 +43,7 @@ class ByTown(GlobalSecondaryIndex[Any]):  # type: ignore[no-untyped-call]  # pyn
     number = NumberAttribute(range_key=True)
 
 
-class ByTitle(LocalSecondaryIndex[Any]):  # type: ignore[no-untyped-call]  # pynamodb, in part
+class ByTitle(LocalSecondaryIndex[Any]):
     class Meta:
         index_name = "by-title"
         projection = KeysOnlyProjection()
@@ -68,7 +68,7 @@ class Order(Model):
     title = UnicodeAttribute()
     town = UnicodeAttribute()
     tags = UnicodeSetAttribute(null=True)
-    address: MapAttribute[Any, Any] = MapAttribute(null=True)  # type: ignore[no-untyped-call]  # pynamodb
+    address: MapAttribute[Any, Any] = MapAttribute(null=True)
     by_town = ByTown()
     by_title = ByTitle()
 

@@ -1,7 +1,5 @@
 """Eviction on real nodes: the hit ratio is as high as that of Redis, and the next leader continues to evict keys."""
 
-from __future__ import annotations
-
 import redis
 
 from tests.bench.bench_eviction import VALUE, own_maximum, redis_maximum, run

@@ -1,7 +1,5 @@
 """Disks whose syncs hang, and virtual machines that are paused together with their clocks."""
 
-from __future__ import annotations
-
 import time
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Nodes whose disks are really full. The disks are small and mounted for each test."""
 
-from __future__ import annotations
-
 import re
 import time
 

@@ -3,8 +3,6 @@
 Each "VM" has its own shell (see `tests.kit.fakes.guide_vm`), into which the blocks are pasted, as by an operator.
 """
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Callable, Iterator
@@ -178,7 +176,7 @@ def test_five_nodes(machines: Machines) -> None:
 def test_four_nodes(machines: Machines) -> None:
     machines.start(*machines.numbers)
     machines.converge()
-    assert len(machines.ask(1, CHECK_MEMBERS)["servers"]) == 4  # type: ignore[arg-type]  # a list
+    assert len(machines.ask(1, CHECK_MEMBERS)["servers"]) == 4
     assert machines.vms[0].run(WRITE) == "OK"
     assert machines.vms[0].run(READ) == "ok"
 

@@ -1,7 +1,5 @@
 """Clients without credentials can neither crash a node nor prevent it from serving other clients."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

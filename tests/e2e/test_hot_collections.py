@@ -3,8 +3,6 @@
 A leader keeps parts of such collections in memory. The next leader must have the same data that clients saw.
 """
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 

@@ -17,7 +17,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-import celery  # type: ignore[import-untyped]  # has no types
+import celery
 import kombu.exceptions
 import pytest
 import redis

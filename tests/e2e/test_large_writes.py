@@ -1,7 +1,5 @@
 """Many writes at the same time, each as large as a log entry may be."""
 
-from __future__ import annotations
-
 import socket
 import threading
 

@@ -1,7 +1,5 @@
 """Followers answer reads themselves, with the same replies as the leader."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor

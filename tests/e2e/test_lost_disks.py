@@ -1,7 +1,5 @@
 """Nodes that start with an empty disk, without their log, or with the disk of another cluster."""
 
-from __future__ import annotations
-
 import shutil
 
 import pytest

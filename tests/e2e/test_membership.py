@@ -1,7 +1,5 @@
 """Nodes are added and removed. The flags of each node contain no client addresses except its own."""
 
-from __future__ import annotations
-
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
@@ -65,7 +63,7 @@ def test_every_node_serves_clients_when_an_added_node_is_the_leader(cluster: Loc
     change(cluster, "LeadershipTransferToServer", added)
     cluster.wait_until(lambda: cluster.leader() is added, "n4 leads")
     for node in cluster.nodes:
-        cluster.wait_until(lambda node=node: say(node, "GET", "key") == "value", f"{node.id} serves Redis")  # type: ignore[misc]
+        cluster.wait_until(lambda node=node: say(node, "GET", "key") == "value", f"{node.id} serves Redis")
         assert tables(node) == []
     with cluster.nodes[0].redis() as client, client.pubsub() as subscriber:
         subscriber.subscribe("channel")

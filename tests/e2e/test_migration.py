@@ -1,7 +1,5 @@
 """An application moves from redis-server to a cluster, and back."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import time

@@ -1,7 +1,5 @@
 """Exit code 0 of an import or an export means that all data have arrived, whatever the source does."""
 
-from __future__ import annotations
-
 import itertools
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """Prometheus, with the files that the role elastickv_monitoring writes, raises an alert when a node is killed."""
 
-from __future__ import annotations
-
 import grp
 import json
 import os

@@ -1,7 +1,5 @@
 """Subscribers and publishers on every node of a real cluster, also after the leader was killed."""
 
-from __future__ import annotations
-
 import time
 from contextlib import ExitStack
 from functools import partial

@@ -1,7 +1,5 @@
 """All nodes are killed at the same time, or the leader is paused and continues later."""
 
-from __future__ import annotations
-
 import os
 import signal
 import time

@@ -1,7 +1,5 @@
 """What the released commits have written opens, whole, with this release. `tests.formats.released` has the files."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import time

@@ -1,7 +1,5 @@
 """The leader shows only connected members as its replicas, because clients wait for as many as it shows."""
 
-from __future__ import annotations
-
 from tests.e2e.conftest import ClusterFactory
 from tests.kit.clusters.local_cluster import Node
 

@@ -285,7 +285,7 @@ def test_clients_do_not_notice_a_rolling_restart(make_cluster: ClusterFactory, m
             service.wait_for_requests()
             assert node.process is not None
             node.process.terminate()
-            cluster.wait_until(lambda node=node: not node.ready(), f"{node.id} reports that it stops")  # type: ignore[misc]
+            cluster.wait_until(lambda node=node: not node.ready(), f"{node.id} reports that it stops")
             assert node.http("/livez")[0] == 200
             service.wait_for_requests()  # still at this node
             service.target = next(one for one in cluster.nodes if one.ready())

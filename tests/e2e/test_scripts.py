@@ -1,7 +1,5 @@
 """Scripts on a cluster of real processes: on followers, after changes of the leader, long ones, and killed ones."""
 
-from __future__ import annotations
-
 import threading
 import time
 from typing import Any

@@ -3,8 +3,6 @@
 A leader keeps parts of the set in memory. When the node becomes the leader again, it must not use outdated parts.
 """
 
-from __future__ import annotations
-
 from random import Random
 
 from tests.e2e.conftest import ClusterFactory

@@ -1,7 +1,5 @@
 """Nodes that cannot start log one clear error, and clients notice nothing when the leader stops in an orderly way."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket

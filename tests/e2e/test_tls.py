@@ -1,7 +1,5 @@
 """Clusters with TLS, and one that changes to it while clients use it."""
 
-from __future__ import annotations
-
 import hmac
 import json
 import os

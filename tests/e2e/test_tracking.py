@@ -1,7 +1,5 @@
 """CLIENT TRACKING on a real cluster: a write through any node invalidates the copies of the clients of all nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack
 from functools import partial

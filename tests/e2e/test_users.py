@@ -1,7 +1,5 @@
 """ACL on a real cluster: a user that is created on one node exists on all, also after the leader was killed."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Iterator
 from functools import partial

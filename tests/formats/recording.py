@@ -257,7 +257,7 @@ def _write_redis(version: int) -> tuple[Data, Replies]:
     redis = DirectClient.alone()
     redis.store.view.format_version = version
     for command in REDIS_WRITES:
-        redis.run(*command)  # type: ignore[arg-type]
+        redis.run(*command)
     return dict(redis.store.engine.data), _read_redis(redis.store.engine.data)
 
 
@@ -266,7 +266,7 @@ def _read_redis(data: Data) -> Replies:
     redis.store.engine.data.clear()
     redis.store.engine.data.update(data)
     redis.databases.load()
-    return {" ".join(map(str, command)): repr(redis.run(*command)).encode() for command in REDIS_READS}  # type: ignore[arg-type]
+    return {" ".join(map(str, command)): repr(redis.run(*command)).encode() for command in REDIS_READS}
 
 
 ITEM: Mapping[str, Any] = {
@@ -332,7 +332,7 @@ def _write_dynamodb(version: int) -> tuple[Data, Replies]:
         TransactItems=[{"Put": {"TableName": "table", "Item": {"pk": {"S": "other"}, "sk": {"N": "3"}}}}],
     )
     options = {"secret": "secret", "permission": "write", "tables": ["table", "shop-*"]}
-    store.view.run(lambda view: access_keys.change(view, "shop", **options))  # type: ignore[arg-type]
+    store.view.run(lambda view: access_keys.change(view, "shop", **options))
     data = store.view.dump()
     return data, _read_dynamodb(data)
 
@@ -370,7 +370,7 @@ def _write_raw(version: int) -> tuple[Data, Replies]:
     view = FakeView()
     view.format_version = version
     for key, value in ((b"a", b"1"), (b"a", b"2"), (b"large", b"x" * 2000), (b"large", b"3"), (b"deleted", b"4")):
-        view.run(lambda view, key=key, value=value: raw.put(view, key, value))  # type: ignore[misc]
+        view.run(lambda view, key=key, value=value: raw.put(view, key, value))
     view.run(lambda view: raw.delete(view, b"deleted"))
     data = view.dump()
     return data, _read_raw(data)

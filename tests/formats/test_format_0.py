@@ -1,7 +1,5 @@
 """Migrates directories that eccaadb has written. tests/e2e/test_released_data.py asks the nodes for the data."""
 
-from __future__ import annotations
-
 import errno
 import itertools
 import json

@@ -1,7 +1,5 @@
 """Nodes of neighbouring releases read each other's data, so a format only changes together with the format version."""
 
-from __future__ import annotations
-
 from ast import literal_eval
 
 import pytest
@@ -53,6 +51,6 @@ def test_each_version_says_what_it_means() -> None:
 def test_every_type_is_recorded() -> None:
     redis = DirectClient.alone()
     for command in REDIS_WRITES:
-        redis.run(*command)  # type: ignore[arg-type]
+        redis.run(*command)
     keys = {str(command[1]) for command in REDIS_WRITES} - {"CREATE", "GROUP"}
     assert {redis.run("TYPE", key) for key in keys} == set(TYPE_NAMES.values())

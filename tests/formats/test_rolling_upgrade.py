@@ -1,7 +1,5 @@
 """The last released commit is upgraded node by node while clients work. This needs the history of the repository."""
 
-from __future__ import annotations
-
 import pytest
 
 from elastickv import cli

@@ -1,7 +1,5 @@
 """Both generations of RaftAdmin, with a real connection and a fake cluster."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import AsyncIterator
@@ -395,7 +393,7 @@ async def test_a_change_continues_when_the_client_disconnects(node: Node) -> Non
         finally:
             ended.append("end")
 
-    node.control.add_learner = add_learner  # type: ignore[method-assign]
+    node.control.add_learner = add_learner
     error = await refused(node.call("RaftAdmin/AddLearner", id="n5", address="h:5", timeout=0.05))
     assert error.code() is grpc.StatusCode.DEADLINE_EXCEEDED
     await asyncio.sleep(0.05)

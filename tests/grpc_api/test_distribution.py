@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 from elastickv.kv.hybrid_clock import milliseconds
 from elastickv.kv.ports import Leader
 from elastickv.pb import distribution_pb2 as pb

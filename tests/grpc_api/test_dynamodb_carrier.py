@@ -1,7 +1,5 @@
 """DynamoDB requests between two real gRPC servers."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import AsyncIterator

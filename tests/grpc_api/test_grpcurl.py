@@ -1,7 +1,5 @@
 """grpcurl, which the guide uses, with a real server; and both versions of reflection."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import sys

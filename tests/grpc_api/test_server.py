@@ -1,7 +1,5 @@
 """The gRPC server: limits, unexpected errors, and shutdown."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from typing import Any
@@ -40,7 +38,7 @@ async def test_an_unexpected_error_is_logged_and_not_returned(caplog: pytest.Log
         async def execute(body: Any, *, timeout: float | None = None) -> Any:
             raise ZeroDivisionError("secret")
 
-        node.store.execute = execute  # type: ignore[method-assign]
+        node.store.execute = execute
         with pytest.raises(grpc.aio.AioRpcError) as caught:
             await node.call("RawKV/RawGet", key=b"k")
         assert caught.value.code() is grpc.StatusCode.INTERNAL

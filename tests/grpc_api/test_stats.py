@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 import pytest
 
 from elastickv.grpc_api.stats import configuration_text, go_duration, last_contact, peers, stats

@@ -4,8 +4,6 @@ The expected bytes are written by hand (tag = field number << 3 | wire type; 0 i
 show when somebody changes the number or type of a field in a .proto file.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

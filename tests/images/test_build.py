@@ -1,7 +1,5 @@
 """The decisions of images/build.py that need no Docker engine: the names of an image, and what its processor needs."""
 
-from __future__ import annotations
-
 import pytest
 import yaml
 

@@ -124,7 +124,7 @@ def test_the_guide_word_for_word(machines: list[Machine]) -> None:
     assert first.redis("SET", "health", "ok") == "OK"
     assert second.redis("GET", "health") == "ok"
     for machine in machines:
-        wait_until(lambda m=machine: m.state["Health"]["Status"] == "healthy", f"{machine.name} is healthy", 90)  # type: ignore[misc]
+        wait_until(lambda m=machine: m.state["Health"]["Status"] == "healthy", f"{machine.name} is healthy", 90)
         assert machine.directory.stat().st_uid == UID, "the node's user owns its data"
         assert all(path.stat().st_uid == UID for path in machine.directory.rglob("*"))
 

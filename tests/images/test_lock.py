@@ -1,7 +1,5 @@
 """The lock files of the image must have the same versions as the one of the project, which is tested."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

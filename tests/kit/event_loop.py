@@ -14,7 +14,7 @@ class EventLoop(asyncio.SelectorEventLoop):
         if server is not None and not server.sockets:
             sock.close()  # asyncio itself leaves this connection open
             raise ConnectionAbortedError("the server was closed")
-        return super()._make_socket_transport(sock, *args, server=server, **options)  # type: ignore[misc]
+        return super()._make_socket_transport(sock, *args, server=server, **options)
 
     def close(self) -> None:
         """Let servers refuse new connections before the event loop is closed."""

@@ -1,7 +1,5 @@
 """What replies wait for, and what happens to requests when leadership is lost."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 

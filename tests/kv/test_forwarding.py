@@ -1,7 +1,5 @@
 """When a request is sent to the leader again, and how long each attempt may take."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 

@@ -1,7 +1,5 @@
 """A layer knows which keys were written and which were deleted."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Merging layers of many keys gives the same pairs as a dict."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

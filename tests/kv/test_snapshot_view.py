@@ -1,7 +1,5 @@
 """A snapshot has the data of all layers at one point in time."""
 
-from __future__ import annotations
-
 from elastickv.kv.batch import Batch
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Layer

@@ -1,7 +1,5 @@
 """How applied entries change the size of the memtable."""
 
-from __future__ import annotations
-
 from elastickv.kv.batch import Batch
 from elastickv.kv.effects import encode
 from elastickv.kv.hybrid_clock import HybridClock

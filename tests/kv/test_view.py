@@ -1,7 +1,5 @@
 """The view returns the same data as a dict, whatever layers the data is in."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st

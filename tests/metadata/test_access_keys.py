@@ -1,7 +1,5 @@
 """The record with the access keys of the DynamoDB API."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import orjson

@@ -1,7 +1,5 @@
 """Reports of drills that are stored in the cluster."""
 
-from __future__ import annotations
-
 import json
 import zlib
 from typing import Any

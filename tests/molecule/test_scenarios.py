@@ -3,8 +3,6 @@
 It takes minutes and needs a Docker engine, so it only runs with pytest -m molecule, or make deployment.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

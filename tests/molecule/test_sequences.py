@@ -4,8 +4,6 @@ Molecule skips a `side_effect` whose file does not exist, and all of them when t
 reports success. So these tests check the files, and verify.yml checks the results of the drills.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """The histogram of durations, and its quantiles."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

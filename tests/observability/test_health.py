@@ -1,7 +1,5 @@
 """Liveness and readiness, and the reasons when a node is not ready."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The metrics listener with real sockets."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import AsyncIterator, Awaitable, Callable

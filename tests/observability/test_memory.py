@@ -1,7 +1,5 @@
 """Memory figures respect the limit of a container, with both versions of cgroups."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -216,5 +216,5 @@ def test_openmetrics(status: MakeStatus) -> None:
     metrics.register_source(counts)
     body, content_type = metrics.expose("application/openmetrics-text;version=1.0.0,text/plain;q=0.5")
     assert content_type.startswith("application/openmetrics-text")
-    families = parse_openmetrics(body.decode())  # type: ignore[no-untyped-call]
+    families = parse_openmetrics(body.decode())
     assert {family.name for family in families} > {"elastickv_raft_term"}

@@ -1,7 +1,5 @@
 """The alerts, the runbooks, the dashboard and docs/metrics.md fit the metrics that nodes have."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """The metrics of a real node count what their descriptions say."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from pathlib import Path

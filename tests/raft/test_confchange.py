@@ -1,7 +1,5 @@
 """Membership changes: single rules, and random sequences that always result in a valid configuration."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Every vote that a node refuses or ignores, and every election that it does not start, has a reason."""
 
-from __future__ import annotations
-
 import pytest
 
 from elastickv.raft.types import Kind, Message

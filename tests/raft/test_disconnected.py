@@ -1,7 +1,5 @@
 """Elections after the leader has closed its connections, which usually means that its process has ended."""
 
-from __future__ import annotations
-
 import pytest
 
 from elastickv.raft.types import NO_NODE, Kind, Message, Role

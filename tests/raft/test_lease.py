@@ -1,7 +1,5 @@
 """Lease rounds and their times."""
 
-from __future__ import annotations
-
 import math
 
 from hypothesis import given

@@ -1,7 +1,5 @@
 """Leases in a running cluster: there is no newer leader while a leader has a lease."""
 
-from __future__ import annotations
-
 import math
 import random
 

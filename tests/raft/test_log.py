@@ -1,7 +1,5 @@
 """RaftLog: the storage and the entries in memory as one log."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Membership changes in a running cluster."""
 
-from __future__ import annotations
-
 import pytest
 
 from elastickv.raft.types import ConfChange, ConfChangeKind, ConfChangeStep, Kind, Message, Role

@@ -1,7 +1,5 @@
 """The in-memory storage. tests/contract/test_log_storage.py tests what it has in common with LMDB."""
 
-from __future__ import annotations
-
 import pytest
 
 from elastickv.raft.memory_storage import MemoryStorage

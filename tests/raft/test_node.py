@@ -1,7 +1,5 @@
 """RawNode and the rules of a Ready."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator
 from itertools import islice
@@ -430,6 +428,6 @@ def test_the_same_calls_have_the_same_results() -> None:
     [{"id": ""}, {"heartbeat_ticks": 0}, {"election_ticks": 5}, {"max_inflight_appends": 0}, {"max_append_bytes": 0}],
 )
 def test_invalid_settings(settings: dict[str, int | str]) -> None:
-    config = RaftConfig(**{"id": "1", **settings})  # type: ignore[arg-type]
+    config = RaftConfig(**{"id": "1", **settings})
     with pytest.raises(ValueError, match="must"):
         config.check()

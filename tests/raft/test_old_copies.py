@@ -1,7 +1,5 @@
 """Elections in which a voter has an old copy of its disk, or an empty one."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from elastickv.raft.memory_storage import MemoryStorage

@@ -1,7 +1,5 @@
 """Programs that use the Raft core of earlier releases keep working (docs/compatibility.md)."""
 
-from __future__ import annotations
-
 import random
 
 import pytest

@@ -1,8 +1,6 @@
 """Each test checks one rule of Ongaro's thesis ("Consensus: Bridging Theory and Practice", 2014), and names its
 section."""
 
-from __future__ import annotations
-
 import math
 
 import pytest

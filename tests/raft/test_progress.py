@@ -1,7 +1,5 @@
 """The state transitions of a follower's progress."""
 
-from __future__ import annotations
-
 import pytest
 
 from elastickv.raft.inflights import Inflights

@@ -1,7 +1,5 @@
 """ReadIndex rounds."""
 
-from __future__ import annotations
-
 from elastickv.raft.read_index import ReadIndexQueue, decode_round, encode_round
 
 

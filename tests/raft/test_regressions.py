@@ -1,7 +1,5 @@
 """Bugs that the simulation has found in the core, each reduced to the smallest test that fails without the fix."""
 
-from __future__ import annotations
-
 import random
 
 from elastickv.raft.config import RaftConfig

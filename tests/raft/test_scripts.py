@@ -1,7 +1,5 @@
 """Runs the scripts in tests/raft/scripts, one test each."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of the handler table and of the rules about terms."""
 
-from __future__ import annotations
-
 from itertools import product
 
 import pytest

@@ -1,7 +1,5 @@
 """The progress of all members together with the configuration."""
 
-from __future__ import annotations
-
 from elastickv.raft.confchange import from_conf_state
 from elastickv.raft.quorum import VoteResult
 from elastickv.raft.tracker import Tracker

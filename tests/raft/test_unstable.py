@@ -1,7 +1,5 @@
 """The end of the log in memory, compared with a simple model of the disk and the log."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

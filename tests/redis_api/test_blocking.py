@@ -1,7 +1,5 @@
 """Blocking commands on one node: their order, the commit before the reply, and every way in which they can end."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest
@@ -214,7 +212,7 @@ async def test_changes_without_a_client_unblock_too(node: RedisNode, clients: li
     client = clients[1]
     client.send("DEL k", "RPUSH l a")
     await node.store.execute(
-        lambda view: node.databases.numbered[0].store_record(b"k", node.databases.numbered[0].lookup(b"l"))  # type: ignore[arg-type]
+        lambda view: node.databases.numbered[0].store_record(b"k", node.databases.numbered[0].lookup(b"l"))
     )
     await turns()
     assert clients[0].wire.take() == popped("k", "a")

@@ -1,7 +1,5 @@
 """A node that stops closes each connection between two commands."""
 
-from __future__ import annotations
-
 import asyncio
 import select
 import socket

@@ -1,7 +1,5 @@
 """The connection of a client: the order of replies, tickets, retries, limits, authentication and transactions."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """CRC-64: the published check value, and the library against the definition."""
 
-from __future__ import annotations
-
 import random
 
 from hypothesis import given

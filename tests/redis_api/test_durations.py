@@ -1,7 +1,5 @@
 """How long clients wait for their replies, as the metrics show it. The test sets the clock."""
 
-from __future__ import annotations
-
 import pytest
 
 from elastickv.errors import Fault, KvError

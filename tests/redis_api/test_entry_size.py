@@ -1,7 +1,5 @@
 """A request that writes more than a log entry may contain is undone, without an effect on other requests."""
 
-from __future__ import annotations
-
 import tracemalloc
 from collections.abc import AsyncIterator
 

@@ -1,7 +1,5 @@
 """Eviction: which keys are deleted when maxmemory is exceeded, and what OBJECT reports about the use of keys."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

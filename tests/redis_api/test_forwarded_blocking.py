@@ -1,7 +1,5 @@
 """Blocking commands that a follower forwards: they wait at the leader, and can be ended in the usual ways."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 

@@ -1,7 +1,5 @@
 """Commands that a follower forwards to the leader, also when the leader changes, fails or does not answer."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from dataclasses import replace

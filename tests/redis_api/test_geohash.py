@@ -1,7 +1,5 @@
 """Geohashes and distances."""
 
-from __future__ import annotations
-
 import math
 
 from hypothesis import HealthCheck, given, settings

@@ -1,7 +1,5 @@
 """Patterns: documented examples, special cases of Redis, and random ones compared with a copy of its C code."""
 
-from __future__ import annotations
-
 import time
 
 import pytest

@@ -1,7 +1,5 @@
 """HyperLogLog against a plain list of registers; its bytes are compared with Redis' in tests/conformance."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

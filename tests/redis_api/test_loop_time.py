@@ -4,8 +4,6 @@ Every command that reads or writes data is run on large keys, and the longest ti
 measured, in CPU time of this thread. The limit depends on the speed of the machine.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator

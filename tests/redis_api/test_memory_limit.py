@@ -1,7 +1,5 @@
 """Commands that are refused while maxmemory is exceeded, and those that CLIENT PAUSE WRITE delays."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.kit.clients.direct_client import DirectClient

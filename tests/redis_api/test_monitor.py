@@ -1,7 +1,5 @@
 """MONITOR shows the commands of this node's clients, and hides passwords."""
 
-from __future__ import annotations
-
 import re
 
 from elastickv.redis_api.execution.monitor import quoted

@@ -1,7 +1,5 @@
 """Keyspace notifications: the setting, the messages, that they follow the commit, and that all nodes send them."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest
@@ -21,9 +19,9 @@ async def test_letters_are_shown_as_redis_shows_them(redis_reference: RedisRefer
     client = redis_reference.client()
 
     def ask() -> bytes:
-        client.execute_command("CONFIG", "SET", "notify-keyspace-events", text)  # type: ignore[no-untyped-call]
-        reply = client.execute_command("CONFIG", "GET", "notify-keyspace-events")  # type: ignore[no-untyped-call]
-        client.execute_command("CONFIG", "SET", "notify-keyspace-events", "")  # type: ignore[no-untyped-call]
+        client.execute_command("CONFIG", "SET", "notify-keyspace-events", text)
+        reply = client.execute_command("CONFIG", "GET", "notify-keyspace-events")
+        client.execute_command("CONFIG", "SET", "notify-keyspace-events", "")
         return bytes(reply[1])
 
     mask = notifications.parse(text)

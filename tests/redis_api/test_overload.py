@@ -1,7 +1,5 @@
 """Writes of clients wait while too many bytes are not committed, and reads do not."""
 
-from __future__ import annotations
-
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import OK
 from tests.kit.clusters.redis_node import RedisNode

@@ -1,7 +1,5 @@
 """Pub/Sub: on one node the same replies as Redis, and messages between several nodes."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import struct
@@ -149,7 +147,7 @@ async def test_a_subscriber_that_does_not_read_is_disconnected() -> None:
     ):
         await client.ask("SUBSCRIBE c", "*3 $9 subscribe $1 c :1")
         stats = node.server.state.stats
-        client.writer.transport.pause_reading()  # type: ignore[attr-defined]
+        client.writer.transport.pause_reading()
         for _ in range(200):
             other.send("PUBLISH c " + "x" * 100_000)
             await other.reader.readline()
@@ -286,7 +284,7 @@ async def test_redis_py_can_subscribe(cluster: RedisCluster) -> None:
     message = await pubsub.get_message(ignore_subscribe_messages=True, timeout=1)
     assert message is not None
     assert message["data"] == b"hello"
-    await pubsub.aclose()  # type: ignore[no-untyped-call]
+    await pubsub.aclose()
     await client.aclose()
     await publisher.aclose()
 

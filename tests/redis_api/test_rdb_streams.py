@@ -1,7 +1,5 @@
 """Streams in DUMP payloads, in both directions with a real server."""
 
-from __future__ import annotations
-
 import random
 from typing import Any
 
@@ -84,7 +82,7 @@ def test_round_trip_with_a_deadline() -> None:
     assert calls.run("PTTL", "k") == 5000
     assert calls.run("DUMP", "k") == payload
     calls.run("XADD", "k", "*", "after", "1")
-    assert calls.run("XLEN", "k") == before[-1] + 1  # type: ignore[operator]
+    assert calls.run("XLEN", "k") == before[-1] + 1
 
 
 def test_an_empty_stream_keeps_its_metadata() -> None:

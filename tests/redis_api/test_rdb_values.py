@@ -1,7 +1,5 @@
 """Collections in DUMP payloads: every form that Redis has written, damage, and both directions with a real server."""
 
-from __future__ import annotations
-
 import random
 import struct
 from typing import Any

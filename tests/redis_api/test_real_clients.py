@@ -1,7 +1,5 @@
 """Real clients on real sockets: redis-py (both kinds), redis-cli; and the same raw input as redis-server."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest
@@ -47,7 +45,7 @@ async def test_redis_py_blocking_client(node: RedisNode) -> None:
             pipe.get(f"k{number}")
         assert pipe.execute() == [str(number).encode() for number in range(1000)]
         with pytest.raises(redis.ResponseError):
-            client.execute_command("NOPE")  # type: ignore[no-untyped-call]
+            client.execute_command("NOPE")
         client.slowlog_get()
         client.close()
 
@@ -115,7 +113,7 @@ async def test_the_command_table_agrees_with_redis(redis_reference: RedisReferen
     ours = [one for one in _all_commands() if not one.name.startswith("debug|")]
     differences: list[object] = []
     for one in ours:
-        [theirs] = client.execute_command("COMMAND", "INFO", one.name)  # type: ignore[no-untyped-call]
+        [theirs] = client.execute_command("COMMAND", "INFO", one.name)
         if theirs is None or one.name.startswith("command|getkeys") or one.name in ("zrank", "zrevrank"):
             continue  # 7.2 takes a command without arguments there, to tell that it has no keys; and WITHSCORE
         mine = (one.arity, one.keys.first, one.keys.last, one.keys.step)

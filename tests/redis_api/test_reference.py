@@ -1,7 +1,5 @@
 """docs/redis.md says what the command table says."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from elastickv.redis_api.acl.categories import all_commands

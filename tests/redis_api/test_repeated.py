@@ -1,7 +1,5 @@
 """Equal pops of a pipeline run together, with the same result as one by one."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

@@ -1,7 +1,5 @@
 """Replies on the wire, error texts, argument readers."""
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from enum import IntEnum
 
@@ -159,7 +157,7 @@ def test_floats_are_read_as_redis_does(text: bytes, redis_reference: RedisRefere
     client = redis_reference.client()
     client.delete("z")
     try:
-        client.execute_command("ZADD", "z", text, "m")  # type: ignore[no-untyped-call]
+        client.execute_command("ZADD", "z", text, "m")
         accepted = True
     except Exception:
         accepted = False

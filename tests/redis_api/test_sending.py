@@ -1,7 +1,5 @@
 """When replies are sent: at the end of the turn if they wait for nothing, and always in order."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest
@@ -44,7 +42,7 @@ async def test_clients_are_answered_in_the_order_in_which_they_asked(node: Redis
     clients = [DirectClient(node) for _ in range(5)]
     order: list[int] = []
     for number, one in enumerate(clients):
-        one.wire.write = lambda data, number=number: order.append(number)  # type: ignore[method-assign, misc]
+        one.wire.write = lambda data, number=number: order.append(number)
     for number in (3, 1, 4, 0, 2):
         clients[number].connection.data_received(GET)
     await asyncio.sleep(0)
@@ -136,7 +134,7 @@ async def test_a_transport_that_fails_does_not_affect_other_clients(
     def fail(data: bytes) -> None:
         raise RuntimeError("planted")
 
-    first.wire.write = fail  # type: ignore[method-assign]
+    first.wire.write = fail
     first.connection.data_received(GET)
     second.connection.data_received(GET)
     await asyncio.sleep(0)

@@ -1,7 +1,5 @@
 """Statistics of commands."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Clients of Redis Sentinel and Redis Cluster find the leader on every node of a cluster."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 

@@ -1,7 +1,5 @@
 """CLIENT TRACKING: on one node the same as in Redis, and through followers without outdated values."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

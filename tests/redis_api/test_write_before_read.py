@@ -1,7 +1,5 @@
 """Clients that write a whole pipeline before they read get all replies, up to the limit of their input buffer."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import AsyncIterator

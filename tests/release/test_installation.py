@@ -1,8 +1,6 @@
 """Installs the files in dist/ and the last commit outside the checkout, as docs/install.md says. `make installation`
 makes the release first."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """One version number feeds the packages, the image and the collection."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Clusters with TCP: creation, replication, lost disks, snapshots, leadership transfers and membership changes."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import threading
@@ -166,7 +164,7 @@ async def test_a_transfer_loses_no_request(tmp_path: Path) -> None:
             leader = await nodes.leader()
             before = leader.group.replica.settings.node_id
             writes = [
-                asyncio.ensure_future(leader.store.execute(lambda view, n=number: view.put(b"k%d" % n, b"v")))  # type: ignore[misc]
+                asyncio.ensure_future(leader.store.execute(lambda view, n=number: view.put(b"k%d" % n, b"v")))
                 for number in range(50)
             ]
             await leader.control.transfer_leadership()
@@ -425,7 +423,7 @@ async def test_a_leader_with_a_full_disk_transfers_its_leadership(
         await nodes.converged()
         full = await nodes.leader()
         # Only this node finds that its disk is full.
-        full.group.flushing._check_space = lambda: None  # type: ignore[method-assign]
+        full.group.flushing._check_space = lambda: None
         full.group.flushing._set_disk_full("disk full: as the test says")
         await eventually(lambda: not full.store.serving)
         await nodes.put(b"k", b"w")

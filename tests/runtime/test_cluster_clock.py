@@ -1,7 +1,5 @@
 """The cluster time, with clocks that are wrong, jump and drift."""
 
-from __future__ import annotations
-
 import asyncio
 from itertools import pairwise
 from pathlib import Path

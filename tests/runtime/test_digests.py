@@ -1,7 +1,5 @@
 """Digests prove that nodes have the same data, also while clients write."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 from pathlib import Path

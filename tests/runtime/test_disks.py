@@ -1,7 +1,5 @@
 """Nodes on real file systems: free space, log/ and state/ on disks of their own, and snapshots that do not fit."""
 
-from __future__ import annotations
-
 import asyncio
 import io
 import os

@@ -1,7 +1,5 @@
 """How the changes in memory are split into commits."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

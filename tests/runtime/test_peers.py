@@ -1,7 +1,5 @@
 """Which peers are accepted, and what a refusal means for this node."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

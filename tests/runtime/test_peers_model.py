@@ -3,8 +3,6 @@
 There is no Raft here. The configurations are a list that every member applies in order, each at its own pace.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 

@@ -1,7 +1,5 @@
 """The round trips of heartbeats."""
 
-from __future__ import annotations
-
 from elastickv.raft.types import Kind, Message
 from elastickv.runtime.round_trips import RoundTrips
 

@@ -1,7 +1,5 @@
 """A group with one node on a real disk: acknowledged writes survive, failed requests change nothing."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections.abc import AsyncIterator, Callable
@@ -41,7 +39,7 @@ async def node(path: Path, **changes: float) -> AsyncIterator[tuple[Group, Group
         request_timeout=2.0,
         map_bytes=64 << 20,
         disk_reserve_bytes=0,
-        **changes,  # type: ignore[arg-type]
+        **changes,
     )
     data_dir = DataDirectory.open(path, "n1")
     replica = Replica(settings, data_dir, SystemClock(), asyncio.get_running_loop(), random.Random(1))
@@ -229,7 +227,7 @@ async def test_a_node_that_cannot_record_its_loss_of_data_does_not_vote(tmp_path
         def refuse(what: str) -> None:
             raise KvError(Fault.DISK_FULL)
 
-        group.replica.data_dir.set_lost = refuse  # type: ignore[method-assign]
+        group.replica.data_dir.set_lost = refuse
         group.deliver(Message(Kind.HEARTBEAT, "n1", "n2", group.replica.node.term + 1, index=1000))
         with pytest.raises(KvError):
             group.peer_refused_us("n2", Refusal(LOST_LOG, "entries are gone"))

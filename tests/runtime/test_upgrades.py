@@ -1,7 +1,5 @@
 """Which releases can be in one cluster, and when an upgrade can be finalised."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 

@@ -5,8 +5,6 @@ matter: it may be a broken invariant, a history that is not linearizable, a node
 recover.
 """
 
-from __future__ import annotations
-
 import os
 import random
 import sys
@@ -113,7 +111,7 @@ def the_term_is_not_synced(monkeypatch: pytest.MonkeyPatch) -> None:
         if hard_state is not None and not entries and options.get("snapshot") is None:
             log._hard_state = hard_state
         else:
-            original(log, hard_state, entries, **options)  # type: ignore[arg-type]
+            original(log, hard_state, entries, **options)
 
     monkeypatch.setattr(DiskLog, "persist", persist)
 
@@ -135,7 +133,7 @@ def writes_are_reported_before_they_are_durable(monkeypatch: pytest.MonkeyPatch)
     original = LogWriter.append
 
     def append(writer: LogWriter, number: int, *arguments: object, **options: object) -> None:
-        original(writer, number, *arguments, **options)  # type: ignore[arg-type]
+        original(writer, number, *arguments, **options)
         if options.get("snapshot") is None:
             writer._loop.call_soon(writer._on_persisted, number)
 
@@ -388,7 +386,7 @@ def a_voter_ignores_the_lease_after_a_restart(monkeypatch: pytest.MonkeyPatch) -
     original = Core.__init__
 
     def init(core: Core, *arguments: object) -> None:
-        original(core, *arguments)  # type: ignore[arg-type]
+        original(core, *arguments)
         core.ticks_since_leader = core.config.election_ticks
 
     monkeypatch.setattr(Core, "__init__", init)
@@ -466,7 +464,7 @@ def a_snapshot_does_not_change_the_configuration(monkeypatch: pytest.MonkeyPatch
         adopt = Core.adopt_config
         monkeypatch.setattr(Core, "adopt_config", lambda core, config: None)
         try:
-            return original(core, snapshot)  # type: ignore[arg-type]
+            return original(core, snapshot)
         finally:
             monkeypatch.setattr(Core, "adopt_config", adopt)
 
@@ -479,7 +477,7 @@ def a_change_of_membership_is_applied_twice(monkeypatch: pytest.MonkeyPatch) -> 
     original = membership.apply
 
     def apply(core: Core, change: object) -> object:
-        state = original(core, change)  # type: ignore[arg-type]
+        state = original(core, change)
         if core.tracker.config.joint:
             from elastickv.raft.types import ConfChange
 

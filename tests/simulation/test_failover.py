@@ -1,7 +1,5 @@
 """Simulated clusters replace a killed leader quickly, but not one that has only lost a connection."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 from dataclasses import replace

@@ -5,8 +5,6 @@ pytest tests/simulation -m slow                             ELASTICKV_SIM_SEEDS 
 python -m tests.kit.sim --seeds 10000 --start 100000        any number of seeds
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """The format of backups: every damage and every missing part is detected."""
 
-from __future__ import annotations
-
 import io
 
 import pytest

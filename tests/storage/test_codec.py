@@ -1,7 +1,5 @@
 """Small records are encoded and decoded; damaged and newer ones are refused."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

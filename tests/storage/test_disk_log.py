@@ -3,8 +3,6 @@
 `test_disk_log_crashes` tests what crashes leave.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import threading

@@ -4,8 +4,6 @@ A crash may leave any part of what was not synced. The log must then have its st
 after the change that was in progress.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from copy import deepcopy

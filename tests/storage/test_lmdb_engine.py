@@ -138,7 +138,7 @@ class Damaged:
 def test_damage_is_an_error_and_not_an_endless_loop(tmp_path: Path) -> None:
     engine = LmdbEngine(tmp_path)
     damaged = Damaged()
-    engine._transaction, engine._get = damaged, damaged.get  # type: ignore[assignment]
+    engine._transaction, engine._get = damaged, damaged.get
     with pytest.raises(Corruption, match="damaged"):
         engine.get(b"k")
     for reverse in (False, True):

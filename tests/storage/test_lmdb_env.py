@@ -202,13 +202,13 @@ class Panicking:
 def test_the_environment_is_reopened_after_a_panic(tmp_path: Path) -> None:
     environment = LmdbEnvironment(tmp_path, databases=(b"a",))
     put(environment, b"k")
-    environment._environment = Panicking(environment._environment)  # type: ignore[assignment]
+    environment._environment = Panicking(environment._environment)
     with pytest.raises(KvError) as caught:
         put(environment, b"l")
     assert caught.value.fault is Fault.DISK_FULL
     assert get(environment, b"k") == b"v"
     put(environment, b"l")
-    environment._environment = Panicking(environment._environment)  # type: ignore[assignment]
+    environment._environment = Panicking(environment._environment)
     assert get(environment, b"l") == b"v"  # a read may be the first transaction after a panic
     environment.close()
 

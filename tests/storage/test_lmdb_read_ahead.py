@@ -1,7 +1,5 @@
 """A scan of everything asks for each page before it needs it, and for only a few at a time."""
 
-from __future__ import annotations
-
 import mmap
 import os
 import random

@@ -50,7 +50,7 @@ class Bench:
             persist(hard_state, entries, snapshot=snapshot)
             self.commits += 1
 
-        self.log.persist = counting  # type: ignore[method-assign, assignment]
+        self.log.persist = counting
 
     def _on_persisted(self, number: int) -> None:
         self.persisted.append(number)
@@ -79,7 +79,7 @@ class Bench:
             event.wait(10)
             write(record)
 
-        self.log._write = waiting  # type: ignore[method-assign]
+        self.log._write = waiting
         return event
 
     def close(self) -> None:
@@ -256,7 +256,7 @@ async def test_on_a_full_disk_compaction_does_not_wait_for_failed_appends(
     def full(*arguments: object, **more: object) -> None:
         if bench.log.first_index() <= 8:
             raise KvError(Fault.DISK_FULL)
-        persist(*arguments, **more)  # type: ignore[arg-type]
+        persist(*arguments, **more)
 
     monkeypatch.setattr(bench.log, "persist", full)
     bench.writer.append(2, None, [entry(11)])

@@ -1,7 +1,5 @@
 """Nodes that have lost a part of their data directory, and nodes that only seem to."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 from collections.abc import Callable

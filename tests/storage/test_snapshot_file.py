@@ -1,7 +1,5 @@
 """Snapshots are complete or do not exist, are verified, and are installed safely even if the process is killed."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable, Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The worker thread: order, results and errors."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from functools import partial

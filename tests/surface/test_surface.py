@@ -1,7 +1,5 @@
 """No public name of a release disappears (docs/compatibility.md)."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from pathlib import Path

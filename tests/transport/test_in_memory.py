@@ -1,7 +1,5 @@
 """The in-memory network of the tests, in virtual time."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from random import Random
 
@@ -55,7 +53,7 @@ def test_the_same_seed_results_in_the_same_run() -> None:
             net.say("n1", "n2", term)
         while net.scheduler.step() and net.scheduler.now() < 5:
             arrivals = [(net.scheduler.now(), *net.heard("n2"))]
-        return arrivals  # type: ignore[return-value]
+        return arrivals
 
     assert run(7) == run(7)
     assert run(7) != run(8)
@@ -71,7 +69,7 @@ def test_injected_faults() -> None:
         for term in range(100):
             net.say("n1", "n2", term)
         net.scheduler.run_for(1.0)
-        assert check(net.heard("n2"))  # type: ignore[no-untyped-call]
+        assert check(net.heard("n2"))
 
 
 def test_a_partition_is_detected_after_a_while_and_ends() -> None:

@@ -1,7 +1,5 @@
 """Queues and the choice of streams, with simulated streams."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

@@ -103,7 +103,7 @@ async def test_the_kernel_ends_connections_with_machines_that_do_not_answer(worl
     node = await world.add("n1", quick)
     outgoing = await connect_to(node.member.address, quick)
     accepted: list[PacketStream] = []
-    world.ports[node].accept_node = lambda: accepted.append(PacketStream(quick)) or accepted[0]  # type: ignore[func-returns-value]
+    world.ports[node].accept_node = lambda: accepted.append(PacketStream(quick)) or accepted[0]
     await outgoing.write(MESSAGES)
     await until(lambda: accepted and accepted[0]._transport)
     for stream in (outgoing, accepted[0]):
@@ -232,4 +232,4 @@ async def test_members_that_were_set_before_the_start_are_connected(world: TcpWo
 )
 def test_invalid_settings(wrong: dict[str, float]) -> None:
     with pytest.raises(ValueError, match="must be"):
-        replace(TransportSettings(), **wrong).check()  # type: ignore[arg-type]
+        replace(TransportSettings(), **wrong).check()

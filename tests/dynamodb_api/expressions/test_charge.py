@@ -1,7 +1,5 @@
 """The size of an UpdateExpression. The expected numbers were measured with AWS."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -5,8 +5,6 @@ A line has one of the commands `condition`, `key`, `update` and `projection`, fo
 and :m have these types, and :type is the text SS.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

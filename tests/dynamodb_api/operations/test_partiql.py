@@ -1,7 +1,5 @@
 """ExecuteStatement, BatchExecuteStatement and ExecuteTransaction through boto3."""
 
-from __future__ import annotations
-
 import json
 from base64 import urlsafe_b64decode, urlsafe_b64encode
 from typing import Any
@@ -37,7 +35,7 @@ class Sql:
         self.client = client
 
     def __call__(self, statement: str, *parameters: Any, **more: Any) -> list[dict[str, Any]]:
-        return self.whole(statement, *parameters, **more)["Items"]  # type: ignore[no-any-return]
+        return self.whole(statement, *parameters, **more)["Items"]
 
     def whole(self, statement: str, *parameters: Any, **more: Any) -> dict[str, Any]:
         if parameters:

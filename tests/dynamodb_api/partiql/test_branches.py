@@ -1,7 +1,5 @@
 """WHERE clauses with OR and IN for keys: AWS refuses some of them, and the others return the right items."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.kit.clients.dynamo_store import DynamoStore

@@ -1,7 +1,5 @@
 """Errors in statements. The messages are those of AWS (github.com/paritysuite/dynamodb-conformance, October 2026)."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -178,7 +178,7 @@ async def deliver(address: tuple[str, int], attack: Attack, staying: list[asynci
                 writer.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, linger)
             if attack.ending == "stay":
                 staying.append(writer)
-                writer = staying.pop(0) if len(staying) > 100 else None  # type: ignore[assignment]
+                writer = staying.pop(0) if len(staying) > 100 else None
             if writer is not None:
                 writer.transport.abort() if attack.ending == "reset" else writer.close()
 

@@ -73,7 +73,7 @@ class GroupCluster:
             election_timeout=0.3,
             request_timeout=3.0,
             map_bytes=64 << 20,
-            **{"disk_reserve_bytes": 0, **self.changes},  # type: ignore[arg-type]
+            **{"disk_reserve_bytes": 0, **self.changes},
         )
         data_dir = DataDirectory.open(self.root / node_id, node_id, formats)
         transport = TcpTransport(data_dir.incoming_dir, random.Random(), TransportSettings(snapshot_reserve_bytes=0))

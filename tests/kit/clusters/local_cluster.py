@@ -244,7 +244,7 @@ class LocalCluster:
         running = [node for node in self.nodes if node.running]
         for node in running:
             node.resume()
-            node.process.terminate()  # type: ignore[union-attr]  # running
+            node.process.terminate()
         for node in running:
             node.wait(60.0)
 

@@ -136,7 +136,7 @@ class Cluster:
     # -- life and death -------------------------------------------------------------------------------------------
 
     def start(self, id: NodeId, storage: MemoryStorage, applied: int = 0) -> Machine:
-        config = RaftConfig(id=id, **self.settings)  # type: ignore[arg-type]
+        config = RaftConfig(id=id, **self.settings)
         node = RawNode(config, storage, random.Random(f"{self.seed}/{id}"), applied=applied, now=self.now)
         machine = Machine(node, storage, applied_index=applied)
         machine.conf_state_at[applied] = node.conf_state

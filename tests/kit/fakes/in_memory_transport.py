@@ -84,7 +84,7 @@ class InMemoryNetwork:
             for link in transport.links:
                 ends = (link.opener.node_id, link.callee.node_id)
                 if ends in ((sender, to), (to, sender)):
-                    self.call_later(self.faults.detection_seconds, lambda link=link: self._detect(link))  # type: ignore[misc]
+                    self.call_later(self.faults.detection_seconds, lambda link=link: self._detect(link))
 
     def isolate(self, node_id: NodeId) -> None:
         """Cut a node off from all others, in both directions."""
@@ -146,7 +146,7 @@ class InMemoryNetwork:
             if end.connected(peer):
                 continue
             delay = self.random.uniform(self.faults.min_delay_seconds, self.faults.max_delay_seconds)
-            self.call_later(delay, lambda end=end, peer=peer: self._report_closed(end, peer))  # type: ignore[misc]
+            self.call_later(delay, lambda end=end, peer=peer: self._report_closed(end, peer))
 
     def _report_closed(self, to: InMemoryTransport, peer: NodeId) -> None:
         if to.inbox is not None and not to.connected(peer) and not self.is_cut(peer, to.node_id):

@@ -117,7 +117,7 @@ class Cluster:
         """Create the loop of the machine on which the clients run. Its network never fails."""
         threads = SimThreads(self.world, self.rng, 0.0)
         clock = NodeClock(self.world, 0.0, 1.0, 0.0)
-        return NodeLoop("clients", self.world, clock, self.rng, threads, self.streams)  # type: ignore[abstract]
+        return NodeLoop("clients", self.world, clock, self.rng, threads, self.streams)
 
     # -- nodes --------------------------------------------------------------------------------------------------------
 

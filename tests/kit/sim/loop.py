@@ -137,7 +137,7 @@ class NodeLoop(asyncio.AbstractEventLoop):
         """Close the remaining coroutines of killed processes after the run, so that Python does not report them."""
         for task in self.tasks:
             if not task.done():
-                task._log_destroy_pending = False  # type: ignore[attr-defined]
+                task._log_destroy_pending = False
                 try:
                     task.get_coro().close()
                 except (Exception, asyncio.CancelledError):
@@ -180,16 +180,16 @@ class NodeLoop(asyncio.AbstractEventLoop):
         if ready:
             self._plan_turn()
 
-    def call_soon(self, callback: Callable[..., object], *args: Any, context: Context | None = None) -> asyncio.Handle:  # type: ignore[override]
+    def call_soon(self, callback: Callable[..., object], *args: Any, context: Context | None = None) -> asyncio.Handle:
         handle = asyncio.Handle(callback, args, self, context)
         self._ready.append(handle)
         if not self._turn_due and not self._paused:
             self._plan_turn()
         return handle
 
-    call_soon_threadsafe = call_soon  # type: ignore[assignment]
+    call_soon_threadsafe = call_soon
 
-    def call_later(  # type: ignore[override]
+    def call_later(
         self, delay: float, callback: Callable[..., object], *args: Any, context: Context | None = None
     ) -> asyncio.TimerHandle:
         handle = asyncio.TimerHandle(self.time() + delay, callback, args, self, context)
@@ -211,7 +211,7 @@ class NodeLoop(asyncio.AbstractEventLoop):
         self._world.after(self._clock.real(max(delay, 0.0)) + late, due)
         return handle
 
-    def call_at(  # type: ignore[override]
+    def call_at(
         self, when: float, callback: Callable[..., object], *args: Any, context: Context | None = None
     ) -> asyncio.TimerHandle:
         return self.call_later(when - self.time(), callback, *args, context=context)
@@ -236,7 +236,7 @@ class NodeLoop(asyncio.AbstractEventLoop):
             self.tasks = [one for one in self.tasks if not one.done()]
         return task
 
-    def run_in_executor(self, executor: Any, func: Callable[..., T], *args: Any) -> asyncio.Future[T]:  # type: ignore[override]
+    def run_in_executor(self, executor: Any, func: Callable[..., T], *args: Any) -> asyncio.Future[T]:
         future: asyncio.Future[T] = self.create_future()
 
         def finish(result: T | None, error: Exception | None) -> None:
@@ -245,7 +245,7 @@ class NodeLoop(asyncio.AbstractEventLoop):
             if error is not None:
                 future.set_exception(error)
             else:
-                future.set_result(result)  # type: ignore[arg-type]
+                future.set_result(result)
 
         def run() -> None:
             try:
@@ -260,12 +260,12 @@ class NodeLoop(asyncio.AbstractEventLoop):
 
     # -- connections --------------------------------------------------------------------------------------------------
 
-    async def create_server(  # type: ignore[override]
+    async def create_server(
         self, factory: Callable[[], asyncio.Protocol], host: Any, port: int, **options: Any
     ) -> Server:
         return self._streams.listen(self, factory, port)
 
-    async def create_connection(  # type: ignore[override]
+    async def create_connection(
         self, factory: Callable[[], asyncio.Protocol], host: str, port: int
     ) -> tuple[Stream, asyncio.Protocol]:
         arrived: asyncio.Future[None] = self.create_future()

@@ -202,7 +202,7 @@ class SimNode:
         self.running, self.paused = True, False
         cluster.note(self.id, "start", self.life)
         self.threads = SimThreads(cluster.world, rng, profile.disk_seconds)
-        self.loop = NodeLoop(self.id, cluster.world, self.clock, rng, self.threads, cluster.streams)  # type: ignore[abstract]  # see there
+        self.loop = NodeLoop(self.id, cluster.world, self.clock, rng, self.threads, cluster.streams)
         cluster.processes.append(self.loop)
         cluster.threads.append(self.threads)
         with self.loop.inside():
@@ -311,7 +311,7 @@ class SimNode:
             self.threads.wait_while_hung()
             return transact(body)
 
-        environment.transact = limited  # type: ignore[method-assign]
+        environment.transact = limited
 
     def limit_log(self, log: DiskLog) -> None:
         """Let writes of the log fail while the disk is full."""
@@ -323,7 +323,7 @@ class SimNode:
                 raise disk_error("a write", errno.ENOSPC)
             write(record)
 
-        log._write = limited  # type: ignore[method-assign]
+        log._write = limited
 
     def lose(self, part: str) -> None:
         """Remove a subdirectory of the data directory."""

@@ -28,7 +28,7 @@ SECTOR_BYTES = 512
 """A disk writes a sector completely or not at all."""
 
 
-class SimThread(greenlet):  # type: ignore[misc]  # greenlet has no types
+class SimThread(greenlet):
     def __init__(self, owner: SimThreads, run: Callable[[], None]) -> None:
         super().__init__(run, owner.hub)
         self.owner = owner
@@ -249,7 +249,7 @@ def slow_disk() -> Iterator[None]:
         return real[2](descriptor, data, offset)
 
     os.fsync, os.fdatasync = sync, sync_data
-    os.pwrite = pwrite  # type: ignore[assignment]
+    os.pwrite = pwrite
     try:
         yield
     finally:

@@ -1,7 +1,5 @@
 """Rules of ACL SETUSER, how they are shown, and how users are stored."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """ACL commands: the same replies as a real redis-server, and the same users on every node of a cluster."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 
@@ -248,7 +246,7 @@ async def test_a_follower_gets_the_newest_users_before_it_refuses(cluster: Redis
         for key, observer in follower._observers.items():
             observer(leader.engine.data.get(key))
 
-    follower.read_barrier = barrier  # type: ignore[method-assign]
+    follower.read_barrier = barrier
     async with cluster.client("n1") as admin, cluster.client("n2") as client:
         await admin.ask("ACL SETUSER u on >pw +ping &*", "+OK")
         await client.ask("AUTH u pw", "+OK")
@@ -270,7 +268,7 @@ async def test_a_client_sees_its_changes_of_users_at_once(cluster: RedisCluster)
         nonlocal asked
         asked += 1
 
-    follower.read_barrier = barrier  # type: ignore[method-assign]
+    follower.read_barrier = barrier
     async with cluster.client("n2") as client:
         await client.ask("ACL SETUSER u on >pw", "+OK")
         assert asked == 1

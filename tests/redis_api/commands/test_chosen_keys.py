@@ -1,7 +1,5 @@
 """An attacker can choose keys that all have the same hash."""
 
-from __future__ import annotations
-
 import pytest
 from xxhash import xxh3_64_digest
 

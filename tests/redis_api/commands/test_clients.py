@@ -1,7 +1,5 @@
 """CLIENT LIST and INFO: the client that asks, paused clients, and subscribers."""
 
-from __future__ import annotations
-
 import re
 
 from tests.kit.clients.socket_client import SocketClient, connected

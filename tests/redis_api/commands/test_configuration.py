@@ -1,7 +1,5 @@
 """CONFIG GET and SET, also for parameters that can only have one value."""
 
-from __future__ import annotations
-
 import logging
 
 import pytest

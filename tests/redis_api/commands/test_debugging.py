@@ -1,7 +1,5 @@
 """DEBUG and LOLWUT, which client libraries use in their tests."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.kit.clients.direct_client import DirectClient

@@ -1,7 +1,5 @@
 """The geo group. What it has in common with Redis is also compared in tests/conformance."""
 
-from __future__ import annotations
-
 import pytest
 
 from elastickv.redis_api.table.registry import COMMANDS

@@ -45,8 +45,8 @@ def test_set_get_and_delete(hashes: DirectClient) -> None:
     assert run("HGETALL", "h") == {b"a": b"4", b"b": b"2", b"c": b"", LONG: b"long"}
     assert (run("HLEN", "h"), run("HSTRLEN", "h", LONG), run("HSTRLEN", "h", "x")) == (4, 4, 0)
     assert (run("HEXISTS", "h", "c"), run("HEXISTS", "h", "x"), run("HEXISTS", "none", "x")) == (1, 0, 0)
-    assert sorted(run("HKEYS", "h")) == [b"a", b"b", b"c", LONG]  # type: ignore[call-overload]
-    assert sorted(run("HVALS", "h")) == [b"", b"2", b"4", b"long"]  # type: ignore[call-overload]
+    assert sorted(run("HKEYS", "h")) == [b"a", b"b", b"c", LONG]
+    assert sorted(run("HVALS", "h")) == [b"", b"2", b"4", b"long"]
     assert run("HDEL", "h", "a", "a", "x") == 1
     assert run("HDEL", "h", "b", "c", LONG) == 3
     assert run("EXISTS", "h") == 0
@@ -186,7 +186,7 @@ def test_replies_are_not_changed_by_later_commands(redis: DirectClient) -> None:
 def test_a_small_hash_keeps_its_order(redis: DirectClient) -> None:
     redis.run("HSET", "h", "z", "1", "a", "2", "m", "3")
     redis.run("HSET", "h", "a", "4")
-    assert list(redis.run("HGETALL", "h")) == [b"z", b"a", b"m"]  # type: ignore[call-overload]
+    assert list(redis.run("HGETALL", "h")) == [b"z", b"a", b"m"]
 
 
 # HSCAN and HRANDFIELD
@@ -217,7 +217,7 @@ def test_every_field_is_drawn_equally_often(hashes: DirectClient, count: int) ->
     hashes.run("HSET", "h", *(word for number in range(count) for word in (number, number)))
     draws = 40 * count
     one_by_one = Counter(hashes.run("HRANDFIELD", "h") for _ in range(draws))
-    together = Counter(hashes.run("HRANDFIELD", "h", -draws))  # type: ignore[call-overload]
+    together = Counter(hashes.run("HRANDFIELD", "h", -draws))
     for met in (one_by_one, together):
         chi_square = sum((met[b"%d" % number] - 40) ** 2 / 40 for number in range(count))
         # Six sigma above the mean of the distribution.
@@ -230,7 +230,7 @@ def test_hrandfield_shapes(hashes: DirectClient) -> None:
         fields = hashes.run("HRANDFIELD", "h", wanted)
         assert isinstance(fields, list)
         assert len(set(fields)) == len(fields) == wanted
-    assert len(hashes.run("HRANDFIELD", "h", 200)) == 100  # type: ignore[arg-type]
+    assert len(hashes.run("HRANDFIELD", "h", 200)) == 100
     flat = hashes.run("HRANDFIELD", "h", -3, "WITHVALUES")
     assert isinstance(flat, list)
     assert flat[1::2] == [b"v" + field for field in flat[::2]]

@@ -1,7 +1,5 @@
 """The hyperloglog group; its bytes and replies are compared with Redis' in tests/conformance."""
 
-from __future__ import annotations
-
 from elastickv.redis_api.values import events
 from tests.kit.clients.direct_client import DirectClient
 
@@ -29,7 +27,7 @@ def test_add_count_and_merge(redis: DirectClient) -> None:
     assert (run("PFCOUNT", "h"), run("STRLEN", "h")) == (3, 12304)
     run("PFMERGE", "union", "h")
     assert run("PFDEBUG", "ENCODING", "union") == b"dense"
-    assert sum(map(bool, run("PFDEBUG", "GETREG", "h"))) == 3  # type: ignore[call-overload]
+    assert sum(map(bool, run("PFDEBUG", "GETREG", "h"))) == 3
     assert run("PFSELFTEST") == b"OK"
 
 

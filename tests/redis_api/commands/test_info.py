@@ -1,7 +1,5 @@
 """INFO has the fields that dashboards use, with correct values."""
 
-from __future__ import annotations
-
 import pytest
 
 from elastickv.kv.ports import Leader

@@ -1,7 +1,5 @@
 """The generic group, command by command. What it has in common with Redis is also compared in tests/conformance."""
 
-from __future__ import annotations
-
 import pytest
 
 from elastickv.redis_api.codecs.crc64 import crc64
@@ -364,5 +362,5 @@ def test_restore_errors(redis: DirectClient) -> None:
         ((0, payload, "FREQ", 256), b"ERR Invalid FREQ value, must be >= 0 and <= 255"),
         ((0, payload, "FREQ", 1, "IDLETIME", 1), SYNTAX),
     ]:
-        assert redis.error("RESTORE", "k", *argv) == error  # type: ignore[arg-type]
+        assert redis.error("RESTORE", "k", *argv) == error
     assert redis.run("EXISTS", "k") == 0

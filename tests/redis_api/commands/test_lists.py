@@ -1,7 +1,5 @@
 """LPUSH to BLMPOP, as one client sees them. What happens to clients that wait is in test_blocking."""
 
-from __future__ import annotations
-
 import pytest
 
 from elastickv.redis_api.codecs.replies import encode

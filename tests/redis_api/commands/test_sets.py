@@ -233,7 +233,7 @@ def test_every_member_is_drawn_equally_often(sets: DirectClient, count: int) -> 
     sets.run("SADD", "s", *range(count))
     draws = 40 * count
     one_by_one = Counter(sets.run("SRANDMEMBER", "s") for _ in range(draws))
-    together = Counter(sets.run("SRANDMEMBER", "s", -draws))  # type: ignore[call-overload]
+    together = Counter(sets.run("SRANDMEMBER", "s", -draws))
     some = Counter(member for _ in range(draws // 5) for member in members(sets, "SRANDMEMBER", "s", 5))
     for met in (one_by_one, together, some):
         chi_square = sum((met[b"%d" % number] - 40) ** 2 / 40 for number in range(count))
@@ -256,7 +256,7 @@ def test_single_pops_of_a_large_set_are_fair(redis: DirectClient) -> None:
     popped: Counter[bytes] = Counter()
     for _ in range(100):
         redis.run("SADD", "s", *range(256))
-        popped.update(redis.run("SPOP", "s") for _ in range(16))  # type: ignore[misc]
+        popped.update(redis.run("SPOP", "s") for _ in range(16))
         redis.run("DEL", "s")
         redis.databases.clearing.purge(1000)
     expected = 100 * 16 / 256
@@ -296,7 +296,7 @@ def test_srandmember_shapes(sets: DirectClient) -> None:
     for wanted in (1, 3, 50, 99):
         assert len(members(sets, "SRANDMEMBER", "s", wanted)) == wanted
     assert len(members(sets, "SRANDMEMBER", "s", 2**62)) == 100
-    assert len(sets.run("SRANDMEMBER", "s", -250)) == 250  # type: ignore[arg-type]
+    assert len(sets.run("SRANDMEMBER", "s", -250)) == 250
     assert (sets.run("SRANDMEMBER", "none"), sets.run("SRANDMEMBER", "none", 3)) == (None, [])
 
 

@@ -1,7 +1,5 @@
 """Union, intersection and difference of sorted sets."""
 
-from __future__ import annotations
-
 import math
 
 import pytest

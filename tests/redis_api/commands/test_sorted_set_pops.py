@@ -1,7 +1,5 @@
 """ZPOPMIN, ZPOPMAX, ZMPOP and their blocking forms, ZRANDMEMBER and ZSCAN."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.kit.clients.direct_client import DirectClient

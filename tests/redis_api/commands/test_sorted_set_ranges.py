@@ -1,7 +1,5 @@
 """Ranges of sorted sets."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.kit.clients.direct_client import DirectClient

@@ -1,7 +1,5 @@
 """Sorted sets, member by member. What they have in common with Redis is also compared in tests/conformance."""
 
-from __future__ import annotations
-
 import math
 
 import pytest

@@ -1,7 +1,5 @@
 """SORT and SORT_RO; random ones are compared with Redis in tests/conformance."""
 
-from __future__ import annotations
-
 import pytest
 
 from elastickv.redis_api.table.registry import COMMANDS

@@ -1,7 +1,5 @@
 """Streams and their groups as one client sees them; what they share with Redis 7.0 is compared in tests/conformance."""
 
-from __future__ import annotations
-
 import pytest
 
 from elastickv.kv.keyspace import prefix_end
@@ -185,7 +183,7 @@ def test_huge_pending_lists_are_never_rewritten(redis: DirectClient) -> None:
     redis.run("XREADGROUP", "GROUP", "g", "a", "STREAMS", "s", ">")
     written: list[int] = []
     settle = redis.store.settle
-    redis.store.settle = lambda: written.append(len(redis.store.view.forming.puts)) or settle()  # type: ignore[method-assign, func-returns-value]
+    redis.store.settle = lambda: written.append(len(redis.store.view.forming.puts)) or settle()
     redis.run("XACK", "s", "g", "5-0")
     redis.run("XCLAIM", "s", "g", "b", 0, "7-0")
     assert written == [4, 7], "two indexes, the group, the consumers, and for a new one its name"

@@ -1,7 +1,5 @@
 """The string group, command by command. What it has in common with Redis is also compared in tests/conformance."""
 
-from __future__ import annotations
-
 import time
 
 import pytest

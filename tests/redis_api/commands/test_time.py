@@ -1,7 +1,5 @@
 """The TIME command. Clients and scripts use its result as an ID of a request."""
 
-from __future__ import annotations
-
 import time
 
 from elastickv.clock import SystemClock

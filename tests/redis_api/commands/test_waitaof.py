@@ -1,7 +1,5 @@
 """WAITAOF returns at once, because acknowledged writes are already on disk."""
 
-from __future__ import annotations
-
 from tests.kit.clients.socket_client import connected
 from tests.kit.clusters.redis_node import RedisNode
 

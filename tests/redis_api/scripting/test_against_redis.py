@@ -1,7 +1,5 @@
 """Scripts and functions have exactly the same replies as in a real redis-server."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 import pytest

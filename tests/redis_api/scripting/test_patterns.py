@@ -1,7 +1,5 @@
 """string.find, match, gmatch and gsub have the same results as in Lua, and no pattern blocks the node."""
 
-from __future__ import annotations
-
 import random
 from importlib import resources
 from typing import Any

@@ -1,7 +1,5 @@
 """What scripts cannot access, and what they cannot change for later scripts."""
 
-from __future__ import annotations
-
 import pytest
 
 from elastickv.config import RedisSettings
@@ -147,9 +145,9 @@ def test_any_number_of_keys_and_arguments(server: DirectClient, count: int, keys
     reply = server.run("EVAL", "return {#KEYS, #ARGV, KEYS[#KEYS], ARGV[#ARGV]}", keys, *words)
     expected = [keys, count - keys]
     if keys:
-        expected.append(words[keys - 1])  # type: ignore[arg-type]  # a list of both
+        expected.append(words[keys - 1])
         if count > keys:
-            expected.append(words[-1])  # type: ignore[arg-type]  # a list of both
+            expected.append(words[-1])
     assert reply == expected
 
 

@@ -1,7 +1,5 @@
 """Scripts and libraries are stored in the cluster, so that the next leader knows them."""
 
-from __future__ import annotations
-
 import hashlib
 
 from elastickv.kv.keyspace import prefix_end

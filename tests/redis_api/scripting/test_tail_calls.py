@@ -1,7 +1,5 @@
 """Tail calls of library functions are replaced in compiled Lua programs."""
 
-from __future__ import annotations
-
 import pytest
 
 from elastickv.redis_api.scripting.tail_calls import HEADER, without_tail_calls

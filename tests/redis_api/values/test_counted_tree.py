@@ -1,7 +1,5 @@
 """The counted tree is compared with a sorted list. Small nodes cause all kinds of splits and merges."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from random import Random
 

@@ -1,7 +1,5 @@
 """Lists of all sizes against Python's, with limits so low that few elements need many chunks and pages."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

@@ -75,7 +75,7 @@ def test_reservoirs_do_not_grow_without_bound(monkeypatch: pytest.MonkeyPatch) -
     monkeypatch.setattr(reservoirs, "_MOST_RESERVOIRS", 4)
     redis = DirectClient.alone()
     there = large_set(redis, 50)
-    there.remove(redis.run("SPOP", "s"))  # type: ignore[arg-type]
+    there.remove(redis.run("SPOP", "s"))
     for number in range(200):
         redis.run("SADD", "s", b"later:%d" % number)
         there.add(b"later:%d" % number)
@@ -91,7 +91,7 @@ def test_reservoirs_do_not_grow_without_bound(monkeypatch: pytest.MonkeyPatch) -
 
 def test_reservoirs_are_dropped_when_the_databases_are_loaded_again(redis: DirectClient) -> None:
     there = large_set(redis, 200)
-    there.remove(redis.run("SPOP", "s"))  # type: ignore[arg-type]
+    there.remove(redis.run("SPOP", "s"))
     redis.databases.load()
     assert not redis.databases.reservoirs._by_prefix
     assert {redis.run("SPOP", "s") for _ in range(199)} == there

@@ -1,7 +1,5 @@
 """How sorted sets are stored, and which parts of them are cached."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

@@ -1,7 +1,5 @@
 """The replies of HGETALL and SMEMBERS for large hashes and sets are cached, and never outdated."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

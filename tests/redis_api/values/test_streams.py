@@ -1,7 +1,5 @@
 """The short and the long form of the record of a stream, and the fast path of XADD for the short form."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

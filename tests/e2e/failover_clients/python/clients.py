@@ -38,12 +38,12 @@ def run(name: str, connect: Callable[[], tuple[Any, Any]]) -> None:
 
 
 def with_sentinel() -> tuple[Any, Any]:
-    sentinel: Any = Sentinel(NODES, sentinel_kwargs=OPTIONS, **OPTIONS)  # type: ignore[no-untyped-call]  # redis-py
+    sentinel: Any = Sentinel(NODES, sentinel_kwargs=OPTIONS, **OPTIONS)
     return sentinel.master_for("mymaster"), sentinel.slave_for("mymaster")
 
 
 def in_cluster_mode() -> tuple[Any, Any]:
-    nodes = [ClusterNode(host, port) for host, port in NODES]  # type: ignore[no-untyped-call]  # redis-py
+    nodes = [ClusterNode(host, port) for host, port in NODES]
     balanced = LoadBalancingStrategy.ROUND_ROBIN_REPLICAS
     return (
         RedisCluster(startup_nodes=nodes, **OPTIONS),
