@@ -14,10 +14,11 @@ import tempfile
 from pathlib import Path
 from statistics import median
 
-from tests.bench.comparison import REDIS, cpu_seconds
+from tests.bench import dynamodb_load
+from tests.bench.comparison import DYNAMODB, REDIS, cpu_seconds
 from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster
 
-TESTS = ("SET", "SET -P 16", "GET", "GET -P 16", "GET at a follower")
+TESTS = ("SET", "SET -P 16", "GET", "GET -P 16", "GET at a follower", "PutItem")
 
 
 def measure(cluster: LocalCluster, test: str, seconds: float) -> tuple[float, float, float]:
@@ -25,7 +26,8 @@ def measure(cluster: LocalCluster, test: str, seconds: float) -> tuple[float, fl
     name, follower, _ = test.partition(" at a follower")
     node = cluster.followers()[0] if follower else cluster.wait_for_leader()
     before = cpu_seconds()
-    figures = REDIS[name]((node.ip, cluster.ports.redis), seconds)
+    port = cluster.ports.redis if name in REDIS else cluster.ports.dynamo
+    figures = (REDIS | DYNAMODB)[name]((node.ip, port), seconds)
     after = cpu_seconds()
     cpu = sum(after[one.pid] - before[one.pid] for one in cluster.nodes)
     return figures.per_second, figures.p50_ms, cpu / figures.requests * 1e6
@@ -47,8 +49,10 @@ def main() -> None:
         for node in other.nodes:
             node.release = arguments.release.resolve()
         with this, other:
-            this.wait_until_ready()
-            other.wait_until_ready()
+            for cluster in (this, other):
+                cluster.wait_until_ready()
+                if "PutItem" in arguments.only:
+                    dynamodb_load.prepare((cluster.wait_for_leader().ip, cluster.ports.dynamo))
             print(f"{'':18}" + "".join(f"{name:^26}" for name in ("this cluster", "the other one", "other / this")))
             print(f"{'':18}" + f"{'per s':>9}{'p50 ms':>8}{'CPU µs':>9}" * 3)
             for test in arguments.only:
