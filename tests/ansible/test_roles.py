@@ -153,6 +153,15 @@ def test_the_result_of_a_task_that_cannot_fail_is_read_later():
             assert re.search(rf"\b{task['register']}\b", " ".join(later + others)), place(file, task)
 
 
+def test_no_result_hides_a_variable():
+    """What a task registers or sets as a fact overrides `vars` until the playbook ends."""
+    stored = {task["register"] for _, task in TASKS if "register" in task}
+    stored |= {name for _, task in TASKS for name in task.get("ansible.builtin.set_fact", ())}
+    given = {name for _, task in TASKS for name in task["sees"]}
+    given |= {name for file in PROJECT.glob("roles/*/vars/main.yml") for name in role_docs.load(file)}
+    assert {name for name in stored & given if name.startswith("__")} == set()
+
+
 def is_on_the_controller(task: dict[str, Any]) -> bool:
     host = str(task.get("delegate_to", ""))
     return "localhost" in host or "127.0.0.1" in host or task.get("connection") == "local" or "local_action" in task

@@ -3,13 +3,13 @@
   vars:
     __elastickv_node_config: "{{ 'config' in elastickv_extra_flags or 'ELASTICKV_CONFIG' in elastickv_node_environment }}"
     # The environment may have secrets, so it must not be on a command line.
-    __elastickv_node_container: >-
+    __elastickv_node_docker_run: >-
       {{ ['docker', 'run', '--rm', '--pull=never', '--network=none', '--user=' ~ elastickv_user_id, '--env-file=/dev/stdin']
       + (['--volume=' ~ elastickv_data_path ~ ':/var/lib/elastickv:ro'] if __elastickv_node_config else []) + [elastickv_image] }}
     __elastickv_node_running: "{{ (_elastickv_host | default({})).container | default({}) }}"
   ansible.builtin.command:
     argv: >-
-      {{ ([ansible_playbook_python, '-m', 'elastickv'] if _elastickv_processes else __elastickv_node_container)
+      {{ ([ansible_playbook_python, '-m', 'elastickv'] if _elastickv_processes else __elastickv_node_docker_run)
       + ['serve', '--dryRun'] + _elastickv_node_command }}
     stdin: "# variables\n{{ _elastickv_node_environment.items() | map('join', '=') | join('\n') }}"
     expand_argument_vars: false
