@@ -75,7 +75,7 @@ def damaged_log_without_state(directory: Path) -> None:
 async def test_a_node_without_its_log_neither_votes_nor_becomes_the_leader(
     tmp_path: Path, lose: Callable[[Path], None]
 ) -> None:
-    async with cluster(tmp_path) as nodes:
+    async with cluster(tmp_path, 1) as nodes:
         await start_with_data(nodes)
         instance = nodes.running["n1"].group.replica.data_dir.instance
         await nodes.stop()
@@ -95,7 +95,7 @@ async def test_a_node_without_its_log_neither_votes_nor_becomes_the_leader(
 
 
 async def test_the_only_voter_can_continue_with_the_remaining_data(tmp_path: Path) -> None:
-    async with cluster(tmp_path) as nodes:
+    async with cluster(tmp_path, 1) as nodes:
         await start_with_data(nodes)
         await nodes.stop()
         delete("log")(tmp_path / "n1")
@@ -121,7 +121,7 @@ async def test_the_only_voter_can_continue_with_the_remaining_data(tmp_path: Pat
 
 
 async def test_a_state_that_the_log_can_restore_is_not_a_loss(tmp_path: Path) -> None:
-    async with cluster(tmp_path) as nodes:
+    async with cluster(tmp_path, 1) as nodes:
         await start_with_data(nodes)
         await nodes.stop()
         delete("state")(tmp_path / "n1")
@@ -131,7 +131,7 @@ async def test_a_state_that_the_log_can_restore_is_not_a_loss(tmp_path: Path) ->
 
 
 async def test_damaged_entries_that_the_state_contains_are_not_a_loss(tmp_path: Path) -> None:
-    async with cluster(tmp_path) as nodes:
+    async with cluster(tmp_path, 1) as nodes:
         await start_with_data(nodes)
         await nodes.stop()
         damaged_log(tmp_path / "n1")
@@ -142,7 +142,9 @@ async def test_damaged_entries_that_the_state_contains_are_not_a_loss(tmp_path: 
 
 
 async def test_a_missing_state_with_a_truncated_log_is_a_loss(tmp_path: Path) -> None:
-    async with cluster(tmp_path, snapshot_entries=1, log_retain=1, flush_interval=0.02, log_segment_bytes=256) as nodes:
+    async with cluster(
+        tmp_path, 1, snapshot_entries=1, log_retain=1, flush_interval=0.02, log_segment_bytes=256
+    ) as nodes:
         await start_with_data(nodes)
         log = nodes.running["n1"].group.replica.log
         await eventually(lambda: log.first_index() > 8)
