@@ -29,13 +29,12 @@ from tests.e2e.conftest import ClusterFactory
 from tests.e2e.failover import transfer
 from tests.kit import prometheus
 from tests.kit.certificates import NODE_NAME, Authority
-from tests.kit.clusters.local_cluster import LocalCluster, Node
+from tests.kit.clusters.local_cluster import FAULTY_MACHINE, LocalCluster, Node
 from tests.kit.small_disk import SmallDisk, mounted
 
 REAL = bool(os.environ.get("ELASTICKV_REAL_MINUTES"))
 LONGEST = 4500 if REAL else 60
 RULES = Path(__file__).resolve().parents[2] / "monitoring" / "alerts.yml"
-FAULTY_MACHINE = Path(prometheus.__file__).parent / "faulty_machine"
 MAX_CLIENTS = 100
 
 
