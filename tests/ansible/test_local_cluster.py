@@ -53,6 +53,7 @@ BOTH = {
 ONCE = Retry(NoBackoff(), 0)
 TOKEN = {"elastickv_metrics_token": "planted-token"}
 SECRETS = ["planted-password-old", "planted-password-new", "planted-key-old", "planted-key-new", "planted-token"]
+"""No other test may use them: the command lines of all processes are searched, and tests run side by side."""
 
 
 def run(*command: str, timeout: float = 600, check: bool = True) -> str:

@@ -86,7 +86,7 @@ def test_a_cluster_of_processes(checkout: Checkout) -> None:
 
 
 def test_processes_get_the_password_the_grpc_tokens_and_tls(checkout):
-    checkout.configure(tls=True, redis_password="#planted-old", grpc_tokens={"planted-token": "read"})
+    checkout.configure(tls=True, redis_password="#planted-old", grpc_tokens={"planted-reader": "read"})
     assert "3 of 3 nodes answer" in checkout.make("cluster")
     authority = str(checkout.root / "inventories" / "local" / "authority" / "ca.crt")
 
@@ -101,9 +101,9 @@ def test_processes_get_the_password_the_grpc_tokens_and_tls(checkout):
     assert redis("-a", "#planted-old", "SET", "kept", "yes") == "OK"
     assert redis_cli(f"{NETWORK}12", 6379, "AUTH", "#planted-old") != "OK"
     assert b"the role read is needed" in raw_get().stderr
-    assert raw_get("-H", "authorization: Bearer planted-token").returncode == 0
+    assert raw_get("-H", "authorization: Bearer planted-reader").returncode == 0
 
-    checkout.configure(tls=True, redis_password="planted-new", grpc_tokens={"planted-token": "read"})
+    checkout.configure(tls=True, redis_password="planted-new", grpc_tokens={"planted-reader": "read"})
     checkout.make("cluster")
     assert redis("AUTH", "#planted-old").startswith("WRONGPASS")
     assert redis("-a", "planted-new", "GET", "kept") == "yes"
