@@ -109,6 +109,11 @@ class Figures:
         metrics.register_value(m.DYNAMODB_CLIENTS, lambda: len(parts.dynamo.context.connections))
         metrics.register_value(m.DYNAMODB_CONNECTIONS, lambda: figures.connections)
         metrics.register_value(m.DYNAMODB_CONNECTIONS_REJECTED, lambda: figures.rejected)
+        relay = parts.relay.client
+        metrics.register_value(m.RELAY_STREAMS, lambda: relay.streams)
+        metrics.register_value(m.RELAY_INTERRUPTED, lambda: relay.recovered, "recovered")
+        metrics.register_value(m.RELAY_INTERRUPTED, lambda: relay.repeated, "repeated")
+        metrics.register_source(lambda: [m.RELAY_UNKNOWN(count, reason) for reason, count in relay.unknown.items()])
         metrics.register_value(m.RAFT_DISPATCH_DROPPED, lambda: parts.transport.dropped, 1)
         metrics.register_value(m.RAFT_PROPOSALS_FAILED, lambda: group.proposals_failed, 1)
         metrics.register_value(m.LEASE_READS, lambda: group.executor.lease_reads, "hit")

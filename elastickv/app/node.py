@@ -134,8 +134,10 @@ class Node(Parts):
         if self.figures.console is not None:
             await self.figures.console.close()
         await asyncio.gather(self.redis.stop(remaining(1.0)), self.dynamo.stop(remaining(1.0)))
+        self.relay.server.stop()
         self.port.close()
         await self.grpc.stop(remaining())
+        self.relay.client.stop()
         self.replica.stopping = True
         await self.transport.stop()
         self.figures.recorder.stop()

@@ -21,6 +21,7 @@ from elastickv.pb.console_pb2 import ObserveRequest
 from elastickv.redis_api.execution.state import NodeFacts
 from elastickv.redis_api.server import RedisServer
 from elastickv.redis_api.values.databases import Databases
+from elastickv.relay import Relay
 from elastickv.runtime.control import GroupControl
 from elastickv.runtime.disk_space import snapshot_reserve
 from elastickv.runtime.group import Group
@@ -55,12 +56,18 @@ class Parts:
         self.store = GroupStore(self.group)
         self.warnings = [*settings.warnings, *format_0.warnings(self.data_dir)]
         self.control = GroupControl(self.group, shutdown, self.facts)
+        self.relay = Relay(
+            self.store, clock, self.transport.open_relay, rng.randbytes(8), settings.node.request_timeout
+        )
+        self.transport.serve_relay = self.relay.server.serve
+        self.control.watch(self.relay.client.check_soon)
         self.grpc_counts = GrpcCounts()
         self.contact_limit = 3 * raft.election_timeout
         self.grpc = GrpcServer(
             settings.grpc,
             self.store,
             self.control,
+            self.relay,
             request_timeout=settings.node.request_timeout,
             contact_limit_seconds=self.contact_limit,
             finished=self.grpc_counts.finished,
@@ -85,10 +92,11 @@ class Parts:
             shutdown_timeout=settings.node.shutdown_timeout,
             tls=self.tls,
         )
-        self.redis = RedisServer(settings.redis, facts, self.store, self.control, self.databases, clock)
+        self.redis = RedisServer(settings.redis, facts, self.store, self.control, self.relay, self.databases, clock)
         self.dynamo = DynamoServer(
             settings.dynamo,
             self.store,
+            self.relay,
             clock,
             self.grpc.dynamodb,
             dynamo_map=raft.dynamo_map,

@@ -16,6 +16,7 @@ from elastickv.dynamodb_api.http.connection import Connection
 from elastickv.dynamodb_api.http.context import Context, Figures
 from elastickv.dynamodb_api.http.dispatch import Route, Router
 from elastickv.dynamodb_api.http.forwarding import Carrier, Forwarder
+from elastickv.dynamodb_api.http.relaying import RelayService
 from elastickv.dynamodb_api.http.signing import Credentials, Verifier, read_credentials
 from elastickv.dynamodb_api.operations import OPERATIONS
 from elastickv.kv.ports import Store
@@ -24,6 +25,8 @@ from elastickv.network.closing import LINGER_SECONDS, until
 from elastickv.network.listener import TLS_REQUIRED, Listener
 from elastickv.network.tls import Port, Tls
 from elastickv.process.tasks import cancel
+from elastickv.relay import Relay
+from elastickv.relay.frames import DYNAMODB
 
 log = logging.getLogger(__name__)
 
@@ -37,6 +40,7 @@ class DynamoServer:
         self,
         settings: DynamoSettings,
         store: Store,
+        relay: Relay,
         clock: Clock,
         carrier: Carrier | None = None,
         *,
@@ -60,10 +64,12 @@ class DynamoServer:
             tls=tls,
         )
         router = Router(OPERATIONS)
+        relay.server.services[DYNAMODB] = RelayService(router, store.view)
         self.context = Context(
             store,
             clock,
             router,
+            relay.client,
             forwarder,
             max_connections=settings.max_connections,
             max_unfinished_bytes=settings.max_unfinished_bytes,

@@ -38,8 +38,7 @@ from elastickv.kv.forwarding import execute_at_leader
 from elastickv.kv.keyspace import BACKUP_KEY, read_u64, u64
 from elastickv.kv.ports import ClusterControl, Leader, Store
 from elastickv.kv.view import View
-from elastickv.metadata import access_keys, archives
-from elastickv.metadata.access_keys import AccessKey
+from elastickv.metadata import archives
 from elastickv.observability.status import MemberStatus
 from elastickv.pb import raftadmin_pb2 as pb
 
@@ -63,9 +62,6 @@ ENTRIES_SECONDS: Final = 0.2
 
 _AWAIT: Final = Method("/RaftAdmin/Await", pb.AwaitResponse, write=True)
 _FORGET: Final = Method("/RaftAdmin/Forget", pb.ForgetResponse, write=True)
-_SET_ACCESS_KEY: Final = Method("/RaftAdmin/SetAccessKey", pb.AccessKeyChange, write=True)
-_DELETE_ACCESS_KEY: Final = Method("/RaftAdmin/DeleteAccessKey", pb.AccessKeyChange, write=True)
-_LIST_ACCESS_KEYS: Final = Method("/RaftAdmin/ListAccessKeys", pb.ListAccessKeysResponse, write=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,9 +127,6 @@ class RaftAdmin:
             "Entries": self.entries,
             "RecordBackup": self.record_backup,
             "RecordArchive": self.record_archive,
-            "SetAccessKey": self.set_access_key,
-            "DeleteAccessKey": self.delete_access_key,
-            "ListAccessKeys": self.list_access_keys,
         }
 
     def _timeout(self, context: Context) -> float:
@@ -400,49 +393,6 @@ class RaftAdmin:
             raise KvError(Fault.BAD_REQUEST, "the IDs of the archive and the cluster have 1 to 64 characters")
         await self._store.execute(archives.forget if request.forget else note, timeout=self._timeout(context))
         return pb.RecordArchiveResponse()
-
-    async def set_access_key(self, request: pb.SetAccessKeyRequest, context: Context) -> pb.AccessKeyChange:
-        change = partial(
-            access_keys.change,
-            key_id=request.id,
-            secret=request.secret,
-            permission=request.permission,
-            tables=request.tables,
-            enabled=request.enabled if request.HasField("enabled") else None,
-            dry_run=request.dry_run,
-        )
-
-        async def local(timeout: float) -> pb.AccessKeyChange:
-            done = await self._store.execute(change, timeout=timeout)
-            created = done.before is None and not (request.secret or request.dry_run)
-            return pb.AccessKeyChange(
-                changed=done.before != done.after,
-                before=_shown(done.before) if done.before is not None else None,
-                after=_shown(done.after),
-                created_secret=done.after.secret if created else "",
-                first=done.first,
-            )
-
-        return await self._forwarder.serve(_SET_ACCESS_KEY, request, context, local)
-
-    async def delete_access_key(self, request: pb.DeleteAccessKeyRequest, context: Context) -> pb.AccessKeyChange:
-        async def local(timeout: float) -> pb.AccessKeyChange:
-            delete = partial(access_keys.delete, key_id=request.id, dry_run=request.dry_run)
-            done = await self._store.execute(delete, timeout=timeout)
-            return pb.AccessKeyChange(changed=done is not None, before=_shown(done) if done is not None else None)
-
-        return await self._forwarder.serve(_DELETE_ACCESS_KEY, request, context, local)
-
-    async def list_access_keys(self, request: pb.ListAccessKeysRequest, context: Context) -> pb.ListAccessKeysResponse:
-        async def local(timeout: float) -> pb.ListAccessKeysResponse:
-            keys = await self._store.execute(access_keys.read, timeout=timeout)
-            return pb.ListAccessKeysResponse(keys=[_shown(keys[key_id]) for key_id in sorted(keys)])
-
-        return await self._forwarder.serve(_LIST_ACCESS_KEYS, request, context, local)
-
-
-def _shown(key: AccessKey) -> pb.AccessKey:
-    return pb.AccessKey(id=key.id, permission=str(key.permission), tables=key.tables, enabled=key.enabled)
 
 
 def _require(**fields: str) -> None:

@@ -12,7 +12,9 @@ from elastickv.grpc_api.admin import RaftAdmin
 from elastickv.grpc_api.calls import Methods
 from elastickv.grpc_api.errors import Context, Relayed
 from elastickv.grpc_api.forwarding import Forwarder, Method
-from elastickv.kv.ports import Leader, Store
+from elastickv.grpc_api.leader_calls import LeaderCalls
+from elastickv.kv.ports import Leader
+from elastickv.kv.view import View
 from elastickv.metadata.reports import add_report, read_report
 from elastickv.pb import console_pb2 as pb
 from elastickv.pb import raftadmin_pb2 as admin_pb
@@ -31,8 +33,8 @@ async def no_figures(request: pb.ObserveRequest) -> bytes:
 
 
 class ConsoleCarrier:
-    def __init__(self, store: Store, forwarder: Forwarder, admin: RaftAdmin, figures: Figures) -> None:
-        self._store = store
+    def __init__(self, calls: LeaderCalls, forwarder: Forwarder, admin: RaftAdmin, figures: Figures) -> None:
+        self._record_report = calls.add(_RECORD_REPORT, _record_report)
         self._forwarder = forwarder
         self._admin = admin
         self._figures = figures
@@ -70,9 +72,10 @@ class ConsoleCarrier:
     async def record_report(self, request: pb.RecordReportRequest, context: Context) -> pb.RecordReportResponse:
         """Store the report of `elastickv drill`."""
         read_report(request.report)  # refuses anything else
+        response: pb.RecordReportResponse = await self._record_report(request, context)
+        return response
 
-        async def store(timeout: float) -> pb.RecordReportResponse:
-            await self._store.execute(lambda view: add_report(view, request.report), timeout=timeout)
-            return pb.RecordReportResponse()
 
-        return await self._forwarder.serve(_RECORD_REPORT, request, context, store)
+def _record_report(view: View, request: pb.RecordReportRequest) -> pb.RecordReportResponse:
+    add_report(view, request.report)
+    return pb.RecordReportResponse()

@@ -10,9 +10,8 @@ from typing import Final
 
 from elastickv.grpc_api.calls import Methods
 from elastickv.grpc_api.errors import Context
-from elastickv.grpc_api.forwarding import Forwarder, Method
-from elastickv.kv.ports import Store
-from elastickv.kv.view import View
+from elastickv.grpc_api.forwarding import Method
+from elastickv.grpc_api.leader_calls import LeaderCalls
 from elastickv.pb import distribution_pb2 as pb
 
 GROUP_ID: Final = 1
@@ -24,18 +23,11 @@ _TIMESTAMP = Method("/Distribution/GetTimestamp", pb.GetTimestampResponse, write
 
 
 class Distribution:
-    def __init__(self, store: Store, forwarder: Forwarder) -> None:
-        self._store = store
-        self._forwarder = forwarder
+    def __init__(self, calls: LeaderCalls) -> None:
+        self._timestamp = calls.add(_TIMESTAMP, lambda view, _: pb.GetTimestampResponse(timestamp=view.timestamp()))
 
     def methods(self) -> Methods:
-        return {"GetTimestamp": self.get_timestamp, "GetRoute": self.get_route, "ListRoutes": self.list_routes}
-
-    async def get_timestamp(self, request: pb.GetTimestampRequest, context: Context) -> pb.GetTimestampResponse:
-        async def local(timeout: float) -> pb.GetTimestampResponse:
-            return pb.GetTimestampResponse(timestamp=await self._store.execute(View.timestamp, timeout=timeout))
-
-        return await self._forwarder.serve(_TIMESTAMP, request, context, local)
+        return {"GetTimestamp": self._timestamp, "GetRoute": self.get_route, "ListRoutes": self.list_routes}
 
     async def get_route(self, request: pb.GetRouteRequest, _: Context) -> pb.GetRouteResponse:
         return pb.GetRouteResponse(start=b"", end=b"", raft_group_id=GROUP_ID)

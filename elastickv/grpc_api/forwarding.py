@@ -1,4 +1,4 @@
-"""Forwards the calls that a follower receives to the leader's gRPC server, by the rules of `kv.forwarding`.
+"""Calls the gRPC servers of other nodes: for administration, and in a cluster of format 1 for data (`leader_calls`).
 
 Calls are sent on established connections only, so that the outcome of a write is rarely unknown.
 """
@@ -7,24 +7,21 @@ from __future__ import annotations
 
 import asyncio
 from collections import OrderedDict
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from dataclasses import dataclass
-from functools import partial
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import grpc
 import grpc.aio
 from google.protobuf.message import Message
 
 from elastickv.errors import Fault, KvError
-from elastickv.grpc_api.calls import HOP_KEY, is_forwarded, serialize, time_limit
-from elastickv.grpc_api.errors import Context, Relayed, fault_of
-from elastickv.kv.forwarding import CONNECT_SECONDS, execute_at_leader
-from elastickv.kv.ports import Leader, Store
+from elastickv.grpc_api.calls import HOP_KEY, serialize
+from elastickv.grpc_api.errors import Relayed, fault_of
+from elastickv.kv.forwarding import CONNECT_SECONDS
+from elastickv.kv.ports import Leader
 from elastickv.network.tls import Tls
 from elastickv.process.tasks import cancel
-
-M = TypeVar("M", bound=Message)
 
 MAX_CHANNELS: Final = 16
 """Connections to the last leaders that are kept. A group has few members, but their addresses may change."""
@@ -56,7 +53,6 @@ class Method:
 class Forwarder:
     def __init__(
         self,
-        store: Store,
         *,
         request_timeout: float = 5.0,
         max_message_bytes: int = 64 << 20,
@@ -64,7 +60,6 @@ class Forwarder:
         tls: Tls | None = None,
     ) -> None:
         """`credentials` returns the metadata that other nodes require for a method."""
-        self._store = store
         self._credentials = credentials
         self._tls = tls if tls is not None and tls.connects else None
         self._request_timeout = request_timeout
@@ -84,17 +79,6 @@ class Forwarder:
         """By address, least recently used first."""
         self._closing: set[asyncio.Task[None]] = set()
         self._closed = False
-
-    async def serve(
-        self, method: Method, request: Message, context: Context, local: Callable[[float], Awaitable[M]]
-    ) -> M:
-        """Call `local` with the remaining seconds if this node is the leader; otherwise forward the call to the
-        leader."""
-        timeout = time_limit(context, self._request_timeout)
-        if is_forwarded(context):
-            return await local(timeout)
-        forward = partial(self.send, method, request)
-        return await execute_at_leader(self._store, local, forward, timeout=timeout, write=method.write)
 
     async def send(self, method: Method, request: Message, leader: Leader, timeout: float) -> Any:
         """Call the leader once. Raises KvError, as `execute_at_leader` expects it, or Relayed."""

@@ -7,14 +7,16 @@ same timestamp, so the result is a consistent snapshot.
 from __future__ import annotations
 
 from functools import partial
-from typing import Final
+from typing import Any, Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.calls import Methods
 from elastickv.grpc_api.errors import Context
-from elastickv.grpc_api.forwarding import Forwarder, Method
+from elastickv.grpc_api.forwarding import Method
+from elastickv.grpc_api.leader_calls import LeaderCalls
 from elastickv.kv import raw
 from elastickv.kv.ports import ClusterControl, Store
+from elastickv.kv.view import View
 from elastickv.pb import rawkv_pb2 as pb
 
 MAX_SCAN: Final = 1025
@@ -37,7 +39,7 @@ class RawKv:
         self,
         store: Store,
         control: ClusterControl,
-        forwarder: Forwarder,
+        calls: LeaderCalls,
         *,
         max_value_bytes: int = 16 << 20,
         max_message_bytes: int = 64 << 20,
@@ -46,11 +48,16 @@ class RawKv:
     ) -> None:
         self._store = store
         self._control = control
-        self._forwarder = forwarder
+        self._calls = calls
         self._max_value_bytes = max_value_bytes
         self._max_response_bytes = max_message_bytes - RESPONSE_OVERHEAD
         self._retention_ms = round(retention_seconds * 1000)
         self._keys_per_turn = keys_per_turn
+        self._put = calls.add(_PUT, _put)
+        self._get = calls.add(_GET, self._read)
+        self._delete = calls.add(_DELETE, _delete)
+        self._latest = calls.add(_LATEST, _latest)
+        self._scan_at = calls.add_long_read(_SCAN, self._scan)
 
     def methods(self) -> Methods:
         return {
@@ -67,60 +74,39 @@ class RawKv:
             raise KvError(
                 Fault.TOO_LARGE, f"the value has {len(request.value)} bytes; the limit is {self._max_value_bytes}"
             )
-
-        async def local(timeout: float) -> pb.RawPutResponse:
-            await self._store.execute(partial(raw.put, key=request.key, value=request.value), timeout=timeout)
-            return pb.RawPutResponse(commit_index=self._control.status().commit_index, success=True)
-
-        return await self._forwarder.serve(_PUT, request, context, local)
+        response: pb.RawPutResponse = await self._put(request, context)
+        response.commit_index = max(response.commit_index, self._control.status().commit_index, self._calls.index)
+        return response
 
     async def get(self, request: pb.RawGetRequest, context: Context) -> pb.RawGetResponse:
         raw.check_key(request.key)
         _check_group(request.group_id)
-        body = partial(raw.get, key=request.key, ts=request.ts, retention_ms=self._retention_ms)
+        response: pb.RawGetResponse = await self._get(request, context)
+        response.read_at_index = max(response.read_at_index, self._control.status().applied_index, self._calls.index)
+        return response
 
-        async def local(timeout: float) -> pb.RawGetResponse:
-            value = await self._store.execute(body, timeout=timeout)
-            index = self._control.status().applied_index
-            return pb.RawGetResponse(read_at_index=index, value=value or b"", exists=value is not None)
-
-        return await self._forwarder.serve(_GET, request, context, local)
+    def _read(self, view: View, request: pb.RawGetRequest) -> pb.RawGetResponse:
+        value = raw.get(view, key=request.key, ts=request.ts, retention_ms=self._retention_ms)
+        return pb.RawGetResponse(value=value or b"", exists=value is not None)
 
     async def delete(self, request: pb.RawDeleteRequest, context: Context) -> pb.RawDeleteResponse:
         raw.check_key(request.key)
+        response: pb.RawDeleteResponse = await self._delete(request, context)
+        response.commit_index = max(response.commit_index, self._control.status().commit_index, self._calls.index)
+        return response
 
-        async def local(timeout: float) -> pb.RawDeleteResponse:
-            await self._store.execute(partial(raw.delete, key=request.key), timeout=timeout)
-            # This API also reports success when the key does not exist.
-            return pb.RawDeleteResponse(commit_index=self._control.status().commit_index, success=True)
-
-        return await self._forwarder.serve(_DELETE, request, context, local)
-
-    async def latest_commit_ts(
-        self, request: pb.RawLatestCommitTSRequest, context: Context
-    ) -> pb.RawLatestCommitTSResponse:
+    async def latest_commit_ts(self, request: pb.RawLatestCommitTSRequest, context: Context) -> Any:
         if request.key:
             raw.check_key(request.key)
+        return await self._latest(request, context)
 
-        async def local(timeout: float) -> pb.RawLatestCommitTSResponse:
-            ts = await self._store.execute(partial(raw.latest_ts, key=request.key), timeout=timeout)
-            return pb.RawLatestCommitTSResponse(ts=ts, exists=ts > 0)
-
-        return await self._forwarder.serve(_LATEST, request, context, local)
-
-    async def scan_at(self, request: pb.RawScanAtRequest, context: Context) -> pb.RawScanAtResponse:
+    async def scan_at(self, request: pb.RawScanAtRequest, context: Context) -> Any:
         _check_group(request.group_id)
         if not 0 <= request.limit <= MAX_SCAN:
             raise KvError(Fault.BAD_REQUEST, f"limit {request.limit} is not between 0 and {MAX_SCAN}")
+        return await self._scan_at(request, context)
 
-        async def local(timeout: float) -> pb.RawScanAtResponse:
-            return pb.RawScanAtResponse(
-                kv=[pb.RawKVPair(key=key, value=value) for key, value in await self._scan(request, timeout)]
-            )
-
-        return await self._forwarder.serve(_SCAN, request, context, local)
-
-    async def _scan(self, request: pb.RawScanAtRequest, timeout: float) -> list[tuple[bytes, bytes]]:
+    async def _scan(self, request: pb.RawScanAtRequest, timeout: float) -> pb.RawScanAtResponse:
         pairs: list[tuple[bytes, bytes]] = []
         start, end, ts = request.start_key, request.end_key, request.ts
         remaining_bytes = self._max_response_bytes
@@ -142,12 +128,27 @@ class RawKv:
             pairs += page.pairs
             remaining_bytes -= page.size
             if page.resume is None:
-                return pairs
+                return pb.RawScanAtResponse(kv=[pb.RawKVPair(key=key, value=value) for key, value in pairs])
             ts = page.ts
             if request.reverse:
                 end = page.resume
             else:
                 start = page.resume
+
+
+def _put(view: View, request: pb.RawPutRequest) -> pb.RawPutResponse:
+    raw.put(view, key=request.key, value=request.value)
+    return pb.RawPutResponse(success=True)
+
+
+def _delete(view: View, request: pb.RawDeleteRequest) -> pb.RawDeleteResponse:
+    raw.delete(view, key=request.key)
+    return pb.RawDeleteResponse(success=True)  # this API also reports success when the key does not exist
+
+
+def _latest(view: View, request: pb.RawLatestCommitTSRequest) -> pb.RawLatestCommitTSResponse:
+    ts = raw.latest_ts(view, key=request.key)
+    return pb.RawLatestCommitTSResponse(ts=ts, exists=ts > 0)
 
 
 def _check_group(group_id: int) -> None:

@@ -24,6 +24,7 @@ from grpc_health.v1 import health_pb2
 
 from elastickv.clock import Clock, SystemClock
 from elastickv.config import GrpcSettings
+from elastickv.grpc_api import access_keys
 from elastickv.grpc_api.access import Access, Tokens, client_of_grpc, read_tokens
 from elastickv.grpc_api.admin import AdminLimits, RaftAdmin
 from elastickv.grpc_api.calls import CallLimit, Finished, Methods, ignore, service
@@ -33,6 +34,7 @@ from elastickv.grpc_api.dynamodb_carrier import DynamoDbCarrier, Serve, no_dynam
 from elastickv.grpc_api.forwarding import Forwarder
 from elastickv.grpc_api.futures import Futures
 from elastickv.grpc_api.health import Health
+from elastickv.grpc_api.leader_calls import LeaderCalls
 from elastickv.grpc_api.raw_kv import RawKv
 from elastickv.grpc_api.raw_purge import RawPurge
 from elastickv.grpc_api.reflection import V1_SERVICE, V1ALPHA_SERVICE, Reflection
@@ -40,6 +42,7 @@ from elastickv.kv.ports import ClusterControl, Store
 from elastickv.network.tls import Certificate, Tls
 from elastickv.pb import console_pb2, distribution_pb2, dynamodb_pb2, raftadmin_pb2, rawkv_pb2
 from elastickv.process.tasks import cancel
+from elastickv.relay import Relay
 
 log = logging.getLogger(__name__)
 
@@ -57,6 +60,7 @@ class GrpcServer:
         settings: GrpcSettings,
         store: Store,
         control: ClusterControl,
+        relay: Relay,
         *,
         request_timeout: float = 5.0,
         contact_limit_seconds: float = 5.0,
@@ -90,30 +94,31 @@ class GrpcServer:
         )
         self.use_tokens(self.read_tokens())
         self._forwarder = Forwarder(
-            store,
             request_timeout=request_timeout,
             max_message_bytes=settings.max_message_bytes,
             credentials=self._access.credentials,
             tls=tls,
         )
         self.renew_connections = self._forwarder.renew_connections
+        calls = LeaderCalls(store, relay, self._forwarder, request_timeout)
         self._health = Health(store, control, contact_limit_seconds=contact_limit_seconds)
         raw = RawKv(
             store,
             control,
-            self._forwarder,
+            calls,
             max_value_bytes=settings.raw_max_value_bytes,
             max_message_bytes=settings.max_message_bytes,
             retention_seconds=settings.raw_retention,
         )
         self._raw_purge = RawPurge(store, retention_seconds=settings.raw_retention)
-        distribution = Distribution(store, self._forwarder)
+        distribution = Distribution(calls)
         self.dynamodb = DynamoDbCarrier(self._forwarder, serve_dynamodb)
         self._admin = RaftAdmin(store, control, self._forwarder, self._futures, limits)
-        self.console = ConsoleCarrier(store, self._forwarder, self._admin, figures)
+        admin = {**self._admin.methods(), **access_keys.methods(calls)}
+        self.console = ConsoleCarrier(calls, self._forwarder, self._admin, figures)
         requests = settings.max_concurrent_requests
         self._services: list[tuple[Any, Methods, int]] = [
-            (raftadmin_pb2.DESCRIPTOR.services_by_name["RaftAdmin"], self._admin.methods(), ADMIN_CALLS),
+            (raftadmin_pb2.DESCRIPTOR.services_by_name["RaftAdmin"], admin, ADMIN_CALLS),
             (rawkv_pb2.DESCRIPTOR.services_by_name["RawKV"], raw.methods(), requests),
             (distribution_pb2.DESCRIPTOR.services_by_name["Distribution"], distribution.methods(), requests),
             (dynamodb_pb2.DESCRIPTOR.services_by_name["DynamoDb"], self.dynamodb.methods(), requests),

@@ -48,10 +48,18 @@ class BatchWaiter(Protocol):
     def fail(self, ticket: Batch, fault: Exception) -> None: ...
 
 
+class Receipts(Protocol):
+    """The replies to the requests of one follower that a batch contains (see `elastickv.relay`)."""
+
+    origin: bytes
+
+    def encode(self) -> bytes: ...
+
+
 class Batch(Layer):
     """The writes of one log entry, from the first request until the entry is applied. Replies can wait for it."""
 
-    __slots__ = ("index", "must_log", "sequence", "timestamp", "unwritten", "waiters")
+    __slots__ = ("further_clients", "index", "must_log", "receipts", "sequence", "timestamp", "unwritten", "waiters")
 
     def __init__(self, sequence: int = 0) -> None:
         super().__init__()
@@ -64,6 +72,9 @@ class Batch(Layer):
         self.must_log = False
         """The batch is proposed even if it is empty, because reads wait for its commit as proof of leadership."""
         self.waiters: list[BatchWaiter] = []
+        self.further_clients = 0
+        """How many more clients than `waiters` wait for it, because the clients of a follower share one."""
+        self.receipts: dict[object, Receipts] | None = None
         self.unwritten: dict[bytes, Unwritten] = {}
         """Records that are newer than those in `puts`. Only the forming batch has some."""
 

@@ -6,8 +6,10 @@ arrive at the same state. When a batch writes a key several times, the entry has
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 
+from elastickv.kv.batch import Receipts
 from elastickv.kv.layers import Layer, Puts
 from elastickv.pb.log_pb2 import Effects as _Effects
 
@@ -19,9 +21,11 @@ class Effects:
     puts: Puts
     ranges: list[tuple[bytes, bytes]]
     timestamp: int
+    receipts: dict[bytes, bytes] | None = None
+    """By origin."""
 
 
-def encode(layer: Layer, timestamp: int = 0) -> bytes:
+def encode(layer: Layer, timestamp: int = 0, receipts: Iterable[Receipts] = ()) -> bytes:
     """Encode a layer's writes as data of a log entry. Never empty, because an empty entry is the leader's no-op."""
     message = _Effects()
     puts = layer.puts
@@ -37,6 +41,9 @@ def encode(layer: Layer, timestamp: int = 0) -> bytes:
         message.range_starts.append(start)
         message.range_ends.append(end)
     message.timestamp = timestamp
+    for one in receipts:
+        message.receipt_origins.append(one.origin)
+        message.receipts.append(one.encode())
     return message.SerializeToString() or _BARRIER
 
 
@@ -59,4 +66,6 @@ def decode(data: bytes) -> Effects:
         for start, end in zip(message.range_starts, message.range_ends, strict=True)
         if not end or start < end
     ]
-    return Effects(puts, ranges, message.timestamp)
+    origins = message.receipt_origins
+    receipts = dict(zip(origins, message.receipts, strict=True)) if origins else None
+    return Effects(puts, ranges, message.timestamp, receipts)

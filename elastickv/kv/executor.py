@@ -305,7 +305,7 @@ class Executor:
         # The timestamp of an entry is not older than any of its requests. So the clock of the next leader does not
         # start at an earlier time, and followers do not show keys that had expired for one of these requests.
         batch.timestamp = view.hybrid_clock.next()
-        data = encode(batch, batch.timestamp)
+        data = encode(batch, batch.timestamp, () if batch.receipts is None else batch.receipts.values())
         batch.index = self._replicator.propose(data)
         self.batches += 1
         self._logged.append(_Logged(batch, self._term, self._clock.monotonic(), len(data)))
@@ -376,7 +376,7 @@ class Executor:
         # as some do so every millisecond and more than an eighth is missing, but for 8 ms at most. It does not wait
         # after a large entry: it is faster to replicate the next one while the new requests are executed.
         small = len(batch.puts) < GATHER_WRITES
-        clients = len(batch.waiters)
+        clients = len(batch.waiters) + batch.further_clients
         self._expected = clients if small else 0
         self._few = clients // GATHER_SHARE
         self._gather_number += 1

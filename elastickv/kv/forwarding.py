@@ -1,4 +1,4 @@
-"""The rules by which a follower has the leader execute its clients' requests. The APIs only transport the requests.
+"""The rules by which a follower has the leader execute a request, without the help of the log that `relay` has.
 
 - A request goes to the leader that this node knows. If there is none, this node waits for one.
 - A request that was forwarded is marked. The node that receives it executes it or refuses it, but does not forward it
@@ -8,8 +8,8 @@
   OUTCOME_UNKNOWN.
 - All this ends at the deadline of the request, with NO_QUORUM.
 
-The Redis API forwards pipelines instead of single requests, so it follows these rules with code of its own
-(docs/decisions/0030-forwarding.md).
+They apply to administration, and to all requests in a cluster of format 1. The Redis API forwards pipelines instead of
+single requests, so it follows them with code of its own (docs/decisions/0030-forwarding.md).
 """
 
 from __future__ import annotations

@@ -14,3 +14,5 @@ class Hooks:
         """Called when `View.overloaded` has changed, and for each further entry while it is true."""
         self.on_full: list[Callable[[], None]] = []
         """Called when `View.full` has changed."""
+        self.on_receipts: list[Callable[[int, dict[bytes, bytes]], None]] = []
+        """Called with the index and `Effects.receipts` of an entry of another leader, while it is being applied."""

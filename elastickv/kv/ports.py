@@ -49,6 +49,15 @@ class Ticket(Protocol):
     def wait(self, waiter: Waiter) -> None: ...
 
 
+class Applied(Protocol):
+    """The last entry that this node has applied. On a node that serves, its term is that of the leadership."""
+
+    index: int
+    term: int
+    snapshot_index: int
+    """This process has not seen the entries up to this one: they are in a snapshot, or in the state at its start."""
+
+
 class Store(Protocol):
     """Executes requests on the leader, one after the other.
 
@@ -73,6 +82,9 @@ class Store(Protocol):
     def view(self) -> View:
         """The data. Use it only while `serving`, and without an await in between."""
         ...
+
+    @property
+    def applied(self) -> Applied: ...
 
     def snapshot(self, look: Callable[[], None]) -> SnapshotView:
         """Create a read-only view of the present data; the caller must close it. Call this before `settle()`, whose

@@ -47,6 +47,8 @@ class StateMachine:
         self.term = term
         self.timestamp_term = 0
         """The term of the newest entry with a timestamp that this node received from another leader since its start."""
+        self.snapshot_index = index
+        self.on_receipts: list[Callable[[int, dict[bytes, bytes]], None]] = []
         self._observers: dict[bytes, Observer] = {}
         self.restore(index, term)
 
@@ -68,7 +70,7 @@ class StateMachine:
 
     def restore(self, index: int, term: int) -> None:
         """Continue from the data in the engine, after the start or when a snapshot has replaced it."""
-        self.index = index
+        self.index = self.snapshot_index = index
         self.term = term
         self.view.applied = Layer()
         self.view.frozen = None
@@ -93,6 +95,9 @@ class StateMachine:
             self.view.hybrid_clock.observe(effects.timestamp)
             self.timestamp_term = term
         self._notify(effects.puts)
+        if effects.receipts is not None:
+            for hook in self.on_receipts:
+                hook(index, effects.receipts)
 
     def apply_batch(self, index: int, term: int, batch: Batch, data_bytes: int) -> None:
         """Apply an entry that this node proposed. `batch` has its effects."""

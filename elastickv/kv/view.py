@@ -405,6 +405,19 @@ class View:
             self.forming.puts = PacedPuts(pause)
         self.forming.timestamp = outer.timestamp
 
+    def atomically(self, body: Callable[[View], T]) -> T:
+        """Call `body` and return its result. If it raises an exception or writes too much, undo its writes."""
+        self.begin()
+        try:
+            result = body(self)
+            self.check_size()
+        except BaseException:
+            self.undo()
+            self.dependency = None
+            raise
+        self.keep()
+        return result
+
     def keep(self) -> None:
         self.write_out()
         inner = self.forming

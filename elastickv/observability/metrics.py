@@ -241,15 +241,15 @@ REDIS_ERRORS = _counter(
     "elastickv_redis_errors_total", "Error replies by their first word, as in INFO errorstats.", "error"
 )
 REDIS_CLIENTS = _gauge(
-    "elastickv_redis_connected_clients", "Open connections, including those on which other nodes forward commands."
+    "elastickv_redis_connected_clients", "Open connections of clients; in format 1 also those of forwarding nodes."
 )
 REDIS_CONNECTIONS = _counter("elastickv_redis_connections_total", "Accepted connections.")
 REDIS_CONNECTIONS_REJECTED = _counter(
     "elastickv_redis_connections_rejected_total",
     "Connections that were refused because of --redisMaxClients, or for lack of file descriptors.",
 )
-REDIS_INPUT_BYTES = _counter("elastickv_redis_input_bytes_total", "Bytes received from clients and forwarding nodes.")
-REDIS_OUTPUT_BYTES = _counter("elastickv_redis_output_bytes_total", "Bytes sent to clients and forwarding nodes.")
+REDIS_INPUT_BYTES = _counter("elastickv_redis_input_bytes_total", "Bytes received on the Redis port.")
+REDIS_OUTPUT_BYTES = _counter("elastickv_redis_output_bytes_total", "Bytes sent on the Redis port.")
 
 DYNAMODB_REQUESTS = _counter(
     "elastickv_dynamodb_requests_total",
@@ -271,9 +271,22 @@ DYNAMODB_CONNECTIONS_REJECTED = _counter(
     "Connections that were refused because of --dynamoMaxConnections, or for lack of file descriptors.",
 )
 
+RELAY_STREAMS = _counter("elastickv_relay_streams_total", "Streams to a leader that this node has opened.")
+RELAY_INTERRUPTED = _counter(
+    "elastickv_relay_interrupted_requests_total",
+    "Forwarded requests whose stream was lost without harm, by outcome: recovered (answered from the log), repeated "
+    "(not executed, and sent again). A pipeline counts once.",
+    "outcome",
+)
+RELAY_UNKNOWN = _counter(
+    "elastickv_relay_unknown_outcomes_total",
+    "Forwarded writes whose client has not learned the result, by reason: no_majority, snapshot, large_reply.",
+    "reason",
+)
+
 GRPC_REQUESTS = _counter(
     "elastickv_grpc_requests_total",
-    "Finished calls by method and status code. A forwarded call counts on both nodes.",
+    "Finished calls by method and status code. A forwarded call counts on the node of its client.",
     "method",
     "code",
 )

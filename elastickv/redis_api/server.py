@@ -17,6 +17,7 @@ from elastickv.network.tls import Port
 from elastickv.process.tasks import cancel
 from elastickv.redis_api.client.connection import Connection
 from elastickv.redis_api.client.hub import Hub
+from elastickv.redis_api.client.relay_service import RelayService
 from elastickv.redis_api.client.stopping import close_between_commands
 from elastickv.redis_api.commands import COMMANDS, INTERNAL
 from elastickv.redis_api.commands.parameters import apply_shared, shared_defaults
@@ -28,6 +29,8 @@ from elastickv.redis_api.execution.topology import SentinelEvents
 from elastickv.redis_api.housekeeping import Housekeeping
 from elastickv.redis_api.scripting.scripts import Scripts, scripts_of
 from elastickv.redis_api.values.databases import Databases
+from elastickv.relay import Relay
+from elastickv.relay.frames import REDIS
 
 log = logging.getLogger(__name__)
 
@@ -44,6 +47,7 @@ class RedisServer:
         facts: NodeFacts,
         store: Store,
         control: ClusterControl,
+        relay: Relay,
         databases: Databases,
         clock: Clock,
     ) -> None:
@@ -53,7 +57,8 @@ class RedisServer:
             settings, facts, store, control, databases, clock, self.router, make_scripts, self._evict_soon
         )
         self.scripts = scripts_of(self.state)
-        self.hub = Hub(self.state, self.router)
+        self.hub = Hub(self.state, self.router, relay.client)
+        relay.server.services[REDIS] = RelayService(self.hub, self.on_serving)
         self.housekeeping = Housekeeping(self.state)
         self.on_users: Callable[[], None] = lambda: None
         """Called after each change of users or their passwords."""
@@ -103,7 +108,7 @@ class RedisServer:
     async def stop(self, grace: float = 0.0) -> None:
         """Close the listener and then, as far as `grace` seconds allow it, each connection between two commands.
 
-        Other nodes close the connections over which they forward commands, when they get NOTLEADER."""
+        In format 1, other nodes close the connections over which they forward commands, when they get NOTLEADER."""
         loop = self.hub.loop
         deadline = loop.time() + grace
         await cancel(self._background)
@@ -137,7 +142,7 @@ class RedisServer:
     def on_serving(self) -> None:
         """Read everything again that is cached from the view. Call this before any command is executed, when this node
         becomes the leader, and when executed writes were dropped."""
-        for session in self.hub.clients.values():
+        for session in self.hub.clients.with_remote():
             # This includes keys that the former leader watches, because EXEC will now be executed on this node.
             session.lose_watches()
         self.state.databases.load()
@@ -163,7 +168,7 @@ class RedisServer:
             self.hub.loop.call_soon(self.hub.wake)
 
     def _users_changed(self) -> None:
-        for session in list(self.hub.clients.values()):
+        for session in self.hub.clients.with_remote():
             apply_user_changes(session)
         self.on_users()
 

@@ -48,6 +48,8 @@ class GroupStore:
         self._view = group.replica.view
         self.hooks = group.executor.hooks
         self.settle = group.executor.settle
+        self.applied = group.replica.machine
+        self.applied.on_receipts = self.hooks.on_receipts
 
     @property
     def serving(self) -> bool:
@@ -75,15 +77,7 @@ class GroupStore:
             raise replica.not_leader()
         view = self._view
         view.now_ms = replica.clock.wall_ms()
-        view.begin()
-        try:
-            result = body(view)
-            view.check_size()
-        except BaseException:
-            view.undo()
-            view.dependency = None
-            raise
-        view.keep()
+        result = view.atomically(body)
         ticket = self.settle()
         if ticket is None:
             return result

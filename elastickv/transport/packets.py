@@ -61,7 +61,8 @@ class PacketStream(asyncio.Protocol):
             # uvloop then sends packets at once, and not after it has read from all clients.
             self._transport.set_write_buffer_limits(high=0)
         timeout = self._settings.keepalive_seconds + self._settings.keepalive_timeout_seconds
-        set_keepalive(transport.get_extra_info("socket"), self._settings.keepalive_seconds, timeout)
+        if (connection := transport.get_extra_info("socket")) is not None:
+            set_keepalive(connection, self._settings.keepalive_seconds, timeout)
 
     def data_received(self, data: bytes) -> None:
         if self._on_packet is _ignore:
@@ -156,6 +157,17 @@ class PacketStream(asyncio.Protocol):
         self._on_packet = _ignore
         if self._transport is not None:
             self._transport.close()
+
+    def abort(self) -> None:
+        """Close the connection at once."""
+        self._on_packet = _ignore
+        if self._transport is not None:
+            self._transport.abort()
+
+    def limit_unsent(self, size: int) -> None:
+        """Let the kernel hold about this many bytes that it has not sent, because later packets wait behind them."""
+        if self._transport is not None and not self._transport.is_closing():
+            self._transport.get_extra_info("socket").setsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, size)
 
     async def finish(self) -> None:
         """Send the end of the stream, and wait until the other node has closed the connection.

@@ -21,6 +21,7 @@ logger = logging.getLogger(__name__)
 
 MESSAGES: Final = b"messages"
 SNAPSHOT: Final = b"snapshot"
+RELAY: Final = b"relay"
 PROBE: Final = b"probe"
 """The first packet of a connection is one of these, and says what the connection is for."""
 

@@ -17,7 +17,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Coroutine, Mapping
+from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from random import Random
@@ -27,13 +27,15 @@ from elastickv.raft.types import Member, Message, NodeId, SnapshotMeta
 from elastickv.transport import handshake, peer_client
 from elastickv.transport.base import Hello, Inbox
 from elastickv.transport.links import Links
-from elastickv.transport.packets import STREAM_ERRORS, PacketStream
-from elastickv.transport.peer_client import MESSAGES, PROBE, SNAPSHOT, PeerClient
+from elastickv.transport.packets import STREAM_ERRORS, PacketStream, connect
+from elastickv.transport.peer_client import MESSAGES, PROBE, RELAY, SNAPSHOT, PeerClient
 from elastickv.transport.settings import TransportSettings
 from elastickv.transport.snapshot_stream import SnapshotReceiver, SnapshotSender
 from elastickv.transport.wire import WireError, write_probe_answer
 
 logger = logging.getLogger(__name__)
+
+RELAY_UNSENT_BYTES = 256 << 10
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,6 +60,8 @@ class TcpTransport:
         self._members: dict[NodeId, Member] = {}
         self._clients: dict[NodeId, tuple[PeerClient, asyncio.Task[None]]] = {}
         self._tasks: set[asyncio.Task[None]] = set()
+        self.serve_relay: Callable[[PacketStream, NodeId], Awaitable[None]] | None = None
+        """Serves a stream that this member has opened with `open_relay`, until it ends."""
 
     # --- PeerTransport ---
 
@@ -126,6 +130,23 @@ class TcpTransport:
         await running.sender.close()
         await running.receiver.close()
 
+    async def open_relay(self, node_id: NodeId, address: str) -> PacketStream:
+        """Open a stream to a member for the requests of clients. Raises one of STREAM_ERRORS."""
+        running = self._running
+        if running is None:
+            raise ConnectionAbortedError("this node is not running")
+        stream = await connect(address, self.settings)
+        try:
+            async with asyncio.timeout(self.settings.connect_seconds):
+                await stream.write(RELAY)
+                if await handshake.shake_hands(stream, handshake.call(running.inbox, node_id, stream.is_node)) is None:
+                    raise ConnectionRefusedError("one node has refused the other")
+            stream.limit_unsent(RELAY_UNSENT_BYTES)
+        except BaseException:
+            stream.close()
+            raise
+        return stream
+
     # --- connections from other nodes ---
 
     def accept(self) -> PacketStream:
@@ -143,12 +164,15 @@ class TcpTransport:
                 return
             async with asyncio.timeout(self.settings.connect_seconds):
                 purpose = await stream.read()
-            if purpose == MESSAGES:
+            if purpose in (MESSAGES, RELAY):
                 async with asyncio.timeout(self.settings.connect_seconds):
                     steps = handshake.answer(running.inbox, running.own_id, stream.is_node)
                     peer = await handshake.shake_hands(stream, steps)
-                if peer is not None:
+                if peer is not None and purpose == MESSAGES:
                     await running.links.carry(stream, peer, opened_by_us=False)
+                elif peer is not None and self.serve_relay is not None:
+                    stream.limit_unsent(RELAY_UNSENT_BYTES)
+                    await self.serve_relay(stream, peer.node_id)
             elif purpose == SNAPSHOT:
                 await running.receiver.serve(stream)
             elif purpose == PROBE:

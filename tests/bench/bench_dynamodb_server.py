@@ -58,7 +58,9 @@ async def measure(load: Load) -> float:
     tables.table("bench", "p:S s:N")
     store = Committing(tables)
     forwarder = cast(Forwarder, None)  # a leader forwards nothing
-    context = Context(cast(Store, store), tables.clock, Router(OPERATIONS), forwarder, max_connections=CONNECTIONS)
+    context = Context(
+        cast(Store, store), tables.clock, Router(OPERATIONS), None, forwarder, max_connections=CONNECTIONS
+    )
     connections = []
     for _ in range(CONNECTIONS):
         connection = Connection(context)

@@ -49,7 +49,9 @@ class Browser:
         self.node = node
         self.cluster = FakeCluster()
         self.token = token
-        self.dynamo = DynamoServer(DynamoSettings(), node.store, node.store.clock, dynamo_map={}, request_timeout=1.0)
+        self.dynamo = DynamoServer(
+            DynamoSettings(), node.store, node.relay, node.store.clock, dynamo_map={}, request_timeout=1.0
+        )
         self.sessions = Sessions(node.server.hub, node.store.clock, lambda: self.token)
         self.console = Console(self.sessions, self.cluster, self.dynamo.context, FakeDrills(), "n1")
         self.headers = {"host": "127.0.0.1:9090", "content-type": "application/json"}

@@ -4,7 +4,15 @@ import pytest
 
 from elastickv.errors import Fault, KvError
 from elastickv.observability.durations import Durations
-from elastickv.redis_api.client import connection, forwarding, general_loop, hot_loop, input, output
+from elastickv.redis_api.client import (
+    connection,
+    format_1_forwarder,
+    general_loop,
+    hot_loop,
+    input,
+    output,
+    relay_forwarder,
+)
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import OK
 from tests.kit.clusters.redis_cluster import RedisCluster
@@ -25,7 +33,7 @@ class Stopwatch:
 @pytest.fixture
 def clock(monkeypatch: pytest.MonkeyPatch) -> Stopwatch:
     clock = Stopwatch()
-    for module in (connection, forwarding, general_loop, hot_loop, input, output):
+    for module in (connection, format_1_forwarder, relay_forwarder, general_loop, hot_loop, input, output):
         monkeypatch.setattr(module, "perf_counter_ns", clock)
     return clock
 

@@ -10,8 +10,8 @@ import redis.asyncio
 from elastickv.config import RedisSettings
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Leader
-from elastickv.redis_api.client.forwarding import COPY_SECONDS
-from elastickv.redis_api.client.upstream import reply_end
+from elastickv.redis_api.client.forwarder import COPY_SECONDS
+from elastickv.redis_api.codecs.replies import reply_end
 from elastickv.redis_api.codecs.resp import Parser, encode_command
 from elastickv.redis_api.execution.long_reads import in_slices
 from elastickv.redis_api.execution.session import Call

@@ -16,6 +16,7 @@ from elastickv.dynamodb_api.http.context import Context
 from elastickv.dynamodb_api.http.dispatch import Exchange, Verify, set_error
 from elastickv.dynamodb_api.http.forwarding import misdirected_response
 from elastickv.dynamodb_api.http.http1 import CONTINUE, MAX_BODY_BYTES, RequestReader
+from elastickv.dynamodb_api.http.relaying import Relayed
 from elastickv.dynamodb_api.model.request import Request
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Ticket
@@ -374,19 +375,29 @@ class Connection(asyncio.Protocol):
         exchange.forwarding = True
         exchange.response = b""
         exchange.outcome = "ok"
-        self._context.start(self._forward_or_execute(exchange))
-
-    async def _forward_or_execute(self, exchange: Exchange) -> None:
         context = self._context
+        if context.relay.usable:
+            Relayed(context.relay, self, exchange).submit()
+        else:
+            context.start(self._forward_in_format_1(exchange))
 
-        def execute() -> None:
-            parsed = context.router.find(exchange)
-            if parsed is not None:
-                context.view.now_ms = context.clock.wall_ms()
-                context.router.run(exchange, parsed, context.view)
-                self._settle([exchange])
+    async def _forward_in_format_1(self, exchange: Exchange) -> None:
+        await self._context.forwarder.forward(exchange, partial(self._execute, exchange))
+        self.forwarded(exchange)
 
-        await context.forwarder.forward(exchange, execute)
+    def _execute(self, exchange: Exchange) -> None:
+        context = self._context
+        parsed = context.router.find(exchange)
+        if parsed is not None:
+            context.view.now_ms = context.clock.wall_ms()
+            context.router.run(exchange, parsed, context.view)
+            self._settle([exchange])
+
+    def execute_here(self, exchange: Exchange) -> None:
+        self._execute(exchange)
+        self.forwarded(exchange)
+
+    def forwarded(self, exchange: Exchange) -> None:
         exchange.forwarding = False
         self._flush()
 

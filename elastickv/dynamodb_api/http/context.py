@@ -16,6 +16,7 @@ from elastickv.kv.local_reads import LocalReads
 from elastickv.kv.ports import Store, Ticket
 from elastickv.process.descriptors import are_scarce
 from elastickv.process.tasks import cancel
+from elastickv.relay.client import RelayClient
 
 if TYPE_CHECKING:
     from elastickv.dynamodb_api.http.connection import Connection
@@ -61,6 +62,7 @@ class Context:
         store: Store,
         clock: Clock,
         router: Router,
+        relay: RelayClient,
         forwarder: Forwarder,
         *,
         max_connections: int,
@@ -71,7 +73,9 @@ class Context:
         self.view = store.view
         self.clock = clock
         self.router = router
+        self.relay = relay
         self.forwarder = forwarder
+        """Used until the format of the cluster has the relay."""
         self.local_reads = LocalReads(store, clock)
         self.max_connections = max_connections
         self.connections: set[Connection] = set()

@@ -99,12 +99,16 @@ class Exchange:
 
     def finished(self) -> None:
         """Update the metrics. Called when the response is sent."""
+        self.count()
+        route = self.route
+        if route is not None and not self.request.forwarded:  # else the node of the client measures how long it waits
+            route.durations.observe(perf_counter_ns() - self.started)
+
+    def count(self) -> None:
         route = self.route
         if route is not None:
             outcomes = route.outcomes
             outcomes[self.outcome] = outcomes.get(self.outcome, 0) + 1
-            if not self.request.forwarded:  # else the node of the client measures how long it waits
-                route.durations.observe(perf_counter_ns() - self.started)
 
 
 class Router:
@@ -131,6 +135,19 @@ class Router:
         elif request.encoded_body:
             exchange.response = _not_found_response(request)
             return None
+        try:
+            return self.parse(exchange)
+        except ApiError as error:
+            set_error(exchange, error)
+        except OverflowError:
+            request.problem = 413
+            request.keep_alive = False
+            exchange.response = problem_response(request)
+        return None
+
+    def parse(self, exchange: Exchange) -> dict[str, Any]:
+        """Like `find`, for a POST of JSON. Raises ApiError, or OverflowError if the body is too large."""
+        request = exchange.request
         route = self.routes.get(request.target)
         verify = self.verify
         try:
@@ -143,24 +160,26 @@ class Router:
             if request.encoding or len(body) > MAX_TOKENS:
                 body = _decompress_and_check(body, request.encoding)
             parsed: Any = orjson.loads(body) if body else None
-            if route is None:
-                raise unknown_operation(request.target.decode("latin-1"))
-            exchange.route = route
-            if not isinstance(parsed, dict):
-                raise SerializationException()
-            return parsed
-        except ApiError as error:
-            set_error(exchange, error)
         except ValueError:  # including JSONDecodeError
-            set_error(exchange, SerializationException())
-        except OverflowError:
-            request.problem = 413
-            request.keep_alive = False
-            exchange.response = problem_response(request)
-        return None
+            raise SerializationException() from None
+        if route is None:
+            raise unknown_operation(request.target.decode("latin-1"))
+        exchange.route = route
+        if not isinstance(parsed, dict):
+            raise SerializationException()
+        return parsed
 
     def run(self, exchange: Exchange, parsed: dict[str, Any], view: View) -> None:
-        """Execute the operation on the leader. The caller must then call `Store.settle`."""
+        """Execute the operation on the leader, and set the response. The caller must then call `Store.settle`."""
+        try:
+            encoded = self.execute(exchange, parsed, view)
+        except Exception as error:
+            set_error(exchange, error)
+        else:
+            exchange.response = ok_response(encoded, exchange.request, exchange.content_type)
+
+    def execute(self, exchange: Exchange, parsed: dict[str, Any], view: View) -> bytes:
+        """Like `run`, but return the JSON of the response, or raise the exception."""
         route = exchange.route
         assert route is not None
         access_key = exchange.access_key
@@ -180,16 +199,15 @@ class Router:
                 encoded = orjson.dumps(result) if result is not None else b""
             if undo_on_error:
                 view.check_size()
-        except Exception as error:
+        except Exception:
             if undo_on_error:
                 view.undo()
             _depend_on_reads(view)
-            set_error(exchange, error)
-            return
+            raise
         if undo_on_error:
             view.keep()
             _depend_on_reads(view)
-        exchange.response = ok_response(encoded, exchange.request, exchange.content_type)
+        return encoded
 
 
 def _may_use_fast_path(access_key: AccessKey, route: Route, parsed: dict[str, Any]) -> bool:
@@ -219,12 +237,16 @@ def _depend_on_reads(view: View) -> None:
 
 def set_error(exchange: Exchange, error: Exception) -> None:
     """Set the response of the exchange to an error."""
-    request = exchange.request
     api_error = to_api_error(error, exchange.route)
-    exchange.outcome = api_error.code
+    set_error_response(exchange, api_error.status, api_error.code, orjson.dumps(api_error.body()))
+
+
+def set_error_response(exchange: Exchange, status: int, code: str, body: bytes) -> None:
+    request = exchange.request
+    exchange.outcome = code
     exchange.response = http_response(
-        api_error.status,
-        orjson.dumps(api_error.body()),
+        status,
+        body,
         content_type=exchange.content_type,
         keep_alive=request.keep_alive,
         headers=cors_headers(request),

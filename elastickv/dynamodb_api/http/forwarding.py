@@ -1,4 +1,4 @@
-"""Forwards the requests that a follower receives to the leader, by the rules of `kv.forwarding`.
+"""Forwards the requests that a follower receives to the leader, until the cluster has format 2 (see `relaying`).
 
 The follower sends the request to the leader's DynamoDB address, which `--raftDynamoMap` or the Raft configuration
 contains. If there is none that other members can reach, it uses a gRPC call to the leader's Raft address.

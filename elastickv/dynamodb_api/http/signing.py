@@ -51,6 +51,10 @@ class Credentials:
     access_key: AccessKey | None = None
     """The key with its permissions, if it is stored in the cluster. None if the client may do everything."""
 
+    def mark(self, key_id: str) -> bytes:
+        """Return a digest by which another node sees whether it has the same credentials."""
+        return sha256(repr((key_id, self.secret, self.session_token)).encode()).hexdigest()[:32].encode()
+
 
 def read_credentials(path: Path) -> dict[str, Credentials]:
     try:
@@ -76,13 +80,17 @@ class _Authorization:
 class Verifier:
     def __init__(self, credentials: Mapping[str, Credentials], clock: Clock) -> None:
         self._credentials = credentials
+        self._marks = {key_id: known.mark(key_id) for key_id, known in credentials.items()}
+        self._by_mark = {mark: credentials[key_id] for key_id, mark in self._marks.items()}
         self._clock = clock
         self._keys: dict[tuple[str, str, str], bytes] = {}
         """A cache of signing keys by access key, day and region."""
 
     def verify(self, request: Request) -> AccessKey | None:
         """Return the key of the client, or None if the client may do everything. Raise the exception of AWS if the
-        signature is missing or invalid."""
+        signature is missing or invalid. It is not checked again if a node has done so with the same credentials."""
+        if request.signer in self._by_mark:
+            return self._by_mark[request.signer].access_key
         authorization = _parse_authorization(request)
         moment = _moment(authorization.date)
         self._check_time(authorization, moment)
@@ -116,6 +124,7 @@ class Verifier:
             )
         if known.session_token != authorization.token:
             raise UnrecognizedClientException("The security token included in the request is invalid")
+        request.signer = self._marks[access_key]
         return known.access_key
 
     def _check_time(self, authorization: _Authorization, moment: datetime) -> None:

@@ -1,4 +1,4 @@
-"""A pool of connections from a follower to the leader's DynamoDB server.
+"""A pool of connections from a follower to the leader's DynamoDB server, in a cluster of format 1.
 
 Each connection has one request at a time, so that a lost connection makes the outcome of one request unknown at most.
 The bytes of the response are passed on unchanged; only the length is parsed.

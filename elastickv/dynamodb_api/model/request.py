@@ -36,6 +36,7 @@ class Request:
         "keep_alive",
         "method",
         "problem",
+        "signer",
         "target",
         "url",
     )
@@ -56,6 +57,8 @@ class Request:
         """The value of Content-Encoding."""
         self.forwarded = False
         """Another node has forwarded the request."""
+        self.signer = b""
+        """`Credentials.mark` of the client, once a node has checked the signature."""
         self.cross_origin = False
         """A browser has sent the request for a page of another origin."""
         self.encoded_body = b""
@@ -74,6 +77,14 @@ class Request:
         self.encoding = headers.get(b"content-encoding", b"")
         self.forwarded = FORWARDED in headers
         self.cross_origin = b"origin" in headers
+
+    @property
+    def head(self) -> bytes:
+        """The request line and the headers."""
+        if self._head:
+            return self._head
+        lines = b"".join([b"%b: %b\r\n" % pair for pair in self.header_list])
+        return b"%b %b HTTP/1.1\r\n%b\r\n" % (self.method, self.url, lines)
 
     @property
     def header_list(self) -> list[tuple[bytes, bytes]]:

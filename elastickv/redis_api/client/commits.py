@@ -1,25 +1,19 @@
 """What happens to the replies of one client that wait for a commit, when it succeeds or fails.
 
 When leadership is lost before commands are in the log, they return to the head of the backlog and the new leader
-executes them. If the state of the session does not allow that, the client gets an error.
+executes them.
 """
 
 from __future__ import annotations
-
-from typing import Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Ticket
 from elastickv.redis_api.client.output import Output
 from elastickv.redis_api.client.owner import Owner
-from elastickv.redis_api.codecs.errors import RedisError, from_fault
+from elastickv.redis_api.codecs.errors import from_fault
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, encode
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.pending import Fixed, PendingReplies, SelectAgain, Transaction
-
-LEADERSHIP_LOST: Final = RedisError(
-    b"CLUSTERDOWN the leader changed before the command was logged; nothing was done, and it may be repeated"
-)
 
 
 class Commits:
@@ -38,11 +32,20 @@ class Commits:
         if pending.ticket is not None:
             pending.ticket.wait(self)
 
+    def repeat(self, argv: Words) -> None:
+        """Have the next leader execute a command that has not ended here, after the commands before it."""
+        session = self._owner.session
+        pending = PendingReplies(None, [], [argv], session.call.db.number, session.arrived_at)
+        pending.retry = True
+        pending.watched = bool(session.watched) or session.dirty
+        self._outbox.append(pending)
+        self.proceed()
+
     def release(self, ticket: Ticket) -> None:
         for pending in self._outbox:
             if pending.ticket is ticket:
                 pending.ticket = None
-        self._continue()
+        self.proceed()
 
     def fail(self, ticket: Ticket, fault: Exception) -> None:
         error = fault if isinstance(fault, KvError) else KvError(Fault.INTERNAL)
@@ -53,11 +56,11 @@ class Commits:
             for pending in self._outbox:
                 if pending.ticket is ticket:
                     pending.ticket = None
-                    if leadership_lost and pending.retryable:
+                    if leadership_lost:
                         pending.retry = True
                     else:
                         self._answer_with(error, pending)
-        self._continue()
+        self.proceed()
 
     def _refuse_from(self, ticket: Ticket) -> None:
         """Drop the replies that wait for this ticket, and all later ones: the node that forwards these commands repeats
@@ -74,21 +77,21 @@ class Commits:
         stats = session.state.stats
         if error.fault is Fault.OUTCOME_UNKNOWN:
             stats.outcome_unknown += len(pending.parts)
-        reply = LEADERSHIP_LOST if error.fault is Fault.NOT_LEADER else from_fault(error)
+        reply = from_fault(error)
         # If this happens between MULTI and EXEC, EXEC must fail, so that half a transaction is never executed.
         session.queue_failed = session.queue is not None
         for _ in pending.parts:
             stats.error(reply.text)
         pending.parts = [encode(reply)] * len(pending.parts)
 
-    def _continue(self) -> None:
+    def proceed(self) -> None:
         """Send the replies that wait for nothing more, and execute commands again that are not in the log."""
         self._output.flush()
         outbox = self._outbox
         if outbox and outbox[0].retry and all(pending.ticket is None for pending in outbox):
             if self._owner.session.closing:
                 self._owner.close()  # nothing is executed any more
-            else:
+            elif self._owner.session.blocked is None:  # else the command that waits must follow these
                 self._execute_again()
         self._owner.outbox_changed()
 
@@ -106,7 +109,10 @@ class Commits:
                 again += [Fixed(part, wrote=pending.wrote) for part in pending.parts]
         if any(pending.watches for pending in outbox if pending.retry):
             session.unwatch()
-        again.append(SelectAgain(session.call.db.number, watches_lost=bool(session.watched)))
+        last = SelectAgain(session.call.db.number, watches_lost=bool(session.watched) or session.dirty)
+        last.queue, last.queue_failed, session.queue = session.queue, session.queue_failed, None
+        session.update_mode()
+        again.append(last)
         session.arrived_at = outbox[0].arrived_at or session.last_active_at
         outbox.clear()
         self._owner.backlog.extendleft(reversed(again))

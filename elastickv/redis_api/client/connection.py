@@ -28,8 +28,9 @@ from elastickv.kv.ports import Ticket
 from elastickv.network.closing import end_output
 from elastickv.process.descriptors import are_scarce
 from elastickv.redis_api.client.commits import Commits
+from elastickv.redis_api.client.format_1_forwarder import Format1Forwarder
 from elastickv.redis_api.client.forwarded_commands import ForwardingRules
-from elastickv.redis_api.client.forwarding import Forwarder
+from elastickv.redis_api.client.forwarder import Forwarder
 from elastickv.redis_api.client.general_loop import GeneralLoop
 from elastickv.redis_api.client.hot_loop import TURN_NS, HotLoop
 from elastickv.redis_api.client.hub import Hub
@@ -37,12 +38,13 @@ from elastickv.redis_api.client.input import Input
 from elastickv.redis_api.client.local_reads import ClientReads
 from elastickv.redis_api.client.output import Output
 from elastickv.redis_api.client.pauses import passes_pause
+from elastickv.redis_api.client.relay_forwarder import RelayForwarder
 from elastickv.redis_api.client.sockets import address_of, set_socket_options
 from elastickv.redis_api.codecs.errors import MAX_CLIENTS, RedisError
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.announcements import Announcements
-from elastickv.redis_api.execution.blocking import Blocked
+from elastickv.redis_api.execution.blocking import ROLE_CHANGED, Blocked
 from elastickv.redis_api.execution.pending import Fixed, PendingReplies, SelectAgain
 from elastickv.redis_api.execution.session import Block, ConnectionStats, Session
 
@@ -75,7 +77,7 @@ class Connection(asyncio.Protocol):
         announcements = Announcements(hub.state, partial(hub.state.tracking.origin, session))
         self._general_loop = GeneralLoop(hub, self, output, commits, announcements)
         self._rules = ForwardingRules(hub.router, session)
-        self.forwarder: Forwarder = Forwarder(hub, self, output, self._rules, self._general_loop)
+        self.forwarder: Forwarder = RelayForwarder(hub, self, output, self._rules, self._general_loop)
         self.input = Input(hub, self, output, self.forwarder)
         self._hot_loop = HotLoop(hub, session, output, commits, announcements, self.input.adjust_reading)
         self._reads = ClientReads(hub, self, self._hot_loop)
@@ -142,9 +144,11 @@ class Connection(asyncio.Protocol):
         lost."""
         self.input.ended = True
         self.output.send_unsent()
-        if type(self.session.blocked) is Blocked or self.forwarder.waits_for_keys:
+        if type(self.session.blocked) is Blocked:
             self.abort()
             return False
+        if self.forwarder.waits_for_keys:
+            self.forwarder.end_wait()
         waits = self.owes_replies()
         return waits and self.transport is not None and self.transport.can_write_eof()  # TLS always closes both sides
 
@@ -227,7 +231,7 @@ class Connection(asyncio.Protocol):
                     break
                 continue
             self._reads.waiting = 0
-            if not self.forwarder.close_upstream():
+            if not self.forwarder.leave():
                 break
             if self.session.plain and self.hub.router.is_plain(backlog[0]):
                 done = self._hot_loop.run(list(islice(backlog, TURN_COMMANDS)), self.session.arrived_at)
@@ -246,7 +250,8 @@ class Connection(asyncio.Protocol):
         self._fast_path = (
             session.plain
             and session.blocked is None
-            and self.forwarder.upstream is None
+            and self._store.serving
+            and self.forwarder.leave()
             and not (backlog or self.input.held.size or output.paused or self.input.closed or session.closing)
         )
         self.input.adjust_reading()
@@ -262,10 +267,10 @@ class Connection(asyncio.Protocol):
             if forwarder.unanswered:
                 return False
             if is_marker:
-                forwarder.stop_clock()
+                if isinstance(forwarder, Format1Forwarder):
+                    forwarder.stop_clock()
                 self._general_loop.take_marker()
             else:
-                forwarder.raw = None
                 self._general_loop.run_local(self.backlog.popleft())
             return True
         if self.output.outbox:
@@ -274,13 +279,20 @@ class Connection(asyncio.Protocol):
             self.refuse_forwarded()
             return False
         if not forwarder.unanswered and self._reads.begin():
-            forwarder.raw = None
             return False
-        upstream = forwarder.ready_upstream()
-        if upstream is None:
+        if isinstance(forwarder, RelayForwarder) != self.hub.relay.usable:
+            if not forwarder.leave():
+                return False
+            forwarder.close()
+            kind = RelayForwarder if self.hub.relay.usable else Format1Forwarder
+            self.forwarder = self.input.forwarder = kind(self.hub, self, self.output, self._rules, self._general_loop)
+            return True
+        if not forwarder.forward():
             return False
         self._reads.must_forward = False
-        return forwarder.send(upstream)
+        if self.input.ended and forwarder.waits_for_keys:
+            forwarder.end_wait()
+        return True
 
     def wake(self) -> None:
         if not self._continuing:
@@ -311,6 +323,16 @@ class Connection(asyncio.Protocol):
             self.hub.blocking.add(self, block)
             self.input.apply_early_unblock()
 
+    def served(self, reply: object) -> None:
+        """Only replies to the clients of other nodes are logged."""
+
+    def leader_lost(self, blocked: Blocked) -> None:
+        if self.session.forwarded_from:
+            blocked.unblock(ROLE_CHANGED)  # a node of format 1 would repeat the command with its whole timeout
+        else:
+            self.stop_waiting()
+            self._commits.repeat(blocked.argv)
+
     def unblocked(self, argv: Words, reply: object, ticket: Ticket | None) -> None:
         """Send the reply of a blocking command, and continue with the client's later commands in a later turn."""
         if self.input.closed or self.session.closing:
@@ -318,8 +340,9 @@ class Connection(asyncio.Protocol):
         parts: list[bytes] = []
         output = self.output
         output.take_reply(reply, parts)
-        retryable = ticket is not None and not self.session.watched
-        self._commits.add(PendingReplies(ticket, parts, [argv], self.session.call.db.number, retryable))
+        pending = PendingReplies(ticket, parts, [argv], self.session.call.db.number)
+        pending.watched = bool(self.session.watched)
+        self._commits.add(pending)
         output.flush()
         self.wake()
 
@@ -346,12 +369,10 @@ class Connection(asyncio.Protocol):
             self.hub.forget(self)
             return
         forwarder = self.forwarder
-        if self.input.ended and forwarder.waits_for_keys:
-            self.abort()
-            return
-        forwarder.check(now)
+        if isinstance(forwarder, Format1Forwarder):
+            forwarder.check(now)
         self.advance()
-        if not forwarder.unanswered:
+        if not (forwarder.unanswered and isinstance(forwarder, Format1Forwarder)):
             if not self.backlog:
                 self.hub.forget(self)
         elif forwarder.waits_long:
@@ -364,12 +385,14 @@ class Connection(asyncio.Protocol):
     def pause_writing(self) -> None:
         self.output.paused = True
         self._fast_path = False
-        self.forwarder.pause()
+        if isinstance(self.forwarder, Format1Forwarder):
+            self.forwarder.pause()
         self.input.adjust_reading()
 
     def resume_writing(self) -> None:
         self.output.resume()
-        self.forwarder.resume()
+        if isinstance(self.forwarder, Format1Forwarder):
+            self.forwarder.resume()
         self.wake()
 
     def authentication_changed(self) -> None:
@@ -396,7 +419,10 @@ class Connection(asyncio.Protocol):
             return
         self._stop()
         self.output.close()
-        end_output(transport)
+        if self.input.ended:
+            transport.close()
+        else:
+            end_output(transport)
         if not transport.is_closing():
             self.input.resume()
 

@@ -20,6 +20,10 @@ LONG_SECONDS: Final = 60.0
 """How long the leader may work on a command of many elements before it sends anything."""
 
 
+def watches(commands: list[Words]) -> bool:
+    return any(argv[0].lower() == b"watch" for argv in commands)
+
+
 class ForwardingRules:
     """Derives the rules from the command table, for commands and transactions."""
 
@@ -57,28 +61,33 @@ class ForwardingRules:
         )
 
     def take_run(self, backlog: deque[Words], most: int) -> tuple[list[Words], bool, bool]:
-        """Remove the commands from the head of the backlog that can be sent together. Return them, whether one of them
-        writes, and whether one may wait."""
+        """Remove the commands from the head of the backlog that can be sent together; a blocking one is sent alone.
+        Return them, whether one of them must not be repeated, and whether all are commands for the hot loop."""
         run: list[Words] = []
         restricted = not self._session.user.unrestricted
         plain = self._router.plain
-        writes = may_wait = False
+        writes, all_plain = False, True
         while backlog and len(run) < most:
             argv = backlog[0]
             if type(argv) is not list:
                 break
             route = plain.get(argv[0])
             if route is None or route.local or restricted or not route.accepts(len(argv)):
-                if not self.is_for_leader(argv) or self.awaits_copy(argv):
+                if (run and not self.is_for_leader(argv)) or self.awaits_copy(argv):
                     break
-                if argv[0].lower() == b"watch":
-                    self._session.remote_watch = True
+                if self.blocks(argv):
+                    return (run, writes, all_plain) if run else ([backlog.popleft()], not self.only_reads(argv), False)
                 writes = writes or not self.only_reads(argv)
-                may_wait = may_wait or self.may_wait(argv)
+                all_plain = all_plain and route is not None
             else:
-                writes = writes or route.write
+                writes = writes or not route.readonly
             run.append(backlog.popleft())
-        return run, writes, may_wait
+        return run, writes, all_plain
+
+    def blocks(self, argv: Words) -> bool:
+        """Whether this is a blocking command, including WAIT."""
+        route = self.route(argv)
+        return route is not None and route.blocking and (self.may_wait(argv) or route.name == "wait")
 
     def awaits_copy(self, argv: Words) -> bool:
         """Whether the command changes data of which each node has a copy, for example users. The client gets the reply

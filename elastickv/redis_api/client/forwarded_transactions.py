@@ -6,13 +6,8 @@ reply of the leader.
 
 from __future__ import annotations
 
-from typing import Any
-
-import hiredis
-
-from elastickv.redis_api.client.upstream import reply_end
 from elastickv.redis_api.codecs.errors import RedisError
-from elastickv.redis_api.codecs.replies import encode
+from elastickv.redis_api.codecs.replies import encode, reply_end
 from elastickv.redis_api.execution.dispatch import Router
 from elastickv.redis_api.execution.pending import Transaction
 from elastickv.redis_api.execution.policy import IN_EXEC
@@ -28,9 +23,8 @@ def take_queue(session: Session) -> Transaction:
     return transaction
 
 
-def prepare(router: Router, transaction: Transaction) -> bool:
-    """Fill in the words to send, without the commands that this node answers. Return whether the reply must be complete
-    before it is passed on."""
+def prepare(router: Router, transaction: Transaction) -> None:
+    """Fill in the words to send, without the commands that this node answers."""
     transaction[1:] = []
     transaction.local_positions.clear()
     transaction.selects.clear()
@@ -48,14 +42,19 @@ def prepare(router: Router, transaction: Transaction) -> bool:
         transaction.append(b"%d" % len(argv))
         transaction += argv
         sent += 1
-    return bool(transaction.local_positions or transaction.selects)
 
 
-def answered(session: Session, router: Router, transaction: Transaction, reply: list[Any], data: bytes) -> bytes:
-    """Return the reply for the client. `data` is the leader's `reply` as it came. If the transaction has selected a
-    database, the session uses it from now on."""
+def answered(session: Session, router: Router, transaction: Transaction, data: bytes) -> bytes:
+    """Return the reply for the client; `data` is that of the leader. If the transaction has selected a database, the
+    session uses it from now on."""
+    if not data.startswith(b"*") or data.startswith(b"*-1"):
+        return data  # it was not executed
+    at, passed = data.index(b"\r\n") + 2, 0
     for place, number in transaction.selects:
-        if not isinstance(reply[place], hiredis.ReplyError):
+        for _ in range(place - passed):
+            at = reply_end(data, at)
+        passed = place
+        if not data.startswith(b"-", at):
             session.call.db = session.state.databases.numbered[int(number)]
     return _splice(session, router, transaction, data) if transaction.local_positions else data
 

@@ -27,6 +27,7 @@ from elastickv.redis_api.execution.long_reads import RETRY_AT_LEADER, Pieces
 from elastickv.redis_api.execution.pending import Fixed, PendingReplies, SelectAgain, Transaction
 from elastickv.redis_api.execution.policy import CLIENT
 from elastickv.redis_api.execution.session import Block, Later
+from elastickv.redis_api.scripting.slices import LEADER_CHANGED
 
 log = logging.getLogger(__name__)
 
@@ -80,8 +81,12 @@ class GeneralLoop:
         parts: list[bytes] = []
         commands: list[Words] = []
         database = call.db.number
-        queue, watched = session.queue, bool(session.watched) or session.dirty
-        retryable = queue is None
+        watched = bool(session.watched) or session.dirty
+        continues = session.queue is not None
+        opened = 0  # how many commands and replies came before the transaction that is open
+        replied = 0
+        queue: list[Words] | None = None
+        depends_on_watch = False
         call.view.now_ms = self._state.clock.wall_ms()
         later: Later | Block | None = None
         ready, output = self._blocking.ready, self._output
@@ -99,6 +104,11 @@ class GeneralLoop:
                     self.take_marker()
                     return
             backlog.popleft()
+            queue = session.queue
+            if queue is None:
+                opened, replied = len(commands), len(parts)
+            else:
+                depends_on_watch = bool(session.watched) or session.dirty
             commands.append(argv)
             # A transaction that is executed again does not belong to a MULTI that the client sent later.
             reply = router.perform(call, argv, CLIENT) if kind is Transaction else router.execute(call, argv)
@@ -111,7 +121,7 @@ class GeneralLoop:
             output.take_reply(reply, parts)
             if output.transport is None or session.closing or perf_counter_ns() > turn_end:
                 break
-            if session.plain and backlog and router.is_plain(backlog[0]):
+            if (continues and session.queue is None) or (session.plain and backlog and router.is_plain(backlog[0])):
                 break
         session.last_command = commands[-1] if commands else []
         if not session.authenticated:
@@ -121,26 +131,30 @@ class GeneralLoop:
         # Replies that do not depend on the store only wait for the replies before them.
         ticket = self._state.store.settle() if used else None
         depends_on = ticket
-        retryable = retryable and session.queue is None and later is None
-        if queue is not None and session.queue is None and len(commands) == 1:
-            # EXEC alone, as most clients send it, can be repeated as a whole.
-            if type(reply) is Raw:
-                commands = [Transaction(queue, watched)]
-                retryable = True
-                watched = False
-            else:
-                ticket = None  # nothing was executed
+        last = commands[-1] if commands else []
+        if queue is not None and session.queue is None and (continues or later is not None):
+            # EXEC can only be repeated together with its queue.
+            last = Transaction(queue, depends_on_watch)
+        if continues or later is not None or session.queue is not None:
+            # Commands that were queued, and the one that has not ended, are not repeated with these.
+            commands[opened:] = [Fixed(part) for part in parts[replied:]]
+            if continues and later is None and session.queue is None:
+                if type(reply) is Raw:
+                    commands[max(0, len(commands) - 1) :] = [last]
+                    watched = False
+                else:
+                    ticket = None  # nothing was executed
         if parts or ticket is not None:
-            pending = PendingReplies(ticket, parts, commands, database, retryable, session.arrived_at, session.wrote)
+            pending = PendingReplies(ticket, parts, commands, database, session.arrived_at, session.wrote)
             pending.watched = watched
-            pending.watches = retryable and not watched and bool(session.watched)
+            pending.watches = not watched and bool(session.watched)
             self._commits.add(pending)
         if self._blocking.served:
             self._blocking.deliver(ticket)
         if later is not None:
             if type(later) is Later and later.depends_on is not None:
                 later.depends_on(depends_on)
-            self._start(later, commands[-1])
+            self._start(later, last)
         output.flush()
         if self._state.outgoing:
             self._announcements.after(depends_on)
@@ -194,6 +208,9 @@ class GeneralLoop:
             if marker.watches_lost:
                 self._session.unwatch()
                 self._session.dirty = True
+            if marker.queue is not None:
+                self._session.queue, self._session.queue_failed = marker.queue, marker.queue_failed
+                self._session.update_mode()
         elif type(marker) is Fixed:
             self._output.send_replies([marker.reply], self._session.arrived_at, marker.wrote)
             if marker.last:
@@ -217,7 +234,10 @@ class GeneralLoop:
         try:
             reply = await later.coroutine
         except Exception as error:
-            reply = failure(self._state, session, later.route, later.original, error)
+            if error is LEADER_CHANGED and not self._state.store.serving:
+                reply = RETRY_AT_LEADER
+            else:
+                reply = failure(self._state, session, later.route, later.original, error)
         finally:  # also when the client has gone
             if reply is not RETRY_AT_LEADER:
                 finish(session, later.route, later.original, later.spent_ns, in_steps=True)
@@ -231,11 +251,12 @@ class GeneralLoop:
         if output.transport is None:
             return
         if reply is RETRY_AT_LEADER:
-            self._owner.backlog.appendleft(argv)
+            self._commits.repeat(argv)
         elif type(reply) is not Pieces:
             parts = []
             output.take_reply(reply, parts)
             output.send_replies(parts, arrived_at, later.route.write or later.route.runs_script)
+        self._commits.proceed()
         self._owner.advance()
 
     def _refresh_users(self, argv: Words) -> None:
@@ -254,6 +275,7 @@ class GeneralLoop:
         if self._output.transport is not None:
             self._refreshed_for = argv
             self._owner.backlog.appendleft(argv)
+            self._commits.proceed()
             self._owner.advance()
 
     def close(self) -> None:

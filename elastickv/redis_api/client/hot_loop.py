@@ -222,7 +222,7 @@ class HotLoop:
                 durations.buckets[waited.bit_length()] += len(parts)
             output.write(parts, now)
         else:
-            output.outbox.append(PendingReplies(ticket, parts, commands, database, True, arrived_at, wrote))
+            output.outbox.append(PendingReplies(ticket, parts, commands, database, arrived_at, wrote))
             if ticket is not None:
                 ticket.wait(self._commits)
                 if len(output.outbox) > MAX_OUTBOX:

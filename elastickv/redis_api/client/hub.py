@@ -1,8 +1,8 @@
 """What all client connections share: the event loop, the command routes, and the timers of those that wait.
 
-A connection that cannot continue (no leader, a slow leader, CLIENT PAUSE) is in `waiting`. One timer checks all of them
-every 50 ms, and one task waits for the next leader. A connection whose blocking command waits at the leader is in
-`waiting_long`: it is checked once a second, and when the leader changes.
+A client that cannot continue, for example because of CLIENT PAUSE, is in `waiting`. One timer checks all of them every
+50 ms. In a cluster of format 1, so are clients that wait for the leader, and one task waits for the next one. Those
+whose blocking commands wait there are in `waiting_long`: they are checked once a second, and when the leader changes.
 """
 
 from __future__ import annotations
@@ -15,13 +15,14 @@ from typing import Final
 from elastickv.errors import KvError
 from elastickv.redis_api.client.large_values import refusal
 from elastickv.redis_api.client.output import Sender
-from elastickv.redis_api.client.owner import Owner
+from elastickv.redis_api.client.owner import Waiter
 from elastickv.redis_api.execution.blocking import Blocking
 from elastickv.redis_api.execution.dispatch import Router
 from elastickv.redis_api.execution.follower_reads import FollowerReads
 from elastickv.redis_api.execution.peers import Peers
 from elastickv.redis_api.execution.session import Clients
 from elastickv.redis_api.execution.state import ServerState
+from elastickv.relay.client import RelayClient
 
 CHECK_SECONDS: Final = 0.05
 """How often connections in `waiting` are checked."""
@@ -32,8 +33,9 @@ LONG_WAIT_CHECK_SECONDS: Final = 1.0
 class Hub:
     """The shared objects and timers of all client connections of one Redis server."""
 
-    def __init__(self, state: ServerState, router: Router) -> None:
+    def __init__(self, state: ServerState, router: Router, relay: RelayClient) -> None:
         self.state = state
+        self.relay = relay
         self.router = router
         self.clients = Clients()
         self.refuse_large = partial(refusal, router, state.view)
@@ -42,29 +44,29 @@ class Hub:
         self.blocking = Blocking(state, router, self.loop)
         self.peers = Peers(state, self.clients)
         self.follower_reads = FollowerReads(state)
-        self.waiting: dict[Owner, None] = {}
+        self.waiting: dict[Waiter, None] = {}
         """Connections that are checked every CHECK_SECONDS, the one that waits longest first."""
-        self.waiting_long: dict[Owner, None] = {}
+        self.waiting_long: dict[Waiter, None] = {}
         self._timer: asyncio.TimerHandle | None = None
         self._long_wait_timer: asyncio.TimerHandle | None = None
         self._leader_task: asyncio.Task[None] | None = None
 
-    def wait(self, connection: Owner) -> None:
+    def wait(self, connection: Waiter) -> None:
         """Check this connection every CHECK_SECONDS until `forget` is called."""
         self.waiting.setdefault(connection)
         self._start_timer()
 
-    def wait_long(self, connection: Owner) -> None:
+    def wait_long(self, connection: Waiter) -> None:
         """Check this connection every LONG_WAIT_CHECK_SECONDS only: it waits for a blocking command at the leader."""
         self.waiting.pop(connection, None)
         self.waiting_long.setdefault(connection)
         self._start_long_wait_timer()
 
-    def forget(self, connection: Owner) -> None:
+    def forget(self, connection: Waiter) -> None:
         self.waiting.pop(connection, None)
         self.waiting_long.pop(connection, None)
 
-    def wait_for_leader(self, connection: Owner) -> None:
+    def wait_for_leader(self, connection: Waiter) -> None:
         """Check this connection as `wait` does, and also as soon as a leader is known."""
         self.wait(connection)
         if self._leader_task is None:
@@ -83,7 +85,7 @@ class Hub:
         """Check all connections now, because the leader may have changed."""
         self._check(self.waiting | self.waiting_long)
 
-    def _check(self, connections: Iterable[Owner]) -> None:
+    def _check(self, connections: Iterable[Waiter]) -> None:
         now = self.loop.time()
         for connection in list(connections):
             connection.continue_waiting(now)

@@ -12,7 +12,8 @@ from time import perf_counter_ns
 from typing import Final
 
 from elastickv.network.held_input import HeldInput
-from elastickv.redis_api.client.forwarding import UNBLOCK, Forwarder
+from elastickv.redis_api.client.format_1_forwarder import UNBLOCK
+from elastickv.redis_api.client.forwarder import Forwarder
 from elastickv.redis_api.client.hot_loop import MAX_OUTBOX
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
@@ -39,7 +40,7 @@ class Input:
         self._session = owner.session
         self._backlog = owner.backlog
         self._output = output
-        self._forwarder = forwarder
+        self.forwarder = forwarder
         self.transport: asyncio.Transport | None = None
         self.parser = Parser(hub.state.max_bulk_bytes, hub.state.view.most_bytes, hub.refuse_large)
         self.held = HeldInput()
@@ -72,8 +73,8 @@ class Input:
             commands = self._take_unblock(commands, blocked)
         if not commands:
             return False
-        if not self.unfinished and self.parser.idle and not self._backlog:
-            self._forwarder.raw = (data, len(commands))
+        if not self.unfinished and self.parser.idle and not self._backlog and not self._state.store.serving:
+            self.forwarder.raw = (data, commands)
         self.unfinished = 0
         self._backlog.extend(commands)
         return True
@@ -193,4 +194,4 @@ class Input:
         if session.forwarded_from or not session.authenticated:
             return False
         paused = bool(self._backlog) and self._state.paused
-        return self._output.paused or type(session.blocked) is Blocked or paused or self._forwarder.waits_for_keys
+        return self._output.paused or type(session.blocked) is Blocked or paused or self.forwarder.waits_for_keys

@@ -1,18 +1,20 @@
 """The reads of one client that a follower answers itself, after a question to the leader (`kv.local_reads`).
 
-It does so if the session is a plain one and all waiting commands only read given keys. Otherwise the leader gets all of
-them at once.
+It does so if all waiting commands only read given keys, unless the leader must know of them: the client caches keys or
+has turned on NO-TOUCH. Otherwise the leader gets all of them at once.
 """
 
 from __future__ import annotations
 
 import logging
 from functools import partial
-from itertools import islice
+from itertools import islice, takewhile
 
+from elastickv.redis_api.acl.permissions import denial
 from elastickv.redis_api.client.hot_loop import HotLoop
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.owner import Owner
+from elastickv.redis_api.codecs.resp import Words
 
 log = logging.getLogger(__name__)
 
@@ -34,7 +36,7 @@ class ClientReads:
     def begin(self) -> bool:
         """Let the whole backlog wait for a question to the leader. Return False if it must be forwarded instead."""
         hub = self._hub
-        if self.must_forward or not self._session.plain or not hub.follower_reads.allowed:
+        if self.must_forward or not self._may_read() or not hub.follower_reads.allowed:
             return False
         for argv in self._backlog:
             route = hub.router.readable.get(argv[0]) if type(argv) is list else None
@@ -45,6 +47,13 @@ class ClientReads:
         hub.follower_reads.join(partial(self._read, self._question, self._session.arrived_at))
         return True
 
+    def _may_read(self) -> bool:
+        session = self._session
+        return session.ordinary and session.tracking is None and not session.no_touch
+
+    def _is_permitted(self, argv: Words) -> bool:
+        return denial(self._session.user, self._hub.router.find(argv).command, argv) is None
+
     def _read(self, question: int, arrived_at: int, confirmed: bool) -> None:
         """Execute the reads that have waited for this question. If it is not confirmed, have them forwarded."""
         if question != self._question or not self.waiting:
@@ -52,9 +61,13 @@ class ClientReads:
         backlog = self._backlog
         reads, self.waiting = self.waiting, 0
         done = 0
-        if confirmed and self._session.plain:
+        if confirmed and self._may_read():
+            commands = list(islice(backlog, reads))
+            if not self._session.user.unrestricted:
+                # This node now knows every change of permissions that was acknowledged before the commands arrived.
+                commands = list(takewhile(self._is_permitted, commands))
             try:
-                done = self._hot_loop.run(list(islice(backlog, reads)), arrived_at)
+                done = self._hot_loop.run(commands, arrived_at)
             except Exception:
                 log.exception("client %d was disconnected because its reads failed", self._session.id)
                 self._owner.abort()

@@ -144,7 +144,7 @@ class Output:
     def send_replies(self, parts: list[bytes], arrived_at: int = 0, wrote: bool = False) -> None:
         """Send replies that only wait for the replies before them."""
         if parts:
-            self.outbox.append(PendingReplies(None, parts, [], 0, False, arrived_at, wrote))
+            self.outbox.append(PendingReplies(None, parts, [], 0, arrived_at, wrote))
         self.flush()
 
     def push_out(self, data: bytes) -> None:
@@ -162,7 +162,7 @@ class Output:
 
     def push_after_replies(self, data: bytes) -> None:
         if self.outbox:
-            self.outbox.append(PendingReplies(None, [data], [], 0, False))
+            self.outbox.append(PendingReplies(None, [data], [], 0))
         elif self._owner.forwarder.unanswered:
             self._pushes_after_replies.append(data)
         else:

@@ -19,10 +19,17 @@ class Forwarded(Protocol):
     def between_replies(self) -> bool: ...
 
 
-class Owner(Link, Protocol):
+class Waiter(Protocol):
+    """A client whose commands may have to wait: one of this node, or of a follower."""
+
     session: Session
     backlog: deque[Words]
 
+    def continue_waiting(self, now: float) -> None:
+        """Continue if possible, fail commands that waited too long, and call `Hub.forget` when nothing waits."""
+
+
+class Owner(Link, Waiter, Protocol):
     @property
     def forwarder(self) -> Forwarded: ...
 
@@ -31,9 +38,6 @@ class Owner(Link, Protocol):
 
     def outbox_changed(self) -> None:
         """Continue with what had to wait for the replies in the outbox."""
-
-    def continue_waiting(self, now: float) -> None:
-        """Continue if possible, fail commands that waited too long, and call `Hub.forget` when nothing waits."""
 
     def block(self, block: Block) -> None:
         """Let the client wait until a key of its blocking command changes."""

@@ -4,14 +4,14 @@ still run."""
 from __future__ import annotations
 
 from elastickv.redis_api.client.hub import Hub
-from elastickv.redis_api.client.owner import Owner
+from elastickv.redis_api.client.owner import Waiter
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.execution.pending import Fixed, SelectAgain, Transaction
 from elastickv.redis_api.scripting.scripts import scripts_of
 
 
-def passes_pause(hub: Hub, connection: Owner) -> bool:
+def passes_pause(hub: Hub, connection: Waiter) -> bool:
     """Return whether the first command of the backlog may run although clients are paused."""
     state = hub.state
     if scripts_of(state).slices.suspended is not None and state.store.serving:
@@ -35,7 +35,7 @@ def passes_pause(hub: Hub, connection: Owner) -> bool:
     return False
 
 
-def _passes_script(hub: Hub, connection: Owner) -> bool:
+def _passes_script(hub: Hub, connection: Waiter) -> bool:
     """While a script runs, other clients wait, and get the error BUSY once the script has exceeded its time limit."""
     argv = connection.backlog[0]
     if type(argv) is Fixed or type(argv) is SelectAgain:

@@ -1,7 +1,7 @@
-"""A follower's connection to the leader's Redis server, for the commands of one client.
+"""A follower's connection to the leader's Redis server, for the commands of one client in a cluster of format 1.
 
-Replies are counted and passed on as the bytes in which they came. `forwarding` decides what to send, and handles
-errors. The nodes use internal commands and one error:
+Replies are counted and passed on as the bytes in which they came. `format_1_forwarder` decides what to send, and
+handles errors. The nodes use internal commands and one error:
 
 - `ELASTICKV.SESSION node db protocol name modes user origin refusal secret` gives the upstream session the
   state of the client's session. It is sent again before the next command when AUTH, SELECT, HELLO, CLIENT SETNAME,
@@ -59,7 +59,7 @@ class Recipient(Protocol):
 
     def now(self) -> float: ...
 
-    def replies(self, upstream: Upstream, data: bytes, last: object) -> None: ...
+    def replies(self, upstream: Upstream, data: bytes) -> None: ...
 
     def advance(self) -> None: ...
 
@@ -169,7 +169,6 @@ class Upstream(asyncio.Protocol):
                 return
             unanswered = self.unanswered
             not_leader = False
-            last: object = None
             while True:
                 reply = reader.gets()
                 if reply is _NOTHING:
@@ -178,7 +177,6 @@ class Upstream(asyncio.Protocol):
                     not_leader = True
                     break
                 if type(reply) is not hiredis.PushNotification:
-                    last = reply
                     unanswered.popleft()
         except (hiredis.HiredisError, IndexError, TypeError) as error:
             log.error("the leader at %s sent a malformed reply: %s", self.address, error)
@@ -201,7 +199,7 @@ class Upstream(asyncio.Protocol):
                 self._held = tail
                 data = data[:tail_start]
         if data:
-            forwarder.replies(self, data, last)
+            forwarder.replies(self, data)
         if not_leader:
             self.close()
             forwarder.upstream_lost(self, refused=True)
@@ -225,23 +223,3 @@ class Upstream(asyncio.Protocol):
     def resume_writing(self) -> None:
         self.forwarder.congested = False
         self.forwarder.advance()
-
-
-def reply_end(data: bytes, at: int) -> int:
-    """Return the end of the RESP value that begins at `at`."""
-    open_items = 1
-    while open_items:
-        open_items -= 1
-        line_end = data.index(b"\r\n", at)
-        mark = data[at : at + 1]
-        after = line_end + 2
-        if mark in b"$=!":
-            length = int(data[at + 1 : line_end])
-            if length >= 0:
-                after += length + 2
-        elif mark in b"*~>":
-            open_items += max(0, int(data[at + 1 : line_end]))
-        elif mark == b"%":
-            open_items += 2 * int(data[at + 1 : line_end])
-        at = after
-    return at

@@ -309,3 +309,23 @@ def encoders(protocol: int) -> Mapping[type, Encoder]:
 
 def encode(reply: object, protocol: int = 2) -> bytes:
     return (RESP3 if protocol == 3 else RESP2)[type(reply)](reply)
+
+
+def reply_end(data: bytes, at: int) -> int:
+    """Return the end of the RESP value that begins at `at`."""
+    open_items = 1
+    while open_items:
+        open_items -= 1
+        line_end = data.index(b"\r\n", at)
+        mark = data[at : at + 1]
+        after = line_end + 2
+        if mark in b"$=!":
+            length = int(data[at + 1 : line_end])
+            if length >= 0:
+                after += length + 2
+        elif mark in b"*~>":
+            open_items += max(0, int(data[at + 1 : line_end]))
+        elif mark == b"%":
+            open_items += 2 * int(data[at + 1 : line_end])
+        at = after
+    return at

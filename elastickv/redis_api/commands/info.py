@@ -106,7 +106,7 @@ def _server(call: Call) -> Lines:
 def _clients(call: Call) -> Lines:
     clients = call.session.clients
     connections = [one.link.stats() for one in clients.values()]
-    blocked = [one.blocked for one in clients.values() if type(one.blocked) is Blocked]
+    blocked = [one.blocked for one in clients.with_remote() if type(one.blocked) is Blocked]
     queues = {queue for one in blocked for queue in one.queues}
     yield "connected_clients", len(clients)
     yield "cluster_connections", sum(bool(one.forwarded_from) for one in clients.values())
@@ -117,7 +117,7 @@ def _clients(call: Call) -> Lines:
         "blocked_clients",
         sum(
             one.blocked is not None or one.link.waits_at_leader or (one is not call.session and one.link.is_paused)
-            for one in clients.values()
+            for one in clients.with_remote()
         ),
     )
     yield "tracking_clients", len(call.state.tracking.sessions)

@@ -12,7 +12,7 @@ from functools import partial
 from typing import Final
 
 from elastickv.config import parse_address
-from elastickv.errors import Fault, KvError
+from elastickv.errors import KvError
 from elastickv.kv.ports import Leader
 from elastickv.metadata import events
 from elastickv.observability.status import MemberStatus
@@ -25,6 +25,7 @@ from elastickv.redis_api.codecs.errors import (
     RedisError,
 )
 from elastickv.redis_api.codecs.replies import NO_REPLY, OK, Simple
+from elastickv.redis_api.execution.long_reads import RETRY_AT_LEADER
 from elastickv.redis_api.execution.session import Call, Later, Session
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages.tracking import FLUSHED
@@ -141,7 +142,7 @@ def wait(call: Call) -> Reply:
     timeout = timeout_milliseconds(call.argv[2], call.now_ms)
     if call.session.in_exec:
         return _acknowledged(call.state, call.state.control.status().last_log_index)
-    return Later(_wait(call.session, number, timeout / 1000))
+    return Later(_wait(call.session, number, _rest_of(call, timeout)))
 
 
 @command("waitaof", arity=4, flags=Flag.NOSCRIPT | Flag.BLOCKING, group="generic", categories=("connection",))
@@ -154,21 +155,28 @@ def waitaof(call: Call) -> Reply:
     timeout = timeout_milliseconds(call.argv[3], call.now_ms)
     if call.session.in_exec:
         return [1, _acknowledged(call.state, call.state.control.status().last_log_index)]
-    return Later(_wait_synced(call.session, number, timeout / 1000))
+    return Later(_wait_synced(call.session, number, _rest_of(call, timeout)))
 
 
-async def _wait_synced(session: Session, number: int, timeout: float) -> Reply:
-    return [1, await _wait(session, number, timeout)]
+def _rest_of(call: Call, timeout_ms: int) -> float:
+    """Return the seconds that are left of a timeout after changes of the leader; infinity for no timeout."""
+    waited_ms = call.session.begin_waiting(call.argv, call.argv)
+    return (timeout_ms - waited_ms) / 1000 if timeout_ms else float("inf")
+
+
+async def _wait_synced(session: Session, number: int, timeout: float) -> object:
+    count = await _wait(session, number, timeout)
+    return count if count is RETRY_AT_LEADER else [1, count]
 
 
 def _acknowledged(state: ServerState, index: int) -> int:
     return sum((member.match_index or 0) >= index for member in replicas(state))
 
 
-async def _wait(session: Session, number: int, timeout: float) -> int:
+async def _wait(session: Session, number: int, timeout: float) -> object:
     state = session.state
     loop = asyncio.get_running_loop()
-    deadline = loop.time() + timeout if timeout else float("inf")
+    deadline = loop.time() + timeout
     # First wait until all writes of this client are committed. Its replies have been sent then.
     while session.link.stats().output_parts and state.store.serving:  # noqa: ASYNC110 - no event signals this condition
         await asyncio.sleep(_POLL_SECONDS)
@@ -178,7 +186,7 @@ async def _wait(session: Session, number: int, timeout: float) -> int:
         if count >= number or loop.time() >= deadline:
             return count
         if not state.store.serving:
-            raise KvError(Fault.NO_QUORUM, "this node is not the leader any more")
+            return RETRY_AT_LEADER
         await asyncio.sleep(_POLL_SECONDS)
 
 

@@ -63,7 +63,9 @@ def exec(call: Call) -> Reply:
 def is_dirty(call: Call) -> bool:
     """Whether a watched key has changed or expired since WATCH."""
     session = call.session
-    return session.dirty or any(not watched.expired and watched.past_deadline() for watched in session.watched.values())
+    if session.dirty or session.remote_watch:  # a former leader has watched the keys
+        return True
+    return any(not watched.expired and watched.past_deadline() for watched in session.watched.values())
 
 
 def run_queue(call: Call, queue: list[list[bytes]]) -> Reply:

@@ -10,7 +10,7 @@ As in Redis 7.2 a command is run again from the start, so the first of its keys 
 only if the key holds the type that it waits for. XREADGROUP is also run when the key was deleted or replaced
 (`any_change`), because it then returns an error.
 
-When this node stops being the leader, all blocked clients get the error UNBLOCKED and can send the command again.
+When this node stops being the leader, the commands of its blocked clients go to the next one.
 """
 
 from __future__ import annotations
@@ -42,9 +42,15 @@ class Client(Protocol):
 
     session: Session
 
+    def served(self, reply: object) -> None:
+        """The command has been executed with this reply, and its writes are in the forming batch."""
+
     def unblocked(self, argv: list[bytes], reply: object, ticket: Ticket | None) -> None:
         """Send the reply of the blocking command, when the ticket is released."""
         ...
+
+    def leader_lost(self, blocked: Blocked) -> None:
+        """End the wait on this node, which is no longer the leader."""
 
 
 class Blocked:
@@ -142,8 +148,9 @@ class Blocking:
             blocked.queues.append(queue)
         self._clients[blocked] = None
         client.session.blocked = blocked
+        waited_ms = client.session.begin_waiting(block.original, block.argv)
         if 0 < block.timeout_ms < _LONGEST_TIMER * 1000:
-            blocked.timer = self._loop.call_later(block.timeout_ms / 1000, blocked.unblock, None)
+            blocked.timer = self._loop.call_later(max(0, block.timeout_ms - waited_ms) / 1000, blocked.unblock, None)
 
     def remove(self, blocked: Blocked) -> None:
         """Remove a client from all queues."""
@@ -163,10 +170,10 @@ class Blocking:
                 self._queues.pop((queue.database, queue.key), None)
 
     def unblock_all(self) -> None:
-        """Unblock all clients with an error, because this node is no longer the leader."""
+        """End all waits, because this node is no longer the leader."""
         self.ready.clear()
         for blocked in list(self._clients):
-            blocked.unblock(ROLE_CHANGED)
+            blocked.client.leader_lost(blocked)
 
     def key_changed(self, queue: _Queue) -> None:
         self.ready.append(queue)
@@ -215,6 +222,7 @@ class Blocking:
             reply = self._run_again(blocked)
             if type(reply) is not Block:
                 self.remove(blocked)
+                blocked.client.served(reply)
                 self.served.append((blocked, reply))
 
     def _run_again(self, blocked: Blocked) -> object:

@@ -18,7 +18,6 @@ class PendingReplies:
         "database",
         "parts",
         "retry",
-        "retryable",
         "ticket",
         "watched",
         "watches",
@@ -31,7 +30,6 @@ class PendingReplies:
         parts: list[bytes],
         commands: list[Words],
         database: int,
-        retryable: bool,
         arrived_at: int = 0,
         wrote: bool = False,
     ) -> None:
@@ -40,10 +38,9 @@ class PendingReplies:
         self.parts = parts
         """One encoded reply for each command."""
         self.commands = commands
+        """What to execute again if they turn out not to be in the log."""
         self.database = database
         """The number of the database that was selected before the first command."""
-        self.retryable = retryable
-        """The commands can be executed again if they turn out not to be in the log."""
         self.arrived_at = arrived_at
         """When the commands arrived, in `perf_counter_ns()`; 0 if their duration is not measured."""
         self.wrote = wrote
@@ -75,13 +72,16 @@ class Fixed(Words):
 class SelectAgain(Words):
     """A marker in the backlog: select this database before the following commands."""
 
-    __slots__ = ("number", "watches_lost")
+    __slots__ = ("number", "queue", "queue_failed", "watches_lost")
 
     def __init__(self, number: int, *, watches_lost: bool) -> None:
         super().__init__((b"",))
         self.number = number
         self.watches_lost = watches_lost
         """Changes of watched keys may have been missed, so the next EXEC answers nil."""
+        self.queue: list[Words] | None = None
+        """The transaction that the client had begun after the commands that are executed again."""
+        self.queue_failed = False
 
 
 @mypyc_attr(native_class=False)

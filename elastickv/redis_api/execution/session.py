@@ -105,7 +105,7 @@ class Later(Unfinished):
     Only commands with Flag.SESSION or Flag.BLOCKING may return it, and not while `session.in_exec`.
     """
 
-    __slots__ = ("coroutine", "depends_on", "unblock")
+    __slots__ = ("before_commit", "coroutine", "depends_on", "unblock")
 
     def __init__(
         self,
@@ -115,6 +115,8 @@ class Later(Unfinished):
         depends_on: Callable[[Ticket | None], None] | None = None,
     ) -> None:
         self.coroutine = coroutine
+        self.before_commit: Callable[[object], None] | None = None
+        """Called with the reply of a command that runs in slices, while its writes are in the forming batch."""
         self.depends_on = depends_on
         """Called with the ticket that the reply must wait for."""
         self.unblock = unblock
@@ -249,6 +251,11 @@ class Clients(dict[int, "Session"]):
         self._last_id = 0
         self.peers: list[Session] = []
         """Connections over which other nodes send messages. They are not among the clients."""
+        self.remote: dict[int, Session] = {}
+        """Nor are the clients of other nodes that watch keys here, or wait for a reply."""
+
+    def with_remote(self) -> list[Session]:
+        return [*self.values(), *self.remote.values()]
 
     def next_id(self) -> int:
         self._last_id += 1
@@ -299,6 +306,8 @@ class Session:
         "sync_epoch",
         "tracking",
         "user",
+        "waiting_in",
+        "waiting_since",
         "watched",
         "wrote",
     )
@@ -323,14 +332,16 @@ class Session:
         self.address = b""
         self.local_address = b""
         self.forwarded_from = ""
-        """The node that forwards commands of one of its clients over this connection (ELASTICKV.SESSION); else
-        empty."""
+        """The node of the client, if that is another one; else empty."""
         self.measured = True
         """Its commands count for the load of this node. Those of other nodes and of the web console do not."""
         self.refusal = b""
         """The token by which that node recognises a real NOTLEADER error (see `Upstream.refusal`)."""
         self.user = state.users.default
         self.blocked: Unblockable | None = None
+        self.waiting_in: list[bytes] | None = None
+        """The last blocking command. If this very list is executed again, it only has the rest of its timeout."""
+        self.waiting_since = 0.0
         self.closing = False
         """No more commands are executed, and the connection closes after all replies have been sent."""
         self.in_exec = False
@@ -399,6 +410,14 @@ class Session:
     def in_subscribed_mode(self) -> bool:
         """A RESP2 client that has subscribed may only use a few commands, as in Redis."""
         return self.call.protocol == 2 and bool(self.subscriptions)
+
+    def begin_waiting(self, command: list[bytes], repeated_as: list[bytes]) -> int:
+        """Note that a blocking command waits. Return for how many milliseconds it has waited at former leaders."""
+        now = self.state.clock.monotonic()
+        if self.waiting_in is not command:
+            self.waiting_since = now
+        self.waiting_in = repeated_as
+        return int((now - self.waiting_since) * 1000)
 
     def end_transaction(self) -> None:
         self.queue = None

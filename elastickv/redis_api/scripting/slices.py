@@ -65,12 +65,17 @@ class Job:
         assert outcome is not None
         if outcome.done():
             return  # the client has gone
-        if error is None and isinstance(self.result, BaseException):
-            error = self.result if isinstance(self.result, RedisError) else from_fault(KvError(Fault.INTERNAL))
-        if error is not None:
-            outcome.set_exception(error)
+        reply = self.reply if error is None else error
+        if isinstance(reply, RedisError):
+            outcome.set_exception(reply)
         else:
-            outcome.set_result(self.result)
+            outcome.set_result(reply)
+
+    @property
+    def reply(self) -> object:
+        result = self.result
+        unexpected = isinstance(result, BaseException) and not isinstance(result, RedisError)
+        return from_fault(KvError(Fault.INTERNAL)) if unexpected else result
 
 
 def _nothing() -> None:
@@ -238,6 +243,8 @@ class Slices:
             view.dependency = view.forming
             view.forming.must_log = True
             self._state.outgoing[:0] = job.events
+            if job.later.before_commit is not None:
+                job.later.before_commit(job.reply)
             ticket = self._state.store.settle()
             if self._state.outgoing:
                 Announcements(self._state).after(ticket)

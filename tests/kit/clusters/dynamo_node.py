@@ -20,6 +20,7 @@ from elastickv.dynamodb_api.server import DynamoServer
 from elastickv.kv.view import View
 from tests.kit.clients.dynamo_client import CREDENTIALS, client, parse, post, read_all
 from tests.kit.event_loop import EventLoop
+from tests.kit.fakes.relay import lone_relay
 from tests.kit.fakes.store import FakeStore
 
 T = TypeVar("T")
@@ -85,8 +86,11 @@ def running_node(
 
     async def start() -> DynamoNode:
         used = store or FakeStore()
+        used.view.format_version = 1  # so that it forwards to `dynamo_map` or `carrier`
         chosen = settings or DynamoSettings(address=Address("127.0.0.1", 0))
-        server = DynamoServer(chosen, used, used.clock, carrier, dynamo_map=dynamo_map, request_timeout=request_timeout)
+        server = DynamoServer(
+            chosen, used, lone_relay(used), used.clock, carrier, dynamo_map=dynamo_map, request_timeout=request_timeout
+        )
         await server.start()
         return DynamoNode(loop, used, server)
 

@@ -20,6 +20,7 @@ from elastickv.grpc_api.admin import AdminLimits
 from elastickv.grpc_api.server import GrpcServer
 from elastickv.kv.ports import Leader
 from tests.kit.fakes.control import FakeControl
+from tests.kit.fakes.relay import lone_relay
 from tests.kit.fakes.store import FakeStore
 
 
@@ -81,6 +82,7 @@ async def grpc_node(
         ),
         store,
         control,
+        lone_relay(store),
         request_timeout=request_timeout,
         admin_limits=AdminLimits(shutdown_linger=shutdown_linger),
         finished=lambda method, code, _: finished.append((method, code)),
@@ -98,8 +100,9 @@ async def grpc_node(
 
 
 def follower_of(leader: Node | None) -> FakeStore:
-    """The store of a node that takes this one for the leader."""
+    """The store of a node that takes this one for the leader, and forwards calls to its gRPC server."""
     store = FakeStore()
+    store.view.format_version = 1
     store.change(serving=False, leader=Leader("n2", leader.address) if leader else None)
     return store
 

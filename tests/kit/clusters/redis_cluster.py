@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
 from elastickv.config import RedisSettings
+from elastickv.formats import SUPPORTED
 from elastickv.kv.ports import Leader
+from elastickv.process.tasks import cancel
 from tests.kit.clients.socket_client import SocketClient, connected
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
+from tests.kit.fakes.relay import RelayPort
 from tests.kit.fakes.store import FakeStore
 from tests.kit.ports import free_port
 
@@ -19,17 +23,22 @@ RAFT = {"n1": "10.0.0.1:50051", "n2": "10.0.0.2:50051", "n3": "10.0.0.3:50051"}
 class RedisCluster:
     """At first n1 is the leader."""
 
-    def __init__(self, settings: RedisSettings | None = None) -> None:
+    def __init__(self, settings: RedisSettings | None = None, format_version: int = SUPPORTED.newest) -> None:
+        self._relay_ports = {}
+        self._listeners = {}
         self.ports = {name: free_port() for name in RAFT}
         redis_map = {RAFT[name]: f"127.0.0.1:{port}" for name, port in self.ports.items()}
         self.nodes = {
-            name: RedisNode(node_id=name, redis_map=redis_map, settings=settings, port=port)
+            name: RedisNode(
+                node_id=name, redis_map=redis_map, settings=settings, port=port, relay_ports=self._relay_ports
+            )
             for name, port in self.ports.items()
         }
         stores = [node.store for node in self.nodes.values()]
         for store in stores:
             store.engine.data = stores[0].engine.data
             store.view.use_flushed(store.engine)
+            store.view.format_version = format_version
             store.followers = [other for other in stores if other is not store]
         self.lead("n1")
 
@@ -38,33 +47,44 @@ class RedisCluster:
         leader = None if name is None else Leader(name, RAFT[name])
         for one, node in self.nodes.items():
             node.store.change(serving=one == name, leader=leader)
-            if one == name:
-                node.server.on_serving()
-            else:
-                node.server.on_not_serving()
+            node.store.applied.term += name is not None
+            for hook in node.store.hooks.on_serving if one == name else node.store.hooks.on_not_serving:
+                hook()
             node.control.become()
 
     def store(self, name: str) -> FakeStore:
         return self.nodes[name].store
 
     async def start(self) -> None:
-        for node in self.nodes.values():
+        for name, node in self.nodes.items():
             await node.server.start()
+            port = RelayPort(lambda stream, caller, name=name: self.nodes[name].relay.server.serve(stream, caller))
+            listener = await asyncio.get_running_loop().create_server(port, "127.0.0.1", 0)
+            self._listeners[name] = listener, port
+            self._relay_ports[name] = listener.sockets[0].getsockname()[1]
         await eventually(lambda: all(len(node.server.state.pubsub.links) == 2 for node in self.nodes.values()))
 
     async def restart(self, name: str, settings: RedisSettings) -> None:
         """Restart a follower with other flags."""
         old = self.nodes[name]
-        await old.server.stop()
+        await old.stop()
         facts = old.server.state.facts
         self.nodes[name] = RedisNode(
-            node_id=name, redis_map=facts.redis_map, settings=settings, store=old.store, port=self.ports[name]
+            node_id=name,
+            redis_map=facts.redis_map,
+            settings=settings,
+            store=old.store,
+            port=self.ports[name],
+            relay_ports=self._relay_ports,
         )
         await self.nodes[name].server.start()
 
     async def stop(self, *names: str) -> None:
         for name in names or list(self.nodes):
-            await self.nodes.pop(name).server.stop()
+            listener, port = self._listeners.pop(name)
+            listener.close()
+            await cancel(*port.tasks)
+            await self.nodes.pop(name).stop()
 
     @asynccontextmanager
     async def client(self, name: str) -> AsyncIterator[SocketClient]:

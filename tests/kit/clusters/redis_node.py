@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+import secrets
 from collections.abc import Mapping
 from dataclasses import replace
 from types import MappingProxyType
@@ -12,7 +13,9 @@ from elastickv.kv.hooks import Hooks
 from elastickv.redis_api.execution.state import NodeFacts
 from elastickv.redis_api.server import RedisServer
 from elastickv.redis_api.values.databases import Databases
+from elastickv.relay import Relay
 from tests.kit.fakes.control import FakeControl, healthy_status
+from tests.kit.fakes.relay import dialer
 from tests.kit.fakes.store import FakeStore
 
 
@@ -28,6 +31,7 @@ class RedisNode:
         store: FakeStore | None = None,
         request_timeout: float = 1.0,
         port: int = 0,
+        relay_ports: Mapping[str, int] = MappingProxyType({}),
     ) -> None:
         self.store = store or FakeStore()
         self.store.hooks = Hooks()  # without those of a former server
@@ -35,6 +39,9 @@ class RedisNode:
         self.control = FakeControl(healthy_status(node_id=node_id, members=()), self.store)
         self.databases = Databases(self.store.view, 16, random.Random(1))
         self.databases.load()
+        dial = dialer(node_id, lambda member, _: relay_ports.get(member, 0))
+        self.relay = Relay(self.store, self.store.clock, dial, secrets.token_bytes(8), request_timeout)
+        self.control.watch(self.relay.client.check_soon)
         self.server = RedisServer(
             replace(settings or RedisSettings(), address=Address("127.0.0.1", port)),
             NodeFacts(
@@ -47,6 +54,7 @@ class RedisNode:
             ),
             self.store,
             self.control,
+            self.relay,
             self.databases,
             self.store.clock,
         )
@@ -61,4 +69,9 @@ class RedisNode:
         return self
 
     async def __aexit__(self, *_: object) -> None:
+        await self.stop()
+
+    async def stop(self):
         await self.server.stop()
+        self.relay.server.stop()
+        self.relay.client.stop()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from types import SimpleNamespace
 from typing import TypeVar
 
 from elastickv.clock import Clock
@@ -41,6 +42,23 @@ class ManualTicket:
             waiter.fail(self, fault)
 
 
+class _Logged:
+    """Lets all nodes apply the receipts of an entry when it is committed."""
+
+    def __init__(self, leader, receipts):
+        self._leader = leader
+        self._receipts = {one.origin: one.encode() for one in receipts.values()}
+
+    def release(self, ticket):
+        for store in (self._leader, *self._leader.followers):
+            store.applied.index += 1
+            for hook in store.hooks.on_receipts:
+                hook(store.applied.index, self._receipts)
+
+    def fail(self, ticket, fault):
+        pass
+
+
 class FakeStore:
     """Implements kv.ports.Store. Tests set `serving`, `known_leader` and `hold`.
 
@@ -54,6 +72,7 @@ class FakeStore:
         self.view = View(self.engine, HybridClock(self.clock))
         self.view.format_version = SUPPORTED.newest
         self.view.now_ms = self.clock.wall_ms()
+        self.applied = SimpleNamespace(index=0, term=1, snapshot_index=0)
         self.serving = True
         self.known_leader: Leader | None = Leader("n1", "127.0.0.1:50051")
         self.exclusion = ""
@@ -103,10 +122,14 @@ class FakeStore:
                     if key in forming.puts:
                         observer(forming.puts[key])
             forming.clear()
+        ticket = ManualTicket()
+        if forming.receipts is not None:
+            ticket.waiters = [_Logged(self, forming.receipts), *forming.waiters]
+            forming.receipts, forming.waiters, forming.must_log = None, [], False
         if self.hold_reads or (self.hold and wrote):
-            ticket = ManualTicket()
             self.tickets.append(ticket)
             return ticket
+        ticket.release()
         return None
 
     async def execute(self, body: Callable[[View], T], *, timeout: float | None = None) -> T:

@@ -40,6 +40,7 @@ def unhurried() -> Iterator[None]:
     """Disable time limits that use the real clock, because runs would depend on the speed of the machine."""
     names = (
         "client.hot_loop.TURN_NS",
+        "client.relay_service.TURN_NS",
         "client.connection.TURN_NS",
         "client.general_loop.TURN_NS",
         "client.output.GATHER_NS",
@@ -49,6 +50,7 @@ def unhurried() -> Iterator[None]:
     with ExitStack() as stack:
         for name in names:
             stack.enter_context(patch(f"elastickv.redis_api.{name}", 60_000_000_000))
+        stack.enter_context(patch("elastickv.relay.server.TURN_NS", 60_000_000_000))
         yield
 
 

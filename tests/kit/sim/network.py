@@ -11,6 +11,7 @@ from elastickv.raft.types import Message, NodeId, SnapshotMeta
 from elastickv.transport.base import Hello, Inbox, Refusal
 from elastickv.transport.settings import TransportSettings
 from tests.kit.fakes.in_memory_transport import Faults, InMemoryNetwork, InMemoryTransport, Link
+from tests.kit.fakes.relay import dialer
 from tests.kit.fakes.schedulers import run_now
 from tests.kit.sim.loop import World
 
@@ -22,6 +23,7 @@ SETTINGS = TransportSettings(
 )
 
 LARGEST_ENTRY_BYTES = 64 << 10
+RELAY_PORT_OFFSET = 2000
 
 
 class _Scheduler:
@@ -118,6 +120,15 @@ class SimTransport(InMemoryTransport):
         super().__init__(network, address, incoming, SETTINGS)
         self.node = node
         self._loop = node.loop
+        self.open_relay = dialer(node.id, self._relay_port)
+
+    def _relay_port(self, node_id: NodeId, address: str) -> int:
+        """The handshake would refuse copies of members, and members that are not at this address."""
+        member = self.node.cluster.nodes.get(node_id)
+        genuine = (
+            member is not None and member.address == address and self.node.cluster.nodes.get(self.node.id) is self.node
+        )
+        return member.redis_port + RELAY_PORT_OFFSET if genuine else 0
 
     async def start(self, inbox: Inbox) -> None:
         await super().start(_Mailbox(self.node, inbox))

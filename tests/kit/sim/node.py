@@ -38,9 +38,10 @@ from elastickv.storage.durable import disk_error
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.lmdb_env import LmdbEnvironment, WriteTransaction
 from elastickv.storage.log_segment import Record
+from tests.kit.fakes.relay import RelayPort
 from tests.kit.sim.front_end import port_of
 from tests.kit.sim.loop import NodeClock, NodeLoop
-from tests.kit.sim.network import SimTransport
+from tests.kit.sim.network import RELAY_PORT_OFFSET, SimTransport
 from tests.kit.sim.profile import (
     CLOCK_DRIFT,
     ELECTION_SECONDS,
@@ -141,7 +142,8 @@ class SimProcess(Node):
         return SimGroup(machine, SimReplica(machine, settings, directory, rng))
 
     async def _listen_for_grpc(self) -> None:
-        pass
+        port = self._machine.redis_port + RELAY_PORT_OFFSET
+        self._machine.cluster.streams.listen(self._machine.loop, RelayPort(self.transport.serve_relay), port)
 
     async def _check_own_name(self) -> None:
         """The names of simulated machines must not reach the real resolver."""
@@ -208,6 +210,7 @@ class SimNode:
         with self.loop.inside():
             process = SimProcess(self, rng)
             self.group, self.store, self.control = process.group, process.store, process.control
+            self.relay = process.relay
             self.invariants.started(self)
             self.loop.create_task(process.start())
         cluster.started(self)

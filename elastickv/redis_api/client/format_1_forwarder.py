@@ -1,4 +1,4 @@
-"""Forwards the commands of a follower's client to the leader's Redis server, and passes the replies back.
+"""Forwards the commands of a follower's client to the leader's Redis listener, until the cluster has format 2.
 
 Each client has its own connection to the leader ("upstream"), opened when it is first needed. So replies stay in order,
 and WATCH and SELECT work as usual. Pipelines that consist only of commands for the leader are sent as the bytes in
@@ -24,38 +24,39 @@ from typing import Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.forwarding import FIRST_PAUSE, connect
-from elastickv.redis_api.client.forwarded_commands import ForwardingRules
-from elastickv.redis_api.client.forwarded_transactions import answered, prepare, take_queue
+from elastickv.redis_api.client.forwarded_commands import ForwardingRules, watches
+from elastickv.redis_api.client.forwarded_transactions import answered
+from elastickv.redis_api.client.forwarder import (
+    COPY_SECONDS,
+    LEADER_SILENT,
+    MAX_UNANSWERED,
+    Forwarder,
+    executed_commands,
+)
 from elastickv.redis_api.client.general_loop import GeneralLoop
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
 from elastickv.redis_api.client.owner import Owner
 from elastickv.redis_api.client.upstream import Upstream
-from elastickv.redis_api.codecs.errors import NO_LEADER, UNBLOCKED, RedisError, from_fault
+from elastickv.redis_api.codecs.errors import UNBLOCKED, RedisError, from_fault
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, encode
 from elastickv.redis_api.codecs.resp import Words, encode_command
-from elastickv.redis_api.execution.dispatch import end_caching, remember_reads
 from elastickv.redis_api.execution.monitor import feed
 from elastickv.redis_api.execution.pending import Fixed, Transaction
 
 log = logging.getLogger(__name__)
 
-MAX_UNANSWERED: Final = 2048
-"""Forwarded commands that may be unanswered; further ones stay in the backlog."""
 OLD_LEADER_SECONDS: Final = 1.0
 """How long a former leader may take to answer the commands that it has received."""
-COPY_SECONDS: Final = 1.0
-"""How long a client waits until its own node has applied a change of users or settings."""
 
 UNBLOCK: Final = b"ELASTICKV.UNBLOCK"
 
-LEADER_SILENT: Final = RedisError(b"CLUSTERDOWN the leader did not answer in time; nothing was changed")
 OUTCOME_UNKNOWN: Final = from_fault(
     KvError(Fault.OUTCOME_UNKNOWN, "the connection to the leader was lost after the command was sent")
 )
 
 
-class Forwarder:
+class Format1Forwarder(Forwarder):
     """Forwards the commands of one client. In all states but "ready" and "sent", further ones wait in the backlog.
 
     | state      | known by                        | next                                                          |
@@ -71,13 +72,9 @@ class Forwarder:
     def __init__(
         self, hub: Hub, owner: Owner, output: Output, rules: ForwardingRules, general_loop: GeneralLoop
     ) -> None:
-        self.owner = owner
-        self.output = output
-        self.general_loop = general_loop
-        self.hub = hub
+        super().__init__(hub, owner, output, rules, general_loop)
         self.now = hub.loop.time
         self.advance = owner.advance
-        self.rules = rules
         self.upstream: Upstream | None = None
         self.congested = False
         self._connecting: asyncio.Task[None] | None = None
@@ -86,10 +83,6 @@ class Forwarder:
         """Loop time since which the first command of the backlog waits for a leader; 0 when it does not."""
         self._refused_since = 0.0
         """Loop time of the first NOTLEADER since the last other reply; 0 when there was none."""
-        self.raw: tuple[bytes, int] | None = None
-        """The input that the backlog was parsed from, and the number of its commands; None when it is not known."""
-        self._drop_replies = False
-        """CLIENT REPLY OFF or SKIP was used: the replies to the unanswered commands are dropped."""
         self._held_command: Words | None = None
         """The last command, if its reply is passed on later than usual: that to a transaction when it is complete, that
         to a change of users or settings when this node has applied the change."""
@@ -107,7 +100,6 @@ class Forwarder:
 
     @property
     def waits_for_keys(self) -> bool:
-        """The next reply is to a blocking command."""
         upstream = self.upstream
         if upstream is None or not upstream.unanswered:
             return False
@@ -120,21 +112,15 @@ class Forwarder:
         return not self.owner.backlog and not self._leader_changed_at and self.waits_for_keys
 
     def unblock(self, how: bytes) -> None:
-        """End the wait of a blocking command at the leader."""
         if self.upstream is not None:
             self.upstream.transport.write(encode_command([UNBLOCK, how]))
 
     def end_wait(self) -> None:
-        """End the wait of a blocking command at the leader, because this node is stopping.
-
-        If the command has got an element meanwhile, the client gets it. Otherwise it gets no reply, as when a Redis
-        server shuts down, because queue workers handle a lost connection better than an error."""
         self._wait_ended = True
         self.unblock(b"ERROR")
 
     @property
     def between_replies(self) -> bool:
-        """No reply of the leader has been passed on only in part."""
         upstream = self.upstream
         return upstream is None or upstream.between_replies or not upstream.unanswered
 
@@ -142,8 +128,7 @@ class Forwarder:
         """No command waits for a leader any more, so the request timeout begins anew for the next one."""
         self._waiting_since = self._refused_since = 0.0
 
-    def close_upstream(self) -> bool:
-        """Close the upstream connection, because this node is the leader now. False while commands are unanswered."""
+    def leave(self) -> bool:
         self.stop_clock()
         if self.upstream is None:
             return True
@@ -155,7 +140,7 @@ class Forwarder:
 
     # sending
 
-    def ready_upstream(self) -> Upstream | None:
+    def _ready_upstream(self) -> Upstream | None:
         """Return the connection to the current leader once it has the state of the session; None until then."""
         if not self._waiting_since:
             self._waiting_since = self._refused_since or self.now()
@@ -203,21 +188,14 @@ class Forwarder:
 
     def _answer_head(self, error: RedisError) -> None:
         """Replace the first command of the backlog with an error reply, and continue."""
-        self._refuse(0, error)
+        self.refuse(0, error)
         self._waiting_since = 0.0
         self.hub.loop.call_soon(self.advance)
 
-    def _refuse(self, place: int, error: RedisError) -> None:
-        """Replace a command of the backlog with an error reply."""
-        backlog = self.owner.backlog
-        if backlog[place][0].lower() == b"exec":
-            self.owner.session.end_transaction()
-        backlog[place] = Fixed(encode(error), wrote=not self.rules.only_reads(backlog[place]))
-        self.hub.state.stats.error(error.text)
-        self.raw = None
-
-    def send(self, upstream: Upstream) -> bool:
-        """Send as many commands from the head of the backlog as possible."""
+    def forward(self) -> bool:
+        upstream = self._ready_upstream()
+        if upstream is None:
+            return False
         session, backlog = self.owner.session, self.owner.backlog
         free = MAX_UNANSWERED - len(upstream.unanswered)
         if (
@@ -229,67 +207,39 @@ class Forwarder:
         ):
             self.hub.wait(self.owner)
             return False
-        raw, self.raw = self.raw, None
         if not session.ordinary or self.rules.awaits_copy(backlog[0]):
             return self._send_alone(upstream)
-        if self._drop_replies:
+        if self.drop_replies:
             if upstream.unanswered:
                 return False
-            self._drop_replies = False
-        run, writes, may_wait = self.rules.take_run(backlog, free)
+            self.drop_replies = False
+        run, writes, plain = self.rules.take_run(backlog, free)
         if not run:
             return self._send_alone(upstream)
-        if raw is not None and raw[1] == len(run) and not backlog:
-            data = raw[0]
-        else:
-            data = b"".join(map(encode_command, run))
-        self._send(upstream, data, run, run, writes=writes, may_wait=may_wait)
+        session.remote_watch = session.remote_watch or (not plain and watches(run))
+        data = self.raw_input(run) or b"".join(map(encode_command, run))
+        self._send(upstream, data, run, writes=writes, may_wait=not plain and self.rules.may_wait(run[0]))
         return True
 
     def _send_alone(self, upstream: Upstream) -> bool:
         """Send one command whose reply cannot simply be passed on."""
         if upstream.unanswered:
             return False
-        session = self.owner.session
-        argv = self.owner.backlog.popleft()
-        self._drop_replies = session.muted or session.skipping
-        if self._drop_replies:
-            session.skipping = False
-            session.update_mode()
-        if type(argv) is not Transaction and argv[0].lower() == b"exec":
-            argv = take_queue(session)
-        executed = [argv]
-        if type(argv) is Transaction:
-            executed = argv.queue
-            hold = prepare(self.hub.router, argv)
-        else:
-            hold = self.rules.awaits_copy(argv)
+        argv = self.take_alone()
+        hold = argv.local_positions or argv.selects if type(argv) is Transaction else self.rules.awaits_copy(argv)
         self._held_command = argv if hold else None
         writes, may_wait = not self.rules.only_reads(argv), self.rules.may_wait(argv)
-        self._send(upstream, encode_command(argv), [argv], executed, writes=writes, may_wait=may_wait)
+        self._send(upstream, encode_command(argv), [argv], writes=writes, may_wait=may_wait)
         return True
 
-    def _send(
-        self,
-        upstream: Upstream,
-        data: bytes,
-        commands: list[Words],
-        executed: list[Words],
-        *,
-        writes: bool,
-        may_wait: bool,
-    ) -> None:
-        """Send `commands`, which are encoded in `data`. `executed` has the commands of a transaction instead of it."""
+    def _send(self, upstream: Upstream, data: bytes, commands: list[Words], *, writes: bool, may_wait: bool) -> None:
+        """Send `commands`, which are encoded in `data`."""
         state = self.hub.state
         session = self.owner.session
         if session.tracking is not None:
-            for argv in executed:
-                if (route := self.rules.route(argv)) is not None:
-                    remember_reads(session, route, argv)
-                    end_caching(session, route)
+            self.track(executed_commands(commands))
         if state.monitors:
-            for argv in executed:
-                feed(session, (argv,))
+            feed(session, executed_commands(commands))
         state.stats.forwarded += len(commands)
         self._waiting_since = 0.0
         upstream.send(data, commands, 0 if may_wait else session.arrived_at, writes=writes)
@@ -297,8 +247,8 @@ class Forwarder:
 
     # replies
 
-    def replies(self, upstream: Upstream, data: bytes, last: object) -> None:
-        """Pass on `data`, which ends with the reply `last` or in the middle of a reply."""
+    def replies(self, upstream: Upstream, data: bytes) -> None:
+        """Pass on `data`, which may end in the middle of a reply."""
         self._refused_since = 0.0
         for sent in upstream.take_answered():
             if sent.arrived_at:
@@ -316,22 +266,18 @@ class Forwarder:
         if type(self._held_command) is not Transaction:
             self._copy_task = self.hub.loop.create_task(self._reply_after_copy(data))
             return
-        if isinstance(last, list):
-            data = answered(self.owner.session, self.hub.router, self._held_command, last, data)
+        data = answered(self.owner.session, self.hub.router, self._held_command, data)
         self._held_command = None
         self._pass_on(data)
         self.general_loop.announce()
 
     def _pass_on(self, data: bytes) -> None:
-        if not self._drop_replies:
+        if not self.drop_replies:
             self.output.pass_through(data)
 
     async def _reply_after_copy(self, data: bytes) -> None:
         """Pass on the reply `data` after this node has applied the change that the command made."""
-        try:
-            await self.hub.state.store.read_barrier(timeout=COPY_SECONDS)
-        except KvError:
-            log.debug("the client gets its reply before this node has applied the change")
+        await self.wait_for_copy()
         self._held_command = None
         self._copy_task = None
         self._pass_on(data)
@@ -349,7 +295,7 @@ class Forwarder:
         owner = self.owner
         owner.session.lose_watches()
         unanswered = upstream.unanswered
-        if not refused and unanswered and not self._drop_replies and upstream.cut_short():
+        if not refused and unanswered and not self.drop_replies and upstream.cut_short():
             log.warning("the leader at %s was lost in the middle of a reply; client closed", upstream.address)
             owner.abort()
             return
@@ -385,7 +331,7 @@ class Forwarder:
         return argv
 
     def _failed(self, error: RedisError, *, wrote: bool) -> Fixed:
-        return Fixed(b"" if self._drop_replies else encode(error), wrote=wrote)
+        return Fixed(b"" if self.drop_replies else encode(error), wrote=wrote)
 
     def sync_refused(self, upstream: Upstream, text: str) -> None:
         """The leader has refused ELASTICKV.SESSION: unknown user, too many clients, or it is no longer the leader."""
@@ -415,7 +361,7 @@ class Forwarder:
             self._drop_upstream()
         if self._waiting_since and now - self._waiting_since > timeout and not self.unanswered:
             self.stop_clock()
-            self._fail_backlog()
+            self.fail_backlog()
 
     def _check_unanswered(self, upstream: Upstream, now: float, timeout: float) -> None:
         """Close the connection when the next reply takes too long."""
@@ -436,14 +382,6 @@ class Forwarder:
                     upstream.unanswered[place] = self._failed(LEADER_SILENT, wrote=False)
         upstream.close()
         self.upstream_lost(upstream, refused=False)
-
-    def _fail_backlog(self) -> None:
-        """There was no leader within the request timeout: refuse the commands that need one."""
-        for place, argv in enumerate(self.owner.backlog):
-            if type(argv) is Transaction or (type(argv) is list and self.rules.is_for_leader(argv)):
-                self._refuse(place, NO_LEADER)
-            elif type(argv) is list:
-                break  # it may change the meaning of later commands (MULTI, SELECT)
 
     # the connection
 
@@ -466,7 +404,6 @@ class Forwarder:
             self.owner.session.lose_watches()
 
     def close(self) -> None:
-        """The client has disconnected."""
         if self._connecting is not None:
             self._connecting.cancel()
         if self._copy_task is not None:

@@ -1,0 +1,145 @@
+"""Calls that read or write data: the leader executes them, and other nodes forward them over the relay.
+
+The head of a forwarded request is the path of the method. The bodies are its request and its response.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from functools import partial
+from typing import Any
+
+from google.protobuf import descriptor_pool
+from google.protobuf.message import Message
+from google.protobuf.message_factory import GetMessageClass
+
+from elastickv.errors import Fault, KvError
+from elastickv.grpc_api.calls import is_forwarded, time_limit
+from elastickv.grpc_api.errors import Context
+from elastickv.grpc_api.forwarding import Forwarder, Method
+from elastickv.kv.forwarding import execute_at_leader
+from elastickv.kv.ports import Leader, Store
+from elastickv.kv.view import View
+from elastickv.relay import Relay
+from elastickv.relay.client import NO_LEADER, Request
+from elastickv.relay.frames import GRPC
+from elastickv.relay.server import Follower, Incoming
+
+Body = Callable[[View, Any], Message]
+"""Executes a request in one step, and returns the response."""
+LongRead = Callable[[Any, float], Awaitable[Message]]
+"""Executes a request with several calls of `Store.execute`, within this many seconds."""
+Call = Callable[[Any, Context], Awaitable[Any]]
+
+
+class _Outcome:
+    """Implements `relay.client.Caller` with a future."""
+
+    def __init__(self) -> None:
+        self.future: asyncio.Future[bytes] = asyncio.get_running_loop().create_future()
+
+    def answered(self, head: bytes, parts: list[bytes]) -> None:
+        self.future.set_result(b"".join(parts))
+
+    def again(self) -> None:
+        self.failed(KvError(Fault.NOT_LEADER))
+
+    def failed(self, error: KvError) -> None:
+        self.future.set_exception(error)
+
+
+class LeaderCalls:
+    """Also implements `relay.server.Service`."""
+
+    def __init__(self, store: Store, relay: Relay, forwarder: Forwarder, request_timeout: float) -> None:
+        """`forwarder` is used until the format of the cluster has the relay."""
+        self._store = store
+        self._relay = relay.client
+        self._forwarder = forwarder
+        self._timeout = request_timeout
+        self._services: dict[bytes, Callable[[Incoming], None]] = {}
+        self._tasks: set[asyncio.Task[None]] = set()
+        relay.server.services[GRPC] = self
+
+    @property
+    def index(self) -> int:
+        """A committed entry that is not older than any response that the leader has sent to this node."""
+        return self._relay.index
+
+    def add(self, method: Method, body: Body) -> Call:
+        """Return the function that has the leader execute a request of this method."""
+        parse = _parser(method)
+
+        def execute(incoming: Incoming) -> None:
+            request = parse(incoming.body)
+            try:
+                response = self._store.view.atomically(lambda view: body(view, request))
+            except KvError as error:
+                incoming.refuse(error)
+            else:
+                incoming.answer(b"", [response.SerializeToString()])
+
+        async def here(request: Message, timeout: float) -> Message:
+            return await self._store.execute(lambda view: body(view, request), timeout=timeout)
+
+        self._services[method.path.encode()] = execute
+        return partial(self._call, method, here)
+
+    def add_long_read(self, method: Method, read: LongRead) -> Call:
+        parse = _parser(method)
+
+        async def answer(incoming: Incoming) -> None:
+            try:
+                response = await read(parse(incoming.body), self._timeout)
+            except KvError as error:
+                incoming.refuse(error)
+            else:
+                incoming.send_after(None, b"", [response.SerializeToString()])
+
+        def execute(incoming: Incoming) -> None:
+            task = asyncio.create_task(answer(incoming))
+            self._tasks.add(task)
+            task.add_done_callback(self._tasks.discard)
+
+        self._services[method.path.encode()] = execute
+        return partial(self._call, method, read)
+
+    async def _call(self, method: Method, here: LongRead, request: Message, context: Context) -> Any:
+        timeout = time_limit(context, self._timeout)
+        if is_forwarded(context):
+            return await here(request, timeout)
+        forward = partial(self._forward if self._relay.usable else self._forwarder.send, method, request)
+        return await execute_at_leader(
+            self._store, partial(here, request), forward, timeout=timeout, write=method.write
+        )
+
+    async def _forward(self, method: Method, message: Message, leader: Leader, timeout: float) -> Any:
+        outcome = _Outcome()
+        request = Request(outcome)
+        request.write = method.write
+        self._relay.submit(request, GRPC, method.path.encode(), message.SerializeToString())
+        try:
+            await asyncio.wait([outcome.future], timeout=timeout)
+        finally:
+            sent = self._relay.withdraw(request)
+        if outcome.future.done():
+            return method.response.FromString(outcome.future.result())
+        if not sent:
+            raise KvError(Fault.NOT_LEADER, NO_LEADER)
+        self._relay.unknown["no_majority"] += method.write
+        raise KvError(Fault.OUTCOME_UNKNOWN, "the leader did not answer within the deadline; outcome unknown")
+
+    def execute(self, incoming: Incoming) -> None:
+        self._services[incoming.head](incoming)
+
+    def signal(self, head: bytes) -> None:
+        """Followers send none."""
+
+    def closed(self, follower: Follower) -> None:
+        """Only reads can be unfinished."""
+
+
+def _parser(method: Method) -> Callable[[bytes], Message]:
+    descriptor = descriptor_pool.Default().FindMethodByName(method.path[1:].replace("/", "."))
+    return GetMessageClass(descriptor.input_type).FromString

@@ -1,0 +1,252 @@
+"""Forwards the commands of a follower's client over the relay (`elastickv.relay`); `relay_service` executes them.
+
+A client has one request at a time: the commands that it has sent so far, as RESP. So replies stay in order, and a
+client that does not read them sends nothing more. The head of a request has these fields, separated by zero bytes:
+
+    node:id  address  database  protocol  modes  milliseconds waited  name  user
+
+The leader may execute only some of the commands. The head of the answer is their number, and the body has their
+replies. If the number is 0, the body is the command to send instead of a blocking one: XREAD with an ID in place of $.
+
+A signal is `node:id`, a zero byte, and TIMEOUT, ERROR (as in CLIENT UNBLOCK) or CLOSE.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from time import perf_counter_ns
+from typing import Final
+
+from elastickv.errors import Fault, KvError
+from elastickv.redis_api.client.forwarded_commands import ForwardingRules, watches
+from elastickv.redis_api.client.forwarded_transactions import answered
+from elastickv.redis_api.client.forwarder import LEADER_SILENT, MAX_UNANSWERED, Forwarder, executed_commands
+from elastickv.redis_api.client.general_loop import GeneralLoop
+from elastickv.redis_api.client.hub import Hub
+from elastickv.redis_api.client.output import Output
+from elastickv.redis_api.client.owner import Owner
+from elastickv.redis_api.codecs.errors import UNBLOCKED, from_fault
+from elastickv.redis_api.codecs.replies import NULL_ARRAY, encode
+from elastickv.redis_api.codecs.resp import Parser, Words, encode_command
+from elastickv.redis_api.execution.long_reads import Pieces
+from elastickv.redis_api.execution.monitor import feed
+from elastickv.redis_api.execution.pending import Fixed, Transaction
+from elastickv.relay.client import Request
+from elastickv.relay.frames import REDIS
+
+WATCHING: Final = 1
+"""A mode: the leader was asked to watch keys. If it does not, EXEC must answer nil."""
+NO_TOUCH: Final = 2
+TRACKING: Final = 4
+
+REQUEST_BYTES: Final = 1 << 20
+"""A request gets no further command when it has this size."""
+FEWEST_COMMANDS: Final = 16
+
+
+class RelayForwarder(Forwarder):
+    def __init__(
+        self, hub: Hub, owner: Owner, output: Output, rules: ForwardingRules, general_loop: GeneralLoop
+    ) -> None:
+        super().__init__(hub, owner, output, rules, general_loop)
+        self._relay = hub.relay
+        self._request = Request(self)
+        self._name = b""
+        """The cluster-wide name of the client; empty before its first request."""
+        self._commands: list[Words] = []
+        """Those of the request."""
+        self._most = MAX_UNANSWERED
+        """The limit of commands for a request. It follows what the leader executes at once."""
+        self._plain = True
+        """The commands need nothing but their replies."""
+        self._caching = False
+        """`TrackingOptions.caching` before the request."""
+        self._arrived_at = 0
+        self._has_watched = False
+        self._unblock = b""
+        """How the blocking command was ended; empty if it was not."""
+        self._wait_ended = False
+        self._task: asyncio.Task[None] | None = None
+        """Passes on a reply that is large, or waits for a copy."""
+
+    @property
+    def unanswered(self) -> bool:
+        return bool(self._commands) or self._task is not None
+
+    @property
+    def waits_for_keys(self) -> bool:
+        return bool(self._commands) and self._request.patient
+
+    # sending
+
+    def forward(self) -> bool:
+        if self.unanswered:
+            return False
+        session, request, rules = self.session, self._request, self.rules
+        self.drop_replies = False
+        commands, request.write, self._plain = rules.take_run(self.backlog, self._most if session.ordinary else 0)
+        watching = session.remote_watch
+        if commands:
+            body = self.raw_input(commands) or self._encode(commands)
+        else:
+            argv = self.take_alone()
+            commands, request.write, self._plain = [argv], not rules.only_reads(argv), False
+            watching = argv.depends_on_watch if type(argv) is Transaction else watching
+            body = encode_command(argv)
+        self._commands = commands
+        self._arrived_at = session.arrived_at
+        request.patient = not self._plain and rules.blocks(commands[0])
+        waited_ms = self._begin_waiting(commands[0]) if request.patient else 0
+        modes = watching * WATCHING + session.no_touch * NO_TOUCH
+        if session.tracking is not None:
+            modes += TRACKING
+            self._caching = session.tracking.caching
+            self.track(executed_commands(commands))
+        if not self._name:
+            self._name = self.hub.state.tracking.origin(session)
+        head = b"%b\0%b\0%d\0%d\0%d\0%d\0%b\0%b" % (
+            self._name,
+            session.address,
+            session.call.db.number,
+            session.call.protocol,
+            modes,
+            waited_ms,
+            session.name,
+            session.user.name,
+        )
+        self._relay.submit(request, REDIS, head, body)
+        return True
+
+    def _encode(self, commands: list[Words]) -> bytes:
+        """Encode the commands. Those beyond REQUEST_BYTES return to the backlog."""
+        parts: list[bytes] = []
+        size = 0
+        while len(parts) < len(commands) and size < REQUEST_BYTES:
+            parts.append(encode_command(commands[len(parts)]))
+            size += len(parts[-1])
+        while len(commands) > len(parts):
+            self.backlog.appendleft(commands.pop())
+        return b"".join(parts)
+
+    def _begin_waiting(self, argv: Words) -> int:
+        """Note that a blocking command is sent. Return for how many milliseconds it has waited at former leaders."""
+        session = self.session
+        if session.waiting_in is not argv:
+            self._show([argv])
+        return session.begin_waiting(argv, argv)
+
+    def _show(self, commands: list[Words]) -> None:
+        state = self.hub.state
+        state.stats.forwarded += len(commands)
+        if state.monitors:
+            feed(self.session, executed_commands(commands))
+
+    def unblock(self, how: bytes) -> None:
+        if not self._unblock:
+            self._unblock = how
+            self._relay.signal(self._request, REDIS, b"%b\0%b" % (self._name, how))
+
+    def end_wait(self) -> None:
+        self._wait_ended = True
+        self.unblock(b"ERROR")
+
+    def close(self) -> None:
+        if self._has_watched or self._commands:
+            self._relay.signal(self._request, REDIS, b"%b\0CLOSE" % self._name)
+        self._relay.withdraw(self._request)
+        self._commands = []
+        if self._task is not None:
+            self._task.cancel()
+
+    # relay.client.Caller
+
+    def answered(self, head: bytes, parts: list[bytes]) -> None:
+        done = int(head)
+        commands = self._commands
+        if not done:
+            instead = Parser().feed(b"".join(parts))[0]
+            self.session.begin_waiting(commands[0], instead)
+            self._commands = [instead]
+            self.again()
+            return
+        self._commands = []
+        self._unblock = b""
+        if done < len(commands) or self._most < MAX_UNANSWERED:
+            self._most = min(max(FEWEST_COMMANDS, 2 * (done if done < len(commands) else self._most)), MAX_UNANSWERED)
+            while len(commands) > done:
+                self.backlog.appendleft(commands.pop())
+        if not self._request.patient:
+            self._show(commands)
+            self.output.count_replies(done, perf_counter_ns() - self._arrived_at, self._request.write)
+        if self._plain and len(parts) == 1:
+            self.output.pass_through(parts[0])
+        else:
+            self._pass_on(commands, parts)
+        self.owner.advance()
+
+    def _pass_on(self, commands: list[Words], parts: list[bytes]) -> None:
+        first = commands[0]
+        if self._wait_ended and parts == [encode(UNBLOCKED)]:
+            self.owner.end_without_reply()
+            return
+        if watches(commands):
+            self.session.remote_watch = self._has_watched = True
+        if type(first) is Transaction and (first.local_positions or first.selects):
+            parts = [answered(self.session, self.hub.router, first, b"".join(parts))]
+        if self.drop_replies:
+            parts = []
+        awaits_copy = self.rules.awaits_copy(first)
+        if awaits_copy or len(parts) > 1:
+            self._task = self.hub.loop.create_task(self._pass_on_later(parts, awaits_copy))
+        elif parts:
+            self.output.pass_through(parts[0])
+        self.general_loop.announce()
+
+    async def _pass_on_later(self, parts: list[bytes], awaits_copy: bool) -> None:
+        if awaits_copy:
+            await self.wait_for_copy()
+        await self.output.write_in_pieces(Pieces(deque(parts)))
+        self._task = None
+        self.owner.advance()
+
+    def again(self) -> None:
+        session = self.session
+        commands, self._commands = self._commands, []
+        how, self._unblock = self._unblock, b""
+        first = commands[0]
+        if self._request.lost:
+            self.hub.state.stats.forward_retries += len(commands)
+        if session.tracking is not None:
+            session.tracking.caching = self._caching
+        if self._wait_ended and how:
+            self.owner.end_without_reply()
+            return
+        if how or (type(first) is Transaction and first.depends_on_watch):
+            reply = encode(UNBLOCKED if how == b"ERROR" else NULL_ARRAY, session.call.protocol)
+            commands = [Fixed(b"" if self.drop_replies else reply, wrote=True)]
+        elif self.drop_replies and not session.muted:
+            session.skipping = True
+            session.update_mode()
+        self._continue_with(commands)
+
+    def failed(self, error: KvError) -> None:
+        commands, self._commands = self._commands, []
+        self._unblock = b""
+        unknown = error.fault is Fault.OUTCOME_UNKNOWN
+        if error.fault is Fault.PERMISSION_DENIED or (unknown and self.rules.may_wait(commands[0])):
+            # The user was deleted, or an element may be lost. Queue workers connect again, but stop after an error.
+            self.owner.abort()
+            return
+        if error.fault is Fault.NO_QUORUM:
+            self.fail_backlog()
+        replies: list[Words] = []
+        for argv in commands:
+            harmless = unknown and self.rules.only_reads(argv)
+            self.hub.state.stats.outcome_unknown += unknown and not harmless
+            replies.append(self.error_reply(argv, LEADER_SILENT if harmless else from_fault(error)))
+        self._continue_with(replies)
+
+    def _continue_with(self, commands: list[Words]) -> None:
+        self.backlog.extendleft(reversed(commands))
+        self.owner.advance()

@@ -1,0 +1,398 @@
+"""The follower's side of the relay: it keeps a stream to the leader, and finds out the fate of every request.
+
+| a request | until | then |
+|---|---|---|
+| waits | there is a stream, or this node is the leader | its caller submits it again or executes it |
+| is sent | its answer arrives, over the stream or in the log | it is answered |
+| | the stream is lost | a read waits again, and a write is in doubt |
+| is in doubt | its receipt is applied | it is answered |
+| | no entry with a receipt can come any more | it waits again |
+
+A request fails when it waits, or is in doubt, for the request timeout. One that is sent has no limit as long as the
+leader answers pings: the leader limits the time for a commit, and a script or a blocking command may take long.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
+from typing import Final, Protocol
+
+from elastickv.errors import Fault, KvError
+from elastickv.kv.forwarding import FIRST_PAUSE, LONGEST_PAUSE
+from elastickv.kv.ports import Leader, Store
+from elastickv.pb import relay_pb2 as pb
+from elastickv.relay import frames
+from elastickv.relay.frames import Link
+from elastickv.transport.packets import STREAM_ERRORS, PacketStream
+
+log = logging.getLogger(__name__)
+
+Dial = Callable[[str, str], Awaitable[PacketStream]]
+"""Opens a stream to the relay of the member with this ID and address. Raises one of STREAM_ERRORS."""
+
+TICK_SECONDS: Final = 0.05
+DOUBT_TICK_SECONDS: Final = 0.005
+PING_TICKS: Final = 5
+
+NO_LEADER: Final = "no leader, or no majority of the members can be reached"
+UNKNOWN: Final = {
+    "no_majority": "the leader was lost after the request was sent, and no majority answered in time",
+    "snapshot": "the leader was lost, and this node has received a snapshot instead of the log entries",
+    "large_reply": "the request was executed, but the leader was lost, and the reply was too large for the log",
+}
+"""Why the outcome of a write can remain unknown. The keys are labels of a metric."""
+
+
+class Caller(Protocol):
+    """Gets one of these calls for each `RelayClient.submit`, in a later turn of the event loop."""
+
+    def answered(self, head: bytes, parts: list[bytes]) -> None: ...
+
+    def again(self) -> None:
+        """The request was not executed, and now it can be: submit it again, or execute it if this node serves."""
+
+    def failed(self, error: KvError) -> None:
+        """The request was not executed, unless the fault is OUTCOME_UNKNOWN."""
+
+
+class Request:
+    """The state of a request. A caller may use it for one request after the other."""
+
+    def __init__(self, caller: Caller) -> None:
+        self.caller = caller
+        self.write = False
+        """It must not be executed twice."""
+        self.patient = False
+        """It may wait at the leader for any time, so each loss of a stream gives it the whole request timeout."""
+        self.id = 0
+        """The ID with which it was sent last."""
+        self.pending = False
+        self.lost = False
+        """It was sent on a stream that is lost."""
+        self.deadline = 0.0
+        """Loop time until which it may wait; 0 if it has not had to."""
+        self.after = 0
+        """Its receipt can only be in an entry after this one."""
+        self.interim: tuple[bytes, list[bytes]] | None = None
+        self.executed = False
+
+    def end(self) -> None:
+        self.pending = self.lost = self.executed = False
+        self.deadline = 0.0
+        self.interim = None
+
+
+@dataclass(slots=True)
+class _Doubt:
+    """The writes that were unanswered when a stream was lost."""
+
+    ids: list[int]
+    term: int
+    deadline: float
+    index: int = -1
+    """The last entry that can have their receipts, if the leader of `term` has named it."""
+
+
+class RelayClient:
+    def __init__(self, store: Store, dial: Dial, origin: bytes, request_timeout: float) -> None:
+        self.index = 0
+        """An entry that is committed, and not older than any answer so far."""
+        self.streams = 0
+        self.recovered = 0
+        """Writes that were answered from the log after their stream was lost."""
+        self.repeated = 0
+        self.unknown = dict.fromkeys(UNKNOWN, 0)
+        self._store = store
+        self._view = store.view
+        self._dial = dial
+        self._origin = origin
+        self._timeout = request_timeout
+        self._loop = asyncio.get_running_loop()
+        self._link: Link | None = None
+        self._leader: Leader | None = None
+        """The leader of `_link` or `_opening`."""
+        self._term = 0
+        self._opening: asyncio.Task[None] | None = None
+        self._last_id = 0
+        self._last_lost = 0
+        """Requests with greater IDs were sent over `_link`."""
+        self._sent: dict[int, Request] = {}
+        """By ID; also those in doubt."""
+        self._doubts: list[_Doubt] = []
+        self._waiting: dict[Request, None] = {}
+        self._receipts: list[bytes] = []
+        self._silent_ticks = 0
+        self._timer: asyncio.TimerHandle | None = None
+        self._check_scheduled = False
+        self._stopped = False
+        store.hooks.on_receipts.append(self._applied)
+
+    @property
+    def usable(self) -> bool:
+        """Whether the format of the cluster has the relay."""
+        return self._view.format_version >= frames.FORMAT_VERSION
+
+    @property
+    def is_leader(self) -> bool:
+        return self._store.serving
+
+    # requests
+
+    def submit(self, request: Request, api: int, head: bytes, body: bytes) -> None:
+        request.pending = True
+        link = self._link
+        if link is None:
+            request.deadline = request.deadline or self._loop.time() + self._timeout
+            self._waiting[request] = None
+            self.check_soon()
+            return
+        self._last_id += 1
+        request.id = self._last_id
+        request.after = self.index
+        self._sent[request.id] = request
+        link.send(api + (frames.WRITE if request.write else frames.READ), request.id, head, body)
+        if self._timer is None:
+            self._timer = self._loop.call_later(TICK_SECONDS, self._tick)
+
+    def signal(self, request: Request, api: int, head: bytes) -> None:
+        """Send a message that the leader handles after the request. Without a stream it has forgotten the request."""
+        if self._link is not None:
+            self._link.send(api + frames.SIGNAL, request.id, head, b"")
+
+    def withdraw(self, request: Request) -> bool:
+        """Make no more calls for the request. Return whether it may have been executed."""
+        self._waiting.pop(request, None)
+        request.end()
+        return self._sent.pop(request.id, None) is not None
+
+    def _answer(self, request: Request, head: bytes, parts: list[bytes]) -> None:
+        request.end()
+        try:
+            request.caller.answered(head, parts)
+        except Exception:  # must not keep other clients from getting their answers
+            log.exception("the answer to a forwarded request could not be passed on")
+
+    def _fail(self, request: Request, error: KvError) -> None:
+        request.end()
+        request.caller.failed(error)
+
+    def _give_up(self, request: Request, reason: str) -> None:
+        self.unknown[reason] += 1
+        self._fail(request, KvError(Fault.OUTCOME_UNKNOWN, UNKNOWN[reason]))
+
+    # answers
+
+    def _received(self, packet: bytes) -> None:
+        self._silent_ticks = 0
+        arrived = frames.decode(packet)
+        self.index = max(self.index, arrived.index)
+        self._take(arrived, self._link)
+
+    def _applied(self, index: int, receipts: dict[bytes, bytes]) -> None:
+        """Clients must not be served while entries are being applied, so their receipts wait for the next turn."""
+        if self._sent and self._origin in receipts:
+            self.index = max(self.index, index)
+            if not self._receipts:
+                self._loop.call_soon(self._take_receipts)
+            self._receipts.append(receipts[self._origin])
+
+    def _take_receipts(self) -> None:
+        receipts, self._receipts = self._receipts, []
+        for data in receipts:
+            self._take(frames.decode(data), None)
+
+    def _take(self, arrived: frames.Frames, link: Link | None) -> None:
+        """Handle the frames of a link, or of the log. Most answers come both ways, and the first one counts."""
+        for place, kind in enumerate(arrived.kinds):
+            request_id, body = arrived.ids[place], arrived.bodies[place]
+            if link is not None and kind == frames.PIECE:
+                link.keep_piece(request_id, body)
+                continue
+            parts = [body] if link is None else link.whole_body(request_id, body)
+            request = self._sent.get(request_id)
+            if request is None:
+                continue
+            head = arrived.heads[place]
+            if kind == frames.ANSWER:
+                del self._sent[request_id]
+                if request_id <= self._last_lost:
+                    self.recovered += 1
+                self._answer(request, head, parts)
+            elif kind == frames.INTERIM:
+                request.interim = head, parts
+            elif kind == frames.EXECUTED:
+                request.executed = True
+            elif kind == frames.FAILURE:
+                del self._sent[request_id]
+                fault = Fault[head.decode()]
+                if fault is Fault.OUTCOME_UNKNOWN:
+                    self.unknown["no_majority"] += 1
+                self._fail(request, KvError(fault, b"".join(parts).decode()))
+
+    # the fate of requests
+
+    def check_soon(self) -> None:
+        """Call this when the leader or the format may have changed."""
+        if not self._check_scheduled:
+            self._check_scheduled = True
+            self._loop.call_soon(self._check)
+
+    def _tick(self) -> None:
+        self._timer = None
+        link = self._link
+        if link is not None and not self._doubts:
+            # Ticks are counted instead of time, because a pause of this process is not the leader's silence.
+            self._silent_ticks = self._silent_ticks + 1 if self._sent else 0
+            if self._silent_ticks * TICK_SECONDS > self._timeout / 2:
+                self._lose(link)
+            elif self._silent_ticks % PING_TICKS == PING_TICKS - 1:
+                link.send(frames.PING, 0, b"", b"")
+        self._check()
+
+    def _check(self) -> None:
+        self._check_scheduled = False
+        self._take_receipts()
+        self._follow_leader()
+        now = self._loop.time()
+        for doubt in list(self._doubts):
+            self._resolve(doubt, now)
+        self._continue_waiting(now)
+        if self._timer is None and (self._sent or self._waiting):
+            self._timer = self._loop.call_later(DOUBT_TICK_SECONDS if self._doubts else TICK_SECONDS, self._tick)
+
+    def _lose(self, link: Link) -> None:
+        if link is not self._link:
+            return
+        self._link = None
+        link.close()
+        deadline = self._loop.time() + self._timeout - self._silent_ticks * TICK_SECONDS
+        self._silent_ticks = 0
+        doubt = _Doubt([], self._term, deadline)
+        unanswered = [request for request in self._sent.values() if request.id > self._last_lost]
+        self._last_lost = self._last_id
+        for request in unanswered:
+            if request.patient or not request.lost:
+                request.deadline = deadline
+            request.lost = True
+            if request.write:
+                doubt.ids.append(request.id)
+            else:
+                self._not_executed(request)
+        if doubt.ids:
+            self._doubts.append(doubt)
+        if self._timer is not None:
+            self._timer.cancel()
+            self._timer = None
+        self.check_soon()
+
+    def _resolve(self, doubt: _Doubt, now: float) -> None:
+        applied = self._store.applied
+        # The terms of a log never decrease, so no entry of the stream's term follows one of a later term.
+        known = applied.term > doubt.term or 0 <= doubt.index <= applied.index
+        if not known and now < doubt.deadline and not self._stopped:
+            return
+        self._doubts.remove(doubt)
+        for request_id in doubt.ids:
+            request = self._sent.get(request_id)
+            if request is None:
+                continue
+            if request.executed or not known or applied.snapshot_index > request.after:
+                del self._sent[request_id]
+                self._give_up(request, "large_reply" if request.executed else "snapshot" if known else "no_majority")
+            else:
+                self._not_executed(request)
+
+    def _not_executed(self, request: Request) -> None:
+        if self._sent.pop(request.id, None) is None:
+            return  # its client was closed while another one was answered
+        if request.interim is None:
+            self._waiting[request] = None
+        else:
+            self._answer(request, request.interim[0], request.interim[1])
+
+    def _continue_waiting(self, now: float) -> None:
+        store = self._store
+        ready = self._link is not None or store.serving
+        exclusion = store.exclusion
+        for request in list(self._waiting):
+            late = now >= request.deadline or self._stopped
+            if request not in self._waiting or not (ready or late or exclusion):
+                continue
+            del self._waiting[request]
+            if exclusion:
+                self._fail(request, KvError(Fault.NO_QUORUM, f"this node is excluded from its cluster: {exclusion}"))
+            elif late:
+                self._fail(request, KvError(Fault.NO_QUORUM, NO_LEADER))
+            else:
+                self.repeated += request.lost
+                request.pending = False
+                request.caller.again()
+                if not request.pending:
+                    request.end()
+
+    # the stream
+
+    def _follow_leader(self) -> None:
+        """Close the stream to a former leader, and open one to the present leader."""
+        store = self._store
+        unwanted = store.serving or self._stopped or bool(store.exclusion) or not self.usable
+        leader = None if unwanted else store.leader()
+        link = self._link
+        # While no leader is known, the former one may still be the leader.
+        if link is not None and (unwanted or store.applied.term > self._term or _differs(leader, self._leader)):
+            self._lose(link)
+        if self._opening is not None and leader != self._leader:
+            self._opening.cancel()
+            self._opening = None
+        if self._link is None and self._opening is None and leader is not None:
+            self._leader = leader
+            self._opening = self._loop.create_task(self._keep_trying(leader), name=f"relay to {leader.id}")
+
+    async def _keep_trying(self, leader: Leader) -> None:
+        pause = FIRST_PAUSE
+        while True:
+            try:
+                async with asyncio.timeout(self._timeout):
+                    await self._open(leader)
+            except STREAM_ERRORS as error:
+                log.debug("no relay to %s at %s: %s", leader.id, leader.address, error)
+            else:
+                return
+            await asyncio.sleep(pause)
+            pause = min(2 * pause, LONGEST_PAUSE)
+
+    async def _open(self, leader: Leader) -> None:
+        stream = await self._dial(leader.id, leader.address)
+        link = Link(stream, int)
+        try:
+            await stream.write(pb.Opening(origin=self._origin).SerializeToString())
+            packet = await stream.read()
+            if packet is None:
+                raise ConnectionResetError("it is not the leader")
+            welcome = pb.Welcome.FromString(packet)
+            if welcome.term < self._store.applied.term:
+                raise ConnectionResetError("it is a former leader")
+        except BaseException:
+            link.close()
+            raise
+        self._link, self._term, self._opening = link, welcome.term, None
+        self.streams += 1
+        self.index = max(self.index, welcome.index)
+        for doubt in self._doubts:
+            if doubt.term == welcome.term and doubt.index < 0:
+                doubt.index = welcome.index
+        stream.closed.add_done_callback(lambda _: self._lose(link))
+        stream.receive(self._received, link.flush_soon)
+        self.check_soon()
+
+    def stop(self) -> None:
+        """Close the stream, and fail all requests."""
+        self._stopped = True
+        self._check()
+
+
+def _differs(leader: Leader | None, known: Leader | None) -> bool:
+    return leader is not None and known is not None and leader.id != known.id

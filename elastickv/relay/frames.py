@@ -1,0 +1,170 @@
+"""The frames of the relay, and a stream that sends them so that large ones do not delay small ones."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Iterator
+from itertools import chain
+from typing import Final
+
+from elastickv.pb import relay_pb2 as pb
+from elastickv.transport.packets import PacketStream
+
+FORMAT_VERSION: Final = 2
+"""Clusters with an older format forward requests over the listeners of the APIs."""
+
+# From the follower. One of the APIs below is added to the first three.
+READ: Final = 1
+"""A request that may be executed twice."""
+WRITE: Final = 2
+SIGNAL: Final = 3
+"""A message about earlier requests. It gets no reply."""
+
+# From the leader.
+ANSWER: Final = 4
+INTERIM: Final = 5
+"""The answer to a part of the request. It only counts if the stream is lost before the ANSWER."""
+EXECUTED: Final = 6
+"""A receipt without the reply, which is too large for the log."""
+FAILURE: Final = 7
+"""The head is the name of a `Fault`, the body its message."""
+
+# From both.
+PING: Final = 8
+PIECE: Final = 9
+"""A part of the body of the next other frame with this ID."""
+
+KIND_BITS: Final = 15
+REDIS: Final = 16
+DYNAMODB: Final = 32
+GRPC: Final = 48
+
+PIECE_BYTES: Final = 128 << 10
+PIECES_PER_TURN: Final = 4
+
+Frame = tuple[int, int, bytes, bytes]
+
+
+class Frames:
+    """The frames of one packet, or the receipts of one entry for one follower."""
+
+    def __init__(self) -> None:
+        self.kinds: list[int] = []
+        self.ids: list[int] = []
+        self.heads: list[bytes] = []
+        self.bodies: list[bytes] = []
+        self.index = 0
+
+    def add(self, kind: int, request_id: int, head: bytes, body: bytes) -> None:
+        self.kinds.append(kind)
+        self.ids.append(request_id)
+        self.heads.append(head)
+        self.bodies.append(body)
+
+    def encode(self) -> bytes:
+        message = pb.Frames(kinds=self.kinds, ids=self.ids, heads=self.heads, bodies=self.bodies, index=self.index)
+        return message.SerializeToString()
+
+
+def decode(data: bytes) -> Frames:
+    message = pb.Frames.FromString(data)
+    frames = Frames()
+    frames.kinds = message.kinds[:]
+    frames.ids = message.ids[:]
+    frames.heads = message.heads[:]
+    frames.bodies = message.bodies[:]
+    frames.index = message.index
+    return frames
+
+
+def size_of(parts: list[bytes]) -> int:
+    size = 0
+    for part in parts:
+        size += len(part)
+    return size
+
+
+class Link:
+    """Sends the frames of one turn of the event loop as one packet. Frames with the same ID stay in order.
+
+    Large frames are cut into pieces, which take turns and are only sent while the network keeps up."""
+
+    def __init__(self, stream: PacketStream, index: Callable[[], int]) -> None:
+        """`index` returns `Frames.index` for a packet."""
+        self.stream = stream
+        self.closed = False
+        self._index = index
+        self._call_soon = asyncio.get_running_loop().call_soon
+        self._next = Frames()
+        self._scheduled = False
+        self._large: dict[int, Iterator[Frame]] = {}
+        """What is left to send, by ID, in the order of their turns."""
+        self._pieces: dict[int, list[bytes]] = {}
+        """What has arrived of large frames, by ID."""
+
+    def send(self, kind: int, request_id: int, head: bytes, body: bytes) -> None:
+        if len(body) > PIECE_BYTES or (self._large and request_id in self._large):
+            self._send_large(kind, request_id, head, [body])
+        elif not self.closed:
+            self._next.add(kind, request_id, head, body)
+            if not self._scheduled:
+                self.flush_soon()
+
+    def send_parts(self, kind: int, request_id: int, head: bytes, parts: list[bytes]) -> None:
+        """Like `send`, but a large body is never joined, because that would block the event loop."""
+        if size_of(parts) > PIECE_BYTES:
+            self._send_large(kind, request_id, head, parts)
+        else:
+            self.send(kind, request_id, head, b"".join(parts))
+
+    def _send_large(self, kind: int, request_id: int, head: bytes, parts: list[bytes]) -> None:
+        if not self.closed:
+            earlier = self._large.get(request_id)
+            frames = _cut(kind, request_id, head, parts)
+            self._large[request_id] = frames if earlier is None else chain(earlier, frames)
+            self.flush_soon()
+
+    def flush_soon(self) -> None:
+        if not self._scheduled and (self._next.kinds or self._large):
+            self._scheduled = True
+            self._call_soon(self._flush)
+
+    def _flush(self) -> None:
+        self._scheduled = False
+        frames, self._next = self._next, Frames()
+        room = PIECES_PER_TURN * PIECE_BYTES if self.stream.is_writable else 0
+        while self._large and room > 0:
+            request_id = next(iter(self._large))
+            rest = self._large.pop(request_id)
+            frame = next(rest, None)
+            if frame is not None:
+                frames.add(frame[0], frame[1], frame[2], frame[3])
+                room -= len(frame[3])
+                self._large[request_id] = rest
+        if frames.kinds:
+            frames.index = self._index()
+            self.stream.send(frames.encode())
+        if self.stream.is_writable:
+            self.flush_soon()
+
+    def keep_piece(self, request_id: int, piece: bytes) -> None:
+        self._pieces.setdefault(request_id, []).append(piece)
+
+    def whole_body(self, request_id: int, last: bytes) -> list[bytes]:
+        """Return the parts of a frame's body: the pieces that came before it, and its own."""
+        if self._pieces and request_id in self._pieces:
+            return [*self._pieces.pop(request_id), last]
+        return [last]
+
+    def close(self) -> None:
+        self.closed = True
+        self._large.clear()
+        self._pieces.clear()
+        self.stream.abort()
+
+
+def _cut(kind: int, request_id: int, head: bytes, parts: list[bytes]) -> Iterator[Frame]:
+    for part in parts:
+        for start in range(0, len(part), PIECE_BYTES):
+            yield PIECE, request_id, b"", part[start : start + PIECE_BYTES]
+    yield kind, request_id, head, b""

@@ -1,0 +1,287 @@
+"""The leader's side of the relay: it passes requests to the APIs, and logs the replies to writes with their writes.
+
+Followers rely on three rules:
+
+- A stream ends with the term in which it was opened, and when the same node opens another one. Nothing of it is
+  executed afterwards.
+- A new stream is welcomed when everything that was executed before it is committed.
+- The receipt of a request is in the same entry as its writes.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections import deque
+from time import perf_counter_ns
+from typing import Final, Protocol
+
+from elastickv.clock import Clock
+from elastickv.errors import Fault, KvError
+from elastickv.kv.ports import Store, Ticket
+from elastickv.kv.view import View
+from elastickv.pb import relay_pb2 as pb
+from elastickv.relay import frames
+from elastickv.relay.frames import Frames, Link, size_of
+from elastickv.transport.packets import PacketStream
+
+log = logging.getLogger(__name__)
+
+TURN_NS = 4_000_000
+"""How long forwarded requests may be executed before the other work of the node gets a turn."""
+CLOCK_NS: Final = 250_000
+"""How long requests may share one reading of the clock."""
+OPENING_SECONDS: Final = 2.0
+RECEIPT_BYTES: Final = 16
+"""The size of a receipt without its reply, approximately."""
+
+
+class Service(Protocol):
+    """Executes the forwarded requests of one API. It is only called while this node serves."""
+
+    def execute(self, incoming: Incoming) -> None:
+        """Answer or refuse the request, now or later. `View.now_ms` is set."""
+
+    def signal(self, head: bytes) -> None: ...
+
+    def closed(self, follower: Follower) -> None:
+        """Make sure that no request of this stream writes anything from now on."""
+
+
+class Follower:
+    """The stream of one follower."""
+
+    def __init__(self, server: RelayServer, node_id: str, origin: bytes, stream: PacketStream) -> None:
+        self.server = server
+        self.node_id = node_id
+        self.origin = origin
+        self.link = Link(stream, server.applied_index)
+
+    def received(self, packet: bytes) -> None:
+        arrived, link, queue = frames.decode(packet), self.link, self.server.queue
+        for place, kind in enumerate(arrived.kinds):
+            request_id, body = arrived.ids[place], arrived.bodies[place]
+            if kind == frames.PING:
+                link.send(kind, 0, b"", b"")
+            elif kind == frames.PIECE:
+                link.keep_piece(request_id, body)
+            else:
+                body = body or b"".join(link.whole_body(request_id, body))
+                queue.append(Incoming(self, kind, request_id, arrived.heads[place], body))
+        self.server.work_unless_scheduled()
+
+    def close(self) -> None:
+        if not self.link.closed:
+            self.link.close()
+            self.server.closed(self)
+
+
+class Incoming:
+    """A request of a follower. Its reply consists of a head and the parts of a body."""
+
+    def __init__(self, follower: Follower, kind: int, request_id: int, head: bytes, body: bytes) -> None:
+        self.follower = follower
+        self.kind = kind
+        self.id = request_id
+        self.head = head
+        self.body = body
+        self._begun = False
+        """A part of it may have taken effect, of which only the log can tell the follower."""
+
+    def answer(self, head: bytes, parts: list[bytes], *, effect: bool = False) -> Ticket | None:
+        """Reply to the request that was just executed. Calls `Store.settle` and returns its ticket.
+
+        `effect` says that the request must not be repeated, even if it has not written anything."""
+        recorded = self.record(head, parts, effect=effect)
+        server = self.follower.server
+        if self._begun and not recorded:
+            server.view.depend_on_all()
+        ticket = server.store.settle()
+        if not recorded:
+            self.send_after(ticket, head, parts)
+        return ticket
+
+    def interim(self, head: bytes, parts: list[bytes], *, effect: bool = False) -> Ticket | None:
+        """Like `answer`, for what was executed so far. The answer follows later, and replaces this one."""
+        self._begun = True
+        recorded = self.record(head, parts, effect=effect, kind=frames.INTERIM)
+        ticket = self.follower.server.store.settle()
+        if not recorded:
+            self.send_after(ticket, head, parts, frames.INTERIM)
+        return ticket
+
+    def record(self, head: bytes, parts: list[bytes], *, effect: bool = False, kind: int = frames.ANSWER) -> bool:
+        """Add a receipt to the forming batch if the request may have written. Call this before `Store.settle`.
+
+        Returns True if the reply is sent when the batch is committed. Otherwise the caller must send it."""
+        follower = self.follower
+        view = follower.server.view
+        batch = view.forming
+        if self.kind & frames.KIND_BITS != frames.WRITE or not (effect or view.dependency is batch):
+            return False
+        if batch.receipts is None:
+            batch.receipts = {}
+        receipts = batch.receipts.get(follower)
+        if not isinstance(receipts, _Receipts):
+            receipts = batch.receipts[follower] = _Receipts(follower)
+            batch.wait(receipts)
+            batch.must_log = True
+        else:
+            batch.further_clients += 1
+        view.dependency = batch
+        receipts.requests.append(self)
+        size = size_of(parts)
+        if size > view.most_bytes // 2:
+            self._begun = True
+            receipts.frames.add(frames.EXECUTED, self.id, b"", b"")
+            return False
+        receipts.frames.add(kind, self.id, head, parts[0] if len(parts) == 1 else b"".join(parts))
+        batch.size_bytes += size + RECEIPT_BYTES
+        return True
+
+    def send_after(self, ticket: Ticket | None, head: bytes, parts: list[bytes], kind: int = frames.ANSWER) -> None:
+        """Send a reply that is not in the log, when the ticket is released."""
+        if ticket is None:
+            self.follower.link.send_parts(kind, self.id, head, parts)
+        else:
+            ticket.wait(_Held(self, kind, head, parts))
+
+    def refuse(self, fault: Exception) -> None:
+        """Report that the request has failed. If the log knows better, end the stream, so that the follower asks it."""
+        error = fault if isinstance(fault, KvError) else KvError(Fault.INTERNAL)
+        if self._begun or error.fault is Fault.NOT_LEADER:
+            self.follower.close()
+        else:
+            self.follower.link.send(frames.FAILURE, self.id, error.fault.name.encode(), error.message.encode())
+
+
+class _Held:
+    """A reply that waits for a ticket."""
+
+    def __init__(self, request: Incoming, kind: int, head: bytes, parts: list[bytes]) -> None:
+        self._request = request
+        self._kind = kind
+        self._head = head
+        self._parts = parts
+
+    def release(self, ticket: Ticket) -> None:
+        self._request.send_after(None, self._head, self._parts, self._kind)
+
+    def fail(self, ticket: Ticket, fault: Exception) -> None:
+        self._request.refuse(fault)
+
+
+class _Receipts:
+    """The receipts of one batch for one follower. They go over the stream, too, because its log may lag."""
+
+    def __init__(self, follower: Follower) -> None:
+        self.origin = follower.origin
+        self.frames = Frames()
+        self.requests: list[Incoming] = []
+        self._link = follower.link
+
+    def encode(self) -> bytes:
+        return self.frames.encode()
+
+    def release(self, ticket: Ticket) -> None:
+        logged = self.frames
+        for place, kind in enumerate(logged.kinds):
+            self._link.send(kind, logged.ids[place], logged.heads[place], logged.bodies[place])
+
+    def fail(self, ticket: Ticket, fault: Exception) -> None:
+        for request in self.requests:
+            request.refuse(fault)
+
+
+class RelayServer:
+    def __init__(self, store: Store, clock: Clock) -> None:
+        self.store = store
+        self.view = store.view
+        self.services: dict[int, Service] = {}
+        """By API. Each API adds its own."""
+        self.followers: dict[str, Follower] = {}
+        self.queue: deque[Incoming] = deque()
+        self._clock = clock
+        self._loop = asyncio.get_running_loop()
+        self._scheduled = False
+        self._stopped = False
+        store.hooks.on_not_serving.append(self.close_all)
+
+    def applied_index(self) -> int:
+        return self.store.applied.index
+
+    async def serve(self, stream: PacketStream, node_id: str) -> None:
+        """Serve a stream that this member has opened, until it ends. The caller must close it then."""
+        store = self.store
+        async with asyncio.timeout(OPENING_SECONDS):
+            opening = await stream.read()
+        follower = None
+        try:
+            await store.wait_for_leader(timeout=OPENING_SECONDS)  # followers know a new leader before it serves
+            if opening is None or not store.serving or self._stopped:
+                return
+            follower = Follower(self, node_id, pb.Opening.FromString(opening).origin, stream)
+            earlier = self.followers.get(node_id)
+            if earlier is not None:
+                earlier.close()
+            self.followers[node_id] = follower
+            await store.execute(View.depend_on_all)
+            if not follower.link.closed:
+                stream.send(pb.Welcome(term=store.applied.term, index=store.applied.index).SerializeToString())
+                stream.receive(follower.received, follower.link.flush_soon)
+                if error := await asyncio.shield(stream.closed):
+                    raise error
+        except KvError as error:
+            log.debug("the relay of %s is refused: %s", node_id, error)
+        finally:
+            if follower is not None:
+                follower.close()
+
+    def closed(self, follower: Follower) -> None:
+        if self.followers.get(follower.node_id) is follower:
+            del self.followers[follower.node_id]
+        for service in self.services.values():
+            service.closed(follower)
+
+    def close_all(self) -> None:
+        for follower in list(self.followers.values()):
+            follower.close()
+
+    def stop(self) -> None:
+        self._stopped = True
+        self.close_all()
+
+    def work_unless_scheduled(self) -> None:
+        if not self._scheduled:
+            self._work()
+
+    def _work(self) -> None:
+        """Execute requests in the order of their arrival. Each client has few of them, so none can delay the others."""
+        self._scheduled = False
+        queue = self.queue
+        turn_end = perf_counter_ns() + TURN_NS
+        clock_due = 0
+        while queue:
+            now = perf_counter_ns()
+            if now > turn_end:
+                self._scheduled = True
+                self._loop.call_soon(self._work)
+                return
+            if now > clock_due:
+                clock_due = now + CLOCK_NS
+                self.view.now_ms = self._clock.wall_ms()
+            incoming = queue.popleft()
+            if not incoming.follower.link.closed:
+                self._execute(incoming)
+
+    def _execute(self, incoming: Incoming) -> None:
+        try:
+            service = self.services[incoming.kind & ~frames.KIND_BITS]
+            if incoming.kind & frames.KIND_BITS == frames.SIGNAL:
+                service.signal(incoming.head)
+            else:
+                service.execute(incoming)
+        except Exception as error:
+            log.exception("a request of node %s failed", incoming.follower.node_id)
+            self.store.settle()
+            incoming.refuse(error)
