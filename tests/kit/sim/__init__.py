@@ -11,6 +11,7 @@ cluster must become healthy within a limited time, and the history of the reques
 
     loop        virtual time, the clocks of the machines, and an asyncio loop for each process
     threads     the threads of the log writer and the flusher, as greenlets
+    streams     TCP connections
     network     the in-memory transport between processes that may be paused or stopped
     node        one machine with its process and its disk
     copies      clones of a machine
@@ -18,11 +19,13 @@ cluster must become healthy within a limited time, and the history of the reques
     front_end   the same with Redis commands
     probes      Redis clients of nodes that have just started, and of keys that are about to expire
     faults      causes and repairs faults
+    stream_faults  breaks the streams of the relay at any byte
     operator    changes the membership, and replaces members that have lost their data
     invariants  conditions that must hold after every step
     cluster     combines these modules and runs one seed
     profile     the settings of a seed, such as the kinds and the frequency of faults
     runner      runs many seeds, and reports failures
+    forwarding  short runs which check that each forwarded request takes effect once
 
 A seed always results in the same run, on every machine.
 """

@@ -2,6 +2,7 @@
 
 python -m tests.kit.sim --seeds 10000 --start 0 --minutes 30     many seeds
 python -m tests.kit.sim --start 4711 --seeds 1 --show            one seed, with all its events
+python -m tests.kit.sim --forwarding --seeds 20000               short runs that test forwarding
 """
 
 from __future__ import annotations
@@ -9,6 +10,7 @@ from __future__ import annotations
 import argparse
 import sys
 import time
+from collections import Counter
 from collections.abc import Sequence
 
 from tests.kit.sim.runner import Failure, build, run_seeds
@@ -24,14 +26,15 @@ def main(argv: Sequence[str] | None = None) -> int:
     parser.add_argument("--processes", type=int, default=2, metavar="N", help="how many at once (default: 2)")
     parser.add_argument("--failures", type=int, default=1, metavar="N", help="stop after this many (default: 1)")
     parser.add_argument("--show", action="store_true", help="print each event; for one seed")
+    parser.add_argument("--forwarding", action="store_true", help="run the seeds that test forwarding")
     options = parser.parse_args(argv)
     if options.show:
-        return _show(options.start)
+        return _show(options.start, options.forwarding)
     return _soak(options)
 
 
-def _show(seed: int) -> int:
-    cluster = build(seed)
+def _show(seed: int, forwarding: bool) -> int:
+    cluster = build(seed, forwarding)
     print(cluster.profile)
     cluster.show = print
     print(cluster.run())
@@ -41,9 +44,12 @@ def _show(seed: int) -> int:
 def _soak(options: argparse.Namespace) -> int:
     started = said = time.monotonic()
     done = failed = steps = acknowledged = 0
+    counts: Counter[str] = Counter()
     limit = None if options.minutes is None else options.minutes * 60
     seeds = range(options.start, options.start + options.seeds)
-    for outcome in run_seeds(seeds, processes=options.processes, time_limit_seconds=limit):
+    for outcome in run_seeds(
+        seeds, processes=options.processes, time_limit_seconds=limit, forwarding=options.forwarding
+    ):
         done += 1
         if isinstance(outcome, Failure):
             failed += 1
@@ -53,6 +59,7 @@ def _soak(options: argparse.Namespace) -> int:
         else:
             steps += outcome.steps
             acknowledged += outcome.acknowledged
+            counts.update(outcome.counts)
         if time.monotonic() - said >= PROGRESS_SECONDS:
             said = time.monotonic()
             print(f"{done} of {options.seeds} seeds, {failed} failed, {said - started:.0f} s", flush=True)
@@ -60,6 +67,8 @@ def _soak(options: argparse.Namespace) -> int:
         f"{done} seeds from {options.start} on: {failed} failed, {steps} steps, {acknowledged} answers,"
         f" {time.monotonic() - started:.0f} s"
     )
+    for name, count in sorted(counts.items()):
+        print(f"{count:10} {name}")
     return 1 if failed else 0
 
 

@@ -9,7 +9,7 @@ import tempfile
 from collections import deque
 from collections.abc import Callable
 from contextlib import nullcontext
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from random import Random
 from unittest.mock import patch
@@ -27,6 +27,7 @@ from tests.kit.sim.network import SimNetwork
 from tests.kit.sim.node import SimNode
 from tests.kit.sim.probes import ask_early, renew_at_the_last_moment
 from tests.kit.sim.profile import PACE_ERROR, Profile, draw
+from tests.kit.sim.stream_faults import StreamFaults
 from tests.kit.sim.streams import Streams
 from tests.kit.sim.threads import SimThreads, slow_disk
 from tests.kit.sim.upgrades import Upgrades
@@ -58,6 +59,8 @@ class Result:
     """A hash of all results of the clients. The same seed results in the same digest."""
     decided: bool
     """Whether the check of the history ended in time. With many unknown outcomes, it can take exponentially long."""
+    counts: dict[str, int] = field(default_factory=dict)
+    """How often the events happened that a kind of run is meant to cause."""
 
 
 class Cluster:
@@ -105,6 +108,8 @@ class Cluster:
         self._notes: deque[tuple[float, str, str, object]] = deque(maxlen=NOTES)
         self._commands = 0
         self.streams = Streams(self.world, self.network, Random(self.rng.getrandbits(64)))
+        self.streams.splitting = 0.2 if profile.redis else 0.0
+        self.stream_faults = StreamFaults(self, Random(f"streams/{seed}"))
         self.client_loop = self._make_client_loop()
         self.fault_schedule = FaultSchedule(self, self.rng)
         self.upgrades = Upgrades(self, Random(f"upgrades/{seed}")) if self.profile.upgrades else None
@@ -184,6 +189,7 @@ class Cluster:
             client.begin()
         if self.profile.redis:
             self.client_loop.create_task(renew_at_the_last_moment(self))
+            self.stream_faults.begin()
         self.fault_schedule.operator.begin()
         self.fault_schedule.begin()
         if self.upgrades is not None:
@@ -265,11 +271,11 @@ class Cluster:
             answered = {(each.client, each.key) for each in self.recorder.history() if each.outcome is Outcome.OK}
             left = [each for each in left if (each[0], each[2]) not in answered]
 
-    def _wait(self, condition: Callable[[], bool], deadline: float, complaint: str) -> None:
+    def _wait(self, condition: Callable[[], bool], deadline: float, complaint: str, step: float = 0.25) -> None:
         while not condition():
             if self.world.now >= deadline:
                 raise Violation(f"no recovery within {RECOVERY_SECONDS} s: {complaint}\n{self._describe_nodes()}")
-            self.world.run_until(self.world.now + 0.25)
+            self.world.run_until(self.world.now + step)
 
     def _all_members_agree(self) -> bool:
         leader = self.leader()

@@ -53,6 +53,8 @@ class Profile:
     """--raftLeaseReads. Only without them, pauses may stop the clocks."""
     upgrades: bool = False
     """Whether nodes change their release (`tests.kit.sim.upgrades`)."""
+    break_seconds: float = 0.0
+    """Mean time between two breaks of relay streams, or 0. Only Redis clients use these streams."""
 
 
 FAULTS = (
@@ -115,4 +117,5 @@ def draw(rng: random.Random, voters: int, seconds: float) -> Profile:
         keys=rng.choice([1, 3, 5]),
         redis=rng.random() < 0.2,
         lease_reads=rng.random() < 0.75,
+        break_seconds=rng.choice([0.0, 0.3, 1.5]),
     )

@@ -1,12 +1,14 @@
 """Simulates TCP connections for `create_server` and `create_connection`.
 
-Data arrives in order. While a link is cut, it waits, as with TCP. When a process is killed, its connections are reset.
+Data arrives in order, in pieces of any size. While a link is cut, it waits, as with TCP. When a process is killed, its
+connections are reset. A `Break` ends a connection at any byte.
 """
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from dataclasses import dataclass
 from random import Random
 from typing import TYPE_CHECKING, Any
 
@@ -16,13 +18,31 @@ if TYPE_CHECKING:
 
 RETRY_SECONDS = 0.1
 """Time between two attempts to send data over a cut link."""
+BUFFER_BYTES = 64 << 10
+"""A protocol that wants no write buffer is paused while more than this is on its way."""
+
+
+@dataclass(slots=True)
+class Break:
+    """How a connection fails. A side that does not notice it gets nothing more, and what it writes is lost."""
+
+    after_bytes: int
+    """How much of the sender's data still arrives."""
+    sender_notices: bool
+    receiver_notices: bool
+    late_seconds: float = 0.0
+    """If not 0, the data that was on its way arrives after this time, and the receiver notices nothing before."""
 
 
 class Stream(asyncio.Transport):
     """One side of a connection."""
 
-    def __init__(self, streams: Streams, loop: NodeLoop, protocol: asyncio.Protocol) -> None:
+    def __init__(self, streams: Streams, loop: NodeLoop, protocol: asyncio.Protocol, port: int) -> None:
         super().__init__()
+        self.port = port
+        """That of the server."""
+        self.planned: Break | None = None
+        self.broken = False
         self.loop = loop
         self.peer: Stream
         self._streams = streams
@@ -34,10 +54,15 @@ class Stream(asyncio.Transport):
         self._closing = False
         """Whether this side has stopped writing."""
         self._lost = False
+        self._unbuffered = False
+        self._full = False
 
     def write(self, data: Any) -> None:
         if not self._closing:
             self._out += bytes(data)
+            if self._unbuffered and not self._full and len(self._out) > BUFFER_BYTES:
+                self._full = True
+                self._protocol.pause_writing()
             self._travel()
 
     def _travel(self) -> None:
@@ -47,15 +72,47 @@ class Stream(asyncio.Transport):
 
     def _arrive(self) -> None:
         self._travelling = False
+        if self.broken:
+            return
         if self._streams.network.is_cut(self.loop.name, self.peer.loop.name):
             self._travelling = True
             self._streams.world.after(RETRY_SECONDS, self._arrive)
             return
-        out, self._out = self._out, b""
+        size = self._streams.piece_size(len(self._out))
+        planned = self.planned
+        if planned is not None:
+            size = min(size, planned.after_bytes)
+            planned.after_bytes -= size
+        out, self._out = self._out[:size], self._out[size:]
         if out:
             self.peer.take(out)
-        if self._closing:
+        if planned is not None and not planned.after_bytes:
+            self.break_now(planned)
+        elif self._out:
+            self._travel()
+        elif self._closing:
             self.peer.lose()
+        elif self._full:
+            self.loop.call_soon(self._drained)
+
+    def _drained(self) -> None:
+        if self._full and not self._out and not self._closing:
+            self._full = False
+            self._protocol.resume_writing()
+
+    def break_now(self, how: Break) -> None:
+        self.broken = self.peer.broken = True
+        self._streams.breaks += 1
+        rest = self._out if how.late_seconds else b""
+
+        def reach_receiver() -> None:
+            self.peer.take(rest)
+            if how.receiver_notices:
+                self.peer.lose()
+
+        self._streams.world.after(how.late_seconds, reach_receiver)
+        if how.sender_notices:
+            self._streams.later(self.lose)
 
     def take(self, data: bytes) -> None:
         self._held += data
@@ -100,7 +157,7 @@ class Stream(asyncio.Transport):
         self.loop.call_soon(self._deliver)
 
     def set_write_buffer_limits(self, high: int | None = None, low: int | None = None) -> None:
-        """This is ignored, because the amounts of data are small."""
+        self._unbuffered = high == 0
 
     def get_write_buffer_size(self) -> int:
         return len(self._out)
@@ -128,6 +185,11 @@ class Streams:
         self.world = world
         self.network = network
         self.listeners: dict[int, tuple[NodeLoop, Callable[[], asyncio.Protocol]]] = {}
+        self.splitting = 0.0
+        """The probability that only a part of the data on its way arrives at once."""
+        self.breaks = 0
+        self.on_connection: Callable[[Stream], None] = lambda stream: None
+        """Called with the caller's side of each new connection."""
         self._rng = rng
         self._ends: list[Stream] = []
 
@@ -135,6 +197,16 @@ class Streams:
         """Call `action` after the delay of the network."""
         faults = self.network.faults
         self.world.after(self._rng.uniform(faults.min_delay_seconds, faults.max_delay_seconds), action)
+
+    def piece_size(self, size: int) -> int:
+        """Return how many of these bytes arrive next."""
+        if self.splitting and self._rng.random() < self.splitting:
+            return min(size, 1 + int(self._rng.random() ** 2 * size))
+        return size
+
+    def working(self) -> list[Stream]:
+        """Return both sides of the connections that are neither closed nor broken."""
+        return [end for end in self._ends if not (end.broken or end.is_closing() or end.peer.is_closing())]
 
     def listen(self, loop: NodeLoop, factory: Callable[[], asyncio.Protocol], port: int) -> Server:
         self.listeners[port] = loop, factory
@@ -146,18 +218,19 @@ class Streams:
         if found is None or found[0].is_closed() or self.network.is_cut(caller.name, found[0].name):
             return None
         loop, factory = found
+        loop.call_soon(lambda: answering.connection_made(far))  # before a task that the factory starts
         with loop.inside():
             answering = factory()
-        near, far = Stream(self, caller, protocol), Stream(self, loop, answering)
+        near, far = Stream(self, caller, protocol, port), Stream(self, loop, answering, port)
         near.peer, far.peer = far, near
         self._ends += near, far
-        loop.call_soon(answering.connection_made, far)
+        self.on_connection(near)
         protocol.connection_made(near)
         return near
 
     def killed(self, loop: NodeLoop) -> None:
         """Reset the connections of a killed process, as the kernel does."""
         for end in self._ends:
-            if end.loop is loop:
+            if end.loop is loop and not end.broken:
                 self.later(end.peer.lose)
         self._ends = [end for end in self._ends if end.loop is not loop and end.peer.loop is not loop]

@@ -1,0 +1,184 @@
+"""The settings and the run of one seed that tests forwarding."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+from collections.abc import Awaitable, Callable
+from dataclasses import replace
+from random import Random
+from typing import Any
+from zlib import crc32
+
+from elastickv.raft.types import NodeId
+from tests.kit.sim.cluster import RECOVERY_SECONDS, Cluster, Result
+from tests.kit.sim.forwarding.connections import Trouble
+from tests.kit.sim.forwarding.faults import LEADER_FAULTS, Faults
+from tests.kit.sim.forwarding.ledger import Ledger
+from tests.kit.sim.forwarding.requests import FEEDERS, KINDS, Caller
+from tests.kit.sim.node import SimNode
+from tests.kit.sim.profile import Profile
+
+KINDS_PER_RUN = 3
+
+
+def draw(rng: Random) -> Profile:
+    delay = rng.choice([0.002, 0.01, 0.03])
+    return Profile(
+        voters=5 if rng.random() < 0.05 else 3,
+        seconds=0.0,  # the faults are counted instead
+        loss=0.0,
+        doubling=0.0,
+        reordering=0.0,
+        delay_seconds=delay,
+        disk_seconds=rng.choice([0.0001, 0.003, 0.02]),
+        request_seconds=rng.choice([1.0, 3.0, 3.0]),
+        flush_seconds=4.0,
+        flush_chunk_keys=4096,
+        snapshot_entries=1000,
+        log_retain=0,
+        log_cache_bytes=1 << 20,
+        max_append_bytes=rng.choice([1, 1 << 20, 1 << 20]),
+        down_seconds=0.0,
+        fault_seconds=0.0,
+        faults=("kill", *rng.sample(LEADER_FAULTS, 3)),
+        clients=0,  # the run has clients of its own
+        think_seconds=delay,
+        reads=0.0,
+        keys=0,
+        redis=True,
+        lease_reads=rng.random() < 0.75,
+    )
+
+
+class ForwardingCluster(Cluster):
+    def __init__(
+        self,
+        seed: int,
+        *,
+        kinds: tuple[str, ...] | None = None,
+        disturb: Callable[[ForwardingCluster], Awaitable[None]] | None = None,
+        **changes: Any,
+    ) -> None:
+        """`kinds` of requests, `disturb` and `changes` of the profile replace what the seed would choose. The clients
+        work until `disturb` returns."""
+        rng = Random(f"forwarding/{seed}")
+        super().__init__(seed, profile=replace(draw(rng), **changes))
+        self.kinds = tuple(rng.sample(KINDS, KINDS_PER_RUN)) if kinds is None else kinds
+        self.ledger = Ledger()
+        self.faults = Faults(self, rng)
+        self.troubles: list[tuple[NodeId, Trouble]] = []
+        """What clients got instead of normal replies, with their nodes."""
+        self.counts: Counter[str] = Counter()
+        self._disturb = disturb or (lambda cluster: cluster.faults.cause_some())
+        self._awaited: tuple[int, asyncio.Future[None]] | None = None
+        self._exchanges = 0
+
+    def started(self, node: SimNode) -> None:
+        """No probes are sent."""
+
+    def count(self, node: SimNode) -> None:
+        super().count(node)
+        client = node.relay.client
+        self.counts["answered from the log"] += client.recovered
+        self.counts["sent again"] += client.repeated
+        self.counts.update({f"unknown: {reason}": count for reason, count in client.unknown.items()})
+
+    # -- clients ------------------------------------------------------------------------------------------------------
+
+    def spawn(self, work: Awaitable[Any]) -> asyncio.Task[Any]:
+        """Run a coroutine on the machine of the clients. If it fails, the run fails."""
+
+        def ended(task: asyncio.Task[Any]) -> None:
+            if not task.cancelled() and (error := task.exception()) is not None:
+                self.world.fail(error)
+
+        task = self.client_loop.create_task(work)
+        task.add_done_callback(ended)
+        return task
+
+    def caller(self, node: SimNode) -> Caller:
+        return Caller(self, node, self.rng)
+
+    def replied(self, count: int) -> None:
+        """Note that a client has got this many normal replies."""
+        self.acknowledged += count
+        self._exchanges += count > 0
+        if self._awaited is not None and self._exchanges >= self._awaited[0] and not self._awaited[1].done():
+            self._awaited[1].set_result(None)
+
+    async def wait_for_replies(self, count: int, most_seconds: float) -> None:
+        """The replies to a pipeline count as one."""
+        self._awaited = self._exchanges + count, self.client_loop.create_future()
+        await asyncio.wait([self._awaited[1]], timeout=most_seconds)
+
+    async def _work(self, node: SimNode, kinds: list[str]) -> None:
+        caller, rng = self.caller(node), self.rng
+        while not self.fault_schedule.over:
+            troubles = len(self.troubles)
+            await caller.send(rng.choice(kinds))
+            await asyncio.sleep(rng.random() * self.profile.think_seconds + 0.05 * (len(self.troubles) > troubles))
+
+    def _start_clients(self) -> list[asyncio.Task[None]]:
+        """Each node gets a client that never blocks, and one that does if such requests were chosen."""
+        waiting = [kind for kind in self.kinds if kind in FEEDERS]
+        others = [FEEDERS.get(kind, kind) for kind in self.kinds]
+        return [
+            self.spawn(self._work(node, kinds)) for node in self.nodes.values() for kinds in (others, waiting) if kinds
+        ]
+
+    # -- the run ------------------------------------------------------------------------------------------------------
+
+    def _run(self) -> Result:
+        for id in self.founders:
+            self.add_node(id).start()
+        self.note("", "requests", self.kinds)
+        self._finish(self._prepare(), "the cluster does not start")
+        clients = self._start_clients()
+        self._finish(self._disturb(self), "there is no leader")
+        self._repair()
+        self._finish(self._end_waits(clients), "a client gets no reply")
+        self._finish(self._audit(), "the data cannot be read")
+        result = self._result()
+        self.counts["broken streams"] = self.streams.breaks
+        self.counts["snapshots"] = self.snapshots
+        self.counts.update(f"client got: {trouble.value}" for _, trouble in self.troubles)
+        replies = self.ledger.replies
+        return replace(result, operations=len(replies), digest=crc32(repr(replies).encode()), counts=dict(self.counts))
+
+    def _finish(self, work: Awaitable[None], complaint: str) -> None:
+        task = self.spawn(work)
+        self._wait(task.done, self.world.now + RECOVERY_SECONDS, complaint, step=0.01)
+        task.result()
+
+    async def serving(self) -> SimNode:
+        """Wait until the newest leader serves, and return it."""
+        while True:
+            leader = self.leader()
+            if leader is not None and leader.store.serving:
+                return leader
+            await asyncio.sleep(0.05)
+
+    async def _prepare(self) -> None:
+        await self.caller(await self.serving()).prepare(self.kinds)
+
+    def _repair(self) -> None:
+        """Killed nodes are only started if the others need them, because that takes long."""
+        self.note("", "heal", None)
+        self.fault_schedule.over = True
+        self.network.heal()
+        for node in self.nodes.values():
+            node.resume(node.life)
+            if not node.running and 2 * sum(one.running for one in self.nodes.values()) <= len(self.nodes):
+                node.start()
+
+    async def _end_waits(self, clients: list[asyncio.Task[None]]) -> None:
+        while not all(client.done() for client in clients):
+            await asyncio.wait(clients, timeout=0.1)
+            for kind in self.kinds:
+                if kind in FEEDERS:
+                    await self.caller(await self.serving()).send(FEEDERS[kind])
+
+    async def _audit(self) -> None:
+        while not self._decided:
+            self._decided = await self.caller(await self.serving()).audit()
