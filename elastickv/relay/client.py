@@ -114,6 +114,8 @@ class RelayClient:
         self._link: Link | None = None
         self._leader: Leader | None = None
         """The leader of `_link` or `_opening`."""
+        self._leader_known = False
+        """If not, nothing is sent: this node may be cut off, and could not find out what became of a write."""
         self._term = 0
         self._opening: asyncio.Task[None] | None = None
         self._last_id = 0
@@ -144,7 +146,7 @@ class RelayClient:
     def submit(self, request: Request, api: int, head: bytes, body: bytes) -> None:
         request.pending = True
         link = self._link
-        if link is None:
+        if link is None or not self._leader_known:
             request.deadline = request.deadline or self._loop.time() + self._timeout
             self._waiting[request] = None
             self.check_soon()
@@ -315,7 +317,7 @@ class RelayClient:
 
     def _continue_waiting(self, now: float) -> None:
         store = self._store
-        ready = self._link is not None or store.serving
+        ready = (self._link is not None and self._leader_known) or store.serving
         exclusion = store.exclusion
         for request in list(self._waiting):
             late = now >= request.deadline or self._stopped
@@ -340,6 +342,7 @@ class RelayClient:
         store = self._store
         unwanted = store.serving or self._stopped or bool(store.exclusion) or not self.usable
         leader = None if unwanted else store.leader()
+        self._leader_known = leader is not None
         link = self._link
         # While no leader is known, the former one may still be the leader.
         if link is not None and (unwanted or store.applied.term > self._term or _differs(leader, self._leader)):

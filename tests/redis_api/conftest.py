@@ -4,7 +4,8 @@ from collections.abc import AsyncIterator, Iterator
 
 import pytest
 
-from elastickv.redis_api.client import connection, general_loop, hot_loop
+from elastickv.formats import SUPPORTED
+from elastickv.redis_api.client import connection, general_loop, hot_loop, relay_service
 from elastickv.redis_api.scripting import slices
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.redis_cluster import RedisCluster
@@ -31,8 +32,13 @@ async def client(node: RedisNode) -> DirectClient:
 
 
 @pytest.fixture
-async def cluster() -> AsyncIterator[RedisCluster]:
-    cluster = RedisCluster()
+def format_version() -> int:
+    return SUPPORTED.newest
+
+
+@pytest.fixture
+async def cluster(format_version: int) -> AsyncIterator[RedisCluster]:
+    cluster = RedisCluster(format_version=format_version)
     await cluster.start()
     yield cluster
     await cluster.stop()
@@ -41,6 +47,6 @@ async def cluster() -> AsyncIterator[RedisCluster]:
 @pytest.fixture
 def endless_turns(monkeypatch: pytest.MonkeyPatch) -> None:
     """Remove the time limits of a client's turn, because the result would depend on the load of the machine."""
-    for module in (connection, general_loop, hot_loop):
+    for module in (connection, general_loop, hot_loop, relay_service):
         monkeypatch.setattr(module, "TURN_NS", 60_000_000_000)
     monkeypatch.setattr(slices, "SLICE_NS", 60_000_000_000)

@@ -12,9 +12,17 @@ from tests.kit.eventually import eventually
 POPPED = b"*2\r\n$1\r\nk\r\n$1\r\nx\r\n"
 STEPPED_DOWN = b"-UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)\r\n"
 
+in_format_1 = pytest.mark.parametrize("format_version", [1])
+"""test_relay.py has what the relay does instead."""
+
 
 async def connect(cluster: RedisCluster, node: str) -> SocketClient:
     return await SocketClient.open(cluster.ports[node])
+
+
+@pytest.fixture(params=[1, 2])
+def format_version(request):
+    return request.param
 
 
 @pytest.fixture
@@ -55,6 +63,7 @@ async def test_a_command_may_block_for_longer_than_the_request_timeout(
     await peer.expect_only(POPPED + b"+PONG\r\n$1\r\n1\r\n")
 
 
+@in_format_1
 async def test_connections_that_wait_at_the_leader_are_checked_rarely(
     cluster: RedisCluster, peer: SocketClient
 ) -> None:
@@ -111,6 +120,7 @@ async def test_an_unblock_that_arrives_together_with_its_command(
     assert await other.silent()
 
 
+@in_format_1
 async def test_client_unblock_on_the_leader(cluster: RedisCluster, peer: SocketClient, other: SocketClient) -> None:
     peer.send("BLPOP k 0")
     await waits(cluster)
@@ -120,6 +130,7 @@ async def test_client_unblock_on_the_leader(cluster: RedisCluster, peer: SocketC
     await peer.expect_only(b"*-1\r\n")
 
 
+@in_format_1
 async def test_a_leader_that_steps_down(cluster: RedisCluster, peer: SocketClient) -> None:
     peer.send("BLPOP k 0")
     await waits(cluster)
@@ -130,6 +141,7 @@ async def test_a_leader_that_steps_down(cluster: RedisCluster, peer: SocketClien
 
 
 @pytest.mark.parametrize("command", ["BLPOP k 0", "XREAD BLOCK 0 STREAMS k $"])
+@in_format_1
 async def test_the_client_is_disconnected_when_the_leader_is_lost(
     cluster: RedisCluster, peer: SocketClient, command: str
 ) -> None:
@@ -141,6 +153,7 @@ async def test_the_client_is_disconnected_when_the_leader_is_lost(
         assert await peer.reader.read() == b""
 
 
+@in_format_1
 async def test_xread_and_xreadgroup_without_block_when_the_leader_is_lost(
     cluster: RedisCluster, peer: SocketClient
 ) -> None:

@@ -23,6 +23,14 @@ from tests.kit.ports import free_port
 
 DOWN = b"-CLUSTERDOWN no leader, or no majority of the members can be reached\r\n"
 
+in_format_1 = pytest.mark.parametrize("format_version", [1])
+"""test_relay.py has what the relay does instead."""
+
+
+@pytest.fixture(params=[1, 2])
+def format_version(request):
+    return request.param
+
 
 @pytest.fixture
 async def peer(cluster: RedisCluster) -> AsyncIterator[SocketClient]:
@@ -56,6 +64,7 @@ async def test_big_pipelines_and_values(peer: SocketClient) -> None:
     await peer.expect_only(b"+OK\r\n" * 6000)
 
 
+@in_format_1
 async def test_database_protocol_and_name_are_forwarded(cluster: RedisCluster, peer: SocketClient) -> None:
     peer.send("SELECT 5", "SET a five", "SELECT 0", "GET a", "SELECT 5", "GET a", "CLIENT SETNAME me")
     await peer.expect_only(b"+OK\r\n+OK\r\n+OK\r\n$-1\r\n+OK\r\n$4\r\nfive\r\n+OK\r\n")
@@ -117,6 +126,7 @@ async def test_a_lost_watch_makes_exec_nil(cluster: RedisCluster, peer: SocketCl
     await peer.expect_only(b"*-1\r\n$1\r\n1\r\n")
 
 
+@in_format_1
 async def test_commands_that_were_not_executed_are_sent_to_the_new_leader(
     cluster: RedisCluster, peer: SocketClient
 ) -> None:
@@ -142,6 +152,7 @@ async def test_writes_that_the_leader_dropped_are_repeated(cluster: RedisCluster
     await peer.expect_only(b"+OK\r\n+OK\r\n")
 
 
+@in_format_1
 async def test_after_a_lost_connection_reads_are_repeated_and_writes_are_not(
     cluster: RedisCluster, peer: SocketClient
 ) -> None:
@@ -172,6 +183,7 @@ async def test_without_a_leader_commands_fail_in_time(cluster: RedisCluster, pee
     await peer.expect_only(DOWN + b"+PONG\r\n" + DOWN)
 
 
+@in_format_1
 async def test_a_leader_that_does_not_answer(cluster: RedisCluster, peer: SocketClient) -> None:
     cluster.store("n1").hold_reads = True
     peer.send("GET a", "SET a 1")
@@ -225,6 +237,7 @@ async def test_the_follower_becomes_the_leader(cluster: RedisCluster, peer: Sock
     await peer.expect_only(b":3\r\n")
 
 
+@in_format_1
 async def test_an_old_refusal_does_not_shorten_the_time_to_wait_for_a_leader(
     cluster: RedisCluster, peer: SocketClient
 ) -> None:
@@ -244,6 +257,7 @@ async def test_an_old_refusal_does_not_shorten_the_time_to_wait_for_a_leader(
     await peer.expect_only(b":3\r\n")
 
 
+@in_format_1
 async def test_the_leaders_address_is_taken_from_the_configuration(cluster: RedisCluster, peer: SocketClient) -> None:
     state = cluster.nodes["n2"].server.state
     state.facts = replace(state.facts, redis_map={})
@@ -256,6 +270,7 @@ async def test_the_leaders_address_is_taken_from_the_configuration(cluster: Redi
 async def test_a_removed_node_refuses_commands_at_once(cluster: RedisCluster, peer: SocketClient) -> None:
     cluster.store("n2").change(serving=False, leader=None)
     cluster.store("n2").exclusion = "removed: it was removed"
+    cluster.nodes["n2"].control.become()
     peer.send("GET a", "PING")
     await peer.expect_only(b"-CLUSTERDOWN this node is excluded from its cluster: removed: it was removed\r\n+PONG\r\n")
 
@@ -263,11 +278,13 @@ async def test_a_removed_node_refuses_commands_at_once(cluster: RedisCluster, pe
 async def test_a_refused_exec_ends_the_transaction(cluster: RedisCluster, peer: SocketClient) -> None:
     cluster.store("n2").change(serving=False, leader=None)
     cluster.store("n2").exclusion = "removed: it was removed"
+    cluster.nodes["n2"].control.become()
     peer.send("MULTI", "GET a", "EXEC", "PING")
     refused = b"-CLUSTERDOWN this node is excluded from its cluster: removed: it was removed\r\n"
     await peer.expect_only(b"+OK\r\n+QUEUED\r\n" + refused + b"+PONG\r\n")
 
 
+@in_format_1
 async def test_the_error_names_a_leader_without_an_address(cluster: RedisCluster, peer: SocketClient) -> None:
     cluster.store("n1").change(serving=False, leader=None)
     cluster.store("n2").change(serving=False, leader=Leader("n9", "10.0.0.9:50051"))
@@ -293,6 +310,7 @@ async def test_the_error_names_a_leader_without_an_address(cluster: RedisCluster
         (b"$9\r\n\r\n-NOTL", True),
     ],
 )
+@in_format_1
 async def test_the_client_is_disconnected_after_half_a_reply(
     cluster: RedisCluster, peer: SocketClient, part: bytes, cut: bool
 ) -> None:
@@ -357,6 +375,7 @@ async def test_a_deeply_nested_reply_is_forwarded(cluster: RedisCluster, peer: S
     assert in_exec == b"+OK\r\n+QUEUED\r\n*1\r\n" + alone
 
 
+@in_format_1
 async def test_notleader_is_not_retried_for_longer_than_the_timeout(cluster: RedisCluster, peer: SocketClient) -> None:
     attempts = 0
 
@@ -381,6 +400,7 @@ async def test_notleader_is_not_retried_for_longer_than_the_timeout(cluster: Red
     await server.wait_closed()
 
 
+@in_format_1
 async def test_a_leader_that_has_lost_its_data_is_replaced_without_errors(
     cluster: RedisCluster, peer: SocketClient
 ) -> None:
@@ -394,6 +414,7 @@ async def test_a_leader_that_has_lost_its_data_is_replaced_without_errors(
     await peer.expect_only(b"+OK\r\n")
 
 
+@in_format_1
 async def test_a_former_leader_lets_the_other_node_close_the_connection(cluster: RedisCluster) -> None:
     """Otherwise a command that is on its way would reset it, and the other node could lose NOTLEADER."""
     link = await SocketClient.open(cluster.ports["n1"])

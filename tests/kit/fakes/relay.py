@@ -43,6 +43,7 @@ class RelayPort:
         return stream
 
     async def _accept(self, stream):
+        await asyncio.sleep(0)  # until then, the stream has no connection
         try:
             if node_id := await stream.read():
                 await self._serve(stream, node_id.decode())

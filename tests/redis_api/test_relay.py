@@ -1,0 +1,266 @@
+"""Commands that go over the relay take effect once, and their clients notice neither a lost stream nor a new leader."""
+
+import asyncio
+
+import pytest
+
+from elastickv.errors import Fault, KvError
+from elastickv.redis_api.execution.long_reads import in_slices
+from tests.kit.clients.socket_client import SocketClient
+from tests.kit.eventually import eventually
+
+POPPED = b"*2\r\n$1\r\nk\r\n$1\r\nx\r\n"
+
+
+@pytest.fixture
+async def peer(cluster):
+    """A client of the follower n2, whose stream is open."""
+    async with cluster.client("n2") as client:
+        await client.ask("DEL nothing", ":0")
+        yield client
+
+
+def relay_of(cluster, name="n2"):
+    return cluster.nodes[name].relay.client
+
+
+async def logged(cluster, peer, *commands):
+    """Send commands, and return their ticket when n1 has executed them."""
+    store = cluster.store("n1")
+    store.hold, before = True, len(store.tickets)
+    peer.send(*commands)
+    await eventually(lambda: len(store.tickets) > before)
+    store.hold = False
+    return store.tickets[-1]
+
+
+async def die_after_commit(cluster, ticket):
+    """The entry is committed, but n1 sends no reply."""
+    cluster.store("n1").gate = asyncio.Event()  # it welcomes no new stream
+    cluster.nodes["n1"].relay.server.close_all()
+    await eventually(lambda: relay_of(cluster)._doubts)
+    ticket.release()
+    cluster.lead("n3")
+
+
+def blocked_at(cluster, name):
+    return len(cluster.nodes[name].server.hub.blocking)
+
+
+async def test_a_committed_pipeline_is_answered_from_the_log(cluster, peer):
+    """The first GET must not be repeated, because it would see the INCR."""
+    await die_after_commit(cluster, await logged(cluster, peer, "GET a", "INCR a", "GET a"))
+    await peer.expect_only(b"$-1\r\n:1\r\n$1\r\n1\r\n")
+    await peer.ask("INCR a", ":2")
+    assert (relay_of(cluster).recovered, relay_of(cluster).repeated) == (1, 0)
+
+
+async def test_a_write_that_has_not_arrived_goes_to_the_next_leader(cluster, peer):
+    cluster.nodes["n1"].relay.server.followers["n2"].link.stream._transport.pause_reading()
+    peer.send("INCR a", "MULTI", "INCR a", "EXEC")
+    assert await peer.silent()
+    cluster.lead("n3")
+    await peer.expect_only(b":1\r\n+OK\r\n+QUEUED\r\n*1\r\n:2\r\n")
+    assert (relay_of(cluster).recovered, relay_of(cluster).repeated) == (0, 1)
+
+
+async def test_a_silent_stream_is_replaced(cluster, peer):
+    cluster.nodes["n1"].relay.server.followers["n2"].link.stream._transport.pause_reading()
+    await peer.ask("INCR a", ":1")
+    assert relay_of(cluster).streams == 2
+
+
+async def test_a_transaction_with_watch_that_was_committed(cluster, peer):
+    await peer.ask("WATCH a", "+OK")
+    await die_after_commit(cluster, await logged(cluster, peer, "MULTI", "INCR a", "EXEC"))
+    await peer.expect_only(b"+OK\r\n+QUEUED\r\n*1\r\n:1\r\n")
+
+
+async def test_watches_end_with_their_stream(cluster, peer):
+    await peer.ask("WATCH a", "+OK")
+    cluster.nodes["n1"].relay.server.close_all()
+    assert not cluster.nodes["n1"].server.hub.clients.remote
+    peer.send("GET a", "WATCH b", "MULTI", "INCR a", "EXEC", "WATCH a", "MULTI", "INCR a", "EXEC")
+    await peer.expect_only(b"$-1\r\n+OK\r\n+OK\r\n+QUEUED\r\n*-1\r\n+OK\r\n+OK\r\n+QUEUED\r\n*1\r\n:1\r\n")
+
+
+async def test_a_script_that_only_publishes_is_not_repeated(cluster, peer):
+    script = "EVAL return(redis.call('PUBLISH','c','m')) 0"
+    await peer.ask(script, ":0")
+    await die_after_commit(cluster, await logged(cluster, peer, script))
+    await peer.expect_only(b":0\r\n")
+    assert relay_of(cluster).recovered == 1
+
+
+@pytest.mark.parametrize("reason", ["no_majority", "snapshot", "large_reply"])
+async def test_what_remains_unknown_is_said_and_counted(cluster, peer, reason):
+    await peer.ask("SET a " + "v" * 3000, "+OK")
+    if reason == "large_reply":
+        cluster.store("n1").view.most_bytes = 4000
+    ticket = await logged(cluster, peer, "GETDEL a")
+    if reason == "snapshot":
+        cluster.store("n2").applied.snapshot_index = cluster.store("n1").applied.index + 1
+    if reason == "large_reply":
+        await die_after_commit(cluster, ticket)
+    else:
+        cluster.lead("n3" if reason == "snapshot" else None)
+    assert (await peer.reader.readline()).startswith(b"-ERR outcome unknown: ")
+    assert {name for name, count in relay_of(cluster).unknown.items() if count} == {reason}
+
+
+async def test_a_large_read_after_a_write_stays_out_of_the_log(cluster, peer):
+    value = b"v" * 500_000
+    assert await peer.call("SET", "big", value) == b"OK"
+    store = cluster.store("n1")
+    store.hold_reads = True
+    await logged(cluster, peer, "INCR a", "GET big")
+    store.hold_reads = False
+    await die_after_commit(cluster, store.tickets[0])
+    await peer.expect_only(b":1\r\n$500000\r\n%b\r\n" % value)
+    assert not any(relay_of(cluster).unknown.values())
+
+
+async def test_the_error_of_a_dropped_batch_reaches_the_client(cluster, peer):
+    (await logged(cluster, peer, "SET a 1")).fail(KvError(Fault.DISK_FULL, "no space"))
+    await peer.expect_only(b"-ERR disk full: no space\r\n")
+
+
+@pytest.mark.parametrize(("node", "next_leader"), [("n1", "n3"), ("n2", "n3"), ("n2", "n2")])
+async def test_a_blocked_client_stays_blocked(cluster, node, next_leader):
+    async with cluster.client(node) as waiter, cluster.client("n3") as other:
+        waiter.send("SET a 1", "BLPOP k 0", "GET a")
+        await waiter.expect_only(b"+OK\r\n")
+        await eventually(lambda: blocked_at(cluster, "n1"))
+        cluster.lead(next_leader)
+        await eventually(lambda: blocked_at(cluster, next_leader))
+        await other.ask("RPUSH k x y", ":2")
+        await waiter.expect_only(POPPED + b"$1\r\n1\r\n")
+        await other.ask("LLEN k", ":1")
+
+
+@pytest.mark.parametrize(("node", "next_leader"), [("n1", "n3"), ("n2", "n3"), ("n2", "n2")])
+async def test_a_blocked_client_has_only_the_rest_of_its_timeout(cluster, node, next_leader):
+    async with cluster.client(node) as waiter:
+        waiter.send("BLPOP k 1000")
+        await eventually(lambda: blocked_at(cluster, "n1"))
+        cluster.store(node).clock.advance(999.9)
+        cluster.lead(next_leader)
+        await waiter.expect_only(b"*-1\r\n")
+
+
+@pytest.mark.parametrize("node", ["n1", "n2"])
+async def test_xread_misses_no_entry_that_comes_before_it_is_sent_again(cluster, node):
+    async with cluster.client(node) as waiter, cluster.client("n3") as other:
+        waiter.send("XREAD BLOCK 0 STREAMS s $")
+        await eventually(lambda: blocked_at(cluster, "n1"))
+        assert await waiter.silent()
+        dial = relay_of(cluster, node)._dial
+
+        async def add_and_dial(*member):
+            await other.ask("XADD s 1-1 f v", "$3 1-1")
+            return await dial(*member)
+
+        relay_of(cluster, node)._dial = add_and_dial
+        cluster.lead("n3")
+        await waiter.expect("*1 *2 $1 s *1 *2 $3 1-1")
+
+
+async def test_an_element_for_a_blocked_client_is_in_the_log(cluster, peer):
+    peer.send("BLPOP k 0")
+    await eventually(lambda: blocked_at(cluster, "n1"))
+    async with cluster.client("n1") as other:
+        await die_after_commit(cluster, await logged(cluster, other, "RPUSH k x y"))
+        await peer.expect_only(POPPED)
+    await peer.ask("LLEN k", ":1")
+
+
+async def test_a_client_that_has_sent_everything_gets_its_element(cluster, peer):
+    peer.send("RPUSH k x", "BLPOP k 0", "BLPOP k 0")
+    peer.writer.write_eof()
+    assert await asyncio.wait_for(peer.reader.read(), 10) == b":1\r\n" + POPPED
+
+
+async def test_a_script_ends_with_its_stream_and_is_repeated(cluster, peer):
+    runs = []
+
+    def work(call):
+        runs.append(call.db.view.put(b"Ework", b"%d" % len(runs)))
+        while len(runs) == 1:
+            call.view.pause()
+        return len(runs)
+
+    route = cluster.nodes["n1"].server.router.find([b"spop"])
+    route.handler = in_slices(work)
+    peer.send("INCR a", "SPOP s")
+    await eventually(lambda: runs)
+    cluster.nodes["n1"].relay.server.close_all()
+    await peer.expect_only(b":1\r\n:2\r\n")
+    await peer.ask("GET a", "$1 1")
+
+
+async def test_the_leader_keeps_nothing_of_idle_clients(cluster):
+    leader = cluster.nodes["n1"].server
+    leader.state.max_clients = 1
+    clients = [await SocketClient.open(cluster.ports["n2"]) for _ in range(20)]
+    assert sorted(await asyncio.gather(*(one.call("INCR", "a") for one in clients))) == list(range(1, 21))
+    assert not leader.hub.clients.with_remote()
+    await clients[0].ask("WATCH a", "+OK")
+    assert len(leader.hub.clients.remote) == 1
+    for one in clients:
+        one.abort()
+    await eventually(lambda: not leader.hub.clients.remote)
+    assert relay_of(cluster).streams == 1
+
+
+async def test_a_client_that_does_not_read_delays_nobody(cluster, peer):
+    assert await peer.call("SET", "big", b"v" * 1_000_000) == b"OK"
+    peer.send(*["GET big"] * 200)
+    await eventually(lambda: any(one.link.output.paused for one in cluster.nodes["n2"].server.hub.clients.values()))
+    async with cluster.client("n2") as other:
+        await other.ask("INCR a", ":1")
+    assert cluster.nodes["n1"].server.router.stats["get"].calls < 50
+
+
+async def test_the_session_is_part_of_each_request(cluster, peer):
+    async with cluster.client("n2") as other:
+        await peer.ask("ACL SETUSER reader on nopass ~* +@read +select", "+OK")
+        await peer.ask("SELECT 5", "+OK")
+        await peer.ask("SET a five", "+OK")
+        await other.call("HELLO", "3", "AUTH", "reader", "any")
+        await other.ask("GET a", "_")
+        await peer.ask("GET b", "$-1")
+        await peer.ask("APPEND a !", ":5")
+
+
+async def test_a_client_changes_to_the_relay_when_the_format_has_it(cluster):
+    for node in cluster.nodes.values():
+        node.store.view.format_version = 1
+    async with cluster.client("n2") as client:
+        await client.ask("INCR a", ":1")
+        assert len(cluster.nodes["n1"].server.hub.clients) == 1
+        for node in cluster.nodes.values():
+            node.store.view.format_version = 2
+        await client.ask("INCR a", ":2")
+        await eventually(lambda: not cluster.nodes["n1"].server.hub.clients)
+
+
+@pytest.mark.parametrize(
+    ("before", "dropped", "later", "replies"),
+    [
+        ([], ["SET a 1", "MULTI", "INCR a"], ["EXEC"], "+OK +OK +QUEUED *1 :2"),
+        ([], ["SELECT 1", "SET a 1", "SELECT 0", "MULTI"], ["GET b", "EXEC"], "+OK +OK +OK +OK +QUEUED *1 $-1"),
+        (["MULTI"], ["SET a 1", "EXEC", "GET a"], [], "+OK +QUEUED *1 +OK $1 1"),
+        ([], ["EVAL return(redis.call('SET','a','1')) 0", "BLPOP k 0.3"], [], "+OK *-1"),
+    ],
+)
+async def test_the_leaders_own_clients_get_no_error_when_it_hands_over(cluster, before, dropped, later, replies):
+    async with cluster.client("n1") as client:
+        if before:
+            client.send(*before)
+            await eventually(lambda: any(one.queue == [] for one in cluster.nodes["n1"].server.hub.clients.values()))
+        ticket = await logged(cluster, client, *dropped)
+        cluster.store("n1").change(serving=False, leader=None)
+        ticket.fail(KvError(Fault.NOT_LEADER))
+        cluster.lead("n3")
+        client.send(*later)
+        await client.expect(replies)
