@@ -19,6 +19,15 @@ import uvloop
 from tests.kit.clients.dynamo_client import client
 
 TABLE = "bench"
+DEFINITION = {
+    "TableName": TABLE,
+    "AttributeDefinitions": [
+        {"AttributeName": "p", "AttributeType": "S"},
+        {"AttributeName": "s", "AttributeType": "N"},
+    ],
+    "KeySchema": [{"AttributeName": "p", "KeyType": "HASH"}, {"AttributeName": "s", "KeyType": "RANGE"}],
+    "BillingMode": "PAY_PER_REQUEST",
+}
 PARTITIONS, SORTED = 1000, 10
 FILLER = "x" * 1000
 
@@ -226,15 +235,7 @@ def send_all(address: tuple[str, int], requests: Iterator[bytes], clients: int) 
 def create_table(address: tuple[str, int]) -> Any:
     """Create the table, and return a client."""
     dynamodb = client("http://{}:{}".format(*address))
-    dynamodb.create_table(
-        TableName=TABLE,
-        AttributeDefinitions=[
-            {"AttributeName": "p", "AttributeType": "S"},
-            {"AttributeName": "s", "AttributeType": "N"},
-        ],
-        KeySchema=[{"AttributeName": "p", "KeyType": "HASH"}, {"AttributeName": "s", "KeyType": "RANGE"}],
-        BillingMode="PAY_PER_REQUEST",
-    )
+    dynamodb.create_table(**DEFINITION)
     dynamodb.get_waiter("table_exists").wait(TableName=TABLE, WaiterConfig={"Delay": 1})
     return dynamodb
 

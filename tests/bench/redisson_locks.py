@@ -20,9 +20,15 @@ PROGRAM = Path(__file__).parent / "redisson"
 COPY = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies"
 
 
-def measure(cluster: LocalCluster, libraries: Path, seconds: float, rounds: int) -> None:
+def java_command(source: Path, libraries: Path) -> list[str]:
+    """Copy the libraries to a new directory, and return the command that runs a program with them."""
+    subprocess.run(["mvn", "-B", "-q", COPY, f"-DoutputDirectory={libraries}"], cwd=PROGRAM, check=True)
+    return ["java", "-cp", f"{libraries}/*", str(source)]
+
+
+def measure(cluster: LocalCluster, program: list[str], seconds: float, rounds: int) -> None:
     addresses = [node.redis_address for node in cluster.nodes]
-    command = ["java", "-cp", f"{libraries}/*", str(PROGRAM / "Locks.java"), str(seconds), *addresses]
+    command = [*program, str(seconds), *addresses]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as java:
 
         def cycles() -> float:
@@ -57,14 +63,13 @@ def main() -> None:
     parser.add_argument("--release", type=Path, default=REPOSITORY, help="the directory with the package `elastickv`")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as scratch:
-        libraries = Path(scratch) / "lib"
-        subprocess.run(["mvn", "-B", "-q", COPY, f"-DoutputDirectory={libraries}"], cwd=PROGRAM, check=True)
+        program = java_command(PROGRAM / "Locks.java", Path(scratch) / "lib")
         cluster = LocalCluster(Path(scratch), nodes=3, base="127.41.0.11")
         for node in cluster.nodes:
             node.release = options.release
         with cluster:
             cluster.wait_until_ready()
-            measure(cluster, libraries, options.seconds, options.rounds)
+            measure(cluster, program, options.seconds, options.rounds)
 
 
 if __name__ == "__main__":

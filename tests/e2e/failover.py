@@ -43,6 +43,8 @@ class Figures:
     acknowledged: int = 0
     unknown: int = 0
     refused: int = 0
+    failed_at_survivors: list[str] = field(default_factory=list)
+    """Errors and closed connections of clients whose node was not the killed one."""
     failed_by_transfer: list[str] = field(default_factory=list)
 
     def add(self, load: Load) -> None:
@@ -64,12 +66,14 @@ def kill_leaders(cluster: LocalCluster, load: Load, rounds: int, figures: Figure
         leader = cluster.wait_for_leader()
         load.steer(ON_FOLLOWER, another(cluster, leader, chance))
         load.wait_for_write(ON_FOLLOWER, asked_after=time.monotonic() + 0.05)
+        troubles = len(load.troubles)
         killed_at = time.monotonic()
         leader.kill()
         answer = load.wait_for_write(ON_FOLLOWER, asked_after=killed_at)
         figures.until_acknowledged.append(answer.answered_at - killed_at)
         leader.start()
         cluster.wait_until(leader.ready, f"{leader.id} is back")
+        figures.failed_at_survivors += [line for line in load.troubles[troubles:] if f" at {leader.id}," not in line]
 
 
 def transfer(leader: Node) -> None:
@@ -114,6 +118,7 @@ def table(figures: Figures, findings: Findings) -> str:
     if figures.until_acknowledged:
         rows.append(("kills -9 of the leader", str(len(figures.until_acknowledged))))
         times("  next acknowledged write after", figures.until_acknowledged)
+        rows.append(("  failed requests at the other nodes", str(len(figures.failed_at_survivors))))
     if figures.gaps[ON_LEADER]:
         rows.append(("planned transfers", str(len(figures.gaps[ON_LEADER]))))
         for client in (ON_FOLLOWER, ON_LEADER):
@@ -170,9 +175,10 @@ def main(argv: Sequence[str] | None = None) -> int:
             cluster, kills=arguments.kills, transfers=arguments.transfers, seed=arguments.seed, say=_say
         )
         print(table(figures, findings))
-    sound = not findings.lost and not findings.resurrected and not figures.failed_by_transfer
+    failed = figures.failed_at_survivors + figures.failed_by_transfer
+    sound = not findings.lost and not findings.resurrected and not failed
     if findings.report.violations or not sound:
-        print(findings.report, *figures.failed_by_transfer, sep="\n", file=sys.stderr)
+        print(findings.report, *failed, sep="\n", file=sys.stderr)
         return 1
     return 0
 

@@ -136,6 +136,27 @@ def test_every_node_uses_a_change_at_once(
     assert not [change for change in changes if "dry_run" in change]
 
 
+def test_a_follower_forwards_a_signed_write_until_its_key_is_revoked(
+    make_cluster: ClusterFactory, access_key: AccessKey
+) -> None:
+    cluster = make_cluster(3)
+    leader, follower = cluster.wait_for_leader(), cluster.followers()[0]
+    client(leader).create_table(TableName="prices", **TABLE)
+    reader = user(leader, "reader", access_key(leader, "set", "reader")["secret"])
+    for key_id, revocation, code in (
+        ("deleted", ("delete", "deleted"), "UnrecognizedClientException"),
+        ("disabled", ("set", "disabled", "--enabled=false"), "UnrecognizedClientException"),
+        ("demoted", ("set", "demoted", "--permission=read"), "AccessDeniedException"),
+    ):
+        writer = user(follower, key_id, access_key(leader, "set", key_id, "--permission=write")["secret"])
+        item = ITEM | {"by": {"S": key_id}}
+        writer.put_item(TableName="prices", Item=item)
+        assert access_key(leader, *revocation)["changed"]
+        assert refusal(writer.put_item, TableName="prices", Item=ITEM)[0] == code
+        assert reader.get_item(TableName="prices", Key=ITEM, ConsistentRead=True)["Item"] == item
+    assert leader.metric("elastickv_dynamodb_connections_total") == 2, "only those of this test"
+
+
 def first_log_index(node: Node) -> int:
     with AdminClient(node.address, 10) as admin:
         return int(admin.call(pb.StatsRequest(), pb.StatsResponse).stats["first_log_index"])

@@ -1,7 +1,7 @@
 """Clients wait for elements at every node while leaders are killed and transfer their leadership.
 
 Every element is unique and pushed once. An acknowledged element must be popped exactly once or still be in its list. If
-the reply to a pop was lost with the leader, one element may be missing.
+a client's own node was killed, one element may be missing. The clients of the other nodes get no error.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ import threading
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from typing import Any
 
@@ -23,7 +24,6 @@ from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 KEYS = ("queue:urgent", "queue:usual")
 DONE = "queue:done"
-STEPPED_DOWN = "force unblock from blocking operation, instance state changed"
 
 
 class History:
@@ -37,14 +37,12 @@ class History:
         self.popped: Counter[str] = Counter()
         self.lost_answers = 0
         """Pops whose reply was lost."""
-        self.unblocked = 0
-        """Waits that ended because the leader stepped down."""
         self.surprises: list[str] = []
+        """Errors at nodes that were not killed."""
 
 
-def told_to_retry(error: redis.RedisError) -> bool:
-    """Whether the reply says that the command was not executed."""
-    return STEPPED_DOWN in str(error) or isinstance(error, redis.exceptions.ClusterDownError)
+def was_sent(error: redis.RedisError) -> bool:
+    return "refused" not in str(error).lower()
 
 
 class Clients:
@@ -55,6 +53,8 @@ class Clients:
         self.history = History()
         self.stop_producing = threading.Event()
         self.stop_consuming = threading.Event()
+        self.victim: Node | None = None
+        """The node that is killed, until it is ready again."""
         self._consume = consume
         self._numbers = itertools.count()
         self._threads = [
@@ -80,8 +80,10 @@ class Clients:
                 try:
                     client.lpush(KEYS[number % 2], element)
                 except redis.RedisError as error:
-                    if not told_to_retry(error):
-                        with history.lock:
+                    with history.lock:
+                        if node is not self.victim:
+                            history.surprises.append(f"{node.id}: {error!r}")
+                        elif was_sent(error):
                             history.doubtful.add(element)
                     time.sleep(0.05)
                 else:
@@ -97,16 +99,10 @@ class Clients:
                     element = self._consume(client)
                 except redis.RedisError as error:
                     with history.lock:
-                        if STEPPED_DOWN in str(error):
-                            history.unblocked += 1
-                        elif isinstance(error, redis.ConnectionError) and "refused" in str(error).lower():
-                            pass  # the node is down, so the command was not sent
-                        elif not told_to_retry(error):
+                        if node is not self.victim:
+                            history.surprises.append(f"{node.id}: {error!r}")
+                        elif was_sent(error):
                             history.lost_answers += 1
-                        if isinstance(error, redis.ResponseError) and not (
-                            told_to_retry(error) or "outcome unknown" in str(error)
-                        ):
-                            history.surprises.append(str(error))
                     time.sleep(0.05)
                     continue
                 if element is not None:
@@ -148,16 +144,17 @@ def elements(cluster: LocalCluster, *keys: str) -> list[str]:
     return [element.decode() for some in found for element in some]
 
 
-def disturb(cluster: LocalCluster) -> None:
+def disturb(cluster: LocalCluster, clients: Clients) -> None:
     """Twice: kill the leader, start it again, and transfer the leadership of the next leader."""
     for _ in range(2):
         time.sleep(1.0)
-        leader = cluster.wait_for_leader()
+        leader = clients.victim = cluster.wait_for_leader()
         leader.kill()
         cluster.wait_for_leader(unlike=leader)
         time.sleep(0.5)
         leader.start()
         cluster.wait_until(leader.ready, f"{leader.id} is back")
+        clients.victim = None
         transfer(cluster.wait_for_leader())
     time.sleep(1.0)
 
@@ -169,7 +166,7 @@ def test_blpop_returns_each_element_once(make_cluster: ClusterFactory) -> None:
 
     cluster = make_cluster(3)
     with running_clients(cluster, consume) as clients:
-        disturb(cluster)
+        disturb(cluster, clients)
     check(clients.history, elements(cluster, *KEYS))
 
 
@@ -183,40 +180,39 @@ def test_blmove_loses_no_element_even_if_replies_are_lost(make_cluster: ClusterF
 
     cluster = make_cluster(3)
     with running_clients(cluster, consume) as clients:
-        disturb(cluster)
+        disturb(cluster, clients)
     history = clients.history
     history.lost_answers = 0
     check(history, elements(cluster, *KEYS, DONE))
 
 
-def test_a_leadership_transfer_unblocks_waiting_clients_with_an_error(make_cluster: ClusterFactory) -> None:
+@pytest.mark.parametrize("change", ["transfer", "kill"])
+def test_clients_stay_blocked_when_the_leader_changes(make_cluster: ClusterFactory, change: str) -> None:
     cluster = make_cluster(3)
-    leader = cluster.wait_for_leader()
-    told: dict[str, str] = {}
+    former = cluster.wait_for_leader()
+    nodes = cluster.nodes if change == "transfer" else cluster.followers()
 
-    def wait(node: Node) -> None:
-        with node.redis(retry=None, socket_timeout=30) as client:
-            try:
-                client.blpop(["nothing"], timeout=0)
-            except redis.ResponseError as error:
-                told[node.id] = str(error)
+    def pop(node: Node) -> Any:
+        with node.redis(retry=None, socket_timeout=60) as client:
+            return client.blpop(["queue"], timeout=0)[1]
 
-    threads = [threading.Thread(target=wait, args=(node,)) for node in cluster.nodes]
-    for thread in threads:
-        thread.start()
-    with leader.redis() as client:
+    def wait_until_all_wait(client: redis.Redis) -> None:
+        cluster.wait_until(lambda: client.info("clients")["blocked_clients"] == len(nodes), "all wait at the leader")
 
-        def all_wait() -> bool:
-            clients = client.info("clients")
-            assert isinstance(clients, dict)
-            return bool(clients["blocked_clients"] == len(cluster.nodes))
-
-        cluster.wait_until(all_wait, "all clients wait at the leader")
-    transfer(leader)
-    for thread in threads:
-        thread.join(15)
-    assert set(told) == {node.id for node in cluster.nodes}
-    assert all(STEPPED_DOWN in text for text in told.values()), told
+    with ThreadPoolExecutor(len(nodes)) as pool:
+        popped = [pool.submit(pop, node) for node in nodes]
+        with former.redis() as client:
+            wait_until_all_wait(client)
+        if change == "transfer":
+            transfer(former)
+        else:
+            former.kill()
+        with cluster.wait_for_leader(unlike=former).redis() as client:
+            wait_until_all_wait(client)
+            pushed = [node.id.encode() for node in nodes]
+            client.rpush("queue", *pushed, "left")
+            assert sorted(one.result() for one in popped) == pushed
+            assert client.lrange("queue", 0, -1) == [b"left"]
 
 
 def test_a_waiting_client_that_disconnects_from_a_follower_gets_no_element(make_cluster: ClusterFactory) -> None:

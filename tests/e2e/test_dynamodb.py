@@ -26,25 +26,15 @@ from tests.kit.clients.dynamo_client import CREDENTIALS
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 
-def dynamo_map(nodes: list[Node]) -> str:
-    return ",".join(f"{node.address}={node.dynamo_address}" for node in nodes)
-
-
 def retrying_client(node: Node, service: str = "dynamodb") -> Any:
     """A client that retries like those of applications."""
     config = Config(retries={"max_attempts": 10, "mode": "standard"}, connect_timeout=2, read_timeout=10)
     return boto3.client(service, endpoint_url=url(node), region_name="us-east-1", config=config, **CREDENTIALS)
 
 
-@pytest.fixture(scope="module", params=["with a map", "without a map"])
-def cluster(request: pytest.FixtureRequest, make_shared_cluster: ClusterFactory) -> LocalCluster:
-    made = make_shared_cluster(3, started=False)
-    if request.param == "with a map":
-        made.extra_flags = ["--raftDynamoMap", dynamo_map(made.nodes)]
-    made.start()
-    made.wait_for_leader(timeout=90)
-    made.wait_until_ready(90)
-    return made
+@pytest.fixture(scope="module")
+def cluster(make_shared_cluster: ClusterFactory) -> LocalCluster:
+    return make_shared_cluster(3)
 
 
 @contextmanager
@@ -83,7 +73,6 @@ def test_writes_survive_the_loss_of_the_leader(cluster: LocalCluster) -> None:
             client(leader).put_item(TableName="kept", Item={"a": {"S": f"k{number}"}})
         leader.kill()
         try:
-            cluster.wait_for_leader(unlike=leader)
             for node in cluster.nodes:
                 if node is not leader:
                     assert client(node).describe_table(TableName="kept")["Table"]["ItemCount"] == 100
@@ -267,11 +256,7 @@ def transfer(dynamodb: Any, rng: random.Random, token: str) -> None:
 
 
 def test_the_total_balance_does_not_change_while_leaders_are_killed(make_cluster: ClusterFactory) -> None:
-    cluster = make_cluster(3, started=False)
-    cluster.extra_flags = ["--raftDynamoMap", dynamo_map(cluster.nodes)]
-    cluster.start()
-    cluster.wait_for_leader(timeout=90)
-    cluster.wait_until_ready(90)
+    cluster = make_cluster(3)
     stream = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
     first = retrying_client(cluster.nodes[0])
     described = first.create_table(TableName="bank", StreamSpecification=stream, **TABLE)["TableDescription"]
@@ -347,25 +332,17 @@ def check_stream(reader: Any, arn: str, rows: list[dict[str, Any]]) -> None:
 def test_signatures_are_checked_on_every_node(make_cluster: ClusterFactory, tmp_path: Path) -> None:
     file = tmp_path / "credentials"
     file.write_text("AKIAFRIEND correct-horse\n")
-    for with_map in (True, False):
-        cluster = make_cluster(3, started=False)
-        cluster.extra_flags = ["--dynamoCredentialsFile", str(file)]
-        if with_map:
-            cluster.extra_flags += ["--raftDynamoMap", dynamo_map(cluster.nodes)]
-        cluster.start()
-        cluster.wait_for_leader(timeout=90)
-        cluster.wait_until_ready(90)
-        friend = {"aws_access_key_id": "AKIAFRIEND", "aws_secret_access_key": "correct-horse"}
-        for number, node in enumerate(cluster.nodes):
-            client(node, **friend).create_table(TableName=f"signed{number}", **TABLE)
-            with pytest.raises(ClientError, match="InvalidSignatureException"):
-                client(node, **friend | {"aws_secret_access_key": "wrong"}).list_tables()
-            with pytest.raises(ClientError, match="UnrecognizedClientException"):
-                client(node).list_tables()
-        for node in cluster.nodes:
-            assert len(client(node, **friend).list_tables()["TableNames"]) == 3
-            assert "correct-horse" not in node.log_text()
-        cluster.stop()
+    cluster = make_cluster(3, extra_flags=["--dynamoCredentialsFile", str(file)])
+    friend = {"aws_access_key_id": "AKIAFRIEND", "aws_secret_access_key": "correct-horse"}
+    for number, node in enumerate(cluster.nodes):
+        client(node, **friend).create_table(TableName=f"signed{number}", **TABLE)
+        with pytest.raises(ClientError, match="InvalidSignatureException"):
+            client(node, **friend | {"aws_secret_access_key": "wrong"}).list_tables()
+        with pytest.raises(ClientError, match="UnrecognizedClientException"):
+            client(node).list_tables()
+    for node in cluster.nodes:
+        assert len(client(node, **friend).list_tables()["TableNames"]) == 3
+        assert "correct-horse" not in node.log_text()
 
 
 def test_requests_fail_quickly_without_a_majority(make_cluster: ClusterFactory) -> None:

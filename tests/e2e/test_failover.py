@@ -6,8 +6,10 @@ import os
 
 import pytest
 
+from tests.bench import bench_failover
 from tests.e2e.conftest import ClusterFactory
 from tests.e2e.failover import ON_FOLLOWER, ON_LEADER, run, table
+from tests.kit.clients.counting import CountingGroups
 
 KILLS = int(os.environ.get("ELASTICKV_E2E_KILLS", "3"))
 TRANSFERS = int(os.environ.get("ELASTICKV_E2E_TRANSFERS", "3"))
@@ -25,8 +27,17 @@ def test_nothing_is_lost_and_writes_continue(make_cluster: ClusterFactory, capsy
     findings.assert_sound()
     assert len(figures.until_acknowledged) == KILLS
     assert max(figures.until_acknowledged) < WORST_SECONDS
+    assert figures.failed_at_survivors == []
     assert figures.failed_by_transfer == []
     for client in (ON_FOLLOWER, ON_LEADER):
         assert len(figures.gaps[client]) == TRANSFERS
         assert max(figures.gaps[client]) < WORST_GAP_SECONDS
     assert figures.refused == 0, "a follower waits for the next leader; nothing is refused while a majority is up"
+
+
+def test_clients_of_the_other_nodes_only_see_a_pause(make_cluster: ClusterFactory) -> None:
+    faults = [("kills", bench_failover.killed), ("stops", bench_failover.frozen)]
+    outcome = bench_failover.run(make_cluster(3), CountingGroups(pause=0.05), faults)
+    assert (outcome.errors, outcome.closed, outcome.wrong) == ([], [], [])
+    assert all(counter.replies for counter in outcome.counters)
+    assert outcome.interrupted

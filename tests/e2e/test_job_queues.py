@@ -1,7 +1,7 @@
 """Workers of real job queues use three nodes while leaders are killed. No accepted job is lost.
 
-Workers that end are started again. A job may run twice if the reply to its completion was lost. If a worker ends during
-a job, the job queue must recover the job. RQ does so after some minutes, and marks it as failed.
+Workers that end are started again. Only the worker of a killed node can lose a reply. Then a job may run twice, or the
+job queue must recover it. RQ does so after some minutes, and marks it as failed.
 """
 
 from __future__ import annotations
@@ -18,9 +18,7 @@ from pathlib import Path
 from typing import Any
 
 import celery
-import kombu.exceptions
 import pytest
-import redis
 
 from tests.e2e import jobs
 from tests.e2e.conftest import ClusterFactory
@@ -112,10 +110,7 @@ class Producer(threading.Thread):
 
     def run(self) -> None:
         for number in self._numbers:
-            try:
-                self.taken[number] = self._enqueue(number)
-            except redis.RedisError:
-                time.sleep(0.1)  # the outcome is unknown, so the job is not sent again
+            self.taken[number] = self._enqueue(number)
             time.sleep(0.05)
 
 
@@ -164,7 +159,7 @@ def test_rq(make_cluster: ClusterFactory, tmp_path: Path, logs: list[Callable[[]
                 producer.join()
             taken |= producer.taken
         missing = wait_for(cluster, taken, 15)
-    assert len(taken) > 60
+    assert len(taken) == 120
     with cluster.wait_for_leader().redis() as client:
         queue = rq.Queue("queue", connection=client)
         known = {
@@ -177,7 +172,7 @@ def test_rq(make_cluster: ClusterFactory, tmp_path: Path, logs: list[Callable[[]
     assert not lost, f"{len(lost)} of {len(taken)} jobs are nowhere: {sorted(lost)[:10]}"
     # A worker of RQ moves a job to the intermediate queue and runs the job that is in the reply. If the reply is lost,
     # the job stays there until RQ's maintenance finds it, a minute later. So does the job of a worker that ended.
-    stuck = kills * len(supervisors) + sum(one.starts - 1 for one in supervisors)
+    stuck = kills + sum(one.starts - 1 for one in supervisors)
     assert len(missing) <= stuck, f"{len(missing)} of {len(taken)} jobs are stuck: {sorted(missing)}"
 
 
@@ -190,7 +185,7 @@ def test_celery(make_cluster: ClusterFactory, tmp_path: Path, logs: list[Callabl
 
     kills = 2
     taken: dict[int, Any] = {}
-    with workers(cluster, command, tmp_path, logs) as supervisors:
+    with workers(cluster, command, tmp_path, logs):
         for round in range(kills):
             broker = f"redis://{cluster.followers()[0].redis_address}/0"
             application = celery.Celery(broker=broker, broker_transport_options={"socket_timeout": 20})
@@ -201,16 +196,13 @@ def test_celery(make_cluster: ClusterFactory, tmp_path: Path, logs: list[Callabl
             application.close()
             taken |= producer.taken
         missing = wait_for(cluster, taken, 60)
-    assert len(taken) > 60
-    # Celery uses BRPOP, so a job is lost if it was popped and the reply was lost with the leader.
-    assert len(missing) <= kills * len(supervisors), f"{len(missing)} of {len(taken)} jobs never ran: {sorted(missing)}"
+    assert len(taken) == 120
+    # Celery uses BRPOP, so a job is lost if it was popped and the reply was lost with the worker's node.
+    assert len(missing) <= kills, f"{len(missing)} of {len(taken)} jobs never ran: {sorted(missing)}"
 
 
 def _send(application: celery.Celery, number: int) -> object:
-    try:
-        return application.send_task("jobs.double", (number,), retry=False)
-    except kombu.exceptions.OperationalError as error:
-        raise redis.RedisError(str(error)) from error
+    return application.send_task("jobs.double", (number,), retry=False)
 
 
 BULLMQ = Path(__file__).parent / "bullmq"
@@ -243,5 +235,5 @@ def test_bullmq(make_cluster: ClusterFactory, tmp_path: Path, logs: list[Callabl
             output, _ = producer.communicate(timeout=60)
             taken |= {int(line.split()[0]) for line in output.splitlines()}
         missing = wait_for(cluster, taken, 60)
-    assert len(taken) > 60
+    assert len(taken) == 120
     assert not missing, f"{len(missing)} of {len(taken)} jobs never ran: {sorted(missing)[:10]}"

@@ -90,6 +90,24 @@ def test_a_follower_shows_each_acknowledged_write(nodes: tuple[redis.Redis, redi
     assert gets(leader) == before
 
 
+def test_a_follower_answers_a_restricted_user_by_the_newest_rules(
+    cluster: LocalCluster, nodes: tuple[redis.Redis, redis.Redis]
+) -> None:
+    leader, _ = nodes
+    leader.set("shop:k", "v")
+    run(leader, ("ACL", "SETUSER", "shop", "on", ">secret", "~shop:*", "+get", "+ping"))
+    with cluster.followers()[0].redis(username="shop", password="secret", retry=None) as shop:
+        before = gets(leader)
+        for taken, given in [("-get", "+get"), ("resetkeys", "~shop:*")] * 25:
+            assert shop.get("shop:k") == b"v"
+            run(leader, ("ACL", "SETUSER", "shop", taken))
+            with pytest.raises(redis.exceptions.NoPermissionError):
+                shop.get("shop:k")
+            run(leader, ("ACL", "SETUSER", "shop", given))
+        assert gets(leader) == before
+    leader.acl_deluser("shop")
+
+
 def test_reads_follow_flushed_and_swapped_databases(
     cluster: LocalCluster, nodes: tuple[redis.Redis, redis.Redis]
 ) -> None:

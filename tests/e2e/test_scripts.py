@@ -8,7 +8,8 @@ import pytest
 import redis
 
 from tests.e2e.conftest import ClusterFactory
-from tests.kit.clusters.local_cluster import LocalCluster, Node
+from tests.e2e.failover import transfer
+from tests.kit.clusters.local_cluster import Node
 from tests.kit.eventually import wait_until
 
 LIBRARY = (
@@ -19,19 +20,9 @@ TURNS = "local x = 0 for i = 1, %d do x = x + i end "
 FOREVER = "while true do end"
 
 
-def insist(cluster: LocalCluster, node: Node, *words: Any) -> Any:
-    """Repeat the command until the node knows a leader, and return the reply."""
-    deadline = time.monotonic() + 60
-    while True:
-        try:
-            with node.redis() as client:
-                return client.execute_command(*words)
-        except (redis.ConnectionError, redis.TimeoutError, redis.ResponseError) as error:
-            if time.monotonic() > deadline or (
-                isinstance(error, redis.ResponseError) and "CLUSTERDOWN" not in str(error)
-            ):
-                raise
-            time.sleep(0.1)
+def ask(node: Node, *words: Any) -> Any:
+    with node.redis(retry=None) as client:
+        return client.execute_command(*words)
 
 
 class Running:
@@ -72,15 +63,14 @@ def test_scripts_and_libraries_survive_the_loss_of_the_leader(make_cluster: Clus
     cluster = make_cluster(3)
     leader = cluster.wait_for_leader()
     one, other = (node for node in cluster.nodes if node is not leader)
-    sha = insist(cluster, one, "SCRIPT", "LOAD", "return redis.call('incr', KEYS[1])")
-    assert insist(cluster, other, "EVAL", "return redis.call('set', KEYS[1], ARGV[1])", 1, "k", 5) in (b"OK", True)
-    assert insist(cluster, one, "FUNCTION", "LOAD", LIBRARY) == b"lib"
-    assert insist(cluster, other, "EVALSHA", sha, 1, "k") == 6
-    assert insist(cluster, leader, "FCALL", "add", 1, "k", 4) == 10
+    sha = ask(one, "SCRIPT", "LOAD", "return redis.call('incr', KEYS[1])")
+    assert ask(other, "EVAL", "return redis.call('set', KEYS[1], ARGV[1])", 1, "k", 5) in (b"OK", True)
+    assert ask(one, "FUNCTION", "LOAD", LIBRARY) == b"lib"
+    assert ask(other, "EVALSHA", sha, 1, "k") == 6
+    assert ask(leader, "FCALL", "add", 1, "k", 4) == 10
     leader.kill()
-    cluster.wait_for_leader(unlike=leader)
-    assert insist(cluster, one, "EVALSHA", sha, 1, "k") == 11
-    assert insist(cluster, other, "FCALL", "add", 1, "k", 9) == 20
+    assert ask(one, "EVALSHA", sha, 1, "k") == 11
+    assert ask(other, "FCALL", "add", 1, "k", 9) == 20
     with one.redis() as client:
         transaction = client.pipeline(transaction=True)
         transaction.evalsha(sha, 1, "k")
@@ -91,11 +81,11 @@ def test_scripts_and_libraries_survive_the_loss_of_the_leader(make_cluster: Clus
     cluster.start()
     cluster.wait_for_leader()
     cluster.wait_until_ready()
-    assert insist(cluster, leader, "EVALSHA", sha, 1, "k") == 23
-    assert insist(cluster, one, "FCALL", "add", 1, "k", 7) == 30
-    assert insist(cluster, other, "SCRIPT", "FLUSH")
+    assert ask(leader, "EVALSHA", sha, 1, "k") == 23
+    assert ask(one, "FCALL", "add", 1, "k", 7) == 30
+    assert ask(other, "SCRIPT", "FLUSH")
     with pytest.raises(redis.exceptions.NoScriptError):
-        insist(cluster, one, "EVALSHA", sha, 1, "k")
+        ask(one, "EVALSHA", sha, 1, "k")
 
 
 def test_the_leader_keeps_its_leadership_during_a_long_script(make_cluster: ClusterFactory) -> None:
@@ -103,7 +93,7 @@ def test_the_leader_keeps_its_leadership_during_a_long_script(make_cluster: Clus
     leader = cluster.wait_for_leader()
     term = leader.status()["term"]
     follower = next(node for node in cluster.nodes if node is not leader)
-    insist(cluster, follower, "SET", "k", "before")
+    ask(follower, "SET", "k", "before")
     script = "redis.call('set', KEYS[1], 'during') while redis.call('get', 'never') do end " + FOREVER
     quiet = Running(follower, "EVAL", FOREVER, 0)
     wait_until(lambda: is_busy(leader), "others hear BUSY")
@@ -115,7 +105,7 @@ def test_the_leader_keeps_its_leadership_during_a_long_script(make_cluster: Clus
         time.sleep(0.2)
     assert leader.status()["term"] == term
     assert is_busy(leader)
-    assert insist(cluster, follower, "SCRIPT", "KILL") in (b"OK", True)
+    assert ask(follower, "SCRIPT", "KILL") in (b"OK", True)
     assert "Script killed by user" in str(quiet.result())
 
     writing = Running(leader, "EVAL", script, 1, "k")
@@ -125,7 +115,7 @@ def test_the_leader_keeps_its_leadership_during_a_long_script(make_cluster: Clus
     leader.kill()
     cluster.wait_for_leader(unlike=leader)
     assert isinstance(writing.result(), redis.RedisError)
-    assert insist(cluster, follower, "GET", "k") == b"before"
+    assert ask(follower, "GET", "k") == b"before"
 
 
 def test_a_long_script_is_atomic(make_cluster: ClusterFactory) -> None:
@@ -137,11 +127,24 @@ def test_a_long_script_is_atomic(make_cluster: ClusterFactory) -> None:
         + TURNS % 60_000_000
         + "redis.call('set', KEYS[2], before + 1) return redis.call('get', KEYS[1])"
     )
-    insist(cluster, one, "SET", "a", 0)
+    ask(one, "SET", "a", 0)
     running = [Running(node, "EVAL", script, 2, "a", "b") for node in (one, other, leader)]
     seen = []
     while not all(one.ended for one in running):
-        seen.append(insist(cluster, one, "MGET", "a", "b"))
+        seen.append(ask(one, "MGET", "a", "b"))
     assert sorted(int(one.result()) for one in running) == [1, 2, 3]
     assert all(a == b or (a, b) == (b"0", None) for a, b in seen), "half a script was seen"
-    assert insist(cluster, other, "MGET", "a", "b") == [b"3", b"3"]
+    assert ask(other, "MGET", "a", "b") == [b"3", b"3"]
+
+
+def test_a_script_of_a_leader_that_hands_over_takes_effect_once(make_cluster: ClusterFactory) -> None:
+    cluster = make_cluster(3, extra_flags=["--redisBusyReplyThreshold=50"])
+    script = "local count = redis.call('incr', KEYS[1]) " + TURNS % 100_000_000 + "return count"
+    for count, at_leader in enumerate((True, False), 1):
+        leader = cluster.wait_for_leader()
+        node = leader if at_leader else cluster.followers()[0]
+        running = Running(node, "EVAL", script, 1, "count")
+        wait_until(lambda leader=leader, running=running: running.ended or is_busy(leader), "the script runs")
+        transfer(leader)
+        assert running.result() == count
+        assert ask(node, "GET", "count") == b"%d" % count

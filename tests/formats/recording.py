@@ -37,6 +37,7 @@ from elastickv.raft.types import (
     SnapshotMeta,
     Transition,
 )
+from elastickv.relay import frames
 from elastickv.storage import backup_file, codec, data_dir, log_segment, snapshot_file
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.engine import Applied
@@ -87,6 +88,38 @@ def _read_backup(data: bytes) -> object:
     return reader.header, list(reader.pairs())
 
 
+class _Receipts(NamedTuple):
+    origin: bytes
+    encode: Callable[[], bytes]
+
+
+def _fields(packet: frames.Frames) -> object:
+    return packet.kinds, packet.ids, packet.heads, packet.bodies, packet.index
+
+
+def _read_frames(data: bytes) -> object:
+    return _fields(frames.decode(data))
+
+
+def _relay_records(layer: Layer) -> Iterator[tuple[str, Encoded]]:
+    receipts = frames.Frames()
+    receipts.add(frames.ANSWER, 1, b"1", b"+OK\r\n")
+    receipts.add(frames.INTERIM, 2, b"1", b":1\r\n")
+    receipts.add(frames.EXECUTED, 3, b"", b"")
+    entry = effects.encode(layer, 5, [_Receipts(b"origin", receipts.encode)])
+    changes = effects.Effects(layer.puts, layer.ranges, 5, {b"origin": receipts.encode()})
+    yield "effects with receipts", Encoded(entry, effects.decode, changes)
+
+    packet = frames.Frames()
+    packet.index = 7
+    apis = (frames.REDIS, frames.DYNAMODB, frames.GRPC)
+    kinds = [api + kind for api in apis for kind in (frames.READ, frames.WRITE, frames.SIGNAL)]
+    kinds += [frames.ANSWER, frames.INTERIM, frames.EXECUTED, frames.FAILURE, frames.PING, frames.PIECE]
+    for request_id, kind in enumerate(kinds):
+        packet.add(kind, request_id, b"head", b"body")
+    yield "relay frames", Encoded(packet.encode(), _read_frames, _fields(packet))
+
+
 def _records(version: int) -> Iterator[tuple[str, Encoded]]:
     member = Member("n1", "host:1", "instance", "host:2", "host:3")
     state = ConfState(("n1",), ("n2",), ("n3",), ("n4",), True, (member,), version)
@@ -98,6 +131,8 @@ def _records(version: int) -> Iterator[tuple[str, Encoded]]:
     changes = effects.Effects(layer.puts, layer.ranges, 5)
     yield "effects", Encoded(effects.encode(layer, 5), effects.decode, changes)
     yield "effects, empty", Encoded(effects.encode(Layer()), effects.decode, effects.Effects({}, [], 0))
+    if version >= frames.FORMAT_VERSION:
+        yield from _relay_records(layer)
 
     changed = [ConfChange((), Transition.AUTO), ConfChange((), Transition.AUTO, version)]
     for transition in Transition:

@@ -63,6 +63,8 @@ class Node:
         """The certificate of the authority, if the node requires TLS."""
         self.release = REPOSITORY
         """The directory that contains the package `elastickv` of its release."""
+        self.launcher: list[str] = []
+        """A command that executes the command of the node."""
         self.process: subprocess.Popen[bytes] | None = None
 
     def move(self, ip: str) -> None:
@@ -106,7 +108,7 @@ class Node:
             raise ClusterError(f"{self!r} is running already")
         self.data_dir.mkdir(parents=True, exist_ok=True)
         # The nodes end when the test run is killed. preexec_fn is not safe, because gRPC has threads.
-        command = ["setpriv", "--pdeathsig", "KILL", *self._cluster.executable, *self.flags()]
+        command = [*self.launcher, "setpriv", "--pdeathsig", "KILL", *self._cluster.executable, *self.flags()]
         with self.log_path.open("ab") as log:
             self.process = subprocess.Popen(
                 command,
@@ -190,6 +192,14 @@ class Node:
                 return error.code, error.read().decode()
         except OSError as error:
             return 0, str(error)
+
+    def metric(self, name: str) -> float:
+        """Return the sum of all series of a metric."""
+        status, text = self.http("/metrics")
+        assert status == 200, text
+        series = [line for line in text.splitlines() if line.startswith((name + "{", name + " "))]
+        assert series, f"{self.id} has no metric {name}"
+        return sum(float(line.rpartition(" ")[2]) for line in series)
 
     def ready(self) -> bool:
         return self.running and self.http("/readyz")[0] == 200
