@@ -59,7 +59,17 @@ class Receipts(Protocol):
 class Batch(Layer):
     """The writes of one log entry, from the first request until the entry is applied. Replies can wait for it."""
 
-    __slots__ = ("further_clients", "index", "must_log", "receipts", "sequence", "timestamp", "unwritten", "waiters")
+    __slots__ = (
+        "further_clients",
+        "index",
+        "must_log",
+        "receipt_bytes",
+        "receipts",
+        "sequence",
+        "timestamp",
+        "unwritten",
+        "waiters",
+    )
 
     def __init__(self, sequence: int = 0) -> None:
         super().__init__()
@@ -74,6 +84,7 @@ class Batch(Layer):
         self.waiters: list[BatchWaiter] = []
         self.further_clients = 0
         """How many more clients than `waiters` wait for it, because the clients of a follower share one."""
+        self.receipt_bytes = 0
         self.receipts: dict[object, Receipts] | None = None
         self.unwritten: dict[bytes, Unwritten] = {}
         """Records that are newer than those in `puts`. Only the forming batch has some."""

@@ -4,28 +4,33 @@
 # source: elastickv/pb/log.proto
 # Protobuf Python Version: 7.35.1
 """Generated protocol buffer code."""
-
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import descriptor_pool as _descriptor_pool
 from google.protobuf import runtime_version as _runtime_version
 from google.protobuf import symbol_database as _symbol_database
 from google.protobuf.internal import builder as _builder
-
-_runtime_version.ValidateProtobufRuntimeVersion(_runtime_version.Domain.PUBLIC, 7, 35, 1, "", "elastickv/pb/log.proto")
+_runtime_version.ValidateProtobufRuntimeVersion(
+    _runtime_version.Domain.PUBLIC,
+    7,
+    35,
+    1,
+    '',
+    'elastickv/pb/log.proto'
+)
 # @@protoc_insertion_point(imports)
 
 _sym_db = _symbol_database.Default()
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(
-    b'\n\x16\x65lastickv/pb/log.proto\x12\x10\x65lastickv.log.v1"\xa8\x01\n\x07\x45\x66\x66\x65\x63ts\x12\x14\n\x0crange_starts\x18\x01 \x03(\x0c\x12\x12\n\nrange_ends\x18\x02 \x03(\x0c\x12\x0f\n\x07\x64\x65letes\x18\x03 \x03(\x0c\x12\x10\n\x08put_keys\x18\x04 \x03(\x0c\x12\x12\n\nput_values\x18\x05 \x03(\x0c\x12\x11\n\ttimestamp\x18\x06 \x01(\x04\x12\x17\n\x0freceipt_origins\x18\x07 \x03(\x0c\x12\x10\n\x08receipts\x18\x08 \x03(\x0c\x62\x06proto3'
-)
+
+
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x16\x65lastickv/pb/log.proto\x12\x10\x65lastickv.log.v1\"\xa8\x01\n\x07\x45\x66\x66\x65\x63ts\x12\x14\n\x0crange_starts\x18\x01 \x03(\x0c\x12\x12\n\nrange_ends\x18\x02 \x03(\x0c\x12\x0f\n\x07\x64\x65letes\x18\x03 \x03(\x0c\x12\x10\n\x08put_keys\x18\x04 \x03(\x0c\x12\x12\n\nput_values\x18\x05 \x03(\x0c\x12\x11\n\ttimestamp\x18\x06 \x01(\x04\x12\x17\n\x0freceipt_origins\x18\x07 \x03(\x0c\x12\x10\n\x08receipts\x18\x08 \x03(\x0c\x62\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
-_builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, "elastickv.pb.log_pb2", _globals)
+_builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'elastickv.pb.log_pb2', _globals)
 if not _descriptor._USE_C_DESCRIPTORS:
-    DESCRIPTOR._loaded_options = None
-    _globals["_EFFECTS"]._serialized_start = 45
-    _globals["_EFFECTS"]._serialized_end = 213
+  DESCRIPTOR._loaded_options = None
+  _globals['_EFFECTS']._serialized_start=45
+  _globals['_EFFECTS']._serialized_end=213
 # @@protoc_insertion_point(module_scope)

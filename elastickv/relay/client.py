@@ -36,6 +36,8 @@ Dial = Callable[[str, str], Awaitable[PacketStream]]
 TICK_SECONDS: Final = 0.05
 DOUBT_TICK_SECONDS: Final = 0.005
 PING_TICKS: Final = 5
+MOST_LOSSES: Final = 3
+"""So often the loss of a stream renews the timeout of a request. The request itself may be what stops each leader."""
 
 NO_LEADER: Final = "no leader, or no majority of the members can be reached"
 UNKNOWN: Final = {
@@ -66,21 +68,20 @@ class Request:
         self.write = False
         """It must not be executed twice."""
         self.patient = False
-        """It may wait at the leader for any time, so each loss of a stream gives it the whole request timeout."""
+        """It may wait at the leader for any time, so MOST_LOSSES does not apply to it."""
         self.id = 0
         """The ID with which it was sent last."""
         self.pending = False
-        self.lost = False
-        """It was sent on a stream that is lost."""
+        self.losses = 0
+        """On how many streams it was sent that are lost."""
         self.deadline = 0.0
         """Loop time until which it may wait; 0 if it has not had to."""
-        self.after = 0
-        """Its receipt can only be in an entry after this one."""
         self.interim: tuple[bytes, list[bytes]] | None = None
         self.executed = False
 
     def end(self) -> None:
-        self.pending = self.lost = self.executed = False
+        self.pending = self.executed = False
+        self.losses = 0
         self.deadline = 0.0
         self.interim = None
 
@@ -92,6 +93,8 @@ class _Doubt:
     ids: list[int]
     term: int
     deadline: float
+    after: int
+    """Their receipts can only be in entries after this one."""
     index: int = -1
     """The last entry that can have their receipts, if the leader of `term` has named it."""
 
@@ -118,6 +121,8 @@ class RelayClient:
         """If not, nothing is sent: this node may be cut off, and could not find out what became of a write."""
         self._term = 0
         self._opening: asyncio.Task[None] | None = None
+        self._answered_to = 0
+        """The receipts of all entries up to this one have come over `_link`."""
         self._last_id = 0
         self._last_lost = 0
         """Requests with greater IDs were sent over `_link`."""
@@ -153,7 +158,6 @@ class RelayClient:
             return
         self._last_id += 1
         request.id = self._last_id
-        request.after = self.index
         self._sent[request.id] = request
         link.send(api + (frames.WRITE if request.write else frames.READ), request.id, head, body)
         if self._timer is None:
@@ -191,6 +195,8 @@ class RelayClient:
         self._silent_ticks = 0
         arrived = frames.decode(packet)
         self.index = max(self.index, arrived.index)
+        if not arrived.behind:
+            self._answered_to = arrived.index
         self._take(arrived, self._link)
 
     def _applied(self, index: int, receipts: dict[bytes, bytes]) -> None:
@@ -230,7 +236,7 @@ class RelayClient:
             elif kind == frames.FAILURE:
                 del self._sent[request_id]
                 fault = Fault[head.decode()]
-                if fault is Fault.OUTCOME_UNKNOWN:
+                if fault is Fault.OUTCOME_UNKNOWN and request.write:
                     self.unknown["no_majority"] += 1
                 self._fail(request, KvError(fault, b"".join(parts).decode()))
 
@@ -272,13 +278,13 @@ class RelayClient:
         link.close()
         deadline = self._loop.time() + self._timeout - self._silent_ticks * TICK_SECONDS
         self._silent_ticks = 0
-        doubt = _Doubt([], self._term, deadline)
+        doubt = _Doubt([], self._term, deadline, self._answered_to)
         unanswered = [request for request in self._sent.values() if request.id > self._last_lost]
         self._last_lost = self._last_id
         for request in unanswered:
-            if request.patient or not request.lost:
+            request.losses += 1
+            if request.patient or request.losses <= MOST_LOSSES:
                 request.deadline = deadline
-            request.lost = True
             if request.write:
                 doubt.ids.append(request.id)
             else:
@@ -301,7 +307,7 @@ class RelayClient:
             request = self._sent.get(request_id)
             if request is None:
                 continue
-            if request.executed or not known or applied.snapshot_index > request.after:
+            if request.executed or not known or applied.snapshot_index > doubt.after:
                 del self._sent[request_id]
                 self._give_up(request, "large_reply" if request.executed else "snapshot" if known else "no_majority")
             else:
@@ -329,7 +335,7 @@ class RelayClient:
             elif late:
                 self._fail(request, KvError(Fault.NO_QUORUM, NO_LEADER))
             else:
-                self.repeated += request.lost
+                self.repeated += request.losses > 0
                 request.pending = False
                 request.caller.again()
                 if not request.pending:
@@ -384,6 +390,7 @@ class RelayClient:
         self._link, self._term, self._opening = link, welcome.term, None
         self.streams += 1
         self.index = max(self.index, welcome.index)
+        self._answered_to = welcome.index
         for doubt in self._doubts:
             if doubt.term == welcome.term and doubt.index < 0:
                 doubt.index = welcome.index

@@ -54,6 +54,7 @@ class Frames:
         self.heads: list[bytes] = []
         self.bodies: list[bytes] = []
         self.index = 0
+        self.behind = False
 
     def add(self, kind: int, request_id: int, head: bytes, body: bytes) -> None:
         self.kinds.append(kind)
@@ -63,6 +64,8 @@ class Frames:
 
     def encode(self) -> bytes:
         message = pb.Frames(kinds=self.kinds, ids=self.ids, heads=self.heads, bodies=self.bodies, index=self.index)
+        if self.behind:
+            message.behind = True
         return message.SerializeToString()
 
 
@@ -74,6 +77,7 @@ def decode(data: bytes) -> Frames:
     frames.heads = message.heads[:]
     frames.bodies = message.bodies[:]
     frames.index = message.index
+    frames.behind = message.behind
     return frames
 
 
@@ -143,6 +147,7 @@ class Link:
                 self._large[request_id] = rest
         if frames.kinds:
             frames.index = self._index()
+            frames.behind = bool(self._large)
             self.stream.send(frames.encode())
         if self.stream.is_writable:
             self.flush_soon()

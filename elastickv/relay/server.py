@@ -32,6 +32,8 @@ TURN_NS = 4_000_000
 CLOCK_NS: Final = 250_000
 """How long requests may share one reading of the clock."""
 OPENING_SECONDS: Final = 2.0
+SMALL_REPLY_BYTES: Final = 1024
+"""Larger replies are only logged while those of one entry have half the size that a request may write."""
 RECEIPT_BYTES: Final = 16
 """The size of a receipt without its reply, approximately."""
 
@@ -131,11 +133,12 @@ class Incoming:
         view.dependency = batch
         receipts.requests.append(self)
         size = size_of(parts)
-        if size > view.most_bytes // 2:
+        if size > SMALL_REPLY_BYTES and batch.receipt_bytes + size > view.most_bytes // 2:
             self._begun = True
             receipts.frames.add(frames.EXECUTED, self.id, b"", b"")
             return False
         receipts.frames.add(kind, self.id, head, parts[0] if len(parts) == 1 else b"".join(parts))
+        batch.receipt_bytes += size
         batch.size_bytes += size + RECEIPT_BYTES
         return True
 

@@ -264,3 +264,39 @@ async def test_the_leaders_own_clients_get_no_error_when_it_hands_over(cluster, 
         cluster.lead("n3")
         client.send(*later)
         await client.expect(replies)
+
+
+@pytest.mark.parametrize("rest", [b"*x\r\n", b'get "a\r\n', b"*1\r\n$999999999\r\n"])
+async def test_malformed_input_of_one_client_does_not_reach_the_leader(cluster, peer, rest):
+    async with cluster.client("n2") as other:
+        other.writer.write(b"SET a 1\r\n" + rest)
+        assert (await asyncio.wait_for(other.reader.read(), 10)).startswith(b"+OK\r\n-ERR Protocol error")
+    peer.send("INCR a", "INCR a")
+    await peer.expect_only(b":2\r\n:3\r\n")
+
+
+async def test_a_snapshot_that_is_older_than_the_last_answer_hides_nothing(cluster, peer):
+    peer.send("BLPOP k 0")
+    await eventually(lambda: blocked_at(cluster, "n1"))
+    async with cluster.client("n2") as other:
+        await other.ask("INCR a", ":1")
+        cluster.store("n2").applied.snapshot_index = cluster.store("n1").applied.index
+        cluster.lead("n3")
+        await other.ask("RPUSH k x", ":1")
+    await peer.expect_only(POPPED)
+
+
+async def test_the_replies_in_one_entry_are_limited(cluster):
+    store = cluster.store("n1")
+    store.view.most_bytes = 8000
+    sizes = []
+    store.hooks.on_receipts.append(lambda _, receipts: sizes.append(sum(map(len, receipts.values()))))
+    workers = [await SocketClient.open(cluster.ports["n2"]) for _ in range(10)]
+    moves = asyncio.gather(*(one.call("BLMOVE", "k", "k", "LEFT", "LEFT", "0") for one in workers))
+    await eventually(lambda: blocked_at(cluster, "n1") == 10)
+    async with cluster.client("n1") as other:
+        await other.ask("RPUSH k " + "v" * 1500, ":1")
+    assert await moves == [b"v" * 1500] * 10
+    assert 3000 < max(sizes) < 4000
+    for one in workers:
+        one.abort()

@@ -7,6 +7,8 @@ executes them.
 from __future__ import annotations
 
 from elastickv.errors import Fault, KvError
+from elastickv.kv.batch import Batch
+from elastickv.kv.executor import ReadRound
 from elastickv.kv.ports import Ticket
 from elastickv.redis_api.client.output import Output
 from elastickv.redis_api.client.owner import Owner
@@ -42,14 +44,31 @@ class Commits:
         self.proceed()
 
     def release(self, ticket: Ticket) -> None:
+        if len(self._outbox) > 1 and type(ticket) is Batch:
+            self._share_proof(ticket)
         for pending in self._outbox:
             if pending.ticket is ticket:
                 pending.ticket = None
         self.proceed()
 
+    def _share_proof(self, ticket: Ticket) -> None:
+        """Let reads that wait for a ReadIndex round wait for this ticket of later commands instead, which proves the
+        leadership as well. If the round failed, they would be repeated after these commands and see their writes."""
+        earlier: list[PendingReplies] = []
+        for pending in self._outbox:
+            if pending.ticket is ticket:
+                while earlier:
+                    earlier.pop().ticket = ticket
+            elif type(pending.ticket) is ReadRound:
+                earlier.append(pending)
+
     def fail(self, ticket: Ticket, fault: Exception) -> None:
         error = fault if isinstance(fault, KvError) else KvError(Fault.INTERNAL)
         leadership_lost = error.fault is Fault.NOT_LEADER
+        if type(ticket) is ReadRound:
+            for pending in self._outbox:
+                if type(pending.ticket) is Batch:
+                    self._share_proof(pending.ticket)
         if leadership_lost and self._owner.session.forwarded_from:
             self._refuse_from(ticket)
         else:

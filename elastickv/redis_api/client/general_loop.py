@@ -150,7 +150,7 @@ class GeneralLoop:
             pending.watches = not watched and bool(session.watched)
             self._commits.add(pending)
         if self._blocking.served:
-            self._blocking.deliver(ticket)
+            self._blocking.deliver(depends_on)
         if later is not None:
             if type(later) is Later and later.depends_on is not None:
                 later.depends_on(depends_on)

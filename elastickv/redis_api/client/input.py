@@ -73,7 +73,8 @@ class Input:
             commands = self._take_unblock(commands, blocked)
         if not commands:
             return False
-        if not self.unfinished and self.parser.idle and not self._backlog and not self._state.store.serving:
+        whole = not self.unfinished and self.parser.idle and self.parser.error is None
+        if whole and not self._backlog and not self._state.store.serving:
             self.forwarder.raw = (data, commands)
         self.unfinished = 0
         self._backlog.extend(commands)

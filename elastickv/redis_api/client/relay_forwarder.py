@@ -215,7 +215,7 @@ class RelayForwarder(Forwarder):
         commands, self._commands = self._commands, []
         how, self._unblock = self._unblock, b""
         first = commands[0]
-        if self._request.lost:
+        if self._request.losses:
             self.hub.state.stats.forward_retries += len(commands)
         if session.tracking is not None:
             session.tracking.caching = self._caching
@@ -233,6 +233,7 @@ class RelayForwarder(Forwarder):
     def failed(self, error: KvError) -> None:
         commands, self._commands = self._commands, []
         self._unblock = b""
+        self._has_watched = self._has_watched or watches(commands)
         unknown = error.fault is Fault.OUTCOME_UNKNOWN
         if error.fault is Fault.PERMISSION_DENIED or (unknown and self.rules.may_wait(commands[0])):
             # The user was deleted, or an element may be lost. Queue workers connect again, but stop after an error.

@@ -52,6 +52,8 @@ class RelayService:
 
     def execute(self, incoming: Incoming) -> None:
         fields = incoming.head.split(b"\0", 7)
+        commands = self._parse(incoming.body)
+        incoming.body = b""
         client = self.kept.get(fields[0])
         if client is None:
             client = self._spare or RemoteClient(self)
@@ -59,14 +61,29 @@ class RelayService:
         elif client.incoming is not None:
             incoming.follower.close()  # a client has one request at a time
             return
-        body, incoming.body = incoming.body, b""
-        argv = self._parser.parse_single(body) if len(body) <= SINGLE_COMMAND_BYTES else None
-        client.begin(incoming, fields, [argv] if argv is not None else self._parser.feed(body))
+        try:
+            client.begin(incoming, fields, commands)
+        except Exception:
+            client.end()
+            raise
+        if incoming.follower.link.closed:
+            client.end()
         if not client.needed:
             self._spare = client
         elif client.name not in self.kept:
             self.kept[client.name] = client
             self.hub.clients.remote[client.session.id] = client.session
+
+    def _parse(self, body: bytes) -> list[Words]:
+        parser = self._parser
+        argv = parser.parse_single(body) if len(body) <= SINGLE_COMMAND_BYTES else None
+        if argv is not None:
+            return [argv]
+        commands = parser.feed(body)
+        if not commands or not parser.idle or parser.error is not None:
+            self._parser = Parser(INT_MAX)  # the rest must not become a part of another client's request
+            raise ValueError("a forwarded request does not consist of whole commands")
+        return commands
 
     def forget(self, client: RemoteClient) -> None:
         if self.kept and self.kept.get(client.name) is client:
