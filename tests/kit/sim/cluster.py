@@ -79,6 +79,8 @@ class Cluster:
         self.rng = Random(f"{seed}/{voters}")
         self.profile = profile or replace(draw(self.rng, voters, seconds), upgrades=upgrades)
         self._node_class = node
+        self.connects_redis_servers = self.profile.redis
+        """Whether the Redis servers know the addresses of the others. The relay does not need them."""
         self.show: Callable[[str], None] | None = None
         """Called with a description of every event."""
         self.world = World()

@@ -224,7 +224,7 @@ class SimNode:
                 data_dir=self.directory,
                 bootstrap=self.id == cluster.founders[0],
                 bootstrap_members=tuple(Member(one, Address(one, 1)) for one in cluster.founders),
-                redis_map=REDIS_MAP if profile.redis else {},  # without it, the Redis servers do not connect
+                redis_map=REDIS_MAP if cluster.connects_redis_servers else {},
                 heartbeat_interval=HEARTBEAT_SECONDS,
                 election_timeout=ELECTION_SECONDS,
                 lease_reads=profile.lease_reads,

@@ -8,14 +8,16 @@ from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from random import Random
 from typing import Any
+from unittest.mock import patch
 from zlib import crc32
 
 from elastickv.raft.types import NodeId
+from elastickv.redis_api.commands import COMMANDS
 from tests.kit.sim.cluster import RECOVERY_SECONDS, Cluster, Result
 from tests.kit.sim.forwarding.connections import Trouble
 from tests.kit.sim.forwarding.faults import LEADER_FAULTS, Faults
 from tests.kit.sim.forwarding.ledger import Ledger
-from tests.kit.sim.forwarding.requests import FEEDERS, KINDS, Caller
+from tests.kit.sim.forwarding.requests import FEEDERS, KINDS, USED_COMMANDS, Caller
 from tests.kit.sim.node import SimNode
 from tests.kit.sim.profile import Profile
 
@@ -65,6 +67,7 @@ class ForwardingCluster(Cluster):
         rng = Random(f"forwarding/{seed}")
         super().__init__(seed, profile=replace(draw(rng), **changes))
         self.kinds = tuple(rng.sample(KINDS, KINDS_PER_RUN)) if kinds is None else kinds
+        self.connects_redis_servers = False
         self.ledger = Ledger()
         self.faults = Faults(self, rng)
         self.troubles: list[tuple[NodeId, Trouble]] = []
@@ -129,6 +132,11 @@ class ForwardingCluster(Cluster):
 
     # -- the run ------------------------------------------------------------------------------------------------------
 
+    def run(self) -> Result:
+        # Setting up all commands at each start would be a tenth of the run.
+        with patch("elastickv.redis_api.server.COMMANDS", {name: COMMANDS[name] for name in USED_COMMANDS.split()}):
+            return super().run()
+
     def _run(self) -> Result:
         for id in self.founders:
             self.add_node(id).start()
@@ -151,13 +159,13 @@ class ForwardingCluster(Cluster):
         self._wait(task.done, self.world.now + RECOVERY_SECONDS, complaint, step=0.01)
         task.result()
 
-    async def serving(self) -> SimNode:
+    async def serving(self, other_than: SimNode | None = None, every_seconds: float = 0.05) -> SimNode:
         """Wait until the newest leader serves, and return it."""
         while True:
             leader = self.leader()
-            if leader is not None and leader.store.serving:
+            if leader is not None and leader is not other_than and leader.store.serving:
                 return leader
-            await asyncio.sleep(0.05)
+            await asyncio.sleep(every_seconds)
 
     async def _prepare(self) -> None:
         await self.caller(await self.serving()).prepare(self.kinds)

@@ -1,0 +1,94 @@
+"""Forwarded requests take effect exactly once, and clients of the other nodes do not notice the loss of a leader.
+
+python -m tests.kit.sim --forwarding --seeds 20000        any number of seeds
+"""
+
+import asyncio
+from collections import Counter
+
+import pytest
+
+from tests.kit.sim.cluster import Result
+from tests.kit.sim.forwarding.cluster import ForwardingCluster
+from tests.kit.sim.forwarding.faults import LEADER_FAULTS
+from tests.kit.sim.forwarding.requests import FEEDERS, KINDS
+from tests.kit.sim.runner import run_seed
+
+SEEDS = 40
+LOSSES = ("kill", "pause", "isolate", "transfer")
+QUIET = {"voters": 3, "request_seconds": 10.0, "delay_seconds": 0.01, "disk_seconds": 0.003, "think_seconds": 0.005}
+LOSS_SECONDS = 3.0
+WITH_RECEIPTS = tuple(kind for kind in KINDS if kind not in ("large_reply", "large_request"))
+
+
+def test_the_seeds_pass_and_reach_every_kind_of_request_fault_and_outcome():
+    counts = Counter()
+    for seed in range(SEEDS):
+        outcome = run_seed(seed, forwarding=True)
+        assert isinstance(outcome, Result), str(outcome)
+        counts.update(outcome.counts)
+    assert all(counts[f"request: {kind}"] > 10 for kind in (*KINDS, *FEEDERS.values())), counts
+    assert all(counts[f"fault: {kind}"] for kind in LEADER_FAULTS), counts
+    assert all(counts[f"unknown: {reason}"] for reason in ("no_majority", "snapshot", "large_reply")), counts
+    assert min(counts["broken streams"], counts["answered from the log"], counts["sent again"]) > 10, counts
+
+
+def test_the_same_seed_is_the_same_run():
+    first, second = (ForwardingCluster(3, kinds=KINDS).run() for _ in range(2))
+    assert first == second
+
+
+@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("loss", LOSSES)
+def test_clients_of_the_other_nodes_get_no_error_when_the_leader_is_lost(loss, seed):
+    lost = []
+
+    async def disturb(cluster):
+        await cluster.wait_for_replies(20, 5.0)
+        leader = await cluster.serving()
+        lost.append(leader.id)
+        getattr(cluster.faults, loss)(leader, LOSS_SECONDS)
+        await cluster.serving(other_than=leader)
+        await cluster.wait_for_replies(20, 5.0)
+
+    cluster = ForwardingCluster(seed, kinds=WITH_RECEIPTS, disturb=disturb, **QUIET)
+    result = cluster.run()
+    assert [(node, trouble) for node, trouble in cluster.troubles if loss == "transfer" or node not in lost] == []
+    assert result.counts["sent again"] > 0
+
+
+@pytest.mark.parametrize("loss", LOSSES)
+def test_blocked_clients_stay_blocked_with_the_rest_of_their_timeout(loss):
+    async def timed(cluster, waiting):
+        began = cluster.world.now
+        return await waiting, cluster.world.now - began
+
+    def connected(cluster, node):
+        caller = cluster.caller(node)
+        assert caller.redis.open()
+        return caller
+
+    async def disturb(cluster):
+        leader = await cluster.serving()
+        nodes = [node for node in cluster.nodes.values() if loss == "transfer" or node is not leader]
+        takers = [cluster.spawn(connected(cluster, node).take_job(0)) for node in nodes]
+        readers = [cluster.spawn(connected(cluster, node).read_event(0)) for node in nodes]
+        await asyncio.sleep(0.5)
+        impatient = [cluster.spawn(timed(cluster, connected(cluster, node).take_job(5))) for node in nodes]
+        await asyncio.sleep(1.5)
+        getattr(cluster.faults, loss)(leader, LOSS_SECONDS)
+        producer = connected(cluster, await cluster.serving(other_than=leader, every_seconds=0.001))
+        await producer.add_event()  # before all readers have reached the new leader
+        for reply, seconds in await asyncio.gather(*impatient):
+            assert reply is None
+            assert 4.5 < seconds < 5.5  # the clocks differ
+        for _ in nodes:
+            await producer.add_job()
+        assert sorted(await asyncio.gather(*takers)) == sorted(cluster.ledger.tokens("job"))
+        await producer.add_event()  # so that a reader which has missed the first one ends
+        first = cluster.ledger.tokens("event")[0]
+        assert [reply[0][1][0][1] for reply in await asyncio.gather(*readers)] == [["token", first]] * len(nodes)
+
+    cluster = ForwardingCluster(0, kinds=(), disturb=disturb, **QUIET)
+    cluster.run()
+    assert cluster.troubles == []
