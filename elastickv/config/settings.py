@@ -68,15 +68,16 @@ class RaftSettings:
         "raftRedisMap",
         ADDRESS_MAP,
         "",
-        "Redis address of members by their Raft address, for followers that forward commands to the leader. Members "
-        "announce their --redisAddress themselves, so this is only needed when addresses are translated (NAT)",
+        "Redis address of members by their Raft address, for Pub/Sub between nodes, for Sentinel and Cluster clients, "
+        "and for forwarding in format 1. Members announce their --redisAddress themselves, so this is only needed when "
+        "addresses are translated (NAT)",
     )
     dynamo_map: Mapping[str, str] = flag(
         "raftDynamoMap",
         ADDRESS_MAP,
         "",
-        "the same for DynamoDB. When the other members cannot reach the leader's DynamoDB listener, they forward "
-        "requests to its Raft address",
+        "the same for DynamoDB; only used in format 1. When the other members cannot reach the leader's DynamoDB "
+        "listener, they forward requests to its Raft address",
     )
     heartbeat_interval: float = flag(
         "heartbeatInterval",
@@ -229,7 +230,7 @@ class RedisSettings:
         "file with the password. Further lines are other passwords that are valid, such as the previous one until all "
         "clients know the new one. A node that receives SIGHUP reads the file again",
     )
-    max_clients: int = flag("redisMaxClients", integer(least=1, most=10**6), "10000", "limit for client connections")
+    max_clients: int = flag("redisMaxClients", integer(least=1, most=10**6), "10000", "limit for clients of this node")
     databases: int = flag("redisDatabases", integer(least=1, most=1 << 14), "16", "number of databases for SELECT")
     proto_max_bulk_len: int = flag(
         "redisProtoMaxBulkLen",
