@@ -61,11 +61,13 @@ class ClientReads:
         backlog = self._backlog
         reads, self.waiting = self.waiting, 0
         done = 0
+        denied = False
         if confirmed and self._may_read():
             commands = list(islice(backlog, reads))
             if not self._session.user.unrestricted:
                 # This node now knows every change of permissions that was acknowledged before the commands arrived.
                 commands = list(takewhile(self._is_permitted, commands))
+                denied = not commands
             try:
                 done = self._hot_loop.run(commands, arrived_at)
             except Exception:
@@ -74,7 +76,7 @@ class ClientReads:
                 return
             for _ in range(done):
                 backlog.popleft()
-        self.must_forward = not done
+        self.must_forward = not (done or denied)
         if backlog:
             self._owner.wake()
         else:
