@@ -39,7 +39,7 @@ def no_receipts_are_logged(monkeypatch):
     monkeypatch.setattr(_Receipts, "encode", lambda receipts: b"")
 
 
-@inject(0, "update_item")
+@inject(1, "update_item")
 def dynamodb_writes_have_no_receipts(monkeypatch):
     original = Incoming.record
 
@@ -49,7 +49,7 @@ def dynamodb_writes_have_no_receipts(monkeypatch):
     monkeypatch.setattr(Incoming, "record", record)
 
 
-@inject(0, "take_job")
+@inject(1, "take_job")
 def a_blocked_client_that_is_served_has_no_receipt(monkeypatch):
     monkeypatch.setattr(RemoteClient, "served", lambda client, reply: None)
 
@@ -65,7 +65,7 @@ def a_large_reply_leaves_no_trace_in_the_log(monkeypatch):
     monkeypatch.setattr(frames.Frames, "add", add)
 
 
-@inject(0, "count", faults=("pause_follower",))
+@inject(2, "count", faults=("pause_follower",))
 def the_earlier_stream_stays_open(monkeypatch):
     original = RelayServer.serve
 
@@ -85,12 +85,12 @@ def a_stream_is_welcomed_before_earlier_writes_are_committed(monkeypatch):
     monkeypatch.setattr("elastickv.relay.server.View", ViewWithoutBarrier)
 
 
-@inject(0, "take_job")
+@inject(2, "take_job")
 def blocked_clients_of_a_closed_stream_stay_blocked(monkeypatch):
     monkeypatch.setattr(RelayService, "closed", lambda service, follower: None)
 
 
-@inject(0, "watch")
+@inject(8, "watch")
 def watches_that_were_lost_are_not_noticed(monkeypatch):
     original = RemoteClient.begin
 
@@ -118,16 +118,16 @@ def a_doubt_is_resolved_without_waiting(monkeypatch):
 
 @inject(0, "count", faults=("leave_behind",), request_seconds=3.0)
 def the_gap_of_a_snapshot_is_ignored(monkeypatch):
-    original = RelayClient.submit
+    original = RelayClient._resolve
 
-    def submit(client, request, *rest):
-        original(client, request, *rest)
-        request.after = sys.maxsize
+    def resolve(client, doubt, now):
+        doubt.after = sys.maxsize
+        original(client, doubt, now)
 
-    monkeypatch.setattr(RelayClient, "submit", submit)
+    monkeypatch.setattr(RelayClient, "_resolve", resolve)
 
 
-@inject(0, "count", request_seconds=1.0)
+@inject(1, "count", request_seconds=1.0)
 def an_unknown_outcome_is_reported_as_not_executed(monkeypatch):
     original = RelayClient._fail
     monkeypatch.setattr(
@@ -146,7 +146,7 @@ def an_unknown_outcome_is_not_counted(monkeypatch):
     monkeypatch.setattr(RelayClient, "_give_up", give_up)
 
 
-@inject(0, "count", faults=("pause_follower",))
+@inject(1, "count", faults=("pause_follower",))
 def a_silent_stream_is_not_noticed(monkeypatch):
     original = RelayClient._tick
 

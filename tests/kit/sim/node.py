@@ -63,6 +63,14 @@ PORTS = range(1, 10)
 REDIS_MAP = {f"n{number}:{port}": f"127.0.0.1:{port_of(f'n{number}')}" for number in range(1, 8) for port in PORTS}
 
 
+class ProcessRandom(Random):
+    """Random names come from a generator of their own, so that a new one does not change the timing of all seeds."""
+
+    def __init__(self, seed: int) -> None:
+        super().__init__(seed)
+        self.randbytes = Random(f"names/{seed}").randbytes
+
+
 class SimDirectory(DataDirectory):
     """A data directory in memory. The simulation determines its free space."""
 
@@ -199,7 +207,7 @@ class SimNode:
         """Start a process with the data on the disk."""
         assert not self.running
         cluster, profile = self.cluster, self.cluster.profile
-        rng = Random(cluster.rng.getrandbits(64))
+        rng = ProcessRandom(cluster.rng.getrandbits(64))
         self.life += 1
         self.running, self.paused = True, False
         cluster.note(self.id, "start", self.life)
@@ -211,6 +219,8 @@ class SimNode:
             process = SimProcess(self, rng)
             self.group, self.store, self.control = process.group, process.store, process.control
             self.relay = process.relay
+            if not profile.redis:
+                self.relay.client.stop()  # the clients call the stores, so its stream would only cost time
             self.invariants.started(self)
             self.loop.create_task(process.start())
         cluster.started(self)

@@ -112,8 +112,11 @@ class RedisConnection(Connection):
 
     def data_received(self, data: bytes) -> None:
         self._reader.feed(data)
-        while (reply := self._reader.gets()) is not False:
-            self._take(self._trouble(str(reply)) if isinstance(reply, hiredis.ReplyError) else reply)
+        try:
+            while (reply := self._reader.gets()) is not False:
+                self._take(self._trouble(str(reply)) if isinstance(reply, hiredis.ReplyError) else reply)
+        except hiredis.ProtocolError as error:
+            raise Violation(f"{self.node.id} has sent a damaged reply: {error}") from error
 
     def _trouble(self, error: str) -> Trouble:
         self._cluster.note(self.node.id, "error", error)
