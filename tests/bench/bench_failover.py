@@ -9,6 +9,7 @@ Before a fault, the clients of the leader move to the node that has none. Partit
 from __future__ import annotations
 
 import argparse
+import os
 import random
 import sys
 import tempfile
@@ -160,7 +161,10 @@ def main() -> int:
         elif options.redisson:
             groups = RedissonGroups(options.pause, Path(scratch))
         flags = [f"--electionTimeout={options.election_timeout}"]
-        cluster = LocalCluster((options.keep or Path(scratch)).resolve(), base=options.base, extra_flags=flags)
+        root = (options.keep or Path(scratch)).resolve()
+        # With cached bytecode, a killed node is back much sooner.
+        cache = {"PYTHONDONTWRITEBYTECODE": "", "PYTHONPYCACHEPREFIX": os.environ.get("PYTHONPYCACHEPREFIX", scratch)}
+        cluster = LocalCluster(root, base=options.base, extra_flags=flags, environment=cache)
         for node in cluster.nodes:
             node.release = options.release
         faults: list[tuple[str, Fault]] = [("kills", killed)] * options.kills + [("stops", frozen)] * options.stops

@@ -93,9 +93,10 @@ def test_a_follower_shows_each_acknowledged_write(nodes: tuple[redis.Redis, redi
 def test_a_follower_answers_a_restricted_user_by_the_newest_rules(
     cluster: LocalCluster, nodes: tuple[redis.Redis, redis.Redis]
 ) -> None:
-    leader, _ = nodes
+    leader, follower = nodes
     leader.set("shop:k", "v")
     run(leader, ("ACL", "SETUSER", "shop", "on", ">secret", "~shop:*", "+get", "+ping"))
+    assert follower.get("shop:k") == b"v"  # after a read, the follower knows of new permissions
     with cluster.followers()[0].redis(username="shop", password="secret", retry=None) as shop:
         before = gets(leader)
         for taken, given in [("-get", "+get"), ("resetkeys", "~shop:*")] * 25:
@@ -104,6 +105,7 @@ def test_a_follower_answers_a_restricted_user_by_the_newest_rules(
             with pytest.raises(redis.exceptions.NoPermissionError):
                 shop.get("shop:k")
             run(leader, ("ACL", "SETUSER", "shop", given))
+            assert follower.get("shop:k") == b"v"
         assert gets(leader) == before
     leader.acl_deluser("shop")
 
