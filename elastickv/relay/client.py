@@ -136,6 +136,7 @@ class RelayClient:
         self._check_scheduled = False
         self._stopped = False
         store.hooks.on_receipts.append(self._applied)
+        store.hooks.on_serving.append(self.check_soon)
 
     @property
     def usable(self) -> bool:
@@ -356,7 +357,11 @@ class RelayClient:
         if self._opening is not None and leader != self._leader:
             self._opening.cancel()
             self._opening = None
-        if self._link is None and self._opening is None and leader is not None:
+        if leader is not None:
+            self._begin_opening(leader)
+
+    def _begin_opening(self, leader: Leader) -> None:
+        if self._link is None and self._opening is None:
             self._leader = leader
             self._opening = self._loop.create_task(self._keep_trying(leader), name=f"relay to {leader.id}")
 

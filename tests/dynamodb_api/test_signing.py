@@ -55,6 +55,7 @@ def signed(
 
 
 def set_header(request: Request, name: str, value: str) -> None:
+    request.signer = b""  # as in each request that a client sends
     key = name.lower().encode()
     others = [pair for pair in request.header_list if pair[0].lower() != key]
     request.set_headers([*others, (name.encode(), value.encode())])
@@ -64,6 +65,17 @@ def refused_with(request: Request) -> tuple[str, str]:
     with pytest.raises(ApiError) as caught:
         Verifier(KNOWN, SystemClock()).verify(request)
     return caught.value.code, caught.value.message
+
+
+def test_a_signature_is_not_checked_again_by_a_node_with_the_same_credentials() -> None:
+    request = signed()
+    Verifier(KNOWN, SystemClock()).verify(request)
+    request.encoded_body = b"a check would notice this"
+    assert Verifier(dict(KNOWN), SystemClock()).verify(request) is None
+    for other, code in (({"AKIAONE": Known("new")}, "InvalidSignatureException"), ({}, "UnrecognizedClientException")):
+        with pytest.raises(ApiError) as caught:
+            Verifier(other, SystemClock()).verify(request)
+        assert caught.value.code == code
 
 
 def test_damaged_signatures_are_errors_of_the_client() -> None:

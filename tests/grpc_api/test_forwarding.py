@@ -17,7 +17,6 @@ from elastickv.grpc_api.errors import STATUS, Relayed, trailers
 from elastickv.grpc_api.forwarding import MAX_CHANNELS, Forwarder, _translate
 from elastickv.kv.ports import Leader
 from tests.kit.clusters.grpc_node import Node, follower_of, grpc_node, refused
-from tests.kit.fakes.store import FakeStore
 from tests.kit.ports import free_port
 
 HOP = ((HOP_KEY, "1"),)
@@ -198,7 +197,7 @@ async def test_a_closed_forwarder_refuses_calls() -> None:
 
 
 async def test_channels_are_kept_and_their_number_is_bounded() -> None:
-    forwarder = Forwarder(FakeStore())
+    forwarder = Forwarder()
     first = forwarder._channel("127.0.0.1:1")
     assert forwarder._channel("127.0.0.1:1") is first
     for number in range(MAX_CHANNELS + 3):

@@ -9,12 +9,11 @@ from elastickv.kv.ports import Leader
 from elastickv.redis_api.codecs.resp import encode_command
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.redis_node import RedisNode
-from tests.kit.eventually import turns
+from tests.kit.eventually import eventually, turns
 
 pytestmark = pytest.mark.usefixtures("endless_turns")
 
 NIL = b"*-1\r\n"
-STEPPED_DOWN = b"-UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)\r\n"
 
 
 @pytest.fixture
@@ -190,18 +189,20 @@ async def test_an_unknown_outcome_is_reported(
     assert b"outcome unknown" in clients[0].wire.take()
 
 
-async def test_a_leader_that_steps_down_unblocks_its_clients(
+async def test_blocked_clients_wait_for_the_next_leader(
     node: RedisNode, clients: list[DirectClient], other: DirectClient
 ) -> None:
     clients[0].send("BLPOP k 0")
     clients[1].send("BLPOP k 9")
     node.store.change(serving=False, leader=Leader("n2", "127.0.0.2:50051"))
     node.server.on_not_serving()
-    assert clients[0].wire.take() == clients[1].wire.take() == STEPPED_DOWN
+    assert not node.server.hub.blocking
     node.store.change(serving=True, leader=Leader("n1", "127.0.0.1:50051"))
     node.server.on_serving()
-    assert other.send("LPUSH k x", "LLEN k") == b":1\r\n:1\r\n"
-    assert clients[0].send("BLPOP k 0") == popped("k", "x")
+    node.control.become()
+    await eventually(lambda: len(node.server.hub.blocking) == 2)
+    assert other.send("RPUSH k x y", "LLEN k") == b":2\r\n:0\r\n"
+    assert [one.wire.take() for one in clients[:2]] == [popped("k", "x"), popped("k", "y")]
 
 
 async def test_changes_without_a_client_unblock_too(node: RedisNode, clients: list[DirectClient]) -> None:

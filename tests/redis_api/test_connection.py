@@ -80,6 +80,7 @@ async def test_commands_that_a_transfer_drops_wait_for_the_next_leader(node: Red
     assert client.wire.take() == b""
     node.store.hold = False
     node.store.change(serving=True, leader=Leader("n1", "127.0.0.1:50051"))
+    node.control.become()
     await turns(10)
     assert client.wire.take() == b"+OK\r\n"
 

@@ -131,7 +131,7 @@ async def test_commands_that_fail_without_a_leader_count(cluster: RedisCluster, 
     cluster.lead(None)
     async with cluster.client("n2") as client:
         client.send("SET a 1", "GET a")
-        await eventually(lambda: cluster.nodes["n2"].server.hub.waiting != {})
+        await eventually(lambda: cluster.nodes["n2"].relay.client._waiting)
         clock.ns += SECOND
         down = "-CLUSTERDOWN no leader, or no majority of the members can be reached\r\n"
         await client.expect_only(down.encode() * 2)

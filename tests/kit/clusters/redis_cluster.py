@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from functools import partial
 
 from elastickv.config import RedisSettings
 from elastickv.formats import SUPPORTED
@@ -58,7 +59,7 @@ class RedisCluster:
     async def start(self) -> None:
         for name, node in self.nodes.items():
             await node.server.start()
-            port = RelayPort(lambda stream, caller, name=name: self.nodes[name].relay.server.serve(stream, caller))
+            port = RelayPort(partial(self._serve_relay, name))
             listener = await asyncio.get_running_loop().create_server(port, "127.0.0.1", 0)
             self._listeners[name] = listener, port
             self._relay_ports[name] = listener.sockets[0].getsockname()[1]
@@ -81,10 +82,16 @@ class RedisCluster:
 
     async def stop(self, *names: str) -> None:
         for name in names or list(self.nodes):
-            listener, port = self._listeners.pop(name)
-            listener.close()
-            await cancel(*port.tasks)
             await self.nodes.pop(name).stop()
+        if not names:
+            await asyncio.sleep(0.01)  # a connection that is being accepted would never be closed
+            for listener, port in self._listeners.values():
+                listener.close()
+                await cancel(*port.tasks)
+
+    async def _serve_relay(self, name, stream, caller):
+        if name in self.nodes:
+            await self.nodes[name].relay.server.serve(stream, caller)
 
     @asynccontextmanager
     async def client(self, name: str) -> AsyncIterator[SocketClient]:

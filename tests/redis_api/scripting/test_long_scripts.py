@@ -13,6 +13,7 @@ import pytest
 from elastickv.config import RedisSettings
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Leader
+from elastickv.redis_api.codecs.errors import NO_LEADER
 from elastickv.redis_api.scripting.scripts import scripts_of
 from elastickv.redis_api.scripting.slices import LEADER_CHANGED
 from tests.kit.clients.socket_client import NoAnswer, SocketClient
@@ -251,7 +252,7 @@ async def test_keys_do_not_expire_during_a_script(node: RedisNode) -> None:
 async def test_a_script_ends_without_effect_when_leadership_is_lost(node: RedisNode) -> None:
     _, task = await run(node, "EVAL", WRITES_AND_LOOPS, 0)
     node.store.change(serving=False, leader=Leader("n2", "127.0.0.1:1"))
-    assert str(await task) == LEADER_CHANGED.text.decode()
+    assert str(await task) == NO_LEADER.text.decode()  # it was to be repeated at n2, which does not answer
     node.store.change(serving=True, leader=Leader("n1", "127.0.0.1:50051"))
     node.server.on_serving()
     other = await client(node)
