@@ -126,10 +126,11 @@ simulate: $(READY) ## run the simulation with SEEDS=600 seeds
 	@ELASTICKV_SIM_SEEDS=$(SEEDS) pytest -q -m slow tests/simulation
 
 .PHONY: compiled
-compiled: $(READY) ## compile the hot modules, and run their tests and 100 seeds of the simulation
+compiled: $(READY) ## compile the hot modules, and run their tests and 200 seeds of the simulation
 	@.ci/compiled pytest -q -n 3 tests/test_compiled.py tests/{runtime,transport,contract,raft,kv,redis_api,dynamodb_api,conformance} \
 		tests/storage/*engine*.py
 	@.ci/compiled python -m tests.kit.sim --seeds 100
+	@.ci/compiled python -m tests.kit.sim --seeds 100 --forwarding
 
 .PHONY: compiled-all
 compiled-all: $(READY) ## run unit, e2e and simulate with the hot modules compiled

@@ -26,6 +26,8 @@ from elastickv.kv.ports import Store
 from tests.bench.dynamodb_load import LOADS, Load, http
 from tests.bench.nowhere import Nowhere
 from tests.kit.clients.dynamo_store import DynamoStore
+from tests.kit.fakes.relay import lone_relay
+from tests.kit.fakes.store import FakeStore
 
 CONNECTIONS = 50
 GROUPS = 100
@@ -58,8 +60,9 @@ async def measure(load: Load) -> float:
     tables.table("bench", "p:S s:N")
     store = Committing(tables)
     forwarder = cast(Forwarder, None)  # a leader forwards nothing
+    relay = lone_relay(FakeStore()).client
     context = Context(
-        cast(Store, store), tables.clock, Router(OPERATIONS), None, forwarder, max_connections=CONNECTIONS
+        cast(Store, store), tables.clock, Router(OPERATIONS), relay, forwarder, max_connections=CONNECTIONS
     )
     connections = []
     for _ in range(CONNECTIONS):
