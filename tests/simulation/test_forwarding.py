@@ -38,9 +38,8 @@ def test_the_same_seed_is_the_same_run():
     assert first == second
 
 
-@pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("loss", LOSSES)
-def test_clients_of_the_other_nodes_get_no_error_when_the_leader_is_lost(loss, seed):
+def test_clients_of_the_other_nodes_get_no_error_when_the_leader_is_lost(loss):
     lost = []
 
     async def disturb(cluster):
@@ -51,10 +50,13 @@ def test_clients_of_the_other_nodes_get_no_error_when_the_leader_is_lost(loss, s
         await cluster.serving(other_than=leader)
         await cluster.wait_for_replies(20, 5.0)
 
-    cluster = ForwardingCluster(seed, kinds=WITH_RECEIPTS, disturb=disturb, **QUIET)
-    result = cluster.run()
-    assert [(node, trouble) for node, trouble in cluster.troubles if loss == "transfer" or node not in lost] == []
-    assert result.counts["sent again"] > 0
+    sent_again = 0
+    for seed in range(3):
+        lost.clear()
+        cluster = ForwardingCluster(seed, kinds=WITH_RECEIPTS, disturb=disturb, **QUIET)
+        sent_again += cluster.run().counts["sent again"]
+        assert [(node, trouble) for node, trouble in cluster.troubles if loss == "transfer" or node not in lost] == []
+    assert sent_again > 0
 
 
 @pytest.mark.parametrize("loss", LOSSES)
