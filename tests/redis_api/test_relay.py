@@ -300,3 +300,18 @@ async def test_the_replies_in_one_entry_are_limited(cluster):
     assert 3000 < max(sizes) < 4000
     for one in workers:
         one.abort()
+
+
+async def test_xread_does_not_keep_the_last_id_of_a_leader_that_was_cut_off(cluster):
+    async with cluster.client("n1") as waiter, cluster.client("n3") as other:
+        cluster.store("n1").hold_reads = True
+        waiter.send("XREAD BLOCK 0 STREAMS s $")
+        await eventually(lambda: blocked_at(cluster, "n1"))
+        cluster.store("n3").change(serving=True, leader=None)
+        await other.ask("XADD s 1-1 f v", "$3 1-1")  # n1 cannot tell whether this was before the XREAD
+        cluster.store("n1").change(serving=False, leader=None)
+        cluster.store("n1").tickets[0].fail(KvError(Fault.NOT_LEADER))
+        cluster.lead("n3")
+        await eventually(lambda: blocked_at(cluster, "n3"))
+        await other.ask("XADD s 2-2 f v", "$3 2-2")
+        await waiter.expect("*1 *2 $1 s *1 *2 $3 2-2")

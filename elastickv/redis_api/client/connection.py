@@ -331,7 +331,7 @@ class Connection(asyncio.Protocol):
             blocked.unblock(ROLE_CHANGED)  # a node of format 1 would repeat the command with its whole timeout
         else:
             self.stop_waiting()
-            self._commits.repeat(blocked.argv)
+            self._commits.repeat(blocked.to_repeat())
 
     def unblocked(self, argv: Words, reply: object, ticket: Ticket | None) -> None:
         """Send the reply of a blocking command, and continue with the client's later commands in a later turn."""

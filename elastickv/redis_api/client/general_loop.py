@@ -154,6 +154,11 @@ class GeneralLoop:
         if later is not None:
             if type(later) is Later and later.depends_on is not None:
                 later.depends_on(depends_on)
+            elif type(later) is Block and later.argv is not later.original:
+                if depends_on is None:
+                    later.confirmed = True
+                else:
+                    depends_on.wait(later)
             self._start(later, last)
         output.flush()
         if self._state.outgoing:

@@ -56,16 +56,21 @@ class Client(Protocol):
 class Blocked:
     """A blocked client, until `Blocking.remove` is called."""
 
-    __slots__ = ("_blocking", "argv", "block", "client", "kind", "queues", "timer")
+    __slots__ = ("_blocking", "argv", "block", "client", "first", "kind", "queues", "timer")
 
     def __init__(self, blocking: Blocking, client: Client, block: Block) -> None:
         self._blocking = blocking
         self.client = client
         self.argv = block.argv
         self.kind = block.kind
-        self.block = block
+        self.first = self.block = block
         self.queues: list[_Queue] = []
         self.timer: asyncio.TimerHandle | None = None
+
+    def to_repeat(self) -> list[bytes]:
+        """Return the command for the next leader, at which it waits for the rest of its timeout."""
+        argv = self.client.session.waiting_in = self.argv if self.first.confirmed else self.first.original
+        return argv
 
     def unblock(self, error: RedisError | None) -> None:
         """End the command with this error, or with None as if by timeout."""
@@ -243,4 +248,4 @@ class Blocking:
         served = self.served[:]
         self.served.clear()
         for blocked, reply in served:
-            blocked.client.unblocked(blocked.argv, reply, ticket)
+            blocked.client.unblocked(blocked.to_repeat(), reply, ticket)

@@ -85,7 +85,7 @@ class Unfinished:
 class Block(Unfinished):
     """The client waits for keys. The command runs again when one of them changes."""
 
-    __slots__ = ("any_change", "argv", "keys", "kind", "timeout_ms")
+    __slots__ = ("any_change", "argv", "confirmed", "keys", "kind", "timeout_ms")
 
     def __init__(self, keys: Sequence[bytes], kind: RecordType | None, timeout_ms: int, argv: list[bytes]) -> None:
         self.keys = keys
@@ -97,6 +97,14 @@ class Block(Unfinished):
         """0 for no timeout."""
         self.argv = argv
         """The command that runs again; it may differ from what the client sent."""
+        self.confirmed = False
+        """What the command has read to make `argv` was committed and up to date, so it holds for the next leader."""
+
+    def release(self, ticket: Ticket) -> None:
+        self.confirmed = True
+
+    def fail(self, ticket: Ticket, fault: Exception) -> None:
+        self.confirmed = False
 
 
 class Later(Unfinished):
