@@ -156,7 +156,7 @@ def missed_ticks_are_executed_after_a_pause(monkeypatch: pytest.MonkeyPatch) -> 
     monkeypatch.setattr(Group, "_tick", tick)
 
 
-@inject(11, "crash", "repeated_leader_loss", redis=True, keys=1, think_seconds=0.03, delay_seconds=0.04)
+@inject(9, "crash", "repeated_leader_loss", redis=True, keys=1, think_seconds=0.03, delay_seconds=0.04)
 def the_leader_serves_before_its_no_op_is_applied(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Lease, "granted", property(lambda lease: lease.until, lambda lease, value: None))
     original = Group._role_changed
@@ -192,7 +192,7 @@ def a_lost_log_is_not_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(replica_module, "lost_part", lambda *_: "")
 
 
-@inject(17, "wall_clock", redis=True)
+@inject(0, "wall_clock", redis=True)
 def keys_expire_by_the_wall_clock_of_the_leader(monkeypatch: pytest.MonkeyPatch) -> None:
     original = ClusterClock._set
 
@@ -203,7 +203,7 @@ def keys_expire_by_the_wall_clock_of_the_leader(monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setattr(ClusterClock, "_set", set_)
 
 
-@inject(8, "scarce_disk")
+@inject(1, "scarce_disk")
 def a_full_disk_refuses_deletions(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Flushing._set_reason
 
@@ -326,7 +326,7 @@ def conflicting_entries_are_not_removed(monkeypatch: pytest.MonkeyPatch) -> None
     monkeypatch.setattr(RaftLog, "find_conflict", find_conflict)
 
 
-@inject(7)
+@inject(60)
 def the_previous_entry_is_not_compared(monkeypatch: pytest.MonkeyPatch) -> None:
     original = RaftLog.maybe_append
 
@@ -340,13 +340,13 @@ def the_previous_entry_is_not_compared(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(RaftLog, "maybe_append", maybe_append)
 
 
-@inject(23)
+@inject(7)
 def a_voter_does_not_compare_logs(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thesis 3.6.1."""
     monkeypatch.setattr(RaftLog, "is_up_to_date", lambda log, index, term: True)
 
 
-@inject(6, "isolate_leader", "repeated_leader_loss", reads=0.3, fault_seconds=0.6)
+@inject(5, "isolate_leader", "repeated_leader_loss", reads=0.3, fault_seconds=0.6)
 def a_heartbeat_commits_entries_that_may_differ(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Core.send
 
@@ -381,7 +381,7 @@ def voters_do_not_respect_the_lease(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(voter, "must_ignore", lambda core, message: False)
 
 
-@inject(3, "lease_expiry")
+@inject(54, "lease_expiry")
 def a_voter_ignores_the_lease_after_a_restart(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Core.__init__
 
@@ -417,7 +417,7 @@ def the_lease_begins_when_the_reply_arrives(monkeypatch: pytest.MonkeyPatch) -> 
     monkeypatch.setattr(replication, "acknowledge_round", acknowledge_round)
 
 
-@inject(3, "isolate_leader")
+@inject(24, "isolate_leader")
 def a_read_index_is_given_without_asking_a_majority(monkeypatch: pytest.MonkeyPatch) -> None:
     def add_read(core: Core, requester: NodeId, context: bytes) -> None:
         if core.leader_ready:
@@ -436,7 +436,7 @@ def a_read_index_is_given_before_the_no_op_is_committed(monkeypatch: pytest.Monk
     monkeypatch.setattr(leader, "add_read", add_read)
 
 
-@inject(1, "member", "isolate_leader")
+@inject(5, "member", "isolate_leader")
 def two_changes_of_membership_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thesis 4.1."""
 
@@ -456,7 +456,7 @@ def a_joint_configuration_needs_only_one_majority(monkeypatch: pytest.MonkeyPatc
     monkeypatch.setattr(quorum, "joint_vote", lambda incoming, outgoing, votes: quorum.majority_vote(incoming, votes))
 
 
-@inject(8)
+@inject(57)
 def a_snapshot_does_not_change_the_configuration(monkeypatch: pytest.MonkeyPatch) -> None:
     original = follower._restore
 
