@@ -1,4 +1,7 @@
-"""Sends DynamoDB requests to a server over many connections, and measures throughput and latency."""
+"""Sends DynamoDB requests to a server over many connections, and measures throughput and latency.
+
+The requests have the headers of an SDK and a valid signature, whether or not the server checks it.
+"""
 
 from __future__ import annotations
 
@@ -8,15 +11,19 @@ import random
 import re
 import ssl
 import time
+import uuid
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from hashlib import sha256
+from pathlib import Path
 from typing import Any
 
 import httptools
 import orjson
 import uvloop
 
-from tests.kit.clients.dynamo_client import client
+from elastickv.dynamodb_api.model.signature import sign
+from tests.kit.clients.dynamo_client import CREDENTIALS, client
 
 TABLE = "bench"
 DEFINITION = {
@@ -31,11 +38,8 @@ DEFINITION = {
 PARTITIONS, SORTED = 1000, 10
 FILLER = "x" * 1000
 
-AUTHORIZATION = (
-    "AWS4-HMAC-SHA256 Credential=bench/20260101/us-east-1/dynamodb/aws4_request, SignedHeaders=host;x-amz-date, "
-    "Signature=0000000000000000000000000000000000000000000000000000000000000000"
-)
-"""Neither server checks the signature, but dynalite requires the header."""
+KEY_ID, SECRET = CREDENTIALS["aws_access_key_id"], CREDENTIALS["aws_secret_access_key"]
+AGENT = "aws-sdk-js/3.900.0 ua/2.1 os/linux#6.1.0 lang/js md/nodejs#22.12.0 api/dynamodb#3.900.0 m/N,E,e"
 
 
 @dataclass(frozen=True, slots=True)
@@ -170,14 +174,31 @@ class _Running:
 
 
 def http(operation: str, request: dict[str, Any]) -> bytes:
+    """Return a request like those of the SDK for JavaScript, which signs more headers than the other SDKs. The
+    signature is valid for 15 minutes."""
     body = orjson.dumps(request)
-    lines = [
-        "POST / HTTP/1.1\r\nHost: localhost\r\nAccept-Encoding: identity\r\nUser-Agent: bench\r\n",
-        "Content-Type: application/x-amz-json-1.0\r\nX-Amz-Date: 20260101T000000Z\r\n",
-        f"X-Amz-Target: DynamoDB_20120810.{operation}\r\nAuthorization: {AUTHORIZATION}\r\n",
-        f"Content-Length: {len(body)}\r\n\r\n",
-    ]
-    return "".join(lines).encode() + body
+    signed = {
+        "content-type": "application/x-amz-json-1.0",
+        "x-amz-target": f"DynamoDB_20120810.{operation}",
+        "content-length": str(len(body)),
+        "x-amz-user-agent": AGENT.partition(" ")[0],
+        "host": "localhost:8000",
+        "amz-sdk-invocation-id": str(uuid.uuid4()),
+        "amz-sdk-request": "attempt=1; max=3",
+        "x-amz-date": time.strftime("%Y%m%dT%H%M%SZ", time.gmtime()),
+        "x-amz-content-sha256": sha256(body).hexdigest(),
+    }
+    others = {"user-agent": AGENT, "authorization": sign(KEY_ID, SECRET, signed, body), "Connection": "keep-alive"}
+    lines = "".join(f"{name}: {value}\r\n" for name, value in (signed | others).items())
+    return f"POST / HTTP/1.1\r\n{lines}\r\n".encode() + body
+
+
+def credentials_flag(directory: Path) -> str:
+    """Return the flag with which a node checks the signatures of these requests. Its file is written to `directory`."""
+    file = directory / "dynamodb-credentials"
+    file.touch(0o600)
+    file.write_text(f"{KEY_ID} {SECRET}\n")
+    return f"--dynamoCredentialsFile={file}"
 
 
 def measure(
@@ -232,17 +253,18 @@ def send_all(address: tuple[str, int], requests: Iterator[bytes], clients: int) 
     uvloop.run(run())
 
 
-def create_table(address: tuple[str, int]) -> Any:
-    """Create the table, and return a client."""
-    dynamodb = client("http://{}:{}".format(*address))
+def create_table(address: tuple[str, int], authority: Path | None = None) -> Any:
+    """Create the table, and return a client. With the certificate of an authority, it uses TLS."""
+    place = "{}:{}".format(*address)
+    dynamodb = client(f"https://{place}", verify=str(authority)) if authority else client(f"http://{place}")
     dynamodb.create_table(**DEFINITION)
     dynamodb.get_waiter("table_exists").wait(TableName=TABLE, WaiterConfig={"Delay": 1})
     return dynamodb
 
 
-def prepare(address: tuple[str, int]) -> None:
+def prepare(address: tuple[str, int], authority: Path | None = None) -> None:
     """Create the table, and all items."""
-    dynamodb = create_table(address)
+    dynamodb = create_table(address, authority)
     keys = [(p, s) for p in range(PARTITIONS) for s in range(SORTED)]
     for start in range(0, len(keys), 25):
         puts = [
