@@ -1,0 +1,110 @@
+"""Runs the cases and prints a line for each."""
+
+from __future__ import annotations
+
+import argparse
+import re
+import sys
+from collections import defaultdict
+from contextlib import ExitStack
+from functools import cache
+
+from elastickv import is_compiled
+from tests.bench import growth
+from tests.bench.growth import redis_cases
+from tests.bench.growth.cases import Case, Cost, Refused, missed_marks
+from tests.bench.growth.servers import Node, Target, running_node, running_reference
+from tests.kit.references.redis_server import Server
+
+HEADING = "  CPU µs at n, 10 n  growth      bytes at n, 10 n  pause ms  reference µs  times  documented"
+
+
+def all_cases() -> list[Case]:
+    return [*redis_cases.cases()]
+
+
+def measure(case: Case, target: Target, size: int) -> Cost:
+    work = case.prepare(target, size)
+    holds, target.holds = target.holds, None
+    written = target.counters()[0] if isinstance(target, Node) else 0
+    began = target.cpu_seconds()
+    requests = work()
+    cpu = (target.cpu_seconds() - began) / requests
+    if not isinstance(target, Node):
+        return Cost(cpu)
+    total, pause = target.counters()
+    if total == written:
+        target.holds = holds
+    else:  # what the requests have left for the background must not hold the node either
+        pause = max(pause, target.counters(settle=True)[1])
+    return Cost(cpu, (total - written) / requests, pause)
+
+
+class Run:
+    def __init__(self, servers: ExitStack, scale: float, attempts: int) -> None:
+        self._scale, self._attempts = scale, attempts
+        # Each size has its own node, so that cases which only read can share their data.
+        self._node = cache(lambda flags, _: servers.enter_context(running_node(*flags)))
+        self._reference = cache(lambda server: servers.enter_context(running_reference(server)))
+
+    def _costs(self, case: Case) -> tuple[Cost, Cost, Cost | None]:
+        size = int(case.size * self._scale)
+        small, large = (measure(case, self._node(case.flags, times), times * size) for times in (1, 10))
+        if not case.compared:
+            return small, large, None
+        try:
+            return small, large, measure(case, self._reference(Server.VALKEY), 10 * size)
+        except Refused:
+            return small, large, measure(case, self._reference(Server.REDIS_8), 10 * size)
+
+    def check(self, case: Case) -> list[str]:
+        """Print the figures of a case, and return the marks that it misses."""
+        try:
+            small, large, reference = self._costs(case)
+            for _ in range(self._attempts - 1):  # a busy machine has slow moments
+                if missed_marks(case.growth, small, large, reference):
+                    again = self._costs(case)
+                    small, large = small.least(again[0]), large.least(again[1])
+                    reference = reference and reference.least(again[2])
+        except Refused as error:
+            print(f"{case.title}: refused: {error}", flush=True)
+            return ["refused"]
+        missed = missed_marks(case.growth, small, large, reference)
+        beside = reference and f"{reference.cpu_seconds * 1e6:13.0f} {large.cpu_seconds / reference.cpu_seconds:6.1f}"
+        print(
+            f"{small.cpu_seconds * 1e6:9.0f} {large.cpu_seconds * 1e6:9.0f}"
+            f" {large.cpu_seconds / small.cpu_seconds:7.1f} {small.written_bytes:10.0f} {large.written_bytes:10.0f}"
+            f" {max(small.pause_seconds, large.pause_seconds) * 1e3:9.0f} {beside or '':20}"
+            f"  {case.growth.name.lower():10}  {case.title}{'  MISSED ' if missed else ''}{' '.join(missed)}",
+            flush=True,
+        )
+        return missed
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=growth.__doc__)
+    parser.add_argument("--only", nargs="+", metavar="PATTERN", help="commands, or regular expressions for titles")
+    parser.add_argument("--part", default="1/1", help="for example 2/3: the second third of the cases")
+    parser.add_argument("--scale", type=float, default=1, help="multiplies n")
+    parser.add_argument("--attempts", type=int, default=3, help="for a case that misses a mark; the least cost counts")
+    options = parser.parse_args()
+    wanted = re.compile("|".join(options.only or [".*"]), re.IGNORECASE)
+    cases = [case for case in all_cases() if wanted.fullmatch(case.command) or wanted.fullmatch(case.title)]
+    part, parts = map(int, options.part.split("/"))
+    cases = cases[len(cases) * (part - 1) // parts : len(cases) * part // parts]
+    if not cases:
+        parser.error("no case has such a command or title")
+    print(f"{len(cases)} cases, {'compiled' if is_compiled() else 'not compiled'}\n{HEADING}")
+    missed = defaultdict(list)
+    with ExitStack() as servers:
+        run = Run(servers, options.scale, options.attempts)
+        for case in cases:
+            for mark in run.check(case):
+                missed[mark].append(case.command)
+    for mark, commands in missed.items():
+        print(f"{mark}: {len(commands)} cases of {' '.join(dict.fromkeys(commands))}")
+    return 1 if missed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

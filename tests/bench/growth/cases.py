@@ -1,0 +1,71 @@
+"""What a case is, and the marks that it must meet."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from enum import Enum
+
+from tests.bench.growth.servers import Target
+
+LONGEST_PAUSE_SECONDS = 0.020
+TIMES_THE_REFERENCE = 20
+SPARE_BYTES = 8192
+"""A write may touch a few more nodes of a tree or chunks of a list, depending on where their borders are."""
+
+
+class Growth(Enum):
+    """The value is how many times as much ten times the data may cost. It leaves room for logarithms and caches."""
+
+    CONSTANT = 2.5
+    LINEAR = 20
+
+
+class Refused(Exception):
+    """The server has answered with an error."""
+
+
+Work = Callable[[], int]
+"""Sends the requests that are measured, checks the replies, and returns the number of requests."""
+
+
+@dataclass(frozen=True, slots=True)
+class Case:
+    command: str
+    """The name of the Redis command in the command table, or of the DynamoDB operation."""
+    title: str
+    growth: Growth
+    prepare: Callable[[Target, int], Work]
+    """Replaces the server's data with data of the given size, and calls `Target.settle`. This is not measured."""
+    size: int = 1000
+    """n"""
+    compared: bool = False
+    """Whether Valkey or Redis runs the case, too."""
+    flags: tuple[str, ...] = ()
+    """Further flags of the node."""
+
+
+@dataclass(frozen=True, slots=True)
+class Cost:
+    """Of one request."""
+
+    cpu_seconds: float
+    written_bytes: float = 0
+    pause_seconds: float = 0
+
+    def least(self, other: Cost) -> Cost:
+        return Cost(
+            min(self.cpu_seconds, other.cpu_seconds),
+            min(self.written_bytes, other.written_bytes),
+            min(self.pause_seconds, other.pause_seconds),
+        )
+
+
+def missed_marks(growth: Growth, small: Cost, large: Cost, reference: Cost | None) -> list[str]:
+    missed = {
+        "cpu-growth": large.cpu_seconds > growth.value * small.cpu_seconds,
+        "bytes-growth": large.written_bytes > growth.value * small.written_bytes + SPARE_BYTES,
+        "pause": max(small.pause_seconds, large.pause_seconds) > LONGEST_PAUSE_SECONDS,
+        "reference": reference is not None and large.cpu_seconds > TIMES_THE_REFERENCE * reference.cpu_seconds,
+    }
+    return [mark for mark, is_missed in missed.items() if is_missed]

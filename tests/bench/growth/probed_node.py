@@ -1,0 +1,70 @@
+"""A node that also answers the questions of the benchmark, on the socket whose descriptor is the first argument."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import signal
+import socket
+import sys
+from time import thread_time
+
+from elastickv import app, cli
+
+_BUSY_TURN_SECONDS = 0.0005
+
+
+class Pauses:
+    """The most CPU time that the event loop has spent on one turn.
+
+    A task that looks at each turn would keep the loop busy. So a timer of CPU time begins the observation, and the
+    first short turn ends it. A pause can thus be too long by one tick of the kernel, but it is never too short.
+    """
+
+    def __init__(self) -> None:
+        self.longest = 0.0
+        self._loop = asyncio.get_running_loop()
+        self._seen = thread_time()
+        self._following = False
+        self._loop.add_signal_handler(signal.SIGPROF, self._tick)
+        signal.setitimer(signal.ITIMER_PROF, 0.001, 0.001)
+
+    def _tick(self) -> None:
+        if not self._following:
+            self._follow()
+
+    def _follow(self) -> None:
+        self._following = self.look() > _BUSY_TURN_SECONDS
+        if self._following:
+            self._loop.call_soon(self._follow)
+
+    def look(self) -> float:
+        before, self._seen = self._seen, thread_time()
+        self.longest = max(self.longest, self._seen - before)
+        return self._seen - before
+
+
+class ProbedNode(app.Node):
+    async def start(self) -> None:
+        await super().start()
+        self._answering = asyncio.create_task(self._answer())
+
+    async def _answer(self) -> None:
+        reader, writer = await asyncio.open_connection(sock=socket.socket(fileno=int(sys.argv[1])))
+        while not self.store.accepts_writes:  # noqa: ASYNC110
+            await asyncio.sleep(0.01)
+        pauses, flushing = Pauses(), self.group.flushing
+        while question := await reader.readline():
+            if question == b"settle\n":
+                while await self.store.execute(lambda _: self.databases.clearing.purge(1000)):
+                    await asyncio.sleep(0)
+                await flushing.flush()
+            pauses.look()
+            writer.write(json.dumps([flushing._logged_bytes, pauses.longest]).encode() + b"\n")
+            pauses.longest = 0.0
+        self.request_stop()
+
+
+if __name__ == "__main__":
+    app.Node = ProbedNode
+    sys.exit(cli.main(sys.argv[2:]))
