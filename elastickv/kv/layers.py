@@ -8,7 +8,7 @@ last ones of the dict: dicts keep the order of insertion, and keys are never rem
 
 from __future__ import annotations
 
-from bisect import bisect_left, insort
+from bisect import bisect_left, bisect_right, insort
 from itertools import chain, islice
 
 Puts = dict[bytes, bytes | None]
@@ -20,12 +20,13 @@ _MERGE_SHARE = 16
 sort everything again."""
 _LABEL_BYTES = 2
 """The first bytes of a key that select its list. They distinguish the kinds of records (see `kv.keyspace`)."""
+_MAX_GAPS = 4096
 
 
 class Layer:
     """The written keys (`puts`; None means deleted) and the deleted ranges (`ranges`), which hide older layers."""
 
-    __slots__ = ("_distributed", "_sorted", "_unsorted", "beneath", "puts", "ranges", "size_bytes")
+    __slots__ = ("_distributed", "_sorted", "_unsorted", "beneath", "gaps", "puts", "ranges", "size_bytes")
 
     def __init__(self) -> None:
         self.puts: Puts = {}
@@ -35,6 +36,9 @@ class Layer:
         self.beneath: dict[bytes, bytes | None] = {}
         """A cache of the engine's values, for `View.get_often`. It has only keys that this layer does not write. They
         cannot change in the engine while this is the lowest layer, because only this layer is flushed then."""
+        self.gaps: list[bytes] = []
+        """The start and the end of each range in which neither this layer nor an older one has a value, in order. Scans
+        note long runs of deleted keys here, and jump over them later. Only for layers that are written by `merge`."""
         self._distributed = 0
         """How many keys of `puts` are in one of the lists below."""
         self._sorted: dict[bytes, list[bytes]] = {}
@@ -94,6 +98,7 @@ class Layer:
     def clear(self) -> None:
         self.puts.clear()
         self.ranges.clear()
+        self.gaps.clear()
         self._distributed = 0
         self._sorted.clear()
         self._unsorted.clear()
@@ -118,6 +123,7 @@ class Layer:
         """Copy the writes of another layer into this one, which must be empty."""
         self.puts = other.puts.copy()
         self.ranges = list(other.ranges)
+        self.gaps = list(other.gaps)
         self._distributed = other._distributed
         self._sorted = {label: keys.copy() for label, keys in other._sorted.items()}
         self._unsorted = {label: keys.copy() for label, keys in other._unsorted.items()}
@@ -130,7 +136,33 @@ class Layer:
     def merge_parts(self, puts: Puts, ranges: list[tuple[bytes, bytes]]) -> None:
         for start, end in ranges:
             self.delete_range(start, end)
+            if start < end:
+                self.note_gap(start, end)
         self.puts.update(puts)
+        if self.gaps:
+            self._split_gaps(puts)
+
+    def note_gap(self, start: bytes, end: bytes) -> None:
+        """Note that there is no value with start <= key < end. Gaps that touch each other are joined."""
+        gaps = self.gaps
+        if len(gaps) >= 2 * _MAX_GAPS:
+            gaps.clear()
+        first, last = bisect_left(gaps, start), bisect_right(gaps, end)
+        gaps[first:last] = ([] if first % 2 else [start]) + ([] if last % 2 else [end])
+
+    def _split_gaps(self, puts: Puts) -> None:
+        gaps = self.gaps
+        lowest, highest = gaps[0], gaps[-1]
+        for key, value in puts.items():
+            if value is not None and lowest <= key < highest:
+                at = bisect_right(gaps, key)
+                if at % 2:
+                    start, after, end = gaps[at - 1], key + b"\0", gaps[at]
+                    gaps[at - 1 : at + 1] = ([start, key] if start < key else []) + (
+                        [after, end] if after < end else []
+                    )
+        if len(gaps) > 2 * _MAX_GAPS:
+            gaps.clear()
 
 
 def _merged(old: list[bytes], new: list[bytes]) -> list[bytes]:

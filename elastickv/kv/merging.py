@@ -3,6 +3,10 @@
 Keys are merged in windows: the next keys of each source are put into one dict, the oldest source first, so that newer
 values replace older ones. This costs less for each key than to compare the sources key by key. The window grows during
 a scan, because most scans read few pairs and the others many.
+
+A deleted key stays in its layer until it is flushed, so the reads at the head of a queue would walk over the same
+deleted keys again and again. Therefore a window without values is noted as a gap (`Layer.gaps`), and later scans jump
+over it.
 """
 
 from __future__ import annotations
@@ -10,7 +14,7 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterator, Sequence
 from itertools import islice
-from typing import Final
+from typing import Final, Protocol
 
 from elastickv.kv.layers import Layer, Puts
 
@@ -18,6 +22,10 @@ Pair = tuple[bytes, bytes]
 
 _FIRST_WINDOW: Final = 16
 _LARGEST_WINDOW: Final = 512
+
+
+class Scan(Protocol):
+    def __call__(self, start: bytes, end: bytes, *, reverse: bool = False) -> Iterator[Pair]: ...
 
 
 def merged(
@@ -28,16 +36,23 @@ def merged(
     on_layer: Callable[[int], None],
     *,
     reverse: bool,
+    scan_flushed: Scan | None = None,
+    speculative: int = 0,
 ) -> Iterator[Pair]:
     """Yield the pairs with start <= key < end (end b"": no upper bound), in descending order if `reverse`.
 
     `layers` begins with the newest layer. `flushed` has the pairs of the engine, which are older than all layers, in
     the order of the scan. `on_layer` is called with the index of each layer that had keys in a window.
+
+    With `scan_flushed`, which begins `flushed` again at another key, the scan uses and extends the gaps of the newest
+    committed layer. That is the one after the first `speculative` layers.
     """
     oldest_first = [(index, layers[index]) for index in reversed(range(len(layers)))]
     flushed_pairs: list[Pair] = []
     low, high = start, end
     size = _FIRST_WINDOW
+    # Most scans end in their first window, which therefore ignores the gaps.
+    with_gaps = -1
     while True:
         flushed_pairs += islice(flushed, size - len(flushed_pairs))
         runs = [_run(layer.keys(low, high), low, high, size, reverse) for _, layer in oldest_first]
@@ -57,16 +72,15 @@ def merged(
         for (index, layer), run in zip(oldest_first, runs, strict=True):
             if found and layer.ranges:
                 for key in [key for key in found if layer.masks(key)]:
-                    del found[key]
-            if not run:
-                continue
-            if stop is not None:
+                    found[key] = None
+            if run and stop is not None:
                 run = run[bisect_left(run, stop) :] if reverse else run[: bisect_right(run, stop)]
-                if not run:
-                    continue
-            on_layer(index)
-            sources += 1
-            found.update(zip(run, map(layer.puts.__getitem__, run), strict=True))
+            if run:
+                on_layer(index)
+                sources += 1
+                found.update(zip(run, map(layer.puts.__getitem__, run), strict=True))
+            if index == with_gaps and len(found) >= _FIRST_WINDOW and _all_deleted(found):
+                layer.note_gap(min(found) if reverse else low, high if reverse else max(found) + b"\0")
         for key in sorted(found, reverse=reverse) if sources > 1 or reverse else found:
             value = found[key]
             if value is not None:
@@ -78,6 +92,27 @@ def merged(
         else:
             low = stop + b"\0"
         size = min(size * 2, _LARGEST_WINDOW)
+        if scan_flushed is None:
+            continue
+        with_gaps = speculative
+        gaps = layers[speculative].gaps
+        at = bisect_left(gaps, high) if reverse else bisect_right(gaps, low)
+        if at % 2:
+            if reverse:
+                gap_start, gap_end = max(gaps[at - 1], low), high
+                high = gap_start
+            else:
+                gap_start, gap_end = low, min(gaps[at], high) if high else gaps[at]
+                low = gap_end
+            if any(layer.puts for layer in layers[:speculative]):
+                yield from merged(layers[:speculative], iter(()), gap_start, gap_end, on_layer, reverse=reverse)
+            if low == high:
+                return
+            flushed, flushed_pairs, size = scan_flushed(low, high, reverse=reverse), [], _FIRST_WINDOW
+
+
+def _all_deleted(puts: Puts) -> bool:
+    return all(value is None for value in puts.values())
 
 
 def _run(keys: list[bytes], low: bytes, high: bytes, size: int, reverse: bool) -> list[bytes]:

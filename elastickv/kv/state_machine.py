@@ -28,7 +28,7 @@ def merge_effects(layer: Layer, effects: Effects) -> None:
     """Add the effects of an entry to the effects of earlier ones."""
     layer.merge_parts(effects.puts, effects.ranges)
     if effects.timestamp:
-        layer.puts[TIMESTAMP_KEY] = u64(effects.timestamp)
+        layer.merge_parts({TIMESTAMP_KEY: u64(effects.timestamp)}, [])
 
 
 def merge_entries(layer: Layer, entries: Iterable[Entry]) -> None:
@@ -108,7 +108,7 @@ class StateMachine:
         applied.merge(batch)
         applied.size_bytes += data_bytes + (len(applied.puts) - before) * _ENTRY_OVERHEAD
         if batch.timestamp:
-            applied.puts[TIMESTAMP_KEY] = u64(batch.timestamp)
+            applied.merge_parts({TIMESTAMP_KEY: u64(batch.timestamp)}, [])
         self._notify(batch.puts)
 
     def _notify(self, puts: Puts) -> None:

@@ -229,8 +229,11 @@ class View:
                 assert isinstance(layer, Batch)
                 self.depend(layer)
 
-        flushed = self._flushed_scan(start, end, reverse=reverse)
-        yield from merged(layers, flushed, start, end, on_layer, reverse=reverse)
+        scan = self._flushed_scan
+        flushed = scan(start, end, reverse=reverse)
+        yield from merged(
+            layers, flushed, start, end, on_layer, reverse=reverse, scan_flushed=scan, speculative=speculative
+        )
 
     def scan_flushed(self, start: bytes, end: bytes) -> Iterator[tuple[bytes, bytes]]:
         """Scan the engine only. This is faster than `scan`, but does not include the latest writes (`unflushed`)."""

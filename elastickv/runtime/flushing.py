@@ -172,6 +172,7 @@ class Flushing:
             # The last flush failed, so its changes are written together with the newer ones.
             view.frozen.merge(view.applied)
         view.applied = Layer()
+        view.applied.gaps = view.frozen.gaps.copy()
         self.written_index = replica.machine.index
         self._task = replica.loop.create_task(self._flush(view.frozen, replica.applied_mark()), name="flush")
         return True
@@ -243,6 +244,7 @@ class Flushing:
         replica = self._replica
         if error is None:
             replica.view.frozen = None
+            replica.view.applied.gaps.clear()  # they cost every write a little, and most deleted keys are gone now
             self.flushed_index = self.written_index = mark.index
             self.durations.observe(int((replica.clock.monotonic() - self._began_at) * 1e9))
             self._truncate_log()

@@ -1,11 +1,14 @@
 """Merging layers of many keys gives the same pairs as a dict."""
 
+from collections.abc import Iterator
+from itertools import islice
 from random import Random
 
 import pytest
 
 from elastickv.kv.layers import Layer
 from elastickv.kv.merging import merged
+from tests.kit.fakes.engine import DictEngine
 
 Pairs = list[tuple[bytes, bytes]]
 
@@ -57,3 +60,77 @@ def test_the_scan_reports_the_layers_that_it_has_read() -> None:
     assert met == [1]
     list(pairs)
     assert set(met) == {0, 1}
+
+
+class Counting(DictEngine):
+    read = 0
+
+    def scan(self, start: bytes, end: bytes, *, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]:
+        for pair in super().scan(start, end, reverse=reverse):
+            self.read += 1
+            yield pair
+
+
+def scan(
+    layers: list[Layer], engine: DictEngine, low: bytes, high: bytes, reverse: bool
+) -> Iterator[tuple[bytes, bytes]]:
+    """Scan with gaps. The first layer is not committed."""
+    flushed = engine.scan(low, high, reverse=reverse)
+    return merged(layers, flushed, low, high, lambda _: None, reverse=reverse, scan_flushed=engine.scan, speculative=1)
+
+
+@pytest.mark.parametrize("reverse", [False, True])
+@pytest.mark.parametrize("as_range", [False, True])
+def test_the_head_of_a_queue_is_read_without_the_deleted_keys_before_it(reverse: bool, as_range: bool) -> None:
+    keys = sorted((b"%05d" % number for number in range(4000)), reverse=reverse)
+    engine, applied = Counting(), Layer()
+    engine.data = dict.fromkeys(keys, b"")
+    layers = [Layer(), applied]
+    if as_range:
+        applied.merge_parts({}, [(min(keys[:3000]), max(keys[:3000]) + b"\0")])
+    else:
+        applied.merge_parts(dict.fromkeys(keys[:3000]), [])
+        for _ in range(3):
+            next(scan(layers, engine, b"", b"", reverse))
+    # An old item is put back, and stays at the head.
+    applied.merge_parts({keys[5]: b"again"}, [])
+    engine.read = 0
+    for key in keys[3000:3100]:
+        assert list(islice(scan(layers, engine, b"", b"", reverse), 2)) == [(keys[5], b"again"), (key, b"")]
+        applied.merge_parts({key: None}, [])
+    assert engine.read < 100 * 100
+
+
+@pytest.mark.parametrize("seed", range(10))
+def test_scans_that_jump_over_gaps_miss_no_key(seed: int) -> None:
+    rng = Random(seed)
+    keys = [b"%03d" % number + suffix for number in range(300) for suffix in (b"", b"\0")]
+    engine, forming, applied = DictEngine(), Layer(), Layer()
+    engine.data = dict.fromkeys(rng.sample(keys, 300), b"old")
+    committed: dict[bytes, bytes | None] = dict(engine.data)
+    with_gaps = 0
+    for step in range(150):
+        first = rng.randrange(-100, len(keys))
+        run = keys[max(first, 0) : max(first + rng.randrange(200), 2)]
+        match rng.randrange(8):
+            case 0:
+                forming.puts.update(dict.fromkeys(run))
+            case 1 | 2:
+                forming.puts.update(dict.fromkeys(rng.sample(keys, 2), b"%d" % step))
+            case 3 | 4 | 5:
+                applied.merge(forming)
+                committed |= forming.puts
+                forming = Layer()
+            case 6:
+                forming = Layer()
+            case 7 if run and seed % 2:
+                applied.merge_parts({}, [(run[0], run[-1])])
+                committed |= dict.fromkeys(run[:-1])
+        low, high = sorted(rng.sample(keys, 2))
+        low, high, reverse = rng.choice((low, b"")), rng.choice((high, b"")), rng.random() < 0.5
+        model = committed | forming.puts
+        expected = [(key, model[key]) for key in keys if model.get(key) and low <= key and (not high or key < high)]
+        assert list(scan([forming, applied], engine, low, high, reverse)) == expected[:: -1 if reverse else 1]
+        assert applied.gaps == sorted(set(applied.gaps))
+        with_gaps += bool(applied.gaps)
+    assert with_gaps > 50
