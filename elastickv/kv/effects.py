@@ -14,7 +14,7 @@ from elastickv.kv.layers import Layer, Puts
 from elastickv.pb.log_pb2 import Effects as _Effects
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class Effects:
     """A decoded entry. The deletions of ranges are applied before the puts. A put of None deletes the key."""
 

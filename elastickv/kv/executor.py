@@ -383,10 +383,10 @@ class Executor:
         for waiter in batch.waiters:
             waiter.release(batch)
         batch.waiters.clear()
-        if small:
-            self._gather(self._gather_number, clients, GATHER_ROUNDS)
-        elif self.view.forming:
+        if not small:
             self.seal()
+        elif clients > 1 or self.view.forming:  # otherwise the next request is proposed at once, without a timer
+            self._gather(self._gather_number, clients, GATHER_ROUNDS)
 
     def _gather(self, number: int, missing: int, rounds: int) -> None:
         """Check after a millisecond whether some of the missing clients have sent requests."""

@@ -24,7 +24,7 @@ from dataclasses import dataclass
 from elastickv.raft.types import Entry, HardState, Message, ReadState, SnapshotMeta
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(unsafe_hash=True, slots=True)
 class Ready:
     number: int
     """Counts the Readies of a RawNode from 1."""

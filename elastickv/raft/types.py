@@ -1,4 +1,6 @@
-"""The data types of the Raft core: entries, configurations and messages. All of them are immutable.
+"""The data types of the Raft core: entries, configurations and messages. None of them is changed after its creation.
+
+Those that every write needs are not declared as frozen, because that makes their creation three times as slow.
 
 Indexes and terms start at 1; 0 means "none". Node IDs are not empty; the empty string means "no node".
 """
@@ -18,6 +20,8 @@ class Role(Enum):
     CANDIDATE = "candidate"
     LEADER = "leader"
 
+    __hash__ = object.__hash__  # each message is looked up by role, and the hash of `Enum` is written in Python
+
 
 class EntryKind(IntEnum):
     """The kind of data in an entry. The numbers are part of the format on disk."""
@@ -28,7 +32,7 @@ class EntryKind(IntEnum):
     """An encoded `ConfChange`. Empty data leaves a joint configuration."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(unsafe_hash=True, slots=True)
 class Entry:
     term: int
     index: int
@@ -36,7 +40,7 @@ class Entry:
     kind: EntryKind = EntryKind.NORMAL
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(unsafe_hash=True, slots=True)
 class HardState:
     """State that must be on disk before the node answers other nodes (thesis, figure 3.1)."""
 
@@ -151,7 +155,7 @@ class Kind(IntEnum):
     READ_INDEX_REPLY = 12
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(unsafe_hash=True, slots=True)
 class Message:
     """A message between two nodes. Fields that a kind does not use have their default values."""
 

@@ -32,12 +32,11 @@ from operator import itemgetter
 from pathlib import Path
 from typing import NamedTuple
 
-from elastickv.errors import KvError
 from elastickv.files import sync_path
 from elastickv.raft.storage import Compacted, SnapshotPending, Unavailable
 from elastickv.raft.types import NO_NODE, ConfState, Entry, HardState, SnapshotMeta
 from elastickv.storage.codec import Corruption
-from elastickv.storage.durable import disk_faults, make_directory
+from elastickv.storage.durable import DISK_ERRORS, disk_error, disk_faults, make_directory
 from elastickv.storage.log_segment import SUFFIX, Record, Segment, new_path
 
 logger = logging.getLogger(__name__)
@@ -297,13 +296,14 @@ class DiskLog:
         # that the failed one has written.
         segment, offset = self._newest, self._end
         try:
-            with disk_faults(f"a write to the log in {self._directory}"):
-                if segment is None or offset >= self._segment_bytes:
-                    segment, offset = self._next_segment(), 0
-                end = segment.write(offset, record)
-        except KvError:
+            if segment is None or offset >= self._segment_bytes:
+                segment, offset = self._next_segment(), 0
+            end = segment.write(offset, record)
+        except OSError as error:
+            if error.errno not in DISK_ERRORS:
+                raise
             self._remove_unneeded(0)  # so that the next attempt finds free space
-            raise
+            raise disk_error(f"a write to the log in {self._directory}", error.errno) from error
         self._publish(record, segment, offset, end)
 
     def _next_segment(self) -> Segment:

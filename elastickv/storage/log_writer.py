@@ -34,7 +34,7 @@ SLOW_PAUSE_SECONDS = 1.0
 """For `append_and_wait`."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class _Append:
     number: int
     hard_state: HardState | None
@@ -82,7 +82,7 @@ class _Batch:
                 # The new entries replace entries of this batch that were never written.
                 del self.entries[max(item.entries[0].index - self.entries[0].index, 0) :]
             self.entries.extend(item.entries)
-            self.size_bytes += sum(len(entry.data) for entry in item.entries)
+            self.size_bytes += sum([len(entry.data) for entry in item.entries])
 
 
 class LogWriter:
@@ -253,15 +253,13 @@ class LogWriter:
     def _gather(self, first: _Append) -> _Batch:
         batch = _Batch()
         batch.add(first)
-        while True:
-            try:
-                item = self._queue.get_nowait()
-            except Empty:
-                return batch
+        while not self._queue.empty():
+            item = self._queue.get_nowait()
             if not isinstance(item, _Append) or not batch.takes(item):
                 self._deferred = item
-                return batch
+                break
             batch.add(item)
+        return batch
 
     def _free_space(self) -> bool:
         """On a full disk, do the compactions that wait in the queue. Return whether there was one."""
