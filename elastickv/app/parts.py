@@ -157,6 +157,7 @@ def _group_settings(settings: Settings) -> GroupSettings:
         election_timeout=raft.election_timeout,
         request_timeout=settings.node.request_timeout,
         lease_reads=raft.lease_reads,
+        minority_delay=raft.minority_delay,
         max_clock_offset=raft.max_clock_offset,
         max_append_bytes=raft.max_append_bytes,
         max_entry_bytes=raft.max_entry_bytes,

@@ -104,6 +104,14 @@ class RaftSettings:
         "machines that can be paused, saved or migrated: their clocks may stop, so a former leader could answer with "
         "old values. Then a majority confirms every read (ReadIndex)",
     )
+    minority_delay: float = flag(
+        "raftMinorityDelay",
+        duration(least=0, most=0.02),
+        "3ms",
+        "while writes follow each other faster than this, the leader sends them at once only to the fastest majority, "
+        "and to the other followers in batches, which saves CPU time and syncs. If a follower of the majority slows "
+        "down, a write waits this much longer at most. 0 sends every write to all followers at once",
+    )
     max_clock_offset: float = flag(
         "maxClockOffset",
         duration(least=0.01, most=60),

@@ -14,5 +14,7 @@ class Hooks:
         """Called when `View.overloaded` has changed, and for each further entry while it is true."""
         self.on_full: list[Callable[[], None]] = []
         """Called when `View.full` has changed."""
+        self.before_waiting_for_all: list[Callable[[], None]] = []
+        """Called by an API whose request is going to wait for more followers than a majority."""
         self.on_receipts: list[Callable[[int, dict[bytes, bytes]], None]] = []
         """Called with the index and `Effects.receipts` of an entry of another leader, while it is being applied."""

@@ -103,6 +103,8 @@ class Core:
         """On the leader, the index of its term's no-op entry. Before it is committed, the commit index may be old."""
         self.pending_config_index = 0
         """On the leader, the index that must be applied before the next membership change is proposed (thesis 4.1)."""
+        self.delayed_from = 0
+        """On the leader, the first entry that is only sent to followers with `Progress.in_majority` so far, or 0."""
         self._uncommitted: deque[tuple[int, int]] = deque()
         self.uncommitted_bytes = 0
         self.lease = Lease(config.lease_seconds)
@@ -126,6 +128,7 @@ class Core:
         self.transferee = NO_NODE
         self.noop_index = 0
         self.pending_config_index = 0
+        self.delayed_from = 0
         self._uncommitted.clear()
         self.uncommitted_bytes = 0
         self.lease.reset()

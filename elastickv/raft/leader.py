@@ -15,10 +15,13 @@ from elastickv.raft.types import NO_NODE, EntryKind, Kind, Message, NodeId, Role
 # -- proposals ----------------------------------------------------------------------------------------------------
 
 
-def propose(core: Core, data: bytes) -> int:
+def propose(core: Core, data: bytes, *, majority_only: bool = False) -> int:
     _check_may_append(core, len(data))
     index = core.append(data, EntryKind.NORMAL)
-    replication.broadcast_append(core)
+    if majority_only:
+        replication.append_to_majority(core)
+    else:
+        replication.broadcast_append(core)
     return index
 
 

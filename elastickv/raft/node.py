@@ -47,7 +47,7 @@ class RawNode:
         self._number = 0
         self._handed_out = self._written = self._core.durable
         self._writes: deque[tuple[int, HardState]] = deque()
-        self._reported_role: tuple[Role, int, NodeId] = self._current_role
+        self._reported_role: tuple[Role, int, NodeId] = (self._core.role, self._core.term, self._core.leader)
 
     # -- events ---------------------------------------------------------------------------------------------------
 
@@ -105,12 +105,18 @@ class RawNode:
 
     # -- requests -------------------------------------------------------------------------------------------------
 
-    def propose(self, data: bytes) -> int:
+    def propose(self, data: bytes, *, majority_only: bool = False) -> int:
         """Append an entry and return its index. Raises ProposalDropped.
 
-        The entry is committed when an entry with this index *and the current term* is committed.
+        The entry is committed when an entry with this index *and the current term* is committed. With
+        `majority_only`, it is sent to the followers that the last commit needed; the caller soon calls `send_delayed`.
         """
-        return leader.propose(self._core, data)
+        return leader.propose(self._core, data, majority_only=majority_only)
+
+    def send_delayed(self) -> None:
+        """Send the entries that were proposed with `majority_only` to the other followers."""
+        if self._core.delayed_from:
+            replication.send_delayed(self._core)
 
     def propose_config(self, data: bytes) -> int:
         """Append a membership change, which the caller has encoded; b"" leaves a joint configuration."""
@@ -212,7 +218,7 @@ class RawNode:
             or core.log.has_next_committed
             or core.reads.wants_round
             or self._hard_state_changed
-            or self._reported_role != self._current_role
+            or self._role_changed
         )
 
     def ready(self) -> Ready:
@@ -230,27 +236,21 @@ class RawNode:
         core.unapplied_configs.extend(configs)
         current, written = self._handed_out, self._written
         hard_state: HardState | None = None
-        if current != written and (
-            entries or configs or snapshot is not None or (current.term, current.vote) != (written.term, written.vote)
+        if (
+            current.term != written.term
+            or current.vote != written.vote
+            or (current.commit != written.commit and (entries or configs or snapshot is not None))
         ):
             # This includes a commit index that has changed since the last write. After a membership change, it must be
             # written before any later entry is acknowledged. Otherwise this node would use the former configuration
             # after a restart: the former members could elect it, or it could wait for the vote of a former member.
             hard_state = self._written = current
             self._writes.append((number, current))
-        current_role = self._current_role
-        ready = Ready(
-            number=number,
-            messages=tuple(core.messages),
-            snapshot=snapshot,
-            hard_state=hard_state,
-            entries=entries,
-            messages_after_append=tuple(core.messages_after_append),
-            committed=committed,
-            read_states=tuple(core.read_states),
-            role_changed=current_role != self._reported_role,
-        )
-        self._reported_role = current_role
+        role_changed = self._role_changed
+        if role_changed:
+            self._reported_role = (core.role, core.term, core.leader)
+        messages, after_append, reads = tuple(core.messages), tuple(core.messages_after_append), tuple(core.read_states)
+        ready = Ready(number, messages, snapshot, hard_state, entries, after_append, committed, reads, role_changed)
         core.messages.clear()
         core.messages_after_append.clear()
         core.read_states.clear()
@@ -295,9 +295,10 @@ class RawNode:
         return core.log.committed != handed_out.commit or core.term != handed_out.term or core.vote != handed_out.vote
 
     @property
-    def _current_role(self) -> tuple[Role, int, NodeId]:
+    def _role_changed(self) -> bool:
         core = self._core
-        return core.role, core.term, core.leader
+        role, term, known_leader = self._reported_role
+        return role is not core.role or term != core.term or known_leader != core.leader
 
     # -- status ---------------------------------------------------------------------------------------------------
 

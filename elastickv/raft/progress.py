@@ -31,6 +31,7 @@ class Progress:
     __slots__ = (
         "acked_read_round",
         "acked_round",
+        "in_majority",
         "inflights",
         "learner",
         "lost",
@@ -66,6 +67,8 @@ class Progress:
         self.state = ProgressState.PROBE
         self.pending_snapshot = 0
         """In SNAPSHOT, the index of the snapshot that is being sent."""
+        self.in_majority = True
+        """Whether the follower had the last committed entry when that was committed."""
         self.recent_active = False
         """Whether the follower has answered since the last check-quorum."""
         self.paused_flow = False

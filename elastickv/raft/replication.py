@@ -77,13 +77,29 @@ def send_snapshot(core: Core, to: NodeId, progress: Progress) -> bool:
 
 
 def broadcast_append(core: Core) -> None:
+    core.delayed_from = 0
     for to, progress in core.tracker.peers:
         send_append(core, to, progress)
 
 
+def append_to_majority(core: Core) -> None:
+    """Send the newest entry to the followers that the last commit needed. The others get it with their next append."""
+    core.delayed_from = core.delayed_from or core.log.last_index
+    for to, progress in core.tracker.peers:
+        if progress.in_majority:
+            send_append(core, to, progress)
+
+
+def send_delayed(core: Core) -> None:
+    core.delayed_from = 0
+    for to, progress in core.tracker.peers:
+        catch_up(core, to, progress)
+
+
 def catch_up(core: Core, to: NodeId, progress: Progress) -> None:
-    """Send entries until the limit for unacknowledged appends is reached."""
-    while send_append(core, to, progress, allow_empty=False):
+    """Send entries that are not delayed, until the limit for unacknowledged appends is reached."""
+    end = core.delayed_from if core.delayed_from and not progress.in_majority else core.log.last_index + 1
+    while progress.next < end and send_append(core, to, progress, allow_empty=False):
         pass
 
 
@@ -126,6 +142,8 @@ def maybe_commit(core: Core) -> bool:
     """Advance the commit index as far as a majority allows (thesis 3.5, 3.6.2)."""
     if not core.log.maybe_commit(core.tracker.committed(), core.term):
         return False
+    for _, progress in core.tracker.peers:
+        progress.in_majority = progress.match >= core.log.committed
     core.forget_uncommitted(core.log.committed)
     if core.leader_ready:
         core.lease.grant()

@@ -41,6 +41,7 @@ from elastickv.runtime.disk_faults import DiskFaults
 from elastickv.runtime.elections import ElectionLog
 from elastickv.runtime.flushing import Flushing
 from elastickv.runtime.membership import Membership
+from elastickv.runtime.pacing import Pacing
 from elastickv.runtime.read_rounds import ReadRounds
 from elastickv.runtime.replica import Replica
 from elastickv.runtime.round_trips import RoundTrips
@@ -79,8 +80,10 @@ class Group:
             max_inflight_bytes=replica.settings.max_inflight_bytes,
             max_unflushed_bytes=_MEMTABLES * replica.settings.memtable_bytes,
         )
+        self._pacing = Pacing(replica, self.schedule_processing)
+        self.executor.hooks.before_waiting_for_all.append(self._pacing.hurry)
         self.waiting = Waiting(loop)
-        self.rounds = ReadRounds(replica, self.executor, self.schedule_processing, transport.post)
+        self.rounds = ReadRounds(replica, self.executor, self.schedule_processing, self._post)
         self.membership = Membership(replica, self.executor, transport, self.schedule_processing)
         self.bootstrap = Bootstrap(replica, transport, self._log_created)
         self.writer = LogWriter(
@@ -159,6 +162,7 @@ class Group:
             self._tick_handle.cancel()
         await self.bootstrap.stop()
         self.executor.end()
+        self._pacing.stop()
         await self.transport.stop()
         await self.snapshots.stop()
         await asyncio.to_thread(self.writer.stop)
@@ -250,24 +254,13 @@ class Group:
                 replica.clock.note_member_clock(message.sender, message.unix_ms)
             elif message.term >= replica.node.term:
                 replica.clock.follow_leader_clock(message.term, message.unix_ms)
-        if message.kind is Kind.READ_INDEX and self.executor.serving and now < replica.node.lease.granted:
-            self._answer_read(message)
-            return
+        if message.kind is Kind.READ_INDEX:
+            self._pacing.hurry()
+            if self.executor.serving and now < replica.node.lease.granted:
+                self.rounds.answer(message)
+                return
         replica.node.step(message)
         self.schedule_processing()
-
-    def _answer_read(self, request: Message) -> None:
-        """Answer a follower's request for a read index at once, because this leader has a lease.
-
-        Followers send many of these requests, so neither node gives them to the core.
-        """
-        node = self.replica.node
-        index = node.commit_for(request.sender)
-        if node.has_ready():
-            self.schedule_processing()
-        self._post(
-            Message(Kind.READ_INDEX_REPLY, request.sender, request.to, node.term, index=index, context=request.context)
-        )
 
     def unreachable(self, node_id: NodeId) -> None:
         if not self.replica.stopping:
@@ -315,7 +308,8 @@ class Group:
             return
         finally:
             self._processing = False
-        self.snapshots.check_wanted()
+        if replica.log.snapshot_wanted:
+            self.snapshots.check_wanted()
 
     def _handle(self, ready: Ready) -> None:
         for message in ready.messages:
@@ -470,10 +464,9 @@ class Group:
 
     def propose(self, data: bytes) -> int:
         try:
-            index = self.replica.node.propose(data)
+            return self._pacing.propose(data)
         except ProposalDropped as dropped:
             raise self.replica.dropped(dropped) from dropped
-        return index
 
     def replicate(self) -> None:
         # The event loop reads from all clients before it calls a scheduled function, so do not wait for that. But a

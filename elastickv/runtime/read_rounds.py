@@ -54,6 +54,19 @@ class ReadRounds:
         self._started[context] = ticket
         return True
 
+    def answer(self, request: Message) -> None:
+        """Answer a follower's request for a read index at once, because this leader has a lease.
+
+        Followers send many of these requests, so neither node gives them to the core.
+        """
+        node = self._replica.node
+        index = node.commit_for(request.sender)
+        if node.has_ready():
+            self._process_soon()
+        self._post(
+            Message(Kind.READ_INDEX_REPLY, request.sender, request.to, node.term, index=index, context=request.context)
+        )
+
     def forget(self, ticket: asyncio.Future[int]) -> None:
         """Stop waiting for a round."""
         for context in [context for context, one in self._started.items() if one is ticket]:

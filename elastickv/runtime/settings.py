@@ -62,6 +62,8 @@ class GroupSettings:
     depends on the other members' value, so this is the same for all members and not a flag."""
     clock_drift: float = 0.1
     """A lease is shorter than `lease_window` by this share, because clocks run at different speeds."""
+    minority_delay: float = 0.003
+    """How long followers that a commit does not need may wait for entries (`pacing`)."""
 
     @property
     def tick_interval(self) -> float:

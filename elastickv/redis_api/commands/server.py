@@ -178,6 +178,8 @@ async def _wait(session: Session, number: int, timeout: float) -> object:
     state = session.state
     loop = asyncio.get_running_loop()
     deadline = loop.time() + timeout
+    for hook in state.store.hooks.before_waiting_for_all:
+        hook()
     # First wait until all writes of this client are committed. Its replies have been sent then.
     while session.link.stats().output_parts and state.store.serving:  # noqa: ASYNC110 - no event signals this condition
         await asyncio.sleep(_POLL_SECONDS)

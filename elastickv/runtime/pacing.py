@@ -1,0 +1,61 @@
+"""Sends entries that follow each other closely only to a majority at once, and to the other followers in batches.
+
+An entry costs each node about the same whatever its size, and a write only waits for a majority. So the *minority*, the
+followers that the last commit did not need, receives one append per `minority_delay`. This append goes to all followers
+at the same time, so the majority changes when other followers have become faster. With fewer entries than that, or when
+a commit takes longer, all followers receive every entry at once.
+
+A timer sends what is left. So if a follower of the majority fails, a write waits for this delay, and not for a timeout.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from typing import Final
+
+from elastickv.runtime.replica import Replica
+
+LARGE_BYTES: Final = 16 << 10
+"""Batches of larger entries would save little."""
+HURRY_SECONDS = 0.1
+
+
+class Pacing:
+    def __init__(self, replica: Replica, process_soon: Callable[[], None]) -> None:
+        self._replica = replica
+        self._process_soon = process_soon
+        self._delay = replica.settings.minority_delay
+        self._all_at = 0.0
+        """The first entry after this time (monotonic) goes to all followers."""
+        self._hurry_until = 0.0
+        self._timer: asyncio.TimerHandle | None = None
+
+    def propose(self, data: bytes) -> int:
+        """Append an entry and return its index. Raises ProposalDropped."""
+        replica = self._replica
+        now = replica.clock.monotonic()
+        if now < self._all_at and now >= self._hurry_until and len(data) < LARGE_BYTES:
+            if self._timer is None:
+                self._timer = replica.loop.call_later(self._delay, self._send)
+            return replica.node.propose(data, majority_only=True)
+        index = replica.node.propose(data)
+        self._all_at = now + self._delay
+        self.stop()
+        return index
+
+    def hurry(self) -> None:
+        """Delay nothing for a while, because a request waits for a certain follower, or for all: a read there, WAIT."""
+        self._hurry_until = self._replica.clock.monotonic() + HURRY_SECONDS
+        if self._timer is not None:
+            self._send()
+
+    def stop(self) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+            self._timer = None
+
+    def _send(self) -> None:
+        self.stop()
+        self._replica.node.send_delayed()
+        self._process_soon()
