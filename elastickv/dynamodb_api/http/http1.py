@@ -1,5 +1,4 @@
-"""Parses HTTP/1.1 requests and creates responses, without I/O. The parser is llhttp (httptools), except for plain
-requests.
+"""Parses HTTP/1.1 requests and creates responses, without I/O. The parser is llhttp (httptools).
 
 Clients see the same behaviour as with AWS: `GET /` is the health check, OPTIONS is for CORS, any other request that is
 not a POST of JSON receives `<UnknownOperationException/>` with status 404, and a body over 16 MB receives status 413.
@@ -16,11 +15,12 @@ from typing import Any, Final
 
 import httptools
 
-from elastickv.dynamodb_api.model.request import MAX_HEADERS, Request, plain_request
+from elastickv.dynamodb_api.model.request import Request
 
 MAX_BODY_BYTES: Final = 16 << 20
 MAX_HEAD_BYTES: Final = 64 << 10
 """The limit for the request line and the headers."""
+MAX_HEADERS: Final = 200
 PIECE_BYTES: Final = 16 << 10
 """How many bytes are parsed at a time. They can contain several hundred requests."""
 MAX_TOKENS: Final = 600_000
@@ -74,10 +74,6 @@ class RequestReader:
         `unparsed`."""
         if self.failed:
             return []
-        if not (self.buffered_bytes or self.unparsed):
-            plain = plain_request(data)
-            if plain is not None:
-                return [plain]
         self.buffered_bytes += len(data)
         if self.unparsed:
             data = self.unparsed + data

@@ -22,6 +22,7 @@ from urllib.parse import parse_qsl, quote
 
 from elastickv.clock import Clock
 from elastickv.config import secret_files
+from elastickv.dynamodb_api.http.signers import SKEW_SECONDS, Signer, Signers
 from elastickv.dynamodb_api.model.errors import (
     IncompleteSignatureException,
     InvalidSignatureException,
@@ -32,12 +33,10 @@ from elastickv.dynamodb_api.model.request import Request
 from elastickv.dynamodb_api.model.signature import ALGORITHM, TERMINATOR, signing_key
 from elastickv.metadata.access_keys import AccessKey
 
-SKEW_SECONDS: Final = 15 * 60
 LONGEST_PRESIGNED: Final = 7 * 24 * 3600
 SERVICES: Final = frozenset({"dynamodb"})
 
 _DATE: Final = re.compile(r"\d{8}T\d{6}Z")
-_MAX_KEYS: Final = 256
 
 
 class CredentialsError(Exception):
@@ -83,14 +82,18 @@ class Verifier:
         self._marks = {key_id: known.mark(key_id) for key_id, known in credentials.items()}
         self._by_mark = {mark: credentials[key_id] for key_id, mark in self._marks.items()}
         self._clock = clock
-        self._keys: dict[tuple[str, str, str], bytes] = {}
-        """A cache of signing keys by access key, day and region."""
+        self.signers = Signers()
 
     def verify(self, request: Request) -> AccessKey | None:
         """Return the key of the client, or None if the client may do everything. Raise the exception of AWS if the
         signature is missing or invalid. It is not checked again if a node has done so with the same credentials."""
-        if request.signer in self._by_mark:
-            return self._by_mark[request.signer].access_key
+        if request.signer not in self._by_mark:
+            signer = self.signers.find(request, self._clock.wall_ms())
+            request.signer = signer.mark if signer is not None else self._check(request)
+        return self._by_mark[request.signer].access_key
+
+    def _check(self, request: Request) -> bytes:
+        """Check a request of any form, and return the mark of its credentials."""
         authorization = _parse_authorization(request)
         moment = _moment(authorization.date)
         self._check_time(authorization, moment)
@@ -113,7 +116,7 @@ class Verifier:
         scope = f"{day}/{region}/{service}/{TERMINATOR}"
         digest = sha256(canonical.encode("utf-8", "surrogateescape")).hexdigest()
         to_sign = f"{ALGORITHM}\n{authorization.date}\n{scope}\n{digest}"
-        key = self._signing_key(access_key, known.secret, day, region, service)
+        key = signing_key(known.secret, day, region, service)
         expected = hmac.new(key, to_sign.encode(), sha256).hexdigest()
         if not hmac.compare_digest(expected.encode(), authorization.signature.encode("utf-8", "replace")):
             raise InvalidSignatureException(
@@ -122,10 +125,16 @@ class Verifier:
                 f"The Canonical String for this request should have been\n'{canonical}'\n\n"
                 f"The String-to-Sign should have been\n'{to_sign}'\n"
             )
-        if known.session_token != authorization.token:
+        token = known.session_token.encode()
+        if not hmac.compare_digest(token, authorization.token.encode()):
             raise UnrecognizedClientException("The security token included in the request is invalid")
-        request.signer = self._marks[access_key]
-        return known.access_key
+        mark = self._marks[access_key]
+        header = request.headers.get(b"authorization", b"")
+        if header.startswith(b"AWS4-") and header.isascii() and token.isascii():
+            midnight = int(moment.replace(hour=0, minute=0, second=0).timestamp())
+            names = authorization.signed_headers.encode()
+            self.signers.add(header, Signer(mark, key, token, scope.encode(), midnight, names))
+        return mark
 
     def _check_time(self, authorization: _Authorization, moment: datetime) -> None:
         now = datetime.fromtimestamp(self._clock.wall_ms() / 1000, UTC)
@@ -146,15 +155,6 @@ class Verifier:
                 f"Signature expired: {authorization.date} is now earlier than {_text(now, -SKEW_SECONDS)} "
                 f"({_text(now)} - 15 min.)"
             )
-
-    def _signing_key(self, access_key: str, secret: str, day: str, region: str, service: str) -> bytes:
-        known = self._keys.get((access_key, day, region))
-        if known is None:
-            known = signing_key(secret, day, region, service)
-            if len(self._keys) >= _MAX_KEYS:
-                self._keys.clear()
-            self._keys[access_key, day, region] = known
-        return known
 
 
 def _unsigned(header: bytes) -> InvalidSignatureException:
