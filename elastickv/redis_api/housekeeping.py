@@ -16,7 +16,9 @@ from elastickv.redis_api.values import field_expiry
 
 log = logging.getLogger(__name__)
 
-_KEYS_PER_STEP: Final = 200
+_KEYS_PER_STEP: Final = 1000
+"""A step takes some milliseconds, and the next one waits for its commit."""
+_HASHES_PER_STEP: Final = 200
 _RECORDS_PER_STEP: Final = 1000
 
 
@@ -39,7 +41,7 @@ class Housekeeping:
                 while store.accepts_writes:
                     expired = await self.expire(_KEYS_PER_STEP)
                     purged = await store.execute(lambda view: clearing.purge(_RECORDS_PER_STEP))
-                    if expired < _KEYS_PER_STEP and not purged:
+                    if not purged and not (expired and clearing.overdue):
                         break
                     await asyncio.sleep(0)
             except KvError as error:
@@ -57,7 +59,7 @@ class Housekeeping:
         def cycle(_: View) -> tuple[int, list[Event]]:
             started = perf_counter_ns()
             removed = databases.clearing.expire_due(limit)
-            removed += field_expiry.expire_due(databases, limit, _RECORDS_PER_STEP)
+            removed += field_expiry.expire_due(databases, min(limit, _HASHES_PER_STEP), _RECORDS_PER_STEP)
             spent = perf_counter_ns() - started
             state.stats.expiry_ns += spent
             state.latency_of("expire-cycle", spent)

@@ -204,7 +204,7 @@ def scan_keys(call: Call, at: int, options: scan_options.ScanOptions) -> tuple[i
     return following, names
 
 
-@command("randomkey", arity=1, flags=Flag.READONLY, keys=NO_KEYS)
+@command("randomkey", arity=1, flags=Flag.READONLY | Flag.LONG_READ, keys=NO_KEYS)
 def randomkey(call: Call) -> Reply:
     return key_scans.random_key(call.db)
 

@@ -7,6 +7,7 @@ Each time, one marker record says what is to be removed, and `purge` removes it 
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from itertools import chain, islice
 from typing import TYPE_CHECKING, Final
 
@@ -45,6 +46,22 @@ PURGE_PREFIX: Final = META + b"redis-purge"
 """<generation:4>: the keys of this generation are to be removed."""
 DROP_PREFIX: Final = META + b"redis-drop"
 """<incarnation:8>: the elements of this incarnation are to be removed."""
+_BYTES_PER_STEP: Final = 2 << 20
+"""A step also ends when it has read so much, because each value is copied."""
+
+
+def _first_of(
+    pairs: Iterable[tuple[bytes, bytes]], limit: int, most_bytes: int
+) -> tuple[list[tuple[bytes, bytes]], int]:
+    """Return the first pairs, until there are `limit` or they have `most_bytes`, and the size of their values."""
+    found = []
+    size = 0
+    for pair in islice(pairs, limit):
+        found.append(pair)
+        size += len(pair[1])
+        if size >= most_bytes:
+            break
+    return found, size
 
 
 def _field_entry(physical: bytes, raw: bytes | None) -> bytes:
@@ -84,6 +101,12 @@ class Clearing:
         self.fields_due_from = FIELD_EXPIRY
         self._purged_to.clear()
         self.purgeable = True
+
+    @property
+    def overdue(self) -> bool:
+        """Whether the last step of expiry may have left keys or fields whose deadline has passed."""
+        now = u64(self._view.now_ms + 1)
+        return self.due_from < EXPIRY + now or self.fields_due_from < FIELD_EXPIRY + now
 
     def drop(self, incarnation: bytes) -> None:
         """Mark the elements of this incarnation for removal, because no key refers to them any more."""
@@ -131,10 +154,15 @@ class Clearing:
         # No scan is needed before the next deadline. Scans are expensive while there are many writes.
         due, self.due_from = due_entries(view, EXPIRY, self.due_from, end, limit)
         by_prefix = {database.prefix: database for database in self._databases.numbered}
-        for index_key in due:
+        size_bytes = 0
+        for removed, index_key in enumerate(due):
+            if size_bytes >= _BYTES_PER_STEP:
+                self.due_from = index_key
+                return removed
             physical = index_key[_INDEX_PREFIX:]
             raw = view.get(physical)
             assert raw is not None, "every expiry index entry has a record"
+            size_bytes += len(raw)
             self.release(raw)
             growth = self.index_fields(physical, raw, None) if raw[0] & FIELD_DEADLINES else 0
             view.delete(index_key)
@@ -178,22 +206,20 @@ class Clearing:
     def _purge_generation(self, purge_key: bytes, limit: int) -> int:
         prefix = redis_prefix(read_u32(purge_key, len(PURGE_PREFIX)))
         start = self._purged_to.get(prefix, prefix)
-        seen = 0
-        last = b""
-        for physical, record in islice(self._view.scan(start, prefix_end(prefix)), limit):
+        found, size = _first_of(self._view.scan(start, prefix_end(prefix)), limit, _BYTES_PER_STEP)
+        for physical, record in found:
             if record[0] & HAS_DEADLINE:
                 self._view.delete(expiry_key(read_u64(record, 1), physical))
             if record[0] & FIELD_DEADLINES:
                 self.index_fields(physical, record, None)
             self.release(record)
-            last = physical
-            seen += 1
+        seen = len(found)
         if seen:
-            end = last + b"\0"
+            end = found[-1][0] + b"\0"
             self._view.delete_range(start, end)
             self._purged_to[prefix] = end
         self.purged += seen
-        if seen < limit:
+        if seen < limit and size < _BYTES_PER_STEP:
             self._view.delete(purge_key)
             self._purged_to.pop(prefix, None)
         return seen
@@ -206,24 +232,27 @@ class Clearing:
         """
         view = self._view
         work = 0
+        bytes_left = _BYTES_PER_STEP
         dropped = [key for key, _ in islice(view.scan(DROP_PREFIX, prefix_end(DROP_PREFIX)), limit)]
         for drop_key in dropped:
             prefix = elements(drop_key[len(DROP_PREFIX) :])
             start = self._purged_to.get(prefix, prefix)
             left = limit - work
-            found = [key for key, _ in islice(view.scan(start, prefix_end(prefix)), left)]
+            found, size = _first_of(view.scan(start, prefix_end(prefix)), left, bytes_left)
             work += len(found) + 1
-            if start == prefix and len(found) < left:
-                for key in found:
+            bytes_left -= size
+            complete = len(found) < left and bytes_left > 0
+            if start == prefix and complete:
+                for key, _ in found:
                     view.delete(key)
             elif found:
-                end = found[-1] + b"\0"
+                end = found[-1][0] + b"\0"
                 view.delete_range(start, end)
                 self._purged_to[prefix] = end
-            if len(found) < left:
+            if complete:
                 view.delete(drop_key)
                 self.purged += 1
                 self._purged_to.pop(prefix, None)
-            if work >= limit:
+            if work >= limit or bytes_left <= 0:
                 break
         return work

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from itertools import chain, islice
+from itertools import islice
 from typing import Final
 
 from elastickv.kv.keyspace import prefix_end, u64
@@ -50,9 +50,9 @@ def average_ttl(db: Database) -> int:
     """The average remaining time of keys with a deadline, in milliseconds, estimated from a small sample."""
     if not db.expiring:
         return 0
-    start = u64(db.databases.rng.getrandbits(64))
-    sample = dict(islice(chain(records(db, start), records(db)), _TTL_SAMPLE))
-    left = [record.deadline - db.view.now_ms for record in sample.values() if record.deadline]
+    now = db.view.now_ms
+    sample = [parse(physical, raw) for physical, raw in islice(_from_anywhere(db), _TTL_SAMPLE)]
+    left = [record.deadline - now for record in sample if record.deadline > now]
     return sum(left) // len(left) if left else 0
 
 
@@ -62,8 +62,23 @@ def random_key(db: Database) -> bytes | None:
     It is chosen among the first few keys after a random position, because a key after a wide gap would otherwise be
     chosen too often. In a database with only a few keys, all are equally likely.
     """
-    rng = db.databases.rng
-    start = u64(rng.getrandbits(64))
-    around = chain(records(db, start), records(db))
-    sample = list(dict.fromkeys([key for key, _ in islice(around, _RANDOM_SAMPLE)]))
-    return rng.choice(sample) if sample else None
+    sample: list[bytes] = []
+    expired = 0
+    for physical, raw in _from_anywhere(db):
+        if has_expired(raw, db.view.now_ms):
+            # Many keys may have had the same deadline.
+            expired += 1
+            db.will_read(expired)
+            db.view.depend_on_all()
+        else:
+            sample.append(key_of(physical, raw))
+        if len(sample) == _RANDOM_SAMPLE or (sample and expired > _RANDOM_SAMPLE):
+            break
+    return db.databases.rng.choice(sample) if sample else None
+
+
+def _from_anywhere(db: Database) -> Iterator[tuple[bytes, bytes]]:
+    """All records, including expired ones, from a random position on."""
+    start = db.prefix + u64(db.databases.rng.getrandbits(64))
+    yield from db.view.scan(start, prefix_end(db.prefix))
+    yield from db.view.scan(db.prefix, start)

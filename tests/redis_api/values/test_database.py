@@ -19,7 +19,7 @@ from elastickv.kv.keyspace import ELEMENT, EXPIRY, META, REDIS, expiry_key, pref
 from elastickv.kv.layers import Layer
 from elastickv.kv.view import View
 from elastickv.redis_api.values import database as database_module
-from elastickv.redis_api.values import events, key_scans
+from elastickv.redis_api.values import events, field_expiry, key_scans
 from elastickv.redis_api.values.collections import SPLIT, elements, incarnation_of, read_split, split_header
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.databases import Databases
@@ -819,3 +819,35 @@ def test_the_purge_scans_again_after_new_deletions(world: World) -> None:
     world.view.put(META + b"redis-drop12345678", b"")  # written by another leader
     databases.load()
     assert databases.clearing.purge(10) > 0
+
+
+def test_a_step_of_expiry_or_of_a_purge_reads_few_large_values(world: World) -> None:
+    large = bytes(1 << 20)
+    clearing = world.databases.clearing
+    incarnation = world.databases.new_incarnation()
+    for number in range(5):
+        world.view.put(elements(incarnation) + b"%d" % number, large)
+        world.view.put(world[1].prefix + b"%d" % number, large)
+        world[0].store(b"%d" % number, RecordType.HASH, large, START + 1)
+    world.view.now_ms += 1
+    assert field_expiry.expire_due(world.databases, 1, 1) == 0
+    assert [(clearing.expire_due(1000), clearing.overdue) for _ in range(3)] == [(2, True), (2, True), (1, False)]
+    clearing.drop(incarnation)
+    assert [clearing.purge(1000) for _ in range(4)] == [3, 3, 2, 0]
+    world.databases.flush([1])
+    assert [clearing.purge(1000) for _ in range(4)] == [2, 2, 1, 0]
+    assert not [key for key, value in world.view.scan(b"", b"") if len(value) >= len(large)]
+
+
+def test_randomkey_becomes_a_long_read_among_many_expired_keys(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(database_module, "MANY", 50)
+    for number in range(100):
+        world[0].set_string(b"%d" % number, b"", START + 1)
+    world.view.now_ms += 1
+    world.databases.interruptible = True
+    with pytest.raises(database_module.TooMany):
+        key_scans.random_key(world[0])
+    world.databases.interruptible = False
+    assert key_scans.random_key(world[0]) is None
+    world[0].set_string(b"alive", b"", 0)
+    assert key_scans.random_key(world[0]) == b"alive"
