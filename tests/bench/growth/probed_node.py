@@ -10,6 +10,7 @@ import sys
 from time import thread_time
 
 from elastickv import app, cli
+from tests.kit.eventually import eventually, turns
 
 _BUSY_TURN_SECONDS = 0.0005
 
@@ -48,21 +49,24 @@ class ProbedNode(app.Node):
     async def start(self) -> None:
         await super().start()
         self._answering = asyncio.create_task(self._answer())
+        self._answering.add_done_callback(self._end)
+
+    def _end(self, answering: asyncio.Task[None]) -> None:
+        self.request_stop()
+        answering.result()
 
     async def _answer(self) -> None:
         reader, writer = await asyncio.open_connection(sock=socket.socket(fileno=int(sys.argv[1])))
-        while not self.store.accepts_writes:  # noqa: ASYNC110
-            await asyncio.sleep(0.01)
+        await eventually(lambda: self.store.accepts_writes, timeout=60)
         pauses, flushing = Pauses(), self.group.flushing
         while question := await reader.readline():
             if question == b"settle\n":
                 while await self.store.execute(lambda _: self.databases.clearing.purge(1000)):
-                    await asyncio.sleep(0)
+                    await turns(1)
                 await flushing.flush()
             pauses.look()
             writer.write(json.dumps([flushing._logged_bytes, pauses.longest]).encode() + b"\n")
             pauses.longest = 0.0
-        self.request_stop()
 
 
 if __name__ == "__main__":
