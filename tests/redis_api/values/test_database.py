@@ -827,7 +827,7 @@ def test_a_step_of_expiry_or_of_a_purge_reads_few_large_values(world: World) -> 
     incarnation = world.databases.new_incarnation()
     for number in range(5):
         world.view.put(elements(incarnation) + b"%d" % number, large)
-        world.view.put(world[1].prefix + b"%d" % number, large)
+        world[1].store(b"%d" % number, RecordType.HASH, large, 0)
         world[0].store(b"%d" % number, RecordType.HASH, large, START + 1)
     world.view.now_ms += 1
     assert field_expiry.expire_due(world.databases, 1, 1) == 0
