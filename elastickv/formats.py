@@ -29,7 +29,8 @@ FORMATS: Final = {
         "timelines. Data directories that were migrated from format 0. Followers forward requests over one stream, and "
         "log entries have the replies to them. Transactions of TransactionalKV. Released entries, the order of "
         "deliveries and idempotent IDs in streams. "
-        "Users with rules for databases and for new commands. Deadlines of hash fields.",
+        "Users with rules for databases and for new commands. Deadlines of hash fields. "
+        "An index of DynamoDB items by their time to live.",
     ),
 }
 """What each version means. The format before them has no number in its files; `format_0` describes and migrates it."""

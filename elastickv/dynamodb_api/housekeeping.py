@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable
+from time import thread_time
 from typing import Final, TypeVar
 
 from elastickv.dynamodb_api.items.backfill import Backfill
@@ -30,7 +31,9 @@ IDLE_SECONDS: Final = 0.25
 TRIM_SECONDS: Final = 60.0
 """The time between two checks for old stream records, versions of items, and backups."""
 EXPIRY_SECONDS: Final = 2.0
-"""The time between two scans for expired items."""
+"""The time between two searches for expired items."""
+SCAN_SHARE: Final = 0.005
+"""The share of a core that a scan for expired items may use while it finds few."""
 
 _EXPECTED: Final = frozenset(
     {Fault.NOT_LEADER, Fault.NO_QUORUM, Fault.OUTCOME_UNKNOWN, Fault.OVERLOAD, Fault.DISK_FULL, Fault.SHUTTING_DOWN}
@@ -49,8 +52,8 @@ class Housekeeping:
         self._trim_at = 0.0
         self._trim_versions_at = 0.0
         self._expire_at = 0.0
-        self._finished_version = -1
-        """The version of the catalog for which there is nothing left to purge and to fill."""
+        self._finished_version = (-1, 0)
+        """The versions of the catalog and of the format for which there is nothing left to purge and to fill."""
 
     def reset(self) -> None:
         """Start from the beginning, because this node begins to serve, or executed writes were dropped."""
@@ -59,7 +62,7 @@ class Housekeeping:
         self._versions.reset()
         self.expiry.reset()
         self._trim_at = self._trim_versions_at = self._expire_at = 0.0
-        self._finished_version = -1
+        self._finished_version = (-1, 0)
 
     async def run(self) -> None:
         """Work until the task is cancelled."""
@@ -91,15 +94,23 @@ class Housekeeping:
             if finished:
                 self._trim_versions_at = now + TRIM_SECONDS
             more = more or deleted > 0
-        # A scan for expired items never asks for the next step at once, because it is not urgent.
-        if now >= self._expire_at and await self._step(lambda view: self.expiry.step(view, STEP)):
-            self._expire_at = now + EXPIRY_SECONDS
+        if now >= self._expire_at:
+            wait = await self._step(self._expire)
+            self._expire_at = now + wait
+            more = more or not wait
         return more
+
+    def _expire(self, view: View) -> float:
+        """Delete expired items. Returns the seconds until the next step."""
+        began = thread_time()
+        finished = self.expiry.step(view, STEP)
+        wait = max(self._idle_seconds, (thread_time() - began) / SCAN_SHARE) if self.expiry.searching else 0.0
+        return max(wait, EXPIRY_SECONDS) if finished else wait
 
     def _purge_and_fill(self, view: View) -> int:
         """Delete data of dropped tables and indexes, and fill new indexes and tables. Returns 0 when nothing can be
         done."""
-        version = tables.version(view)
+        version = (tables.version(view), view.format_version)
         if version == self._finished_version:
             return 0
         done = self._purge.step(view, STEP) + self._backfill.step(view)

@@ -1,4 +1,4 @@
-"""Adds existing items to new indexes, and the items of backups to restored tables, in the background.
+"""Fills new indexes, also those of deadlines, and restored tables in the background.
 
 Writes update the index as soon as it exists. Older items are added in steps, and then the index becomes ACTIVE. A new
 leader begins with the first item again, because adding an item twice has no effect.
@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Final
 
+from elastickv.dynamodb_api.items import deadlines
 from elastickv.dynamodb_api.items.items import fill
 from elastickv.dynamodb_api.items.restores import restore_some
 from elastickv.dynamodb_api.tables import tables
@@ -23,7 +24,7 @@ STEP: Final = 500
 def fill_some(view: View, table: Table, index: Index, after: bytes, limit: int = STEP) -> bytes:
     """Add the next items after the engine key `after` (b"": from the first item). Returns the last key, or b"" when the
     index has become ACTIVE."""
-    reached, _ = fill(view, table, index, after, limit)
+    reached = fill(view, table, index, after, limit)
     if not reached:
         _activate(view, table, index)
     return reached
@@ -44,6 +45,9 @@ def _unfinished(view: View, table: Table) -> Iterator[tuple[int, Callable[[bytes
     for index in table.indexes.values():
         if index.status != "ACTIVE":
             yield index.id, partial(fill_some, view, table, index)
+    if deadlines.are_missing(view, table):
+        # An index that does not exist yet begins with the first item in any case.
+        yield table.raw.get("Deadlines", {}).get("Id", 0), partial(deadlines.fill_some, view, table)
 
 
 class Backfill:

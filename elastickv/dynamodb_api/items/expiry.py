@@ -1,8 +1,7 @@
 """Time to live: deletes expired items in the background.
 
-Like AWS, this scans the tables all the time, in small steps, and clients can read an expired item until it is deleted.
-This takes seconds in small tables and minutes in large ones. There is no index by expiry time, which would make writes
-slower.
+As in AWS, clients can read an expired item until it is deleted. The index of `deadlines` tells which have expired.
+Tables that cannot have one, because of the format version or a full disk, are scanned.
 
 An item is expired when the attribute is a number of Unix seconds in the past, but not more than five years ago. AWS has
 this limit because such a number is probably not a timestamp.
@@ -10,89 +9,118 @@ this limit because such a number is probably not a timestamp.
 
 from __future__ import annotations
 
-from itertools import islice
 from typing import Final
 
-import orjson
-
-from elastickv.dynamodb_api.items import items, records
-from elastickv.dynamodb_api.items.versions import STEP_BYTES
-from elastickv.dynamodb_api.tables import streams, tables
+from elastickv.dynamodb_api.items import deadlines, items, records
+from elastickv.dynamodb_api.tables import steps, streams, tables
 from elastickv.dynamodb_api.tables.tables import Table
-from elastickv.kv.keyspace import prefix_end
+from elastickv.kv.keyspace import prefix_end, u64
 from elastickv.kv.view import View
 
 OLDEST_SECONDS: Final = 5 * 365 * 24 * 3600
+_STEP_BYTES: Final = 1 << 19
+"""A step ends when it has deleted so much. The items are decoded, and streams and backups write them again."""
+_WORTHWHILE: Final = 10
+"""A scan is not slowed down while it deletes one of so many items."""
+_TABLE_COST: Final = 5
+"""To look at the index of a table takes as long as to delete so many items."""
 
 
 class Expiry:
     def __init__(self) -> None:
-        self._table = 0
-        """The ID of the table that is being scanned."""
+        self._position = 0
+        """The position of the present table in `_tables`."""
         self._reached = b""
-        """The engine key of the last scanned item."""
+        """The last key that was read of this table: of an item, or of an entry in the index."""
         self._version = -1
         """The version of the catalog from which `_tables` comes."""
         self._tables: list[Table] = []
         """The tables with time to live, in the order of their IDs."""
         self.expired = 0
         """How many items were deleted since the start."""
+        self.searching = False
+        """The last step has scanned items, of which few had expired. The next one is not urgent."""
 
     def reset(self) -> None:
         """Start from the beginning, because this node begins to serve, or executed writes were dropped."""
-        self._table = 0
+        self._position = 0
         self._reached = b""
         self._version = -1
 
     def step(self, view: View, limit: int) -> bool:
-        """Scan up to `limit` items. Returns True when all tables are scanned; the next step then begins again."""
-        table = self._next(view)
-        if table is None:
-            self._table = 0
-            self._reached = b""
-            return True
-        if view.full and table.versions is not None:  # a backup would keep the items, which needs space
-            self._table, self._reached = table.id + 1, b""
+        """Look at up to `limit` items. Returns True after the last table; the next step then begins again."""
+        self._load(view)
+        self.searching = False
+        for position in range(self._position, min(len(self._tables), self._position + limit // _TABLE_COST + 1)):
+            table = self._tables[position]
+            expired = self.expired
+            if view.full and table.versions is not None:  # a backup would keep the items, which needs space
+                self._reached = b""
+            elif table.has_all_deadlines:
+                self._reached = self._follow_index(view, table, limit)
+            elif view.full or not deadlines.are_missing(view, table):
+                self._reached = self._scan(view, table, limit)
+            else:  # the index is being filled, which is faster than a scan
+                self._reached = b""
+            self._position = position if self._reached else position + 1
+            if self._reached or self.searching or self.expired > expired:
+                break
+        if self._position < len(self._tables):
             return False
-        start = self._reached + b"\0" if self._reached else table.prefix
-        found = list(islice(view.scan(start, prefix_end(table.prefix)), limit))
-        self._table = table.id
-        if len(found) < limit:
-            self._table += 1
-            self._reached = b""
-        else:
-            self._reached = found[-1][0]
-        # Searching for the attribute in the JSON is faster than decoding all items.
-        attribute = orjson.dumps(table.ttl_attribute) + b":"
-        size = 0
-        for engine_key, record in found:
-            if attribute in record and _is_expired(record, table.ttl_attribute, view.now_ms // 1000):
-                items.remove(view, table, engine_key, record, identity=streams.TTL_IDENTITY)
-                self.expired += 1
-                size += len(record)
-                if size >= STEP_BYTES:  # streams and backups keep the items, so the log entry has their size
-                    self._table, self._reached = table.id, engine_key
-                    break
-        return False
+        self._position = 0
+        return True
 
-    def _next(self, view: View) -> Table | None:
-        """Return the table to scan, or None after the last one."""
+    def _load(self, view: View) -> None:
+        """Follow changes of the catalog, and continue with the same table."""
         version = tables.version(view)
         if version != self._version:
             self._version = version
+            present = self._tables[self._position].id if self._position else 0
             self._tables = sorted((one for one in tables.every(view) if one.ttl_attribute), key=lambda one: one.id)
-        found = next((one for one in self._tables if one.id >= self._table), None)
-        if found is not None and found.id != self._table:
-            self._reached = b""
-        return found
+            self._position = sum(one.id < present for one in self._tables)
+
+    def _start(self, prefix: bytes, first: bytes) -> bytes:
+        return self._reached + b"\0" if self._reached.startswith(prefix) else first
+
+    def _follow_index(self, view: View, table: Table, limit: int) -> bytes:
+        """Delete the next expired items. Returns the last entry, or b"" if no more have expired."""
+        now = view.now_ms // 1000
+        start = self._start(table.deadlines, table.deadlines + u64(max(0, now - OLDEST_SECONDS)))
+        entries, ended = steps.portion(view, start, table.deadlines + u64(now + 1), _most_deletions(table, limit), 1)
+        size = 0
+        for entry, _ in entries:
+            engine_key = deadlines.item_key(table, entry)
+            record = view.get(engine_key)
+            if record is not None:
+                self._remove_if_expired(view, table, engine_key, record)
+                size += len(record)
+                if size >= _STEP_BYTES:
+                    return entry
+        return b"" if ended else entries[-1][0]
+
+    def _scan(self, view: View, table: Table, limit: int) -> bytes:
+        """Look at the next items. Returns the key of the last one, or b"" at the end of the table."""
+        start = self._start(table.prefix, table.prefix)
+        found, ended = steps.portion(view, start, prefix_end(table.prefix), limit, steps.READ_BYTES)
+        now = view.now_ms // 1000
+        expired, size = self.expired, 0
+        for engine_key, record in found:
+            if now - OLDEST_SECONDS <= deadlines.suspected(table, record) <= now:
+                self._remove_if_expired(view, table, engine_key, record)
+                size += len(record)
+                if size >= _STEP_BYTES or self.expired - expired >= _most_deletions(table, limit):
+                    return engine_key
+        self.searching = (self.expired - expired) * _WORTHWHILE < len(found)
+        return b"" if ended else found[-1][0]
+
+    def _remove_if_expired(self, view: View, table: Table, engine_key: bytes, record: bytes) -> None:
+        item = records.decode(record)
+        now = view.now_ms // 1000
+        if now - OLDEST_SECONDS <= deadlines.of_item(table, item) <= now:
+            items.remove(view, table, engine_key, record, old=item, identity=streams.TTL_IDENTITY)
+            self.expired += 1
 
 
-def _is_expired(record: bytes, attribute: str, now: int) -> bool:
-    value = records.decode(record).get(attribute, {}).get("N")
-    if value is None:
-        return False
-    try:
-        deadline = float(value)
-    except ValueError:
-        return False
-    return now - OLDEST_SECONDS <= deadline <= now
+def _most_deletions(table: Table, limit: int) -> int:
+    """Each index, the stream and backups make a deletion more expensive."""
+    return max(1, limit // (2 + 2 * len(table.indexes) + bool(table.stream_view) + (table.versions is not None)))

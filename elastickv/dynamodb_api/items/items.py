@@ -1,5 +1,5 @@
-"""Writes and deletes items, and everything that depends on them: index entries, item counts, stream records, and the
-earlier versions for backups. All of it is in the same log entry.
+"""Writes and deletes items, and everything that depends on them: index entries, deadlines, item counts, stream records,
+and the earlier versions for backups. All of it is in the same log entry.
 
 The value of an index entry is the key of the item. An update of other attributes than keys therefore does not change
 indexes, and reads from an index return the present item. The projection of the index is applied when it is read
@@ -9,12 +9,11 @@ indexes, and reads from an index return the present item. The projection of the 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import islice
 
-from elastickv.dynamodb_api.items import composite_keys, records, versions
+from elastickv.dynamodb_api.items import composite_keys, deadlines, records, versions
 from elastickv.dynamodb_api.items.item_keys import partition, sort, tie
 from elastickv.dynamodb_api.model.attributes import Item, Key, Value, equal, item_size
-from elastickv.dynamodb_api.tables import streams, tables
+from elastickv.dynamodb_api.tables import steps, streams, tables
 from elastickv.dynamodb_api.tables.item_checks import fits
 from elastickv.dynamodb_api.tables.tables import Index, KeyAttribute, Table
 from elastickv.kv.keyspace import prefix_end
@@ -107,6 +106,8 @@ def store(
     if table.versions is not None:
         versions.keep(view, table, table.versions, engine_key, before)
     view.put(engine_key, records.encode(new, size))
+    if table.deadlines:
+        deadlines.update(view, table, engine_key, before, deadlines.of_item(table, new))
     if before is None:
         tables.count(view, table.id, 1, size)
     else:
@@ -137,6 +138,8 @@ def remove(
     if table.versions is not None:
         versions.keep(view, table, table.versions, engine_key, before)
     view.delete(engine_key)
+    if table.deadlines:
+        deadlines.update(view, table, engine_key, before, 0.0)
     tables.count(view, table.id, -1, -records.size(before))
     if not table.indexes and not table.stream_view:
         return
@@ -185,20 +188,17 @@ def entry_size(table: Table, index: Index, item: Item, size: int) -> int:
     return size if index.projection == "ALL" else item_size(projected(table, index, item))
 
 
-def fill(view: View, table: Table, index: Index, after: bytes, limit: int) -> tuple[bytes, int]:
+def fill(view: View, table: Table, index: Index, after: bytes, limit: int) -> bytes:
     """Add at most `limit` items after the engine key `after` (b"": from the first item) to a new index.
 
-    Returns the engine key of the last item (b"": all items are added), and how many items were read. Writes in the
-    meantime update the index themselves, so some items may already be in it.
+    Returns the engine key of the last item (b"": all items are added). Writes in the meantime update the index
+    themselves, so some items may already be in it.
     """
     start = after + b"\0" if after else table.prefix
-    seen = 0
-    last = b""
-    for engine_key, record in islice(view.scan(start, prefix_end(table.prefix)), limit):
-        seen += 1
-        last = engine_key
+    found, ended = steps.portion(view, start, prefix_end(table.prefix), limit, steps.DECODED_BYTES)
+    for engine_key, record in found:
         _add_entry(view, table, index, engine_key, records.decode(record), records.size(record))
-    return (last if seen == limit else b""), seen
+    return b"" if ended else found[-1][0]
 
 
 def _add_entry(view: View, table: Table, index: Index, engine_key: bytes, item: Item, size: int) -> None:
@@ -215,6 +215,8 @@ def restore(view: View, table: Table, engine_key: bytes, record: bytes) -> None:
     if view.get(engine_key) is not None:
         return
     view.put(engine_key, record)
+    if table.deadlines:
+        deadlines.update(view, table, engine_key, None, deadlines.of_record(table, record))
     size = records.size(record)
     tables.count(view, table.id, 1, size)
     if table.indexes:

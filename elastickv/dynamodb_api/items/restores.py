@@ -14,7 +14,8 @@ from elastickv.dynamodb_api.tables.tables import Table
 from elastickv.kv.view import View
 
 STEP: Final = 500
-"""The number of stored items and versions that one step reads. Clients must wait during a step."""
+"""The number of stored items and versions that one step reads, for a table without indexes. Clients must wait during a
+step."""
 
 
 def restore_some(view: View, table: Table, after: bytes) -> bytes:
@@ -23,7 +24,8 @@ def restore_some(view: View, table: Table, after: bytes) -> bytes:
     backup = backups.find_backup(view, *backups.restore_of(table))
     assert backup is not None, "a backup that is being restored cannot be deleted"
     source = backups.source_of(backup)
-    found, reached = versions.read_past(view, source.table_id, source.versions_id, backup.timestamp, after, STEP)
+    limit = STEP // (1 + len(table.indexes))
+    found, reached = versions.read_past(view, source.table_id, source.versions_id, backup.timestamp, after, limit)
     for key, record in found:
         items.restore(view, table, table.prefix + key, record)
     if not reached:

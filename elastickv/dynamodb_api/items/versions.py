@@ -16,7 +16,7 @@ from heapq import merge
 from operator import itemgetter
 from typing import Final
 
-from elastickv.dynamodb_api.tables import backups
+from elastickv.dynamodb_api.tables import backups, steps
 from elastickv.dynamodb_api.tables.tables import Table, Versions, data_prefix
 from elastickv.kv.keyspace import prefix_end, read_u64, u64
 from elastickv.kv.view import View
@@ -24,8 +24,6 @@ from elastickv.kv.view import View
 _STAMP_BYTES: Final = 8
 _PRESENT: Final = b"\xff" * _STAMP_BYTES
 """The timestamp of the present item, which no change has replaced yet."""
-STEP_BYTES: Final = 1 << 20
-"""A step ends when it has read so much, because clients wait meanwhile, and its writes are in one log entry."""
 
 
 def keep(view: View, table: Table, versions: Versions, engine_key: bytes, before: bytes | None) -> None:
@@ -67,7 +65,7 @@ def read_past(
             known = item
             if record:
                 found.append((item, record))
-        if seen == limit or size >= STEP_BYTES:
+        if seen == limit or size >= steps.DECODED_BYTES:
             return found, item + _PRESENT if item == known else position
     return found, b""
 
@@ -109,7 +107,7 @@ class Trim:
                 else:
                     view.delete(key)
                     deleted += 1
-                if seen == limit or size >= STEP_BYTES:
+                if seen == limit or size >= steps.READ_BYTES:
                     return False, deleted
             self._left.pop()
             self._reached = self._previous = b""

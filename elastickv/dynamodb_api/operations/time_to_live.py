@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from elastickv.dynamodb_api.items import deadlines
 from elastickv.dynamodb_api.model.errors import ValidationException
 from elastickv.dynamodb_api.model.kinds import Boolean, String, Struct, required
 from elastickv.dynamodb_api.model.registry import ADMIN, READ, Call, operation
@@ -56,7 +57,9 @@ def update_time_to_live(call: Call) -> dict[str, Any]:
             raise ValidationException(
                 f"TimeToLive is active on a different AttributeName: current AttributeName is {present}"
             )
-        tables.save(call.view, {**table.raw, "Ttl": name})
+        table = tables.save(call.view, {**table.raw, "Ttl": name})
+        if deadlines.are_missing(call.view, table) and not call.view.full:
+            deadlines.fill_some(call.view, table, b"")
     else:
         if not present:
             raise ValidationException("TimeToLive is already disabled")
@@ -64,5 +67,6 @@ def update_time_to_live(call: Call) -> dict[str, Any]:
             raise ValidationException(
                 f"TimeToLive is active on a different AttributeName: current AttributeName is {present}"
             )
-        tables.save(call.view, {member: value for member, value in table.raw.items() if member != "Ttl"})
+        tables.drop_deadlines(call.view, table)
+        tables.save(call.view, {key: value for key, value in table.raw.items() if key not in ("Ttl", "Deadlines")})
     return {"TimeToLiveSpecification": specification}

@@ -13,11 +13,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from itertools import islice
 from typing import Any, Final
 
 import orjson
 
+from elastickv.dynamodb_api.tables import steps
 from elastickv.dynamodb_api.tables.tables import Table, fresh_id
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.keyspace import DYNAMO, prefix_end, read_u64, u32, u64
@@ -196,18 +196,19 @@ def horizon(now_ms: int) -> int:
 
 def trim(view: View, limit: int) -> int:
     """Delete at most `limit` records that are older than 24 hours, and disabled streams without records. Returns the
-    number of deletions."""
-    removed = 0
+    number of deletions, or `limit` if the step has ended earlier because the records are large."""
+    removed = size = 0
     end = horizon(view.now_ms)
     for stream in list(streams_of(view, "", None)):
         prefix = stream.prefix
-        old = [key for key, _ in islice(view.scan(prefix, prefix + u64(end)), limit - removed)]
+        old, _ = steps.portion(view, prefix, prefix + u64(end), limit - removed, steps.READ_BYTES - size)
         if old:
-            view.delete_range(prefix, old[-1] + b"\0")
+            view.delete_range(prefix, old[-1][0] + b"\0")
             removed += len(old)
+            size += sum(len(raw) for _, raw in old)
         elif stream.closed and stream.closed_ms + RETENTION_MS < view.now_ms:
             view.delete(_key(stream.table, stream.label))
             removed += 1
-        if removed >= limit:
-            break
+        if removed >= limit or size >= steps.READ_BYTES:
+            return limit
     return removed

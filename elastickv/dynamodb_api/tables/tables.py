@@ -2,8 +2,8 @@
 
     D t <name>            the record of a table, as JSON (see `Table`)
     D c <id:4>            the number of entries of a table or index, and their size
-    D d <id:4> …          the entries of a table or index (see `items.item_keys`), or earlier versions of the items of a
-                          table (see `items.versions`)
+    D d <id:4> …          the entries of a table or index (see `items.item_keys`), earlier versions of the items of a
+                          table (see `items.versions`), or their deadlines (see `items.deadlines`)
     D s <id:4> …          the records of a stream (see `streams`)
     D b …                 a backup (see `backups`)
     D p <id:4>            the ID of a deleted table or index whose entries must be deleted
@@ -27,6 +27,7 @@ import orjson
 
 from elastickv.dynamodb_api.model.errors import ResourceNotFoundException
 from elastickv.dynamodb_api.model.registry import resource_of
+from elastickv.dynamodb_api.tables import steps
 from elastickv.kv.keyspace import DYNAMO, META, prefix_end, read_u32, read_u64, u32, u64
 from elastickv.kv.view import View
 
@@ -100,9 +101,9 @@ class Table:
     The record has the members Id, TableId, TableName, AttributeDefinitions, KeySchema, CreationDateTime (Unix seconds),
     BillingMode, ProvisionedThroughput, TableClass, DeletionProtectionEnabled, SSE, Tags (a map), Ttl (the attribute of
     time to live), Stream (Id, Label, StreamViewType, Enabled), and GlobalSecondaryIndexes and LocalSecondaryIndexes as
-    in CreateTable, with additional members Id and IndexStatus. These may be absent: Ttl, Stream, Versions (Id, Newest,
-    and with point-in-time recovery Since and Days), and Restore for a restored table (Table and Backup, which are its
-    source, PointInTime, DateTime, InProgress).
+    in CreateTable, with additional members Id and IndexStatus. These may be absent: Ttl, Deadlines (Id, Complete),
+    Stream, Versions (Id, Newest, and with point-in-time recovery Since and Days), and Restore for a restored table
+    (Table and Backup, which are its source, PointInTime, DateTime, InProgress).
     """
 
     name: str
@@ -122,6 +123,10 @@ class Table:
     """The StreamViewType, or "" without a stream."""
     ttl_attribute: str
     """The attribute of time to live, or "" when it is disabled."""
+    deadlines: bytes
+    """The prefix of the index of its items by time to live; empty without one."""
+    has_all_deadlines: bool
+    """This index is complete."""
     versions: Versions | None
     """None if the table has no backups and no point-in-time recovery."""
     restoring: bool
@@ -209,6 +214,8 @@ def _parse(raw: bytes) -> Table:
         composite=tuple([index for index in indexes.values() if index.composite]),
         stream_view=record["Stream"]["StreamViewType"] if record.get("Stream", {}).get("Enabled") else "",
         ttl_attribute=record.get("Ttl", ""),
+        deadlines=data_prefix(record["Deadlines"]["Id"]) if "Deadlines" in record else b"",
+        has_all_deadlines=record.get("Deadlines", {}).get("Complete", False),
         versions=Versions(versions["Id"], data_prefix(versions["Id"]), versions["Newest"], "Since" in versions)
         if versions is not None
         else None,
@@ -277,12 +284,18 @@ def remove(view: View, table: Table, *, keep_items: bool = False) -> None:
     view.delete(CATALOG + table.name.encode())
     for index in table.indexes.values():
         drop(view, index.id)
+    drop_deadlines(view, table)
     if keep_items:
         _changed(view)
     else:
         drop(view, table.id)
         if table.versions is not None:
             drop(view, table.versions.id)
+
+
+def drop_deadlines(view: View, table: Table) -> None:
+    if table.deadlines:
+        drop(view, table.raw["Deadlines"]["Id"])
 
 
 def drop(view: View, identity: int) -> None:
@@ -340,13 +353,13 @@ class Purge:
             identity = read_u32(purge_key, len(PURGE))
             prefix = data_prefix(identity)
             start = self._reached.get(identity, prefix)
-            keys = [key for key, _ in islice(view.scan(start, prefix_end(prefix)), limit)]
-            if keys:
-                end = keys[-1] + b"\0"
+            found, ended = steps.portion(view, start, prefix_end(prefix), limit, steps.READ_BYTES)
+            if found:
+                end = found[-1][0] + b"\0"
                 view.delete_range(start, end)
                 self._reached[identity] = end
-            if len(keys) < limit:
+            if ended:
                 view.delete(purge_key)
                 self._reached.pop(identity, None)
-            return max(len(keys), 1)
+            return max(len(found), 1)
         return 0

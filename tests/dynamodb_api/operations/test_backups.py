@@ -232,7 +232,7 @@ def test_large_items_expire_in_several_steps(store: DynamoStore) -> None:
     store.view.full = ""
     while not store.view.run(lambda view: expiry.step(view, 1000)):
         steps += 1
-    assert (expiry.expired, steps, items(store, "abc")) == (9, 3, {})
+    assert (expiry.expired, steps, items(store, "abc")) == (9, 4, {})
     assert len(restored(store, arn)) == 9
 
 

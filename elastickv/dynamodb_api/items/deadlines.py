@@ -1,0 +1,91 @@
+"""The index of the items of a table by their time to live. It exists from format version 2 on.
+
+    D d <id:4> <deadline:8> <key of the item>     empty; the deadline is in Unix seconds, rounded up
+
+The ID is that of `Table.deadlines`. Writes update the index as soon as it exists, and `backfill` adds older items.
+See docs/decisions/0063-streams-and-expiry.md.
+"""
+
+from __future__ import annotations
+
+from math import ceil
+from typing import Final
+
+import orjson
+
+from elastickv.dynamodb_api.items import records
+from elastickv.dynamodb_api.model.attributes import Item
+from elastickv.dynamodb_api.tables import steps, tables
+from elastickv.dynamodb_api.tables.tables import Table
+from elastickv.kv.keyspace import prefix_end, u64
+from elastickv.kv.view import View
+
+FORMAT_VERSION: Final = 2
+_NEVER: Final = 1e11
+"""In the year 5138. Later times, such as all in milliseconds, have no entries."""
+
+
+def of_item(table: Table, item: Item) -> float:
+    """Return the deadline of an item, or 0 if it has none."""
+    value = item.get(table.ttl_attribute)
+    return float(value["N"]) if value is not None and "N" in value else 0.0
+
+
+def suspected(table: Table, record: bytes) -> float:
+    """Return the deadline of an item if it has one. If not, the result is 0, or the number of a nested attribute with
+    the same name. This seldom needs to decode the item."""
+    before = orjson.dumps(table.ttl_attribute) + b':{"N":"'
+    found = record.find(before, records.BODY)
+    if found < 0:
+        return 0.0
+    start = found + len(before)
+    if record.find(before, start) >= 0:
+        return of_item(table, records.decode(record))
+    return float(record[start : record.find(b'"', start)])
+
+
+def of_record(table: Table, record: bytes) -> float:
+    """Like `of_item`."""
+    return of_item(table, records.decode(record)) if suspected(table, record) else 0.0
+
+
+def _entry(table: Table, engine_key: bytes, deadline: float) -> bytes:
+    if not 0 < deadline < _NEVER:
+        return b""
+    return table.deadlines + u64(ceil(deadline)) + engine_key[len(table.prefix) :]
+
+
+def item_key(table: Table, entry: bytes) -> bytes:
+    """Return the engine key of an entry's item."""
+    return table.prefix + entry[len(table.deadlines) + 8 :]
+
+
+def update(view: View, table: Table, engine_key: bytes, before: bytes | None, deadline: float) -> None:
+    """Update the entry of an item whose record was `before`. A `deadline` of 0 removes it."""
+    old = _entry(table, engine_key, suspected(table, before)) if before is not None else b""
+    new = _entry(table, engine_key, deadline)
+    if old and old != new:
+        view.delete(old)
+    if new and (old != new or view.get(new) is None):
+        view.put(new, b"")
+
+
+def are_missing(view: View, table: Table) -> bool:
+    """Whether the table should have a complete index, and has none."""
+    return bool(table.ttl_attribute) and not table.has_all_deadlines and view.format_version >= FORMAT_VERSION
+
+
+def fill_some(view: View, table: Table, after: bytes, limit: int = 500) -> bytes:
+    """Create the index if necessary, and add the next items after the engine key `after` (b"": from the first item).
+    Returns the last key, or b"" when the index is complete."""
+    if not table.deadlines:
+        table = tables.save(view, {**table.raw, "Deadlines": {"Id": tables.fresh_id(view), "Complete": False}})
+        after = b""
+    start = after + b"\0" if after else table.prefix
+    found, ended = steps.portion(view, start, prefix_end(table.prefix), limit, steps.DECODED_BYTES)
+    for engine_key, record in found:
+        update(view, table, engine_key, None, of_record(table, record))
+    if not ended:
+        return found[-1][0]
+    tables.save(view, {**table.raw, "Deadlines": {**table.raw["Deadlines"], "Complete": True}})
+    return b""

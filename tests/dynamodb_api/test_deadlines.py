@@ -1,0 +1,208 @@
+"""The index of deadlines is exact, and the search for expired items reads only what it deletes."""
+
+import random
+from collections.abc import Iterator
+from math import ceil
+from typing import Any
+
+import pytest
+
+from elastickv.dynamodb_api.housekeeping import STEP, Housekeeping
+from elastickv.dynamodb_api.items import items, records
+from elastickv.dynamodb_api.items.backfill import Backfill
+from elastickv.dynamodb_api.items.expiry import Expiry
+from elastickv.dynamodb_api.tables import steps, tables
+from elastickv.dynamodb_api.tables.tables import Purge
+from elastickv.kv.keyspace import prefix_end, u64
+from tests.dynamodb_api.definitions import PLAIN, definitions, index
+from tests.kit.clients.dynamo_store import DynamoStore, N, S
+from tests.kit.fakes.store import FakeStore
+
+NOW = 1_700_000_000
+
+
+@pytest.fixture
+def store() -> DynamoStore:
+    made = DynamoStore()
+    made.view.format_version = 2
+    made.call("CreateTable", **PLAIN)
+    return made
+
+
+def switch(store: DynamoStore, *, on: bool = True, table: str = "abc", name: str = "until") -> None:
+    store.call("UpdateTimeToLive", TableName=table, TimeToLiveSpecification={"Enabled": on, "AttributeName": name})
+
+
+def put(store: DynamoStore, numbers: range, deadline: int, text: str = "") -> None:
+    for number in numbers:
+        store.call("PutItem", TableName="abc", Item={"a": S(str(number)), "until": N(deadline), "text": S(text)})
+
+
+def finish(store: DynamoStore) -> None:
+    backfill, purge = Backfill(), Purge()
+    while store.view.run(lambda view: backfill.step(view) + purge.step(view, STEP)):
+        pass
+
+
+def count(store: DynamoStore) -> int:
+    return tables.counts(store.view, tables.table(store.view, "abc").id)[0]
+
+
+def check_index(store: DynamoStore, name: str = "abc") -> None:
+    table = tables.table(store.view, name)
+    expected = set()
+    for key, record in items.every(store.view, table):
+        deadline = float(records.decode(record).get(table.ttl_attribute, {}).get("N", 0))
+        if 0 < deadline < 1e11:
+            expected.add(table.deadlines + u64(ceil(deadline)) + key.removeprefix(table.prefix))
+    assert table.has_all_deadlines
+    assert expected
+    assert {key for key, _ in store.view.scan(table.deadlines, prefix_end(table.deadlines))} == expected
+
+
+def random_writes(rng: random.Random) -> Iterator[tuple[str, dict[str, Any]]]:
+    values = [N(NOW), N(NOW + 1), N(f"{NOW}.5"), N(-1), N("1e100"), S(str(NOW)), {"M": {"until": N(NOW)}}]
+    while True:
+        key = {"a": S(str(rng.randrange(20)))}
+        item = key | {name: rng.choice(values) for name in ("before", "until", 'x"until') if rng.random() < 0.6}
+        put = {"TableName": "abc", "Item": item}
+        update = {"TableName": "abc", "Key": key, "ExpressionAttributeNames": {"#u": "until"}}
+        assign = update | {"UpdateExpression": "SET #u = :v", "ExpressionAttributeValues": {":v": rng.choice(values)}}
+        statement = {"Statement": 'UPDATE abc SET "until" = ? WHERE a = ?', "Parameters": [N(NOW + 9), key["a"]]}
+        yield rng.choice(
+            [
+                ("PutItem", put),
+                ("UpdateItem", assign),
+                ("UpdateItem", update | {"UpdateExpression": "REMOVE #u"}),
+                ("DeleteItem", {"TableName": "abc", "Key": key}),
+                ("BatchWriteItem", {"RequestItems": {"abc": [{"PutRequest": {"Item": item}}]}}),
+                ("TransactWriteItems", {"TransactItems": [{"Put": put}]}),
+                ("BatchExecuteStatement", {"Statements": [statement]}),
+            ]
+        )
+
+
+def test_all_writes_keep_the_index_exact(store: DynamoStore) -> None:
+    switch(store)
+    put(store, range(100, 101), NOW)
+    for _, (operation, request) in zip(range(600), random_writes(random.Random(1)), strict=False):
+        store.call(operation, **request)
+        check_index(store)
+
+
+def test_the_index_is_filled_in_steps_while_clients_write(store: DynamoStore) -> None:
+    put(store, range(40), NOW, "x" * 30_000)
+    switch(store)
+    created = [{"Create": index("one", "b")}]
+    store.call(
+        "UpdateTable", TableName="abc", AttributeDefinitions=definitions("b"), GlobalSecondaryIndexUpdates=created
+    )
+    backfill, writes, taken = Backfill(), random_writes(random.Random(2)), 0
+    while store.view.run(backfill.step):
+        taken += 1
+        operation, request = next(writes)
+        store.call(operation, **request)
+    assert taken > 10
+    check_index(store)
+
+
+def test_time_to_live_can_be_enabled_during_a_restore(store: DynamoStore) -> None:
+    switch(store)
+    put(store, range(20), NOW, "x" * 30_000)
+    arn = store.call("CreateBackup", TableName="abc", BackupName="one")["BackupDetails"]["BackupArn"]
+    store.call("RestoreTableFromBackup", TargetTableName="new", BackupArn=arn)
+    table = tables.described_table(store.view, "new")
+    assert table.restoring
+    assert not table.deadlines
+    switch(store, table="new")
+    finish(store)
+    check_index(store, "new")
+
+
+def test_the_index_is_removed_with_the_setting_and_with_the_table(store: DynamoStore) -> None:
+    def stored() -> int:
+        finish(store)
+        return len(list(store.view.scan(tables.DATA, prefix_end(tables.DATA))))
+
+    put(store, range(5), NOW)
+    switch(store)
+    assert stored() == 10
+    switch(store, on=False)
+    assert stored() == 5
+    switch(store, name="other")
+    assert stored() == 5
+    switch(store, on=False, name="other")
+    switch(store)
+    store.call("CreateBackup", TableName="abc", BackupName="one")
+    store.call("DeleteTable", TableName="abc")
+    assert stored() == 5, "the items of the backup"
+
+
+def test_only_expired_items_are_read(store: DynamoStore, monkeypatch: pytest.MonkeyPatch) -> None:
+    switch(store)
+    put(store, range(300), NOW + 1)
+    put(store, range(3), NOW)
+    read: list[object] = []
+    portion = steps.portion
+
+    def counting(*arguments: Any) -> Any:
+        found = portion(*arguments)
+        read.extend(found[0])
+        return found
+
+    monkeypatch.setattr(steps, "portion", counting)
+    assert store.view.run(lambda view: Expiry().step(view, STEP))
+    assert (len(read), count(store)) == (3, 297)
+
+
+@pytest.mark.parametrize("version", [1, 2])
+def test_a_step_deletes_few_large_items(store: DynamoStore, version: int) -> None:
+    store.view.format_version = version
+    switch(store)
+    put(store, range(5), NOW, "x" * 300_000)
+    expiry = Expiry()
+    for left in (3, 1, 0):
+        store.view.run(lambda view: expiry.step(view, STEP))
+        assert count(store) == left
+
+
+def test_items_expire_on_a_full_disk_without_an_index(store: DynamoStore) -> None:
+    put(store, range(5), NOW)
+    store.view.full = "disk full"
+    switch(store)
+    store.view.run(lambda view: Expiry().step(view, STEP))
+    assert count(store) == 0
+
+
+def serving(store: DynamoStore) -> FakeStore:
+    server = FakeStore()
+    server.engine.data |= store.view.dump()
+    server.view.format_version = store.view.format_version
+    return server
+
+
+@pytest.mark.parametrize("version", [1, 2])
+async def test_deletion_does_not_wait_between_steps(store: DynamoStore, version: int) -> None:
+    store.view.format_version = version
+    switch(store)
+    put(store, range(STEP + 1), NOW)
+    house = Housekeeping(serving(store))
+    while await house.round():
+        pass
+    assert house.expiry.expired == STEP + 1
+
+
+async def test_format_1_has_a_slow_scan_and_gets_the_index_when_it_is_finalised(store: DynamoStore) -> None:
+    store.view.format_version = 1
+    switch(store)
+    put(store, range(8), NOW + 1, "x" * 300_000)
+    server = serving(store)
+    house = Housekeeping(server)
+    assert not await house.round()
+    assert house.expiry.searching
+    assert house.expiry._reached, "the step has ended after a megabyte"
+    assert not tables.table(server.view, "abc").deadlines
+    server.view.format_version = 2
+    while await house.round():
+        pass
+    assert tables.table(server.view, "abc").has_all_deadlines
