@@ -11,7 +11,7 @@ from functools import cache
 
 from elastickv import is_compiled
 from tests.bench import growth
-from tests.bench.growth import redis_cases
+from tests.bench.growth import dynamodb_cases, redis_cases
 from tests.bench.growth.cases import Case, Cost, Refused, missed_marks
 from tests.bench.growth.servers import Node, Target, running_node, running_reference
 from tests.kit.references.redis_server import Server
@@ -20,7 +20,7 @@ HEADING = "  CPU µs at n, 10 n  growth      bytes at n, 10 n  pause ms  referen
 
 
 def all_cases() -> list[Case]:
-    return [*redis_cases.cases()]
+    return [*redis_cases.cases(), *dynamodb_cases.cases()]
 
 
 def measure(case: Case, target: Target, size: int) -> Cost:

@@ -44,14 +44,17 @@ class Node(Target):
     def __init__(self, pid: int, host: str, probe: socket.socket) -> None:
         super().__init__(pid, host, 6379)
         self._probe = probe.makefile("rwb", buffering=0)
+        self._kept_pause = 0.0
 
     def settle(self) -> None:
         self.counters(settle=True)
 
-    def counters(self, *, settle: bool = False) -> tuple[int, float]:
-        """The size of all log entries so far, and the longest pause since the last call."""
+    def counters(self, *, settle: bool = False, keep_pause: bool = False) -> tuple[int, float]:
+        """The size of all log entries so far, and the longest pause since the last call without `keep_pause`."""
         self._probe.write(b"settle\n" if settle else b"look\n")
         written, pause = json.loads(self._probe.readline())
+        pause = max(pause, self._kept_pause)
+        self._kept_pause = pause if keep_pause else 0.0
         return written, pause
 
 
