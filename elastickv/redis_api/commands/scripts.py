@@ -263,7 +263,7 @@ def _shown(function: LibraryFunction) -> dict[bytes, object]:
     return {
         b"name": function.name,
         b"description": function.description,
-        b"flags": Members(Simple(flag) for flag in function.flags),
+        b"flags": Members([Simple(flag) for flag in function.flags]),
     }
 
 

@@ -13,7 +13,7 @@ from elastickv.redis_api.execution.policy import Policy
 from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Call, Session
 from elastickv.redis_api.execution.state import ServerState
-from elastickv.redis_api.scripting.lua_state import ERROR, LuaState
+from elastickv.redis_api.scripting.lua_state import ERROR, LuaState, host_failed
 from elastickv.redis_api.scripting.replies import to_lua
 from elastickv.redis_api.table.registry import Flag
 
@@ -70,7 +70,8 @@ class Bridge:
         call.protocol = self.protocol = 2
         call.script_time_us = self._state.clock.wall_us()
         self._reader = session if session.origin else None
-        self._announced.clear()
+        if self._announced:
+            self._announced.clear()
         self._lua = lua
         self.read_only = read_only
         self.allow_oom = allow_oom
@@ -89,25 +90,31 @@ class Bridge:
             self._lua.script_protocol_changed(version)
 
     def call(self, *words: object) -> object:
-        """redis.call and redis.pcall: execute a command. `lua/sandbox.lua` evaluates the result."""
+        """redis.call and redis.pcall: execute a command. `lua/sandbox.lua` evaluates the result. Never raises."""
+        try:
+            return self._perform(words)
+        except BaseException:
+            return host_failed()
+
+    def _perform(self, words: tuple[object, ...]) -> object:
         lua = self._lua
         call = self._call
         if lua is None or call is None:
             return _NOT_NOW
         if self.ended:
             return _ENDED
-        if not words:
-            return _NO_WORDS
-        argv: list[bytes] = list(words)  # type: ignore[arg-type]  # other types are replaced right below
-        for position, word in enumerate(words):
-            if type(word) is bytes:
-                continue
-            if type(word) is int:
-                argv[position] = b"%d" % word if -_EXACT < word < _EXACT else format_double(float(word))
-            elif type(word) is float:
-                argv[position] = format_double(word)
+        argv: list[bytes] = []
+        for word in words:
+            if isinstance(word, bytes):
+                argv.append(word)
+            elif isinstance(word, float):
+                argv.append(format_double(word))
+            elif isinstance(word, int) and not isinstance(word, bool):
+                argv.append(b"%d" % word if -_EXACT < word < _EXACT else format_double(float(word)))
             else:
                 return _BAD_WORDS
+        if not argv:
+            return _NO_WORDS
         return to_lua(self._router.perform(call, argv, self._policy), self.protocol, lua)
 
     def _check(self, route: Route, argv: list[bytes]) -> None:

@@ -113,7 +113,7 @@ class Engine:
                 running.stop = _ENDED
         return running.stop or None
 
-    def log(self, level: int, text: bytes) -> None:
+    def log(self, level: float, text: bytes) -> None:
         log.log(_LEVELS[int(level)], "%s", text.decode("utf-8", "replace"))
 
     # running

@@ -45,11 +45,13 @@ _FLOATS: Final = {(size, big): struct.Struct((">" if big else "<") + ("f" if siz
 class Host(Protocol):
     """The functions of the server that scripts can call, with any arguments."""
 
-    def call(self, *words: object) -> object: ...
+    def call(self, *words: object) -> object:
+        """Catches its exceptions itself (`host_failed`), because scripts call it so often."""
+        ...
 
     def tick(self) -> object: ...
 
-    def log(self, level: int, text: bytes) -> None: ...
+    def log(self, level: float, text: bytes) -> None: ...
 
     def set_protocol(self, version: int) -> None: ...
 
@@ -103,7 +105,7 @@ class LuaState:
         use_doubles(_sealed(lambda number: format_double(float(number))))
         functions = lua.table_from(
             {
-                b"call": _sealed(host.call),
+                b"call": host.call,
                 b"call_packed": _sealed(lambda words, count: host.call(*(words[at] for at in range(1, count + 1)))),
                 b"tick": _sealed(host.tick),
                 b"log": _sealed(host.log),
@@ -218,10 +220,15 @@ def _sealed(function: Callable[..., Any]) -> Callable[..., Any]:
         try:
             return function(*arguments)
         except BaseException:
-            log.exception("a function for scripts failed")
-            return (b"ERR internal error", ERROR)
+            return host_failed()
 
     return sealed
+
+
+def host_failed() -> tuple[bytes, int]:
+    """Log the exception of a host function, and return what Lua gets instead."""
+    log.exception("a function for scripts failed")
+    return (b"ERR internal error", ERROR)
 
 
 def _find(text: bytes, word: bytes, at: int) -> int:

@@ -20,7 +20,6 @@ import hiredis
 
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import (
-    Bulks,
     Members,
     NullArray,
     Push,
@@ -32,36 +31,58 @@ from elastickv.redis_api.codecs.replies import (
 )
 from elastickv.redis_api.scripting.lua_state import ARRAY, ERROR, STATUS, LuaState
 
-_FLAT: Final = 100
+_FLAT: Final = 1000
 """Lists of up to this many plain values are passed on Lua's stack, which is faster than building a table in Python."""
-_PLAIN: Final = frozenset((bytes, int))
 _SMALL: Final = 256 * 1024
 _TOO_LARGE: Final = (b"ERR not enough memory", ERROR)
 
 
 def to_lua(reply: object, protocol: int, lua: LuaState) -> object:
     """Convert `reply` to the result of a host function: one value, or a tuple of several (see `lua/sandbox.lua`)."""
-    kind = type(reply)
-    if kind is bytes:
-        if len(reply) > _SMALL and not lua.has_room(2 * len(reply)):  # type: ignore[arg-type]  # bytes, as just seen
-            return _TOO_LARGE
+    if isinstance(reply, bytes):
+        return _TOO_LARGE if len(reply) > _SMALL and not lua.has_room(2 * len(reply)) else reply
+    if isinstance(reply, int) and not isinstance(reply, bool):
         return reply
-    if kind is int:
-        return reply
-    if kind is Simple:
-        return reply.text, STATUS  # type: ignore[attr-defined]  # a Simple, as just seen
+    if isinstance(reply, Simple):
+        return reply.text, STATUS
     if reply is None:
         return False if protocol == 2 else None
-    if isinstance(reply, RedisError):
+    flat = None
+    if isinstance(reply, list):
+        if protocol == 2 or not isinstance(reply, Members):
+            flat = _flat(reply, protocol)
+    elif isinstance(reply, dict):
+        if protocol == 2 and 2 * len(reply) <= _FLAT:
+            flat = _flat([one for pair in reply.items() for one in pair], protocol)
+    elif isinstance(reply, RedisError):
         return reply.text, ERROR
-    if (kind is list or kind is tuple or kind is Bulks) and len(reply) <= _FLAT:  # type: ignore[arg-type]  # a sequence, as just seen
-        items: list[Any] = reply  # type: ignore[assignment]
-        if _PLAIN.issuperset(map(type, items)) and sum([len(one) for one in items if type(one) is bytes]) < _SMALL:
-            return (False, ARRAY, *items)
+    if flat is not None:
+        return flat
     value, size = _value(reply, protocol)
     if size > _SMALL and not lua.has_room(2 * size):
         return _TOO_LARGE
     return lua.table(value) if isinstance(value, list | dict) else value
+
+
+def _flat(items: list[Any], protocol: int) -> tuple[object, ...] | None:
+    """The result for a short list of plain values; None for all other lists."""
+    if len(items) > _FLAT:
+        return None
+    values: list[object] = [False, ARRAY]
+    size = 0
+    for item in items:
+        if isinstance(item, bytes):
+            size += len(item)
+            values.append(item)
+        elif isinstance(item, int) and not isinstance(item, bool):
+            values.append(item)
+        elif item is None and protocol == 2:
+            values.append(False)
+        elif isinstance(item, float) and protocol == 2:
+            values.append(format_double(item))
+        else:
+            return None
+    return tuple(values) if size < _SMALL else None
 
 
 def _value(reply: object, protocol: int) -> tuple[Any, int]:
@@ -86,7 +107,7 @@ def _value(reply: object, protocol: int) -> tuple[Any, int]:
         return {b"verbatim_string": {b"format": reply.format, b"string": reply.text}}, len(reply.text) + 300
     if isinstance(reply, dict):
         if protocol == 2:
-            return _list((one for pair in reply.items() for one in pair), protocol)
+            return _list([one for pair in reply.items() for one in pair], protocol)
         mapping: dict[Any, Any] = {}
         size = 150
         for key, value in reply.items():

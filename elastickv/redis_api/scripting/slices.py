@@ -25,7 +25,7 @@ from elastickv.redis_api.execution.session import Later
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages.pubsub import Event
 
-SLICE_NS: Final = 4_000_000
+SLICE_NS = 4_000_000
 _SUSPENDED: Final = object()
 
 LEADER_CHANGED: Final = RedisError(
@@ -51,6 +51,11 @@ class Job:
         self.later: Later | None = None
         """The placeholder that its client got instead of a reply."""
         self.result: object = None
+
+    def drop(self, reason: RedisError) -> None:
+        """Drop its writes. The first reason stays."""
+        self.dropped = self.dropped or reason
+        self.layer = None
 
     def release(self, ticket: Ticket) -> None:
         """The log entry with its writes is committed."""
@@ -165,8 +170,7 @@ class Slices:
         """Drop the writes of the suspended job: the leader changed, proposals were dropped, or the node stops."""
         job = self.suspended
         if job is not None and job.dropped is None:
-            job.dropped = reason
-            job.layer = None
+            job.drop(reason)
             self._resume()
 
     # greenlets
@@ -210,9 +214,8 @@ class Slices:
         if job is None:
             return
         view = self._view
-        if job.dropped is None and not self._state.store.serving:
-            job.dropped = LEADER_CHANGED
-            job.layer = None
+        if not self._state.store.serving:
+            job.drop(LEADER_CHANGED)
         if job.layer is not None:
             view.now_ms = job.now_ms
             view.take_up(job.layer)

@@ -63,11 +63,19 @@ def test_failures_of_the_host_are_strings(server: DirectClient, monkeypatch: pyt
     def broken(*_: object) -> object:
         raise SystemError("secret")
 
-    monkeypatch.setattr("elastickv.redis_api.scripting.bridge.to_lua", broken)
-    error = server.eval_error("return redis.call('ping')")
+    monkeypatch.setattr(scripts_of(server.state).engine.lua, "table", broken)
+    error = server.eval_error("return redis.call('command', 'info', 'get')")
     assert error.startswith(b"ERR internal error script:")
-    kinds = "local ok, e = pcall(redis.call, 'ping') local r = redis.pcall('ping') return {type(e), e, type(r), r.err}"
-    assert server.eval(kinds) == [b"string", b"ERR internal error", b"table", b"ERR internal error"]
+    kinds = (
+        "local ok, e = pcall(redis.call, unpack(ARGV)) local r = redis.pcall(unpack(ARGV)) "
+        "return {type(e), e, type(r), r.err}"
+    )
+    assert server.eval(kinds, "command", "info", "get") == [
+        b"string",
+        b"ERR internal error",
+        b"table",
+        b"ERR internal error",
+    ]
 
 
 @pytest.mark.parametrize(
@@ -112,9 +120,11 @@ def test_nothing_shared_can_be_changed(server: DirectClient, attempt: str) -> No
     ]
 
 
-def test_values_inserted_into_readonly_tables_are_gone_after_the_script(server: DirectClient) -> None:
-    server.eval("table.insert(redis, 'left') table.insert(_G, 'left') table.insert(string, 'left')")
-    assert server.eval("return {tostring(redis[1]), tostring(rawget(_G, 1)), tostring(string[1])}") == [b"nil"] * 3
+@pytest.mark.parametrize("table", ["redis", "_G", "string", "cjson", "getmetatable('')"])
+@pytest.mark.parametrize("position", ["", "1,", "2^31,", "-5000,"])
+def test_nothing_can_be_inserted_into_readonly_tables(server: DirectClient, table: str, position: str) -> None:
+    assert b"readonly table" in server.eval_error(f"table.insert({table}, {position} 'left')")
+    assert server.eval(f"return #{table}") == 0
 
 
 def test_pairs_does_not_return_the_writable_tables(server: DirectClient) -> None:

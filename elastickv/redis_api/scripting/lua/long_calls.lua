@@ -3,7 +3,7 @@ local support, getinfo = ...
 local floor, find, rep, sub = math.floor, string.find, string.rep, string.sub
 local concat, insert, sort = table.concat, table.insert, table.sort
 local error, next, pcall, rawget, rawset, select, type = error, next, pcall, rawget, rawset, select, type
-local fail, spend = support.fail, support.spend
+local fail, real, spend = support.fail, support.real, support.spend
 
 local strings, tables = {}, {}
 
@@ -34,10 +34,12 @@ end
 -- negative number.
 function tables.insert(...)
     local given = select("#", ...)
-    if given == 2 then
+    local t, place, value = ...
+    if real[t] then
+        error(support.READONLY, 0)
+    elseif given == 2 then
         return insert(...)
     end
-    local t, place, value = ...
     support.table(1, "insert", t, given)
     if given ~= 3 then
         fail("wrong number of arguments to 'insert'")

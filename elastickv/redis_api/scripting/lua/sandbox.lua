@@ -7,7 +7,7 @@ local host, support, answer, libraries, debug, codes = ...
 local STATUS, ERROR, ARRAY = codes.STATUS, codes.ERROR, codes.ARRAY
 local assert, error, getmetatable, next, pcall, rawget, rawset, select, setmetatable, tostring, type, unpack, xpcall =
     assert, error, getmetatable, next, pcall, rawget, rawset, select, setmetatable, tostring, type, unpack, xpcall
-local collectgarbage, loadstring, setfenv = collectgarbage, loadstring, setfenv
+local collectgarbage, gcinfo, loadstring, setfenv = collectgarbage, gcinfo, loadstring, setfenv
 local byte, concat, dump, find, format, gsub, sub =
     string.byte, table.concat, string.dump, string.find, string.format, string.gsub, string.sub
 local create, resume, status = coroutine.create, coroutine.resume, coroutine.status
@@ -18,14 +18,13 @@ local host_call, host_tick, host_log, host_setresp, host_sha1 =
 local host_acl, host_adjust, host_call_packed = host.acl, host.adjust, host.call_packed
 local host_entered, host_left = host.entered, host.left
 
-local READONLY = "Attempt to modify a readonly table"
+local READONLY, MOST_KILOBYTES = support.READONLY, support.MOST_KILOBYTES
 local HOOK_COUNT = 10000 -- instructions
 local LONGEST_PROGRAM = 1000000 -- in bytes, because the compiler cannot be interrupted
 
 -- proxies
 
-local real = setmetatable({}, { __mode = "k" })
-local proxies = {}
+local real = support.real
 local locked
 
 local function refuse()
@@ -38,7 +37,6 @@ local function proxy_of(original, missing)
         setmetatable(original, { __index = missing })
     end
     real[proxy] = original
-    proxies[#proxies + 1] = proxy
     local behaviour = { __index = original, __newindex = refuse, __metatable = locked }
     return setmetatable(proxy, behaviour), behaviour
 end
@@ -108,6 +106,9 @@ local MOST_VALUES = 8000
 -- stack (CVE-2025-46817). So the range is checked here first.
 function base.unpack(...)
     local t, first, last = ...
+    if first == nil and last == nil and type(t) == "table" and #t < MOST_VALUES - 3 then
+        return unpack(t)
+    end
     local given = select("#", ...)
     support.table(1, "unpack", t, given)
     first = first == nil and 1 or support.number(2, "unpack", first, given)
@@ -367,21 +368,16 @@ end
 -- A C function can have 8000 values on its stack, and the host needs some of them.
 local MOST_WORDS = 7900
 
-local function ask(...)
-    room()
-    local count = select("#", ...)
-    if count > MOST_WORDS then
-        return pcall(host_call_packed, { ... }, count)
+local function caller(raising)
+    return function(...)
+        if gcinfo() > MOST_KILOBYTES then
+            room()
+        end
+        if select("#", ...) > MOST_WORDS then
+            return reply(raising, pcall(host_call_packed, { ... }, select("#", ...)))
+        end
+        return reply(raising, pcall(host_call, ...))
     end
-    return pcall(host_call, ...)
-end
-
-local function call(...)
-    return reply(true, ask(...))
-end
-
-local function protected_call(...)
-    return reply(false, ask(...))
 end
 
 local function asked(ok, ...)
@@ -393,7 +389,7 @@ end
 
 local api = {
     LOG_DEBUG = 0, LOG_VERBOSE = 1, LOG_NOTICE = 2, LOG_WARNING = 3,
-    call = call, pcall = protected_call,
+    call = caller(true), pcall = caller(false),
 }
 
 local function given_text(...)
@@ -691,23 +687,9 @@ local function on_error(problem)
     return { text = text, source = source, line = line, mark = mark }
 end
 
-local function tidy()
-    for place = 1, #proxies do
-        local proxy = proxies[place]
-        local key = next(proxy)
-        while key ~= nil do
-            rawset(proxy, key, nil)
-            key = next(proxy)
-        end
-    end
-end
-
 local function finish(ok, value)
     if depth > 0 then
         left(0)
-    end
-    if next(proxies[1]) ~= nil or next(script_world) ~= nil or next(function_world) ~= nil then
-        tidy()
     end
     if ok then
         if type(value) == "table" and rawget(value, "ignore_error_stats_update") then
@@ -764,11 +746,7 @@ local function split(count, ...)
     elseif count == 1 then
         return { (...) }, { select(2, ...) }
     end
-    local all, keys = { ... }, {}
-    for place = 1, count do
-        keys[place] = all[place]
-    end
-    return keys, { select(count + 1, ...) }
+    return { unpack({ ... }, 1, count) }, { select(count + 1, ...) }
 end
 
 function exports.run_script(body, count, ...)
@@ -808,7 +786,6 @@ function exports.load_library(text)
     function_behaviour.__index = function_globals
     local functions = registered
     registered = nil
-    tidy()
     if ok then
         return functions
     end

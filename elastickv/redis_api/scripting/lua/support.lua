@@ -9,6 +9,9 @@ local format = string.format
 
 local support = {}
 
+support.READONLY = "Attempt to modify a readonly table"
+support.real = {} -- the tables behind the read-only proxies of sandbox.lua
+
 -- The position of the user's call into this library, such as "user_script:3: ", as from luaL_where(L, 1). It is empty
 -- when the caller is a C function, such as pcall.
 local function where()
@@ -107,6 +110,7 @@ function support.raised_at()
 end
 
 local HEADROOM = 1024 -- kilobytes
+support.MOST_KILOBYTES = limit_kilobytes - HEADROOM - 1 -- `room()` has nothing to do while gcinfo() is not greater
 
 -- Check for free memory. This must be called before host functions that return a string or a table, because an
 -- allocation error there would end the process. `bytes`: the size of the result if it may be large.
