@@ -78,6 +78,9 @@ class Core:
         self.abstaining = False
         """This node has lost votes or acknowledged entries, so it neither votes nor starts elections until it has been
         replaced."""
+        self.awaited = (0, 0)
+        """Index and term of a committed entry that the log lacks, if the caller has deleted its state. Then this node
+        takes no entries, only a snapshot that contains this one. It still votes."""
         self.acknowledged: Mapping[NodeId, int] = {}
         """The index up to which each node has acknowledged committed entries, as far as the caller knows. A voter with
         a shorter log has lost entries (see `Tracker.record_vote`)."""
@@ -198,6 +201,8 @@ class Core:
             return "it has lost data and has not been replaced"
         if self.dismissed:
             return "it is excluded from its cluster"
+        if self.awaited[0]:
+            return "it has deleted its state and waits for a snapshot"
         return "" if self.log.unstable.snapshot is None else "it is installing a snapshot"
 
     @property

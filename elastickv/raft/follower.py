@@ -4,11 +4,14 @@ from __future__ import annotations
 
 from elastickv.raft import candidate, confchange
 from elastickv.raft.core import Core
-from elastickv.raft.types import Kind, Message, NodeId, ReadState, SnapshotMeta
+from elastickv.raft.types import SNAPSHOT_REQUEST, Kind, Message, NodeId, ReadState, SnapshotMeta
 
 
 def on_append(core: Core, message: Message) -> None:
     core.follow(message.sender)
+    if core.awaited[0]:
+        _ask_for_snapshot(core, message.sender)
+        return
     log = core.log
     if message.index < log.committed:
         last = min(len(message.entries), log.committed - message.index)
@@ -35,6 +38,22 @@ def on_append(core: Core, message: Message) -> None:
             reject=True,
             reject_hint=hint,
             round=message.round,
+        )
+    )
+
+
+def _ask_for_snapshot(core: Core, leader: NodeId) -> None:
+    index, term = core.awaited
+    core.send_after_append(
+        Message(
+            Kind.APPEND_REPLY,
+            leader,
+            core.id,
+            core.term,
+            log_term=term,
+            commit=index,
+            reject=True,
+            context=SNAPSHOT_REQUEST,
         )
     )
 
@@ -86,13 +105,14 @@ def _restore(core: Core, snapshot: SnapshotMeta) -> bool:
     starts no elections.
     """
     log = core.log
-    if snapshot.index <= log.committed:
+    if snapshot.index <= log.committed or snapshot.index < core.awaited[0]:
         return False
     if log.has(snapshot.index, snapshot.term):
         # The log already has all entries of the snapshot, and perhaps later ones, which must be kept.
         log.commit_to(snapshot.index)
         return False
     log.restore(snapshot)
+    core.awaited = (0, 0)
     core.adopt_config(confchange.from_conf_state(snapshot.conf_state))
     core.config_index = snapshot.index
     return True

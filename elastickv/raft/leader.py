@@ -10,7 +10,7 @@ from elastickv.raft.core import Core
 from elastickv.raft.progress import Progress, ProgressState
 from elastickv.raft.proposal import DropReason, ProposalDropped
 from elastickv.raft.read_index import decode_round
-from elastickv.raft.types import NO_NODE, EntryKind, Kind, Message, NodeId, Role
+from elastickv.raft.types import NO_NODE, SNAPSHOT_REQUEST, EntryKind, Kind, Message, NodeId, Role
 
 # -- proposals ----------------------------------------------------------------------------------------------------
 
@@ -101,6 +101,9 @@ def on_append_reply(core: Core, message: Message) -> None:
     progress = core.tracker.progress.get(message.sender)
     if progress is None or progress.lost or message.index > core.log.last_index:
         return
+    if message.reject and message.context == SNAPSHOT_REQUEST:
+        _on_snapshot_request(core, message, progress)
+        return
     if message.reject and progress.shows_loss(message.index, message.round):
         _on_loss(core, message.sender, progress)
         return
@@ -110,6 +113,21 @@ def on_append_reply(core: Core, message: Message) -> None:
         _on_refused(core, message, progress)
     else:
         _on_acked(core, message, progress)
+
+
+def _on_snapshot_request(core: Core, message: Message, progress: Progress) -> None:
+    """The follower needs a snapshot that contains the committed entry `message.commit` (see `Core.awaited`)."""
+    log = core.log
+    if progress.match >= message.commit or progress.state is ProgressState.SNAPSHOT:
+        return  # a delayed request
+    # A new leader may not know that the entry is committed, and may be unable to commit anything without this follower.
+    if log.has(message.commit, message.log_term):
+        log.commit_to(message.commit)
+    progress.recent_active = True
+    progress.become_probe()
+    progress.paused_flow = True  # after the next heartbeat, another append brings another request
+    if log.applied >= message.commit:
+        replication.send_snapshot(core, message.sender, progress)
 
 
 def _on_loss(core: Core, node: NodeId, progress: Progress) -> None:

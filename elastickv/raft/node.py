@@ -193,6 +193,16 @@ class RawNode:
             core.become_follower(core.term, NO_NODE)
 
     @property
+    def awaited(self) -> tuple[int, int]:
+        """Index and term of the entry that the next snapshot must contain, because the caller deletes its state; or
+        zeros. The entry must be committed, and neither in the log nor in its durable part. The snapshot resets this."""
+        return self._core.awaited
+
+    @awaited.setter
+    def awaited(self, entry: tuple[int, int]) -> None:
+        self._core.awaited = entry
+
+    @property
     def acknowledged(self) -> Mapping[NodeId, int]:
         """The index up to which each other node has acknowledged committed entries in any term."""
         return self._core.acknowledged

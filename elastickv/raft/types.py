@@ -12,6 +12,8 @@ from enum import Enum, IntEnum
 
 NodeId = str
 NO_NODE: NodeId = ""
+SNAPSHOT_REQUEST = b"snapshot"
+"""The context of an APPEND_REPLY by which a follower asks for a snapshot with the entry (`commit`, `log_term`)."""
 
 
 class Role(Enum):

@@ -23,9 +23,7 @@ class Copies(Operations):
         group = self._group
         if not self._replica.machine.index:
             raise KvError(Fault.CONFLICT, "there is no data to snapshot yet")
-        meta = await self._bounded("the snapshot", group.snapshots.make(), 60.0 if timeout is None else timeout)
-        group.flushing.truncate_to(meta.index)
-        return meta.index
+        return await self._bounded("the snapshot", group.snapshots.save(), 60.0 if timeout is None else timeout)
 
     async def digest(self, index: int = 0, *, timeout: float | None = None) -> Digest:
         group, replica = self._group, self._replica

@@ -36,8 +36,6 @@ class DiskSpace:
     rooms: tuple[Room, ...]
     scarce: bool
     """Less than twice the reserve is free, or less than the reserve for the log."""
-    for_copy: int
-    """How large a copy of the state may be, so that all reserves remain."""
     worth_compacting: bool
     """The free pages of the state are of no use, and a compact copy that replaces it fits beside it."""
 
@@ -55,6 +53,15 @@ class DiskSpace:
 def reserve_of(setting: int, total: int) -> int:
     """Return the reserve of a file system of this size."""
     return min(setting, total // 4)
+
+
+def unallocated(replica: Replica) -> Room:
+    """Return the space outside of all files on the file system of the state. Raises OSError."""
+    directory = replica.data_dir
+    free, total = directory.space_of(directory.state_dir)
+    free += allocated_ahead(directory.state_dir)
+    reserve = reserve_of(replica.settings.disk_reserve_bytes, total)
+    return Room(directory.file_system_of(directory.state_dir), free, total, reserve)
 
 
 def snapshot_reserve(directory: DataDirectory, setting: int) -> int:
@@ -87,17 +94,12 @@ def measure(replica: Replica) -> DiskSpace:
     of_state = room(state_disk, (unused if in_place else 0) - replica.view.unflushed_bytes)
     of_log = room(log_disk, log.size_bytes() - log.used_bytes() if overwrites_in_place(log_dir) else 0)
     rooms = [of_state]
-    for_copy = min(of_state.free - of_state.reserve, free[state_disk])
-    if log_disk != state_disk:
+    # A shared file system has one reserve. Half of it must be outside of the file of the state, for the log.
+    if log_disk != state_disk or of_log.free < of_log.reserve // 2:
         rooms.append(of_log)
-    else:
-        # The reserve is shared. Half of it must be outside of the file of the state, where the log can use it.
-        for_copy = min(for_copy, of_log.free - of_log.reserve // 2)
-        if of_log.free < of_log.reserve // 2:
-            rooms.append(of_log)
     scarce = of_log.free < of_log.reserve or any(one.free < 2 * one.reserve for one in rooms)
     if directory.path not in (state_disk, log_disk):
         disk = directory.path
         rooms.append(Room(disk, free[disk], total[disk], min(of_state.reserve, _SMALL_FILES_BYTES)))
     worth_compacting = not in_place and unused > max(used, of_state.reserve // 4) and 2 * used < free[state_disk]
-    return DiskSpace(tuple(rooms), scarce, max(for_copy, 0), worth_compacting)
+    return DiskSpace(tuple(rooms), scarce, worth_compacting)

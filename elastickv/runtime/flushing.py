@@ -22,7 +22,8 @@ import asyncio
 import logging
 from bisect import bisect_left
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager
 from itertools import chain, islice
 
 from elastickv.errors import Fault, KvError
@@ -111,6 +112,7 @@ class Flushing:
         self._truncated_to = replica.log.first_index()
         self._idle: list[asyncio.Future[None]] = []
         self._stopped = False
+        self._holding = asyncio.Lock()
         self._task: asyncio.Task[None] | None = None
         self._logged_bytes = 0
         self._space_checked_bytes = 0
@@ -125,8 +127,8 @@ class Flushing:
 
     async def stop(self) -> None:
         """Flush everything that is applied, unless the disk is full, and end the thread."""
-        while self.busy:
-            await self._when_idle()
+        async with self.held():
+            pass
         if not self.disk_full and self._begin():
             await self._when_idle()
         self._stopped = True
@@ -158,7 +160,7 @@ class Flushing:
     def _begin(self) -> bool:
         """Freeze the applied layer and start to write it. Return False when there is nothing to write yet."""
         replica = self._replica
-        if self.busy or replica.paused or self._stopped:
+        if self.busy or replica.paused or self._stopped or self._holding.locked():
             return False
         if replica.machine.index == self.flushed_index or replica.machine.index > replica.node.durable_index:
             return False
@@ -274,10 +276,13 @@ class Flushing:
             if self.disk_full:
                 raise KvError(Fault.DISK_FULL, self.disk_full)
 
-    async def quiesce(self) -> None:
-        """Wait until no flush uses the engine. The caller has paused the group, so no new one starts."""
-        while self.busy:
-            await self._when_idle()
+    @asynccontextmanager
+    async def held(self) -> AsyncIterator[None]:
+        """Have the state on disk for oneself: wait for the flush in progress, and begin no other one."""
+        async with self._holding:
+            while self.busy:
+                await self._when_idle()
+            yield
 
     def restored(self, index: int) -> None:
         """Note that a snapshot replaced the state."""
@@ -337,7 +342,7 @@ class Flushing:
 
     def truncate_to(self, index: int) -> None:
         """Truncate the log up to a snapshot that an administrator requested, but not beyond the flushed index."""
-        index = self._spare_for_archives(min(index, self.flushed_index))
+        index = self._spare_for_archives(min(index, self.flushed_index, self._replica.log.needed_from()))
         if index >= self._truncated_to:
             self._truncated_to = index
             self._writer.compact(index)

@@ -40,6 +40,7 @@ from elastickv.runtime.bootstrap import Bootstrap
 from elastickv.runtime.disk_faults import DiskFaults
 from elastickv.runtime.elections import ElectionLog
 from elastickv.runtime.flushing import Flushing
+from elastickv.runtime.making_room import make_room
 from elastickv.runtime.membership import Membership
 from elastickv.runtime.pacing import Pacing
 from elastickv.runtime.read_rounds import ReadRounds
@@ -270,6 +271,9 @@ class Group:
         if not self.replica.stopping:
             self.replica.node.report_disconnected(node_id)
             self.schedule_processing()
+
+    async def make_room(self, message: Message, lacking_bytes: int) -> str:
+        return await make_room(self.replica, self.flushing, message, lacking_bytes)
 
     def deliver_snapshot(self, message: Message, directory: Path) -> None:
         self.snapshots.arrived(message, directory)

@@ -22,9 +22,12 @@ class GroupLog(DiskLog):
 
     has_snapshot = False
 
+    kept_after: int | None = None
+    """The index of the oldest snapshot whose receiver still needs the entries after it."""
+
     def needed_from(self) -> int:
-        """Return the index up to which the log may be truncated: a follower needs the rest after a snapshot."""
-        return super().snapshot().index if self.has_snapshot else self.last_index()
+        """Return the index up to which the log may be truncated."""
+        return self.last_index() if self.kept_after is None else self.kept_after
 
     def set_snapshot(self, meta: SnapshotMeta | None) -> None:
         super().set_snapshot(meta)

@@ -24,6 +24,7 @@ from elastickv.raft.storage import StorageError
 from elastickv.runtime.flushing import Flushing
 from elastickv.runtime.replica import Replica
 from elastickv.storage.disk_log import DiskLog
+from elastickv.storage.losses import AWAITS_SNAPSHOT
 
 _PAIRS_PER_STEP: Final = 512
 _BYTES_PER_STEP: Final = 256 << 10
@@ -47,6 +48,8 @@ class PastState:
         if replica.data_dir.lost:
             # The lost entries may have been needed to complete a flush.
             raise KvError(Fault.COMPACTED, "this node has lost data, so its state may not be that of any index")
+        if replica.awaits_snapshot:
+            raise KvError(Fault.COMPACTED, AWAITS_SNAPSHOT)
         if replica.paused or index < max(flushing.written_index, replica.replaced_at):
             raise KvError(
                 Fault.COMPACTED,

@@ -77,14 +77,14 @@ class ReadRounds:
         ticket = self._started.pop(context, None)
         if ticket is None:
             return
-        if index <= self._replica.machine.index:
+        if index <= self._replica.machine.index and not self._replica.awaits_snapshot:
             self._release(ticket, cluster_ms)
         else:
             self._unapplied.append((index, ticket, cluster_ms))
 
     def applied(self) -> None:
         """Release the tickets whose index has been applied."""
-        if not self._unapplied:
+        if not self._unapplied or self._replica.awaits_snapshot:
             return
         reached = self._replica.machine.index
         ready = [one for one in self._unapplied if one[0] <= reached]

@@ -9,6 +9,7 @@ import asyncio
 import logging
 import random
 from collections.abc import Callable
+from contextlib import suppress
 from math import inf
 
 from elastickv.clock import Clock
@@ -63,6 +64,8 @@ class Replica:
         self.machine = StateMachine(self.view, applied.index, applied.term)
         self.archives = Archives()
         self.machine.observe(ARCHIVES_KEY, self.archives.use)
+        self.awaits_snapshot = applied.index < data_dir.awaited[0]
+        """Whether the data in the state are deleted to make room for a snapshot. Then nothing may read them."""
         self.node = self._new_node()
         self.replaced_at = 0
         """The index at which this node was replaced after a loss of data. From there on, its state is whole again."""
@@ -82,7 +85,10 @@ class Replica:
     def _new_node(self) -> RawNode:
         """Create the Raft core, which reads the log's state only at this time."""
         now = self.clock.monotonic()
-        return RawNode(self.settings.raft_config(), self.log, self.rng, applied=self.engine.applied().index, now=now)
+        node = RawNode(self.settings.raft_config(), self.log, self.rng, applied=self.engine.applied().index, now=now)
+        if self.awaits_snapshot:
+            node.awaited = self.data_dir.awaited
+        return node
 
     def _reconcile(self) -> None:
         """Make the log match the state after a crash between two commits, or after a loss of data.
@@ -106,6 +112,13 @@ class Replica:
         """Start the Raft core again, because the log has got its first entry."""
         self.node = self._new_node()
 
+    def await_snapshot(self, meta: SnapshotMeta) -> None:
+        """Use neither the state nor new entries until a snapshot of at least this index is installed."""
+        if not self.awaits_snapshot:
+            self.awaits_snapshot = True
+            self.node.awaited = meta.index, meta.term
+            self.notify()
+
     def state_replaced(self) -> None:
         """Use the state of a snapshot, which has replaced the files of the closed engine."""
         self.engine = self.open_engine()
@@ -113,6 +126,11 @@ class Replica:
         self.view.use_flushed(self.engine)
         self.machine.restore(applied.index, applied.term)
         self.conf_state, self.conf_index = applied.conf_state, applied.conf_index
+        if self.awaits_snapshot:
+            self.awaits_snapshot = False
+            with suppress(KvError):  # the record has no effect on a state that contains the entry
+                self.data_dir.set_awaited(0, 0)
+            self.notify()
 
     def use_format(self) -> None:
         """Write in the format version of the configuration from now on. The data directory records it before, so that

@@ -1,10 +1,12 @@
-"""Creates snapshots for followers that need truncated log entries, sends them, and installs received ones.
+"""Sends snapshots to followers that need truncated log entries, and installs received ones.
 
-A snapshot is a compact copy of the engine at one applied index. It is only created when a follower or an administrator
-needs it, because a restart uses the engine itself. To install a snapshot, the group pauses, waits for the flusher,
-replaces the state atomically and restarts the log after the snapshot. `Replica` completes this after a crash.
+A snapshot is a compact copy of the engine at one applied index. It is only taken when a follower needs it, because a
+restart uses the engine itself. It is read from the engine while it is sent (`outgoing_snapshot`). Meanwhile the file of
+the state grows by what is written, so a transfer is ended when it stalls, and before it uses the reserve.
+Transfers that have failed are repeated after longer and longer pauses.
 
-A copy is only begun when it fits. Copies and transfers that have failed are repeated after longer and longer pauses.
+To install a snapshot, the group pauses, waits for the flusher, replaces the state atomically and restarts the log after
+the snapshot. `Replica` completes this after a crash.
 """
 
 from __future__ import annotations
@@ -18,17 +20,21 @@ from pathlib import Path
 
 from elastickv.errors import Fault, KvError
 from elastickv.raft.ready import Ready
-from elastickv.raft.types import Message, NodeId, SnapshotMeta
-from elastickv.runtime.disk_space import measure
+from elastickv.raft.types import Message, NodeId, Role, SnapshotMeta
+from elastickv.runtime.disk_space import unallocated
 from elastickv.runtime.flushing import Flushing
+from elastickv.runtime.outgoing_snapshot import OutgoingSnapshot
 from elastickv.runtime.replica import Replica
-from elastickv.storage.snapshot_file import SnapshotStore, install
+from elastickv.storage.snapshot_file import install
 from elastickv.transport.base import PeerTransport
 
 _log = logging.getLogger(__name__)
 
 _KEEP_SECONDS = 60.0
-"""An unused snapshot is deleted after this time."""
+"""For this time after a transfer, the log keeps the entries that follow the snapshot."""
+_STALL_SECONDS = 20.0
+"""A snapshot that is not read for this time must not let the state grow."""
+_GROWTH_BYTES = 1 << 20
 _FIRST_PAUSE_SECONDS = 0.25
 _LONGEST_SEND_PAUSE_SECONDS = 8.0
 _LONGEST_COPY_PAUSE_SECONDS = 60.0
@@ -38,7 +44,7 @@ _USUAL_ATTEMPTS = 2
 
 
 class _NoSpace(KvError):
-    """A copy was not begun, because it would not fit."""
+    """A snapshot was not taken, because the state cannot grow while it is sent."""
 
 
 @dataclass(slots=True)
@@ -49,6 +55,19 @@ class _Attempts:
     failure: str = ""
     """Why the last one has failed; empty when it has succeeded."""
     ended_at: float = 0.0
+    index: int = 0
+    """The index of the last snapshot."""
+
+
+@dataclass(slots=True)
+class _Taken:
+    """A snapshot that has not been sent completely."""
+
+    snapshot: OutgoingSnapshot
+    state_bytes: int
+    """The size of the state when the snapshot was taken."""
+    read_at: float
+    closed: bool = False
 
 
 def _pause(attempts: int, longest: float) -> float:
@@ -70,12 +89,17 @@ class Snapshots:
         self._transport = transport
         self._process = process
         self._on_installed = installed
-        self.store = SnapshotStore(replica.data_dir.snapshots_dir)
         self.meta: SnapshotMeta | None = None
-        self._directory: Path | None = None
-        self._sending: dict[NodeId, SnapshotMeta] = {}
-        self._used_at = 0.0
-        self._making: asyncio.Task[SnapshotMeta] | None = None
+        """The latest snapshot, until the log is truncated beyond it."""
+        self._offered: _Taken | None = None
+        """The snapshot for the next follower that needs one."""
+        self._sending: dict[NodeId, _Taken] = {}
+        self._pausing: set[NodeId] = set()
+        self._delivered: dict[NodeId, tuple[int, float]] = {}
+        """The index of the snapshot that a member has received recently, and when."""
+        self._outgrown = False
+        """Whether a transfer was ended because the state needed the space."""
+        self._making: asyncio.Task[None] | None = None
         self._arrived: dict[tuple[int, int], Path] = {}
         self._installing: asyncio.Task[None] | None = None
         self._retry_at = 0.0
@@ -84,7 +108,6 @@ class Snapshots:
         self._attempts: dict[NodeId, _Attempts] = {}
         self.installed = 0
         self.sent = 0
-        self.store.prune(keep=0)
 
     async def stop(self) -> None:
         for task in (self._making, self._installing):
@@ -92,13 +115,56 @@ class Snapshots:
                 await asyncio.gather(task, return_exceptions=True)
 
     def tick(self, now: float) -> None:
-        if self.meta is not None and not self._sending and self._making is None and now - self._used_at > _KEEP_SECONDS:
-            self._drop()
+        if self.meta is not None and self.meta.index + 1 < self._replica.log.first_index():
+            self.meta = None
+        if self._offered is not None and now - self._offered.read_at > 2 * self._replica.settings.election_timeout:
+            self._withdraw()  # the follower has not asked again
+        for taken in self._sending.values():
+            if not taken.closed and (reason := self._reason_to_end(taken, now)):
+                self._close(taken, reason)
+        if self._delivered:
+            self._delivered = {peer: one for peer, one in self._delivered.items() if now - one[1] < _KEEP_SECONDS}
+            self._keep_entries()
 
-    def _drop(self) -> None:
-        self.meta = None
-        self._replica.log.set_snapshot(None)
-        self.store.prune(keep=0)
+    def _reason_to_end(self, taken: _Taken, now: float) -> str:
+        replica = self._replica
+        if replica.node.role is not Role.LEADER or replica.paused:
+            return f"{replica.settings.node_id} is no longer the leader"
+        if taken.snapshot.is_active():
+            taken.read_at = now
+        try:
+            if replica.engine.size_bytes() <= taken.state_bytes + _GROWTH_BYTES:
+                return ""
+            room = unallocated(replica)
+        except OSError as error:
+            return f"the free space cannot be determined: {error}"
+        if room.free < room.reserve + room.reserve // 4:
+            self._outgrown = True
+            return f"the writes during the transfer need more space than the leader has: {room}"
+        if now - taken.read_at > _STALL_SECONDS:
+            return f"the member has taken nothing of it for {_STALL_SECONDS:g} s"
+        return ""
+
+    def _close(self, taken: _Taken, reason: str = "the snapshot is no longer needed") -> None:
+        if not taken.closed and not self._replica.stopping:  # otherwise the engine closes it
+            taken.closed = True
+            self._replica.loop.run_in_executor(None, taken.snapshot.close, reason)
+
+    def _withdraw(self) -> None:
+        if self._offered is not None:
+            self._close(self._offered)
+            self._offer(None)
+
+    def _offer(self, taken: _Taken | None) -> None:
+        self._offered = taken
+        self._replica.log.set_snapshot(None if taken is None else taken.snapshot.meta)
+        self._keep_entries()
+
+    def _keep_entries(self) -> None:
+        """Let the log keep the entries that members need after their snapshots."""
+        indexes = [one.snapshot.meta.index for one in (self._offered, *self._sending.values()) if one is not None]
+        indexes += [index for index, _ in self._delivered.values()]
+        self._replica.log.kept_after = min(indexes, default=None)
 
     # members that need a snapshot
 
@@ -119,11 +185,16 @@ class Snapshots:
         installing = attempts is not None and not attempts.failure and now - attempts.ended_at < _KEEP_SECONDS
         return installing or peer in self._sending or self._making is not None
 
+    def last_index_for(self, peer: NodeId) -> int:
+        """Return the index of the snapshot that this member is getting, or should have got; 0 when there is none."""
+        taken = self._sending.get(peer)
+        return self._attempts.get(peer, _Attempts()).index if taken is None else taken.snapshot.meta.index
+
     def needed_by(self, peers: Collection[NodeId]) -> None:
         """Forget the failures of all members but these, which do not follow the log yet."""
         self._attempts = {peer: attempts for peer, attempts in self._attempts.items() if peer in peers}
         if not peers:
-            self._copy_failure = ""
+            self._copy_failure, self._outgrown = "", False
 
     # creating
 
@@ -135,40 +206,31 @@ class Snapshots:
             self._making = replica.loop.create_task(self._make(), name="snapshot")
             self._making.add_done_callback(self._made)
 
-    async def make(self) -> SnapshotMeta:
-        """Create a snapshot of the current state. Raises KvError(DISK_FULL)."""
-        if self._making is None:
-            self._making = self._replica.loop.create_task(self._make(), name="snapshot")
-            self._making.add_done_callback(self._made)
-        return await asyncio.shield(self._making)
-
-    async def _make(self) -> SnapshotMeta:
-        replica = self._replica
-        self._require_space()
+    async def save(self) -> int:
+        """Flush the state and truncate the log up to it. Return its index. Raises KvError(DISK_FULL)."""
         await self._flushing.flush()
-        snapshot = await asyncio.to_thread(self.store.create, replica.engine, cluster_id=replica.data_dir.cluster_id)
-        meta = snapshot.meta
-        self.meta, self._directory = meta, snapshot.directory
-        self._used_at = replica.clock.monotonic()
-        replica.log.set_snapshot(meta)
-        await asyncio.to_thread(self.store.prune, keep=1)
-        _log.info("created a snapshot", extra={"index": meta.index, "term": meta.term})
-        return meta
+        applied = self._replica.engine.applied()
+        self.meta = SnapshotMeta(applied.index, applied.term, applied.conf_state)
+        self._flushing.truncate_to(applied.index)
+        return applied.index
 
-    def _require_space(self) -> None:
+    async def _make(self) -> None:
         replica = self._replica
-        if replica.paused or (self.meta is not None and self.meta.index == replica.machine.index):
-            return  # there is nothing to copy, or the state is being replaced
-        needed = replica.engine.used_bytes() + replica.view.unflushed_bytes
-        available = measure(replica).for_copy
-        if needed > available:
+        # Each transfer that is ended for lack of space leaves a larger file. The log needs half of the reserve.
+        if self._outgrown and (room := unallocated(replica)).free < room.reserve * 3 // 4:
             raise _NoSpace(
-                Fault.DISK_FULL,
-                f"no space for a snapshot: {needed / 2**20:.0f} MiB are needed in {self.store.directory}, "
-                f"and {available >> 20} MiB are free beyond the reserve",
+                Fault.DISK_FULL, f"no space for a snapshot, because its state grows during a transfer: {room}"
             )
+        await self._flushing.flush()
+        async with self._flushing.held():
+            self._withdraw()
+            size = replica.engine.size_bytes()
+            snapshot = OutgoingSnapshot(replica.engine, replica.data_dir.cluster_id)
+            self._offer(_Taken(snapshot, size, replica.clock.monotonic()))
+        meta = self.meta = snapshot.meta
+        _log.info("created a snapshot", extra={"index": meta.index, "term": meta.term})
 
-    def _made(self, task: asyncio.Task[SnapshotMeta]) -> None:
+    def _made(self, task: asyncio.Task[None]) -> None:
         self._making = None
         if task.cancelled():
             return
@@ -194,36 +256,45 @@ class Snapshots:
     def send(self, message: Message) -> None:
         """Send the snapshot that the message names to the follower `message.to`."""
         replica = self._replica
-        last = self._attempts.get(message.to)
-        # Each transfer begins by reading the whole snapshot, for its checksum.
-        too_soon = last is not None and replica.clock.monotonic() < last.ended_at + _pause(
-            last.count, _LONGEST_SEND_PAUSE_SECONDS
-        )
-        if too_soon or message.snapshot is None or self.meta is None or message.snapshot.index != self.meta.index:
-            replica.node.report_snapshot(message.to, False)
+        peer, taken = message.to, self._offered
+        if peer in self._sending or peer in self._pausing:
+            self._withdraw()
+            return  # the core gets the result of that transfer
+        if taken is None or message.snapshot is None or message.snapshot.index != taken.snapshot.meta.index:
+            replica.node.report_snapshot(peer, False)
             return
-        assert self._directory is not None
-        peer, meta = message.to, self.meta
-        self._sending[peer] = meta
+        meta = taken.snapshot.meta
+        self._sending[peer] = taken
+        self._offer(None)
         _log.info("sending a snapshot", extra={"peer": peer, "index": meta.index})
+        self._transport.send_snapshot(message, meta, taken.snapshot, lambda ok: self._sent(peer, ok))
 
-        def done(ok: bool) -> None:
-            self._sending.pop(peer, None)
-            attempts = self._attempts.setdefault(peer, _Attempts())
-            attempts.count += 1
-            attempts.ended_at = replica.clock.monotonic()
-            attempts.failure = (
-                "" if ok else self._transport.snapshot_failure(peer) or "the transfer of the snapshot failed"
+    def _sent(self, peer: NodeId, ok: bool) -> None:
+        taken = self._sending.pop(peer)
+        self._close(taken)
+        attempts = self._attempts.setdefault(peer, _Attempts())
+        attempts.count += 1
+        attempts.ended_at = self._replica.clock.monotonic()
+        attempts.index = taken.snapshot.meta.index
+        attempts.failure = "" if ok else self._transport.snapshot_failure(peer) or "the transfer of the snapshot failed"
+        if ok:
+            self.sent += 1
+            self._delivered[peer] = attempts.index, attempts.ended_at
+        self._keep_entries()
+        if ok:
+            self._report(peer, True)
+        else:
+            # Each transfer begins by reading the whole state. The core asks for no other one before it has the result.
+            self._pausing.add(peer)
+            self._replica.loop.call_later(
+                _pause(attempts.count, _LONGEST_SEND_PAUSE_SECONDS), self._report, peer, False
             )
-            if ok or attempts.count <= _USUAL_ATTEMPTS:
-                # The log is not truncated beyond a snapshot, so failures must not keep one for ever.
-                self._used_at = attempts.ended_at
-            self.sent += ok
-            if not replica.stopping:
-                replica.node.report_snapshot(peer, ok)
-                self._process()
 
-        self._transport.send_snapshot(message, meta, self._directory, done)
+    def _report(self, peer: NodeId, ok: bool) -> None:
+        self._pausing.discard(peer)
+        if not self._replica.stopping:
+            self._replica.node.report_snapshot(peer, ok)
+            self._process()
 
     # receiving
 
@@ -253,11 +324,11 @@ class Snapshots:
         try:
             if directory is None:
                 raise KvError(Fault.INTERNAL, "the core accepted a snapshot that was not received")
-            await self._flushing.quiesce()
-            await asyncio.to_thread(replica.engine.close)
-            await asyncio.to_thread(install, directory, replica.data_dir.state_dir)
-            replica.state_replaced()
-            self._flushing.restored(meta.index)
+            async with self._flushing.held():
+                await asyncio.to_thread(replica.engine.close)
+                await asyncio.to_thread(install, directory, replica.data_dir.state_dir)
+                replica.state_replaced()
+                self._flushing.restored(meta.index)
             self.installed += 1
             _log.info("installed a snapshot", extra={"index": meta.index, "term": meta.term})
             self._on_installed(ready)

@@ -6,6 +6,7 @@ from elastickv.observability.status import ClusterStatus, Facts, MemberStatus
 from elastickv.raft.types import Role
 from elastickv.runtime.group import Group
 from elastickv.runtime.upgrades import Upgrade, next_upgrade
+from elastickv.storage.losses import AWAITS_SNAPSHOT
 
 
 def status_of(group: Group, own: Facts) -> ClusterStatus:
@@ -101,7 +102,8 @@ def _problem(group: Group) -> str:
     replica = group.replica
     if replica.stopping:
         return "shutting down"
-    return replica.peers.problem or group.bootstrap.problem or replica.failure or group.disk_faults.problem
+    problem = replica.peers.problem or group.bootstrap.problem or replica.failure or group.disk_faults.problem
+    return problem or (AWAITS_SNAPSHOT if replica.awaits_snapshot else "")
 
 
 def upgrade_of(group: Group) -> Upgrade:

@@ -152,7 +152,7 @@ class GroupStore:
 
         def finish(_: object) -> None:
             timeout.cancel()
-            if ticket.cancelled() or ticket.exception() is not None or not ticket.result() or executor.serving:
+            if ticket.cancelled() or ticket.exception() is not None or not ticket.result() or not self._may_read():
                 rounds.forget(ticket)
                 read(False)
                 return
@@ -162,8 +162,13 @@ class GroupStore:
                 executor.read_locally(lambda: read(True))
 
         ticket.add_done_callback(finish)
-        if executor.serving or self._replica.paused or self._replica.node.diverged or not rounds.start(ticket):
+        if not self._may_read() or not rounds.start(ticket):
             ticket.cancel()
+
+    def _may_read(self) -> bool:
+        """Report whether this node is a follower whose state can be used."""
+        replica = self._replica
+        return not (self._executor.serving or replica.paused or replica.awaits_snapshot or replica.node.diverged)
 
     async def read_barrier(self, *, timeout: float | None = None) -> None:
         group, replica = self._group, self._replica

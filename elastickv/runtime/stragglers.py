@@ -35,7 +35,11 @@ class Stragglers:
             for peer, progress in status.progress.items()
             if status.role is Role.LEADER and peer != status.id and progress.match < status.commit
         }
-        beyond_log = {peer for peer, progress in behind.items() if progress.match + 1 < status.first_index}
+        beyond_log = {
+            peer
+            for peer, progress in behind.items()
+            if progress.match < max(status.first_index - 1, snapshots.last_index_for(peer))
+        }
         snapshots.needed_by(beyond_log)
         seen, reasons = {}, {}
         for peer, progress in behind.items():

@@ -6,11 +6,10 @@
     playbooks.json   optional, from the playbooks: how they were run (`admin.playbooks`)
     log/             the Raft log
     state/           the applied state (LMDB)
-    snapshots/       the snapshots of this node
     incoming/        snapshots that are being received
 
-log/ and state/ may be mount points or symbolic links. When state/ is on another file system, snapshots/ and incoming/
-are inside of it, because they need as much space as the state.
+log/ and state/ may be mount points or symbolic links. When state/ is on another file system, incoming/ is inside of
+it, because it needs as much space as the state.
 
 The identity is written first. It reveals a lost disk: a new directory has a new random instance ID, but the cluster
 knows the old one. When a part of the data was lost (see `storage.losses`), the directory also gets a new instance ID,
@@ -34,7 +33,7 @@ from elastickv import __version__
 from elastickv.formats import SUPPORTED, FormatRange, newer
 from elastickv.storage.durable import disk_faults, make_directory, remove_tree, size_of_tree, write_file
 from elastickv.storage.file_systems import same_mount, space
-from elastickv.storage.snapshot_file import DRAFT_PREFIX, repair_install
+from elastickv.storage.snapshot_file import repair_install
 
 logger = logging.getLogger(__name__)
 
@@ -57,7 +56,7 @@ class DataDirectory:
         self._lock: int | None = lock
         self._identity = identity
         self._copies = path
-        """The directory that contains snapshots/ and incoming/."""
+        """The directory that contains incoming/."""
         self._file_systems: dict[Path, Path] = {}
 
     @classmethod
@@ -161,6 +160,17 @@ class DataDirectory:
         if self.lost:
             self._rewrite({"lost": ""})
 
+    @property
+    def awaited(self) -> tuple[int, int]:
+        """Index and term of an entry, or zeros. A state that ends before it is deleted, or about to be deleted, to make
+        room for a snapshot (`runtime.making_room`)."""
+        index, term = self._identity.get("awaited", (0, 0))
+        return index, term
+
+    def set_awaited(self, index: int, term: int) -> None:
+        if (index, term) != self.awaited:
+            self._rewrite({"awaited": [index, term]})
+
     def _rewrite(self, changes: dict[str, Any]) -> None:
         identity = self._identity | changes
         with disk_faults(f"to write to {self.path}"):
@@ -176,10 +186,6 @@ class DataDirectory:
     @property
     def state_dir(self) -> Path:
         return self.path / "state"
-
-    @property
-    def snapshots_dir(self) -> Path:
-        return self._copies / "snapshots"
 
     @property
     def incoming_dir(self) -> Path:
@@ -218,7 +224,6 @@ class DataDirectory:
             self._file_systems[place] = devices.setdefault(place.stat().st_dev, place)
         if not same_mount(self.path, self.state_dir):
             self._copies = self.state_dir
-        make_directory(self.snapshots_dir)
         make_directory(self.incoming_dir)
         for leftover in self._leftovers():
             logger.info("removing %s, left over from an earlier run", leftover)
@@ -226,7 +231,8 @@ class DataDirectory:
 
     def _leftovers(self) -> Iterator[Path]:
         yield from sorted(it for it in self.incoming_dir.iterdir() if it.name != "lost+found")
-        yield from sorted(it for it in self.snapshots_dir.iterdir() if it.name.startswith(DRAFT_PREFIX))
+        # Earlier releases kept the snapshots that they sent on disk.
+        yield from sorted(self._copies.glob("snapshots/*snapshot-*"))
         for place in (self.path, self.state_dir, self.log_dir):
             yield from sorted(place.glob("*.draft"))
 

@@ -78,14 +78,6 @@ def remove_tree(path: Path) -> None:
     sync_path(path.parent)
 
 
-def sync_tree(directory: Path) -> None:
-    """Sync a directory with all files and directories in it."""
-    for where, _, names in os.walk(directory, topdown=False):
-        for name in names:
-            sync_path(Path(where, name))
-        sync_path(Path(where))
-
-
 def size_of_tree(directory: Path) -> int:
     """Return the disk usage of all files in a directory, without holes in sparse files."""
     total = 0

@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
-from pathlib import Path
 from typing import Protocol
 
 from elastickv.raft.types import ConfState
@@ -70,8 +69,8 @@ class Snapshot(Protocol):
 class Engine(ReadView, Protocol):
     """The storage engine.
 
-    `get` and `scan` read the state as of the last `refresh`, on the event loop's thread. `write` and `copy_to` wait for
-    the disk, so they are called on a worker thread, and only one `write` at a time.
+    `get` and `scan` read the state as of the last `refresh`, on the event loop's thread. `write` waits for the disk, so
+    it is called on a worker thread, and only once at a time.
     """
 
     def refresh(self) -> None:
@@ -88,13 +87,6 @@ class Engine(ReadView, Protocol):
 
     def write(self, batch: WriteBatch) -> None:
         """Write a batch atomically and durably, or raise KvError(DISK_FULL) and change nothing."""
-        ...
-
-    def copy_to(self, directory: Path) -> Applied:
-        """Write a compact, consistent copy of the state to an empty directory, and return its last log entry.
-
-        `write` may be called on another thread at the same time.
-        """
         ...
 
     def size_bytes(self) -> int:

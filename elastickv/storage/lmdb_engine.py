@@ -12,7 +12,9 @@ before the next write.
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Iterator
+from contextlib import closing
 from itertools import islice
 from pathlib import Path
 from typing import cast
@@ -21,9 +23,10 @@ import lmdb
 
 from elastickv.storage.codec import decode_applied, encode_applied
 from elastickv.storage.engine import MAX_KEY_BYTES, Applied, WriteBatch, check_keys
+from elastickv.storage.lmdb_copy import LmdbCopy
 from elastickv.storage.lmdb_env import (
-    DATA_FILE,
     MAP_LIMIT_BYTES,
+    SMALLEST_MAP_BYTES,
     LmdbEnvironment,
     ReadTransaction,
     WriteTransaction,
@@ -156,13 +159,24 @@ class LmdbEngine:
         self._environment.transact(body)
         self._applied = batch.applied
 
-    def copy_to(self, directory: Path) -> Applied:
-        self._environment.copy_to(directory)
-        return read_mark(directory)
+    def copy(self) -> LmdbCopy:
+        """Return the latest state as the bytes of a compact file. This is fast. Close it soon."""
+        return self._environment.copy()
 
-    def compact(self) -> None:
-        """Replace the file by a copy without free pages. Snapshots become invalid."""
-        self._environment.compact()
+    def compact(self, stop: threading.Event | None = None) -> None:
+        """Replace the file by a copy without free pages, unless `stop` is set before. Snapshots become invalid."""
+        self._environment.compact(stop or threading.Event())
+
+    def keep_only(self, start: bytes, end: bytes) -> None:
+        """Replace the file by one that has only this small range of keys. Snapshots become invalid."""
+        with closing(self.snapshot()) as state:
+            batch = WriteBatch(self._applied, dict(state.scan(start, end)))
+
+        def write(directory: Path) -> None:
+            with closing(LmdbEngine(directory, first_map_bytes=SMALLEST_MAP_BYTES)) as small:
+                small.write(batch)
+
+        self._environment.replace_file(write)
 
     def size_bytes(self) -> int:
         return self._environment.size_bytes()
@@ -180,25 +194,6 @@ class LmdbEngine:
             return Applied() if mark is None else decode_applied(mark)
         finally:
             transaction.abort()
-
-
-def read_mark(directory: Path) -> Applied:
-    """Read the record of the last log entry from a copy that no engine has open."""
-    with lmdb.Environment(
-        str(directory / DATA_FILE),
-        subdir=False,
-        readonly=True,
-        lock=False,
-        max_dbs=2,
-        map_size=max((directory / DATA_FILE).stat().st_size, 1),
-    ) as environment:
-        try:
-            database = environment.open_db(MARK, create=False)
-        except lmdb.NotFoundError:
-            return Applied()
-        with environment.begin(db=database) as transaction:
-            mark = transaction.get(APPLIED_KEY)
-            return Applied() if mark is None else decode_applied(mark)
 
 
 # -- cursors: these functions accept keys of any length, LMDB only 1 to 511 bytes -------------------------------------

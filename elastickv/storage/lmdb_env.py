@@ -23,6 +23,7 @@ import mmap
 import os
 import threading
 from collections.abc import Callable
+from contextlib import closing
 from pathlib import Path
 from typing import TypeAlias, TypeVar
 
@@ -40,6 +41,7 @@ from elastickv.storage.durable import (
     rename,
 )
 from elastickv.storage.file_systems import release_deleted
+from elastickv.storage.lmdb_copy import BLOCK_BYTES, LmdbCopy
 
 logger = logging.getLogger(__name__)
 
@@ -51,6 +53,9 @@ MAP_LIMIT_BYTES = 1 << 40
 SMALLEST_MAP_BYTES = 64 << 20
 READER_TABLE_BYTES = 64 << 10
 """Space for a thousand readers of 64 bytes each. LMDB derives the size of the table from the length of the file."""
+
+_UNSYNCED_BYTES = 16 << 20
+"""A copy is synced in steps, because syncs of the log may have to wait for all that the disk has not written yet."""
 
 DATA_FILE = "data.mdb"
 LOCK_FILE = "lock.mdb"
@@ -80,8 +85,9 @@ class LmdbEnvironment:
         self._replacing = threading.Lock()
         """Locked while the environment is being replaced. Readers wait for this lock after an error."""
         self.in_use = threading.Lock()
-        """Locked while another thread than the event loop's and the writer's reads, such as for a copy, which can take
-        minutes. A replacement must lock this first, so that readers do not have to wait for the copy."""
+        """Locked while another thread than the event loop's and the writer's reads. A replacement must lock this first,
+        so that other readers do not have to wait for that thread."""
+        self._copies: set[LmdbCopy] = set()
         self._closed = False
         with disk_faults("to create the database"):
             make_directory(directory)
@@ -139,34 +145,49 @@ class LmdbEnvironment:
 
     # -- copy, size and close -----------------------------------------------------------------------------------------
 
-    def copy_to(self, directory: Path) -> None:
-        """Write a compact, consistent copy to an empty directory. May run on any thread while another one writes."""
-        if any(directory.iterdir()):
-            raise ValueError(f"{directory} is not empty")
-        with self.in_use:
-            try:
-                self._environment.copy(str(directory), compact=True)
-            except lmdb.Error as error:
-                raise self.translated(error, "a copy") from error
-        with disk_faults("a copy"):
-            sync_path(directory / DATA_FILE)
-            sync_path(directory)
+    def copy(self) -> LmdbCopy:
+        """Return a compact copy of the latest state. It ends when the environment is closed or replaced."""
+        with self._replacing:
+            self._ensure_open()
+            copy = LmdbCopy(self._environment, self._copies.discard)
+            self._copies.add(copy)
+            return copy
 
-    def compact(self) -> None:
-        """Replace the file by a copy without free pages, atomically. Only for the writer's thread."""
-        draft = self.directory / "compact.draft"
+    def compact(self, stop: threading.Event) -> None:
+        """Replace the file by a copy without free pages, unless `stop` is set before. See `replace_file`."""
+
+        def write(directory: Path) -> None:
+            with closing(self.copy()) as copy, (directory / DATA_FILE).open("wb") as file:
+                while block := copy.read(file.tell(), BLOCK_BYTES, stop):
+                    file.write(block)
+                    if file.tell() % _UNSYNCED_BYTES == 0:
+                        os.fsync(file.fileno())
+
+        self.replace_file(write)
+
+    def replace_file(self, write: Callable[[Path], None]) -> None:
+        """Replace the file atomically by the one that `write` creates in an empty directory.
+
+        Nothing else may write meanwhile. Raises KvError, and then the data are either the old or the new ones.
+        """
+        draft = self.directory / "compact.draft"  # after a crash, the next start removes it
+        file = self.directory / DATA_FILE
         with disk_faults("to compact the database"):
-            try:
-                make_directory(draft)
-                self.copy_to(draft)
-                size = self.map_bytes()
+            # Freeing a large file takes long. This way it happens when the readers no longer wait.
+            with file.open("rb"):
                 try:
-                    rename(draft / DATA_FILE, self.directory / DATA_FILE)
+                    remove_tree(draft)
+                    make_directory(draft)
+                    write(draft)
+                    sync_path(draft / DATA_FILE)
+                    size = self.map_bytes()
+                    try:
+                        rename(draft / DATA_FILE, file)
+                    finally:
+                        # Even if the sync has failed, later writes must go to the file that has the name now.
+                        self._replace(size, fallback=None)
                 finally:
-                    # Even if the sync has failed, later writes must go to the file that has the name now.
-                    self._replace(size, fallback=None)
-            finally:
-                remove_tree(draft)
+                    remove_tree(draft)
             release_deleted(self.directory)
 
     def map_bytes(self) -> int:
@@ -193,12 +214,11 @@ class LmdbEnvironment:
         return figures["psize"] * (figures["branch_pages"] + figures["leaf_pages"] + figures["overflow_pages"])
 
     def close(self) -> None:
-        """Close the environment after waiting for a copy in progress. Open transactions become invalid."""
+        """Close the environment. Open transactions and copies become invalid."""
         with self.in_use, self._replacing:
             if not self._closed:
                 self._closed = True
-                self.generation += 1
-                self._environment.close()
+                self._close_environment()
 
     # -- opening and replacing ----------------------------------------------------------------------------------------
 
@@ -290,17 +310,23 @@ class LmdbEnvironment:
 
     def _replace(self, size: int, *, fallback: int | None) -> None:
         with self.in_use, self._replacing:
-            self._replace_locked(size, fallback=fallback)
+            if not self._closed:
+                self._replace_locked(size, fallback=fallback)
 
     def _replace_locked(self, size: int, *, fallback: int | None) -> None:
-        self.generation += 1
-        self._environment.close()
+        self._close_environment()
         try:
             self._environment, self._handles = self._open(size)
         except lmdb.MemoryError:
             self._environment, self._handles = self._open_largest(fallback or size // 2)
             if fallback is not None:
                 raise KvError(Fault.DISK_FULL, f"not enough address space to grow {self.directory}") from None
+
+    def _close_environment(self) -> None:
+        for copy in list(self._copies):
+            copy.close("the state was closed or replaced while it was being copied")
+        self.generation += 1
+        self._environment.close()
 
     def translated(self, error: lmdb.Error, what: str) -> Exception:
         """Convert an error of LMDB to an error of this project; `what` completes "the disk refused …"."""

@@ -19,10 +19,13 @@ When the leader is down, the record in `runtime.acknowledged` prevents that the 
 
 from __future__ import annotations
 
-from typing import Protocol
+from typing import Final, Protocol
 
 from elastickv.raft.storage import LogStorage
 from elastickv.storage.engine import Applied
+
+AWAITS_SNAPSHOT: Final = "this node has deleted its old state to make room for a snapshot, which it does not have yet"
+"""This is no loss, because the node has its log (`runtime.making_room`). But its state is of no use."""
 
 
 class Log(LogStorage, Protocol):

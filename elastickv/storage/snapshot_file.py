@@ -1,16 +1,14 @@
-"""Snapshots on disk: creates them from the state, verifies received ones and installs them.
+"""Snapshots on the disk of their receiver: verifies and installs them.
 
-A snapshot is a directory `snapshot-<term>-<index>`. It contains the files of `Engine.copy_to` and a `manifest.json`
-with the index, the configuration, the cluster ID, and the size and checksum of every file. The directory gets its final
-name only after all files are synced, so a directory with such a name is complete.
+A snapshot is a directory. It contains the file of `LmdbEngine.copy` and a `manifest.json` with the index, the
+configuration, the cluster ID, and the size and checksum of the file.
 
-A snapshot has one file. Installing it replaces the file of the state with one rename. The directory of the state stays,
-because it may be a mount point or a symbolic link.
+Installing it replaces the file of the state with one rename. The directory of the state stays, because
+it may be a mount point or a symbolic link.
 """
 
 from __future__ import annotations
 
-import re
 import shutil
 from dataclasses import dataclass
 from pathlib import Path
@@ -28,12 +26,10 @@ from elastickv.storage.codec import (
     snapshot_meta_from_dict,
     snapshot_meta_to_dict,
 )
-from elastickv.storage.durable import disk_faults, make_directory, remove_tree, rename, sync_tree, write_file
-from elastickv.storage.engine import Applied, Engine
+from elastickv.storage.durable import disk_faults, make_directory, remove_tree, rename
+from elastickv.storage.engine import Applied
 
 MANIFEST = "manifest.json"
-DRAFT_PREFIX = "draft-"
-_NAME = re.compile(r"snapshot-(\d+)-(\d+)")
 _CHUNK = 1 << 20
 
 
@@ -67,65 +63,7 @@ class Snapshot:
         return sum(part.size for part in self.parts)
 
 
-class SnapshotStore:
-    """The snapshots of this node. All methods wait for the disk and must not be called concurrently."""
-
-    def __init__(self, snapshots_dir: Path) -> None:
-        self.directory = snapshots_dir
-
-    def create(self, engine: Engine, *, cluster_id: str = "") -> Snapshot:
-        """Create a snapshot of the current state, or return the existing one of the same state."""
-        with disk_faults("a snapshot"):
-            make_directory(self.directory)
-            mark = engine.applied()
-            present = self.directory / _name(SnapshotMeta(mark.index, mark.term))
-            if present.exists():
-                return read_manifest(present)
-            draft = self.directory / (DRAFT_PREFIX + present.name)
-            remove_tree(draft)
-            draft.mkdir()
-            try:
-                applied = engine.copy_to(draft)
-                snapshot = _described(draft, applied, cluster_id)
-                target = self.directory / _name(snapshot.meta)
-                write_file(draft / MANIFEST, encode_manifest(snapshot))
-                sync_tree(draft)
-                rename(draft, target)
-            finally:
-                remove_tree(draft)
-        return read_manifest(target)
-
-    def prune(self, keep: int = 1) -> None:
-        """Delete all snapshots but the newest ones. Files that are still open remain readable."""
-        for meta in self._names()[: -keep or None]:
-            directory = self.directory / _name(meta)
-            # Rename the directory first, because a partly deleted one must not look complete.
-            draft = self.directory / f"{DRAFT_PREFIX}{directory.name}"
-            rename(directory, draft)
-            remove_tree(draft)
-
-    def _names(self) -> list[SnapshotMeta]:
-        """Return the index and the term of each snapshot, oldest first."""
-        if not self.directory.is_dir():
-            return []
-        found = (_NAME.fullmatch(it.name) for it in self.directory.iterdir())
-        metas = [SnapshotMeta(index=int(it[2]), term=int(it[1])) for it in found if it is not None]
-        return sorted(metas, key=lambda meta: (meta.index, meta.term))
-
-
-def _name(meta: SnapshotMeta) -> str:
-    return f"snapshot-{meta.term}-{meta.index}"
-
-
 # -- the manifest -----------------------------------------------------------------------------------------------------
-
-
-def _described(directory: Path, applied: Applied, cluster_id: str) -> Snapshot:
-    parts = []
-    for path in sorted(it for it in directory.iterdir() if it.name != MANIFEST):
-        parts.append(SnapshotPart(path.name, path.stat().st_size, checksum_of(path)))
-    meta = SnapshotMeta(applied.index, applied.term, applied.conf_state)
-    return Snapshot(directory, meta, applied.conf_index, cluster_id, tuple(parts))
 
 
 def encode_manifest(snapshot: Snapshot) -> bytes:

@@ -6,7 +6,8 @@ other's cluster ID, node ID and instance ID (see `raft.types.Member`).
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+import threading
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Protocol
@@ -117,9 +118,24 @@ class Inbox(Protocol):
         """
         ...
 
+    async def make_room(self, message: Message, lacking_bytes: int) -> str:
+        """Try to free this much space for the snapshot of the message. Return why that is not possible, or nothing."""
+        ...
+
     def deliver_snapshot(self, message: Message, directory: Path) -> None:
         """Handle a complete and verified snapshot. `message.kind` is SNAPSHOT. The receiver now owns `directory`."""
         ...
+
+
+class SnapshotSource(Protocol):
+    """The files of a snapshot. The methods wait for the disk. They raise KvError when `stop` is set, and when the
+    snapshot is no longer available."""
+
+    def scan(self, stop: threading.Event) -> Sequence[tuple[str, int, bytes]]:
+        """Return the name, the size and the 128-bit xxh3 hash of each file. This is called first."""
+        ...
+
+    def read(self, name: str, offset: int, size: int, stop: threading.Event) -> bytes: ...
 
 
 class PeerTransport(Protocol):
@@ -140,11 +156,11 @@ class PeerTransport(Protocol):
         ...
 
     def send_snapshot(
-        self, message: Message, meta: SnapshotMeta, directory: Path, done: Callable[[bool], None]
+        self, message: Message, meta: SnapshotMeta, source: SnapshotSource, done: Callable[[bool], None]
     ) -> None:
-        """Send the files of `directory` in chunks with checksums. An interrupted transfer is resumed.
+        """Send the files of `source` in chunks with checksums. An interrupted transfer is resumed.
 
-        `done(ok)` is called once, on the event loop's thread. The directory must not be changed before.
+        `done(ok)` is called once, on the event loop's thread. The source is not used afterwards.
         """
         ...
 

@@ -25,6 +25,7 @@ from typing import Final
 import xxhash
 
 from elastickv.raft.types import SnapshotMeta
+from elastickv.transport.base import SnapshotSource
 from elastickv.transport.wire import FileInfo, SnapshotChunk, WireError, read_snapshot, write_snapshot_chunk
 
 PARTIAL_PREFIX: Final = "partial-"
@@ -36,6 +37,14 @@ _FILE_NAME: Final = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_.-]{0,199}")
 
 class Damaged(Exception):
     """A checksum does not match. The transfer should be repeated."""
+
+
+class NoRoom(OSError):
+    """A snapshot does not fit on the disk."""
+
+    def __init__(self, lacking_bytes: int, reason: str) -> None:
+        super().__init__(errno.ENOSPC, reason)
+        self.lacking_bytes = lacking_bytes
 
 
 class Stopped(Exception):
@@ -64,51 +73,26 @@ def check_files(files: Sequence[FileInfo]) -> None:
 
 
 class OutgoingFiles:
-    """Reads the files of a snapshot, sorted by name."""
+    """Reads the files of a snapshot. The methods raise the errors of the source."""
 
-    def __init__(self, directory: Path) -> None:
-        self._directory = directory
+    def __init__(self, source: SnapshotSource) -> None:
+        self._source = source
         self.stop = threading.Event()
         """Setting this, on any thread, cancels the current work."""
-        self._open_file = -1
-        self._descriptor = -1
         self.files: tuple[FileInfo, ...] = ()
 
     def scan(self) -> None:
         """Calculate the sizes and checksums of the files, and set `files`."""
-        files = []
-        for path in sorted(self._directory.iterdir()):
-            if not path.is_file():
-                raise ValueError(f"{path} is not a regular file; a snapshot may only contain regular files")
-            digest = xxhash.xxh3_128()
-            size = 0
-            with path.open("rb", buffering=0) as file:
-                while block := file.read(_HASH_BLOCK_BYTES):
-                    if self.stop.is_set():
-                        raise Stopped
-                    digest.update(block)
-                    size += len(block)
-            files.append(FileInfo(path.name, size, digest.digest()))
-        check_files(files)
-        self.files = tuple(files)
+        self.files = tuple(FileInfo(*file) for file in self._source.scan(self.stop))
+        check_files(self.files)
 
     def chunk(self, file: int, offset: int, limit_bytes: int) -> tuple[bytes, int]:
         """Read the next chunk from `offset` on. Return its packet and its length."""
         info = self.files[file]
-        if self._open_file != file:
-            self.close()
-            self._descriptor = os.open(self._directory / info.name, os.O_RDONLY | os.O_CLOEXEC)
-            self._open_file = file
-        data = os.pread(self._descriptor, min(limit_bytes, info.size - offset), offset)
+        data = self._source.read(info.name, offset, min(limit_bytes, info.size - offset), self.stop)
         if not data:
-            raise ValueError(f"{self._directory / info.name} became shorter while it was being sent")
+            raise ValueError(f"{info.name} became shorter while it was being sent")
         return write_snapshot_chunk(file, offset, xxhash.xxh3_64_intdigest(data), data), len(data)
-
-    def close(self) -> None:
-        """Close the current file. This is fast enough for the event loop's thread."""
-        if self._descriptor >= 0:
-            os.close(self._descriptor)
-        self._descriptor = self._open_file = -1
 
 
 class IncomingFiles:
@@ -136,7 +120,7 @@ class IncomingFiles:
     def open(self) -> tuple[int, ...]:
         """Prepare the transfer and return how many bytes of each file an earlier attempt has already written.
 
-        Partial files of other snapshots are deleted. Raises OSError (ENOSPC) when there is not enough disk space.
+        Partial files of other snapshots are deleted. Raises NoRoom when there is not enough disk space.
         """
         self._root.mkdir(parents=True, exist_ok=True)
         for other in self._root.glob(PARTIAL_PREFIX + "*"):
@@ -150,8 +134,8 @@ class IncomingFiles:
         missing = sum(file.size for file in self._files) - sum(written)
         free = shutil.disk_usage(self._root).free
         if missing + self._reserve_bytes > free:
-            raise OSError(
-                errno.ENOSPC,
+            raise NoRoom(
+                missing + self._reserve_bytes - free,
                 f"{missing / 2**20:.0f} MiB are needed, {free >> 20} MiB are free, "
                 f"{self._reserve_bytes >> 20} MiB are reserved",
             )

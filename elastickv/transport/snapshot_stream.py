@@ -23,10 +23,11 @@ from pathlib import Path
 from random import Random
 from typing import Final
 
+from elastickv.errors import KvError
 from elastickv.process.tasks import cancel, on_thread
 from elastickv.raft.types import Message, NodeId, SnapshotMeta
 from elastickv.transport import handshake, snapshot_files, wire
-from elastickv.transport.base import Inbox
+from elastickv.transport.base import Inbox, SnapshotSource
 from elastickv.transport.handshake import shake_hands
 from elastickv.transport.packets import STREAM_ERRORS, PacketStream, connect
 from elastickv.transport.peer_client import SNAPSHOT, Backoff
@@ -62,13 +63,13 @@ class SnapshotSender:
         """Why the last transfer to a node has failed."""
 
     def send(
-        self, message: Message, meta: SnapshotMeta, directory: Path, address: str, done: Callable[[bool], None]
+        self, message: Message, meta: SnapshotMeta, source: SnapshotSource, address: str, done: Callable[[bool], None]
     ) -> None:
         """Start a transfer. An earlier one to the same node is cancelled first."""
         older = self._transfers.get(message.to)
         if older is not None:
             older.cancel()
-        transfer = asyncio.create_task(self._send(replace(message, snapshot=meta), directory, address, older))
+        transfer = asyncio.create_task(self._send(replace(message, snapshot=meta), source, address, older))
         self._transfers[message.to] = transfer
         self._tasks.add(transfer)
         # This is a callback because a task that is cancelled before its first step executes nothing.
@@ -96,11 +97,13 @@ class SnapshotSender:
         await cancel(*self._tasks)
         await asyncio.sleep(0)  # so that the callbacks of the tasks run
 
-    async def _send(self, message: Message, directory: Path, address: str, older: asyncio.Task[bool] | None) -> bool:
+    async def _send(
+        self, message: Message, source: SnapshotSource, address: str, older: asyncio.Task[bool] | None
+    ) -> bool:
         if older is not None:
             await asyncio.wait((older,))
         self.failures.pop(message.to, None)
-        files = snapshot_files.OutgoingFiles(directory)
+        files = snapshot_files.OutgoingFiles(source)
         try:
             await on_thread(files.stop, files.scan)
             backoff = Backoff(self._settings, self._random)
@@ -128,9 +131,10 @@ class SnapshotSender:
                     backoff.reset()
                 attempts += 1
                 await backoff.pause()
-            return False
-        finally:
-            files.close()
+        except KvError as error:
+            logger.warning("the snapshot for %s could not be sent: %s", message.to, error)
+            self.failures[message.to] = f"the snapshot could not be sent: {error}"
+        return False
 
 
 class _Attempt:
@@ -292,7 +296,7 @@ class SnapshotReceiver:
             self._settings.snapshot_reserve_bytes,
         )
         try:
-            offsets = await on_thread(files.stop, files.open)
+            offsets = await self._open(files, begin.message)
             await stream.write(wire.write_snapshot_resume(wire.SnapshotResume(offsets)))
             while not files.complete:
                 async with asyncio.timeout(self._settings.snapshot_idle_seconds):
@@ -314,3 +318,11 @@ class SnapshotReceiver:
             return wire.SnapshotEnd(False, DISK_FULL, error.strerror or str(error))
         finally:
             files.close()
+
+    async def _open(self, files: snapshot_files.IncomingFiles, message: Message) -> tuple[int, ...]:
+        try:
+            return await on_thread(files.stop, files.open)
+        except snapshot_files.NoRoom as error:
+            if obstacle := await self._inbox.make_room(message, error.lacking_bytes):
+                raise snapshot_files.NoRoom(error.lacking_bytes, f"{error.strerror}; {obstacle}") from None
+        return await on_thread(files.stop, files.open)

@@ -25,7 +25,7 @@ from random import Random
 from elastickv.process.tasks import cancel
 from elastickv.raft.types import Member, Message, NodeId, SnapshotMeta
 from elastickv.transport import handshake, peer_client
-from elastickv.transport.base import Hello, Inbox
+from elastickv.transport.base import Hello, Inbox, SnapshotSource
 from elastickv.transport.links import Links
 from elastickv.transport.packets import STREAM_ERRORS, PacketStream, connect
 from elastickv.transport.peer_client import MESSAGES, PROBE, RELAY, SNAPSHOT, PeerClient
@@ -105,14 +105,14 @@ class TcpTransport:
             self._running.links.post(message)
 
     def send_snapshot(
-        self, message: Message, meta: SnapshotMeta, directory: Path, done: Callable[[bool], None]
+        self, message: Message, meta: SnapshotMeta, source: SnapshotSource, done: Callable[[bool], None]
     ) -> None:
         running = self._running
         member = self._members.get(message.to)
         if running is None or member is None or not member.address:
             asyncio.get_running_loop().call_soon(done, False)
             return
-        running.sender.send(message, meta, directory, member.address, done)
+        running.sender.send(message, meta, source, member.address, done)
 
     def snapshot_failure(self, node_id: NodeId) -> str:
         return self._running.sender.failures.get(node_id, "") if self._running is not None else ""

@@ -22,7 +22,8 @@ from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.log_writer import LogWriter
-from elastickv.storage.snapshot_file import SnapshotStore, install
+from elastickv.storage.snapshot_file import install
+from tests.kit.fakes.snapshots import received
 
 
 def log_commits(directory: Path, batch: int, size: int, seconds: float = 2.0) -> None:
@@ -156,8 +157,7 @@ def engine(directory: Path, keys: int = 200_000) -> None:
     state.write(WriteBatch(Applied(10**6 + 1, 1), ranges=[(b"key:000000010000", b"key:000000110000")]))
     print(f"engine: range delete of 100 000 keys {time.perf_counter() - began:.2f} s")
     began = time.perf_counter()
-    store = SnapshotStore(directory.with_name("snapshots"))
-    snapshot = store.create(state)
+    snapshot = received(state, directory.with_name("snapshot"))
     print(f"snapshot: create {snapshot.size_bytes >> 20} MiB in {time.perf_counter() - began:.2f} s", end="")
     state.close()
     began = time.perf_counter()

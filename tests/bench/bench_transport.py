@@ -23,6 +23,7 @@ from elastickv.raft.types import Entry, Kind, Member, Message, NodeId, SnapshotM
 from elastickv.transport.base import Hello, Refusal
 from elastickv.transport.shared_port import SharedPort
 from elastickv.transport.tcp_transport import TcpTransport
+from tests.kit.fakes.snapshots import DirectorySource
 
 ROUNDS = 3000
 
@@ -159,7 +160,7 @@ async def snapshot_beside_heartbeats(leader: Leader, directory: Path) -> None:
     done = asyncio.get_running_loop().create_future()
     started = time.perf_counter()
     message = Message(Kind.SNAPSHOT, "n2", "n1", 1)
-    leader.transport.send_snapshot(message, SnapshotMeta(1, 1), files, done.set_result)
+    leader.transport.send_snapshot(message, SnapshotMeta(1, 1), DirectorySource(files), done.set_result)
     rounds = []
     while not done.done():
         sent = time.perf_counter()

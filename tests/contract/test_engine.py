@@ -199,26 +199,6 @@ def test_a_scan_reads_only_what_is_needed(engine: Engine) -> None:
     assert engine.get(b"050") == b"=050"
 
 
-def test_a_copy_holds_the_newest_write(engine: Engine, open_engine: Open, tmp_path: Path) -> None:
-    put(engine, b"a", b"b")
-    mark = Applied(9, 2, ConfState(voters=("n1", "n2")), 4)
-    engine.write(WriteBatch(mark, {b"c": b"=c", b"a": None}))  # not refreshed
-    target = tmp_path / "copy"
-    target.mkdir()
-    assert engine.copy_to(target) == mark
-    copy = open_engine(target)
-    assert copy.applied() == mark
-    assert list(copy.scan(b"", b"")) == [(b"b", b"=b"), (b"c", b"=c")]
-    copy.close()
-
-
-def test_a_copy_requires_an_empty_directory(engine: Engine, tmp_path: Path) -> None:
-    (tmp_path / "copy").mkdir()
-    (tmp_path / "copy" / "something").write_bytes(b"")
-    with pytest.raises(ValueError, match="not empty"):
-        engine.copy_to(tmp_path / "copy")
-
-
 def test_size_is_counted(engine: Engine) -> None:
     put(engine, b"a")
     assert engine.size_bytes() > 0

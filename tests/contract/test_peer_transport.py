@@ -23,6 +23,7 @@ from tests.kit.clusters.transport_worlds import (
     connect_by_one_stream,
     until,
 )
+from tests.kit.fakes.snapshots import DirectorySource
 
 
 @pytest.fixture(params=[MemoryWorld, TcpWorld])
@@ -412,7 +413,7 @@ def contents_of(directory: Path) -> dict[str, bytes]:
 def send(sender: Node, to: Node, directory: Path, meta: SnapshotMeta = META) -> list[bool]:
     results: list[bool] = []
     message = Message(Kind.SNAPSHOT, to.id, sender.id, term=9, snapshot=meta)
-    sender.transport.send_snapshot(message, meta, directory, results.append)
+    sender.transport.send_snapshot(message, meta, DirectorySource(directory), results.append)
     assert not results
     return results
 

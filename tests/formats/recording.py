@@ -24,6 +24,7 @@ from elastickv.kv.layers import Layer
 from elastickv.kv.view import View
 from elastickv.metadata import access_keys
 from elastickv.raft.types import (
+    SNAPSHOT_REQUEST,
     ConfChange,
     ConfChangeKind,
     ConfChangeStep,
@@ -39,6 +40,7 @@ from elastickv.raft.types import (
 )
 from elastickv.redis_api.values import stream_backlog
 from elastickv.relay import frames
+from elastickv.runtime import making_room
 from elastickv.storage import backup_file, codec, data_dir, log_segment, snapshot_file
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.engine import Applied
@@ -186,6 +188,13 @@ def _records(version: int) -> Iterator[tuple[str, Encoded]]:
             Encoded(packet, lambda data: wire.read_messages(data, "n1", "n2"), [message]),
         )
 
+    if version >= making_room.FORMAT_VERSION:
+        request = Message(Kind.APPEND_REPLY, "n2", "n1", 3, 2, commit=7, reject=True, context=SNAPSHOT_REQUEST)
+        yield (
+            "request for a snapshot",
+            Encoded(wire.write_messages([request]), lambda data: wire.read_messages(data, "n1", "n2"), [request]),
+        )
+
     offer = Message(Kind.SNAPSHOT, "n2", "n1", 3, 2, 5, commit=4, snapshot=meta, context=b"context", round=8)
     file = wire.FileInfo("data.mdb", 4096, b"digest")
     for name, packet, value in (
@@ -216,6 +225,8 @@ def _identities(version: int) -> Iterator[bytes]:
         directory.set_log_began()
         directory.set_lost("the log")
         directory.set_format(version)
+        if version >= making_room.FORMAT_VERSION:
+            directory.set_awaited(7, 2)
         yield file.read_bytes()
         directory.close()
 

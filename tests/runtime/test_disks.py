@@ -10,7 +10,6 @@ from pathlib import Path
 
 import pytest
 
-from elastickv.errors import Fault, KvError
 from elastickv.runtime import snapshots, stragglers
 from elastickv.runtime.disk_space import measure
 from elastickv.storage.backup_file import BackupReader
@@ -164,7 +163,7 @@ async def left_behind(cluster: GroupCluster, mebibytes: int) -> RunningNode:
 
 
 @pytest.mark.parametrize("form", ["mount point", "link"])
-async def test_snapshots_are_created_and_installed_on_the_disk_of_the_state(
+async def test_snapshots_are_installed_on_the_disk_of_the_state(
     three: GroupCluster, disks: ExitStack, form: str
 ) -> None:
     for name in ("n1", "n3"):
@@ -220,34 +219,16 @@ def stuck(leader: RunningNode) -> str:
     return reason
 
 
-async def test_a_leader_does_not_begin_a_copy_that_cannot_fit(
-    three: GroupCluster, disks: ExitStack, caplog: pytest.LogCaptureFixture
-) -> None:
-    disk = disks.enter_context(mounted(three.root / "n1", 32))
-    leader = await left_behind(three, 6)
-    disk.fill(leave_bytes=5 * MIB)
-    await three.start("n3")
-    await eventually(lambda: stuck(leader).startswith("the leader n1 has no space for a snapshot: 6 MiB are needed"))
-    with pytest.raises(KvError, match="no space for a snapshot") as caught:
-        await leader.control.snapshot()
-    assert caught.value.fault is Fault.DISK_FULL
-    assert "No space left" not in caplog.text
-    disk.empty()
-    await three.converged()
-    await eventually(lambda: not stuck(leader))
-
-
 async def test_a_member_without_space_for_the_snapshot_is_reported_and_does_not_hold_back_the_log(
     three: GroupCluster, disks: ExitStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(snapshots, "_KEEP_SECONDS", 0.7)
     monkeypatch.setattr(snapshots, "_LONGEST_SEND_PAUSE_SECONDS", 0.05)
     disk = disks.enter_context(mounted(three.root / "n3", 32))
     leader = await left_behind(three, 6)
     disk.fill(leave_bytes=5 * MIB)
     await three.start("n3")
     await eventually(lambda: stuck(leader).startswith("it has no space for the snapshot: 6 MiB are needed"))
-    await eventually(lambda: leader.group.snapshots.meta is None)
+    await eventually(lambda: leader.group.replica.log.kept_after is None)
     disk.empty()
     await three.converged()
     await eventually(lambda: not stuck(leader))

@@ -21,11 +21,11 @@ from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.lmdb_env import LmdbEnvironment
-from elastickv.storage.snapshot_file import SnapshotStore
 from elastickv.transport.base import LOST_LOG, Refusal
 from tests.kit.eventually import eventually
 from tests.kit.fakes.in_memory_transport import InMemoryNetwork
 from tests.kit.fakes.schedulers import LoopScheduler
+from tests.kit.fakes.snapshots import received
 
 
 @asynccontextmanager
@@ -182,7 +182,7 @@ async def test_a_node_that_cannot_write_its_state_stops_even_while_a_snapshot_wa
 
         monkeypatch.setattr(LmdbEnvironment, "transact", fail)
         await store.execute(put(b"k", b"v"))
-        snapshot = asyncio.create_task(group.snapshots.make())
+        snapshot = asyncio.create_task(group.snapshots.save())
         await broken.wait()
         await group.stop()
         with pytest.raises(KvError) as raised:
@@ -234,12 +234,12 @@ async def test_a_node_that_cannot_record_its_loss_of_data_does_not_vote(tmp_path
         assert group.replica.node.abstaining
 
 
-async def test_the_event_loop_runs_while_a_snapshot_waits_for_a_copy_of_the_state(tmp_path: Path) -> None:
-    """Copying a large state takes minutes, and the engine cannot be closed meanwhile."""
+async def test_the_event_loop_runs_while_a_snapshot_waits_for_a_reader_of_the_state(tmp_path: Path) -> None:
+    """The engine cannot be closed while a backup waits for the disk."""
     engine = LmdbEngine(tmp_path / "other")
     async with node(tmp_path / "n1") as (group, _):
         engine.write(WriteBatch(Applied(1000, group.replica.node.term, group.replica.conf_state), {b"k": b"v"}))
-        snapshot = SnapshotStore(tmp_path / "snapshots").create(engine)
+        snapshot = received(engine, tmp_path / "snapshot")
         engine.close()
         copying = group.replica.engine._environment.in_use
         copying.acquire()

@@ -21,7 +21,7 @@ def test_a_new_directory_gets_an_identity_that_stays(tmp_path: Path) -> None:
     instance = first.instance
     assert (first.node_id, first.cluster_id) == ("n1", "")
     assert len(instance) == 32
-    for place in (first.log_dir, first.state_dir, first.snapshots_dir, first.incoming_dir):
+    for place in (first.log_dir, first.state_dir, first.incoming_dir):
         assert place.is_dir()
     first.close()
     again = DataDirectory.open(path, "n1")
@@ -137,16 +137,14 @@ def test_files_of_interrupted_operations_are_removed(tmp_path: Path) -> None:
     partial.mkdir()
     (partial / "chunk").write_bytes(b"x")
     (directory.incoming_dir / "file").write_bytes(b"x")
-    draft = directory.snapshots_dir / "draft-snapshot-1-1"
-    draft.mkdir()
-    kept = directory.snapshots_dir / "snapshot-1-1"
-    kept.mkdir()
+    for name in ("draft-snapshot-1-1", "snapshot-1-1"):  # of an earlier release
+        (tmp_path / "snapshots" / name).mkdir(parents=True)
     (tmp_path / "identity.json.draft").write_bytes(b"half")
     (tmp_path / "state.new").mkdir()
     directory.close()
     directory = DataDirectory.open(tmp_path, "n1")
     assert list(directory.incoming_dir.iterdir()) == []
-    assert list(directory.snapshots_dir.iterdir()) == [kept]
+    assert list((tmp_path / "snapshots").iterdir()) == []
     assert not (tmp_path / "identity.json.draft").exists()
     assert not (tmp_path / "state.new").exists()
     directory.close()

@@ -13,7 +13,6 @@ from elastickv.storage.durable import (
     remove_tree,
     rename,
     size_of_tree,
-    sync_tree,
     write_file,
 )
 
@@ -41,7 +40,6 @@ def test_directories_are_created_renamed_and_removed(tmp_path: Path) -> None:
     make_directory(tmp_path / "a" / "b")
     make_directory(tmp_path / "a" / "b")
     write_file(tmp_path / "a" / "b" / "f", b"x" * 10_000)
-    sync_tree(tmp_path / "a")
     assert size_of_tree(tmp_path / "a") >= 10_000
     rename(tmp_path / "a" / "b", tmp_path / "c")
     assert (tmp_path / "c" / "f").exists()

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import threading
-import time
 from pathlib import Path
 
 import lmdb
@@ -13,7 +12,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.raft.types import ConfState
 from elastickv.storage.codec import Corruption
 from elastickv.storage.engine import Applied, WriteBatch
-from elastickv.storage.lmdb_engine import PUT_CHUNK, LmdbEngine, read_mark
+from elastickv.storage.lmdb_engine import PUT_CHUNK, LmdbEngine
 from tests.kit.small_disk import SmallDisk
 
 
@@ -27,12 +26,6 @@ def test_the_data_and_the_applied_index_survive_a_restart(tmp_path: Path) -> Non
     assert engine.applied() == mark
     assert dict(engine.scan(b"", b"")) == puts
     engine.close()
-    assert read_mark(tmp_path) == mark
-
-
-def test_a_directory_without_a_state_has_no_applied_index(tmp_path: Path) -> None:
-    lmdb.open(str(tmp_path)).close()
-    assert read_mark(tmp_path) == Applied()
 
 
 def test_a_failed_write_changes_nothing(small_disk: SmallDisk) -> None:
@@ -93,35 +86,6 @@ def test_reads_work_while_the_environment_is_replaced(tmp_path: Path) -> None:
     thread.join()
     assert wrong == []
     assert engine._environment.generation >= 4
-    engine.close()
-
-
-def test_a_copy_during_writes_is_consistent(tmp_path: Path) -> None:
-    """Each batch gives all keys the same value, which is also its index."""
-    engine = LmdbEngine(tmp_path / "state")
-    stop = threading.Event()
-
-    def write() -> None:
-        index = 1
-        while not stop.is_set():
-            index += 1
-            engine.write(WriteBatch(Applied(index, 1), dict.fromkeys([b"%d" % n for n in range(200)], b"%d" % index)))
-
-    thread = threading.Thread(target=write)
-    thread.start()
-    try:
-        time.sleep(0.05)
-        for number in range(10):
-            target = tmp_path / f"copy{number}"
-            target.mkdir()
-            applied = engine.copy_to(target)
-            copy = LmdbEngine(target)
-            assert {value for _, value in copy.scan(b"", b"")} == {b"%d" % applied.index}
-            assert copy.applied() == applied
-            copy.close()
-    finally:
-        stop.set()
-        thread.join()
     engine.close()
 
 

@@ -122,17 +122,6 @@ def test_opening_on_a_full_disk(small_disk: SmallDisk) -> None:
     environment.close()
 
 
-def test_a_copy_that_does_not_fit(small_disk: SmallDisk) -> None:
-    environment = LmdbEnvironment(small_disk.path / "env")
-    put(environment, b"k", b"x" * (1 << 20))
-    small_disk.fill(leave_bytes=256 << 10)
-    (small_disk.path / "copy").mkdir()
-    with pytest.raises(KvError) as caught:
-        environment.copy_to(small_disk.path / "copy")
-    assert caught.value.fault is Fault.DISK_FULL
-    environment.close()
-
-
 def test_a_file_size_limit_is_a_full_disk(tmp_path: Path, python: Callable[..., subprocess.Popen[str]]) -> None:
     program = """
 import resource, sys

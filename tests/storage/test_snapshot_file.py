@@ -7,15 +7,15 @@ from pathlib import Path
 import orjson
 import pytest
 
-from elastickv.errors import Fault, KvError
 from elastickv.raft.types import ConfState, Member, SnapshotMeta
 from elastickv.storage import snapshot_file
 from elastickv.storage.codec import Corruption
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.engine import Applied, Engine, WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.snapshot_file import SnapshotStore, install, repair_install, verify
-from tests.kit.small_disk import SmallDisk, mounted
+from elastickv.storage.snapshot_file import install, repair_install, verify
+from tests.kit.fakes.snapshots import received
+from tests.kit.small_disk import mounted
 
 CONF = ConfState(voters=("n1", "n2"), learners=("n3",), members=(Member("n1", "h:1", "i1"),))
 
@@ -27,40 +27,19 @@ def filled(engine: Engine, index: int, value: bytes = b"v") -> Engine:
 
 def test_the_manifest_of_a_snapshot(tmp_path: Path) -> None:
     engine = filled(LmdbEngine(tmp_path / "state"), 7)
-    store = SnapshotStore(tmp_path / "snapshots")
-    snapshot = store.create(engine, cluster_id="c1")
-    assert snapshot.directory == tmp_path / "snapshots" / "snapshot-2-7"
+    snapshot = received(engine, tmp_path / "snapshot", "c1")
     assert snapshot.meta == SnapshotMeta(7, 2, CONF)
     assert snapshot.applied == Applied(7, 2, CONF, 3)
     assert snapshot.cluster_id == "c1"
     assert snapshot.size_bytes > 0
     assert verify(snapshot.directory) == snapshot
-    assert store.create(engine) == snapshot  # nothing new to copy
     engine.close()
-
-
-def test_old_ones_are_pruned(tmp_path: Path) -> None:
-    engine = LmdbEngine(tmp_path / "state")
-    store = SnapshotStore(tmp_path / "snapshots")
-    for index in (9, 10, 11):
-        store.create(filled(engine, index))
-    (store.directory / "snapshot-of-the-harbour").mkdir()
-
-    def left() -> list[str]:
-        return sorted(it.name for it in store.directory.iterdir())
-
-    store.prune(keep=2)
-    assert left() == ["snapshot-2-10", "snapshot-2-11", "snapshot-of-the-harbour"]  # by number, not by name
-    store.prune()
-    assert left() == ["snapshot-2-11", "snapshot-of-the-harbour"]
-    store.prune(keep=0)
-    assert left() == ["snapshot-of-the-harbour"]
 
 
 def test_installing_replaces_the_state(tmp_path: Path) -> None:
     state = tmp_path / "state"
     engine = filled(LmdbEngine(tmp_path / "leader"), 50, b"leader")
-    snapshot = SnapshotStore(tmp_path / "snapshots").create(engine)
+    snapshot = received(engine, tmp_path / "snapshot")
     incoming = tmp_path / "incoming"
     shutil.copytree(snapshot.directory, incoming)
     state.mkdir()
@@ -82,7 +61,7 @@ def test_installing_replaces_the_state(tmp_path: Path) -> None:
 @pytest.fixture
 def snapshot_dir(tmp_path: Path) -> Path:
     engine = filled(LmdbEngine(tmp_path / "source"), 7)
-    snapshot = SnapshotStore(tmp_path / "snapshots").create(engine)
+    snapshot = received(engine, tmp_path / "snapshot")
     engine.close()
     return snapshot.directory
 
@@ -149,7 +128,7 @@ class Killed(BaseException):
     """Stands for SIGKILL: nothing after this point happens, not even `finally`."""
 
 
-STEPS = ("rename", "remove_tree", "make_directory", "sync_tree", "sync_path")
+STEPS = ("rename", "remove_tree", "make_directory", "sync_path")
 
 
 @pytest.fixture(params=["directory", "link", "mount point"])
@@ -224,36 +203,3 @@ def test_an_installation_that_an_earlier_release_began_is_completed_or_reverted(
     repair_install(tmp_path / "state")
     assert [it.name for it in tmp_path.iterdir()] == ["state"]
     assert (tmp_path / "state" / "data.mdb").read_text() == survivor
-
-
-def test_a_crash_while_creating_a_snapshot_leaves_no_partial_one(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    store = SnapshotStore(tmp_path / "snapshots")
-    engine = filled(LmdbEngine(tmp_path / "state"), 7)
-
-    def die(*_: object) -> None:
-        raise Killed
-
-    for step in ("write_file", "sync_tree", "rename"):
-        monkeypatch.setattr(snapshot_file, step, die)
-        with pytest.raises(Killed):
-            store.create(engine)
-        monkeypatch.undo()
-        assert not list(store.directory.glob("snapshot-*"))
-    assert verify(store.create(engine).directory).meta.index == 7
-    engine.close()
-
-
-def test_not_enough_space_for_a_snapshot(small_disk: SmallDisk) -> None:
-    engine = LmdbEngine(small_disk.path / "state")
-    engine.write(WriteBatch(Applied(1, 1), {b"k": b"x" * (1 << 20)}))
-    store = SnapshotStore(small_disk.path / "snapshots")
-    small_disk.fill(leave_bytes=256 << 10)
-    with pytest.raises(KvError) as caught:
-        store.create(engine)
-    assert caught.value.fault is Fault.DISK_FULL
-    assert list((small_disk.path / "snapshots").iterdir()) == []
-    small_disk.empty()
-    assert verify(store.create(engine).directory).meta.index == 1
-    engine.close()

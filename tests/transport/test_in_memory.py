@@ -11,6 +11,7 @@ from tests.kit.clusters.transport_worlds import RecordingInbox
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.in_memory_transport import Faults, InMemoryNetwork, InMemoryTransport
 from tests.kit.fakes.schedulers import ManualScheduler, run_now
+from tests.kit.fakes.snapshots import DirectorySource
 
 
 class Net:
@@ -137,7 +138,7 @@ def test_a_snapshot_is_transferred_in_spite_of_damage_and_partitions(tmp_path: P
     (source / "data").write_bytes(content)
     results: list[bool] = []
     net.transports["n1"].send_snapshot(
-        Message(Kind.SNAPSHOT, "n2", "n1", term=3), SnapshotMeta(9, 2), source, results.append
+        Message(Kind.SNAPSHOT, "n2", "n1", term=3), SnapshotMeta(9, 2), DirectorySource(source), results.append
     )
     net.scheduler.run_for(0.005)
     net.network.cut("n1", "n2")

@@ -13,12 +13,12 @@ from elastickv.transport.snapshot_files import (
     Damaged,
     IncomingFiles,
     OutgoingFiles,
-    Stopped,
     check_files,
     is_disk_full,
     snapshot_id,
 )
 from elastickv.transport.wire import FileInfo, WireError
+from tests.kit.fakes.snapshots import DirectorySource
 
 CONTENTS = {"a": Random(1).randbytes(2500), "b": b"", "c": Random(2).randbytes(1000), "d": b""}
 META = SnapshotMeta(5, 2)
@@ -30,7 +30,7 @@ def outgoing(tmp_path: Path) -> OutgoingFiles:
     directory.mkdir()
     for name, content in CONTENTS.items():
         (directory / name).write_bytes(content)
-    files = OutgoingFiles(directory)
+    files = OutgoingFiles(DirectorySource(directory))
     files.scan()
     return files
 
@@ -186,19 +186,6 @@ def test_a_file_that_shrinks_while_it_is_sent(tmp_path: Path, outgoing: Outgoing
     (tmp_path / "out" / "a").write_bytes(b"")
     with pytest.raises(ValueError, match="became shorter"):
         outgoing.chunk(0, 0, 1000)
-    outgoing.close()
-
-
-def test_only_regular_files_are_sent(tmp_path: Path) -> None:
-    (tmp_path / "directory").mkdir()
-    with pytest.raises(ValueError, match="regular file"):
-        OutgoingFiles(tmp_path).scan()
-
-
-def test_a_scan_can_be_stopped(outgoing: OutgoingFiles) -> None:
-    outgoing.stop.set()
-    with pytest.raises(Stopped):
-        outgoing.scan()
 
 
 async def test_cancellation_waits_until_the_thread_has_ended() -> None:

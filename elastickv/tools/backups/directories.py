@@ -32,7 +32,7 @@ from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.durable import make_directory, remove_tree, rename
 from elastickv.storage.engine import Applied, Engine, WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.losses import lost_part
+from elastickv.storage.losses import AWAITS_SNAPSHOT, lost_part
 
 _BYTES_PER_COMMIT: Final = 16 << 20
 _PAIR_OVERHEAD_BYTES: Final = 100
@@ -208,6 +208,8 @@ def _lost(directory: DataDirectory, engine: Engine, log: DiskLog) -> str:
     """Return which part of the data is lost; empty when none is, or when only `recover` was interrupted."""
     if directory.lost == _INTERRUPTED:
         return ""
+    if engine.applied().index < directory.awaited[0]:
+        return AWAITS_SNAPSHOT
     return directory.lost or lost_part(directory, log, engine.applied())
 
 

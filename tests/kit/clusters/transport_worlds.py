@@ -73,6 +73,9 @@ class RecordingInbox:
     def disconnected(self, node_id: NodeId) -> None:
         self.gone.append(node_id)
 
+    async def make_room(self, message: Message, lacking_bytes: int) -> str:
+        return "it has nothing to delete"
+
     def deliver_snapshot(self, message: Message, directory: Path) -> None:
         self.snapshots.append((message, directory))
 

@@ -17,9 +17,10 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from random import Random
 
+from elastickv.errors import KvError
 from elastickv.raft.types import Member, Message, NodeId, SnapshotMeta
 from elastickv.transport import handshake
-from elastickv.transport.base import Hello, Inbox, Refusal
+from elastickv.transport.base import Hello, Inbox, Refusal, SnapshotSource
 from elastickv.transport.settings import TransportSettings
 from elastickv.transport.snapshot_files import Damaged, IncomingFiles, OutgoingFiles, is_disk_full, snapshot_id
 from elastickv.transport.wire import WireError, message_bytes, read_opening
@@ -262,7 +263,7 @@ class InMemoryTransport:
         self.network.send(link, message, link.other(self))
 
     def send_snapshot(
-        self, message: Message, meta: SnapshotMeta, directory: Path, done: Callable[[bool], None]
+        self, message: Message, meta: SnapshotMeta, source: SnapshotSource, done: Callable[[bool], None]
     ) -> None:
         member = self._members.get(message.to)
         if self.inbox is None or member is None or not member.address:
@@ -271,7 +272,7 @@ class InMemoryTransport:
         older = self._transfers.get(message.to)
         if older is not None:
             older.end(False)
-        transfer = _Transfer(self, replace(message, snapshot=meta), directory, member.address, done)
+        transfer = _Transfer(self, replace(message, snapshot=meta), source, member.address, done)
         self._transfers[message.to] = transfer
         self.network.call_later(0.0, transfer.begin)
 
@@ -298,6 +299,10 @@ class InMemoryTransport:
         return self._link_to(node_id) is not None
 
     # --- inside ---
+
+    def has_room(self, message: Message) -> bool:
+        """The simulation decides this in addition to the real disk."""
+        return True
 
     def report_lost(self, node_id: NodeId) -> None:
         if not self._lost:
@@ -383,14 +388,14 @@ class _Transfer:
         self,
         sender: InMemoryTransport,
         message: Message,
-        directory: Path,
+        source: SnapshotSource,
         address: str,
         done: Callable[[bool], None],
     ) -> None:
         self.sender = sender
         self.message = message
         self.address = address
-        self._outgoing = OutgoingFiles(directory)
+        self._outgoing = OutgoingFiles(source)
         self._done = done
         self._has_ended = False
         self._receiver: InMemoryTransport | None = None
@@ -404,6 +409,9 @@ class _Transfer:
             return
         try:
             self._outgoing.scan()
+        except KvError:
+            self.end(False)
+            return
         except (OSError, ValueError):
             logger.exception("the snapshot for %s cannot be read", self.message.to)
             self.end(False)
@@ -415,7 +423,6 @@ class _Transfer:
             return
         self._has_ended = True
         self._disconnect()
-        self._outgoing.close()
         self.sender.forget_transfer(self)
         self.sender.network.call_later(0.0, lambda: self._done(ok))
 
@@ -460,6 +467,9 @@ class _Transfer:
                 self.end(False)
                 return
             rival.break_off("another snapshot took its place")
+        if not receiver.has_room(self.message):
+            self.break_off("it makes room")
+            return
         receiver.receiving = self
         self._receiver = receiver
         identity = snapshot_id(self.message.snapshot or SnapshotMeta(), self._outgoing.files)
@@ -507,6 +517,9 @@ class _Transfer:
             incoming.write(packet)
         except Damaged as error:
             self.break_off(str(error))
+            return
+        except KvError:
+            self.end(False)
             return
         except OSError as error:
             if is_disk_full(error):

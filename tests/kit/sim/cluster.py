@@ -106,6 +106,8 @@ class Cluster:
         self.acknowledged = 0
         self.processes: list[NodeLoop] = []
         self.threads: list[SimThreads] = []
+        self.tight_disks = Random(f"tight/{seed}").random() < 0.4
+        """Whether followers must delete their states for snapshots."""
         self.lease_reads = self.snapshots = self.flushes = 0
         self._notes: deque[tuple[float, str, str, object]] = deque(maxlen=NOTES)
         self._commands = 0

@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 
 from elastickv.raft.node import RawNode
 from elastickv.raft.ready import Ready
-from elastickv.raft.types import ConfState, Entry, EntryKind, Kind, Message, NodeId, Role
+from elastickv.raft.types import SNAPSHOT_REQUEST, ConfState, Entry, EntryKind, Kind, Message, NodeId, Role
 from elastickv.storage.disk_log import DiskLog
 from tests.kit.sim.node import SimNode
 
@@ -71,6 +71,8 @@ class Invariants:
         self._last_commit_of_term: dict[int, int] = {}
         """The highest index that the leader of each term committed."""
         self._newest_commit_term = 0
+        self._offered: set[int] = set()
+        """The indexes that nodes without a state have waited for."""
         self._votes: dict[tuple[NodeId, str, int], NodeId] = {}
         self.configurations: dict[int, ConfState] = {}
         self.logs: dict[tuple[NodeId, str], DiskLog] = {}
@@ -161,7 +163,11 @@ class Invariants:
                 raise Violation(f"{node.id} committed {index}, which is not in its log")
             self._committed(node, index, entry_term)
         if role is Role.LEADER:
+            # A follower that asks for a snapshot tells the leader what is committed.
             if self.committed[commit] != term:
+                if commit in self._offered:
+                    shadow.commit = commit
+                    return
                 if shadow.role is not Role.LEADER or shadow.term != term:
                     shadow.commit = commit
                     return  # it learned this commit index as a candidate, just before it was elected
@@ -211,7 +217,11 @@ class Invariants:
         """Check a message that is sent. Everything that it acknowledges must already be on disk."""
         self.keeps_to_itself(node)
         kind = message.kind
-        if kind is Kind.VOTE:
+        if message.context == SNAPSHOT_REQUEST and kind is Kind.APPEND_REPLY:
+            if self.committed.get(message.commit) != message.log_term:
+                raise Violation(f"{node.id} waits for entry {message.commit}/{message.log_term}: not committed")
+            self._offered.add(message.commit)
+        elif kind is Kind.VOTE:
             self._voted(node, message.term, node.id)
         elif kind is Kind.VOTE_REPLY:
             if not message.reject:
@@ -229,6 +239,9 @@ class Invariants:
         replica = node.group.replica
         if not node.group.executor.serving and (replica.view.forming or replica.view.inflight):
             raise Violation(f"{node.id} does not serve, but has written {list(replica.view.forming.puts)}")
+        awaited = replica.node.awaited
+        if awaited[0] and (holds(replica.log, *awaited) or replica.node.role is not Role.FOLLOWER):
+            raise Violation(f"{node.id} has deleted its state, but goes on without the snapshot of {awaited}")
         if replica.data_dir.lost and not node.lost_data:
             raise Violation(f"{node.id} has all its data, but has recorded a loss: {replica.data_dir.lost}")
 

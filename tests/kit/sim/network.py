@@ -8,7 +8,7 @@ from random import Random
 from typing import TYPE_CHECKING
 
 from elastickv.raft.types import Message, NodeId, SnapshotMeta
-from elastickv.transport.base import Hello, Inbox, Refusal
+from elastickv.transport.base import Hello, Inbox, Refusal, SnapshotSource
 from elastickv.transport.settings import TransportSettings
 from tests.kit.fakes.in_memory_transport import Faults, InMemoryNetwork, InMemoryTransport, Link
 from tests.kit.fakes.relay import dialer
@@ -120,6 +120,7 @@ class SimTransport(InMemoryTransport):
         super().__init__(network, address, incoming, SETTINGS)
         self.node = node
         self._loop = node.loop
+        self._has_made_room = False
         self.open_relay = dialer(node.id, self._relay_port)
 
     def _relay_port(self, node_id: NodeId, address: str) -> int:
@@ -141,12 +142,28 @@ class SimTransport(InMemoryTransport):
         super().post(message)
 
     def send_snapshot(
-        self, message: Message, meta: SnapshotMeta, directory: Path, done: Callable[[bool], None]
+        self, message: Message, meta: SnapshotMeta, source: SnapshotSource, done: Callable[[bool], None]
     ) -> None:
         def sent(ok: bool) -> None:
             self._loop.call_soon(done, ok)
 
-        super().send_snapshot(message, meta, directory, sent)
+        super().send_snapshot(message, meta, source, sent)
+
+    def has_room(self, message: Message) -> bool:
+        """On a tight disk, a snapshot only fits when the old state is deleted."""
+        node = self.node
+        if not node.cluster.tight_disks or message.snapshot.conf_state.format_version < 2:
+            return True
+        if self._has_made_room and node.group.replica.awaits_snapshot:
+            return True
+
+        async def make_room() -> None:
+            obstacle = await node.group.make_room(message, 1)
+            node.cluster.note(node.id, "make room", obstacle)
+            self._has_made_room = not obstacle
+
+        self._loop.create_task(make_room())
+        return False
 
     def kill(self) -> None:
         """Reset the connections of a killed process, as the kernel does."""
