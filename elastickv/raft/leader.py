@@ -88,7 +88,8 @@ def tick(core: Core) -> None:
     if core.heartbeat_elapsed >= core.config.heartbeat_ticks:
         core.heartbeat_elapsed = 0
         replication.periodic_heartbeat(core)
-    replication.send_commits(core)
+    if not core.delayed_from:  # otherwise the next append follows soon, with the commit index
+        replication.send_commits(core)
     if core.tracker.sole_voter:
         replication.renew_lease_alone(core)
     maybe_leave_joint(core)

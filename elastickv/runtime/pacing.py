@@ -1,11 +1,11 @@
 """Sends entries that follow each other closely only to a majority at once, and to the other followers in batches.
 
 An entry costs each node about the same whatever its size, and a write only waits for a majority. So the *minority*, the
-followers that the last commit did not need, receives one append per `minority_delay`. This append goes to all followers
-at the same time, so the majority changes when other followers have become faster. With fewer entries than that, or when
-a commit takes longer, all followers receive every entry at once.
+followers that the last commit did not need, receives one append per `BATCH_SECONDS`. This append goes to all followers
+at the same time, so the majority changes when other followers have become faster.
 
-A timer sends what is left. So if a follower of the majority fails, a write waits for this delay, and not for a timeout.
+When no further entry is proposed for `minority_delay`, a timer sends what is left, and the next entry goes to all. So
+if a follower of the majority fails, a write waits for this delay, and not for a timeout.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from typing import Final
 
 from elastickv.runtime.replica import Replica
 
+BATCH_SECONDS = 0.02
 LARGE_BYTES: Final = 16 << 10
 """Batches of larger entries would save little."""
 HURRY_SECONDS = 0.1
@@ -28,6 +29,7 @@ class Pacing:
         self._delay = replica.settings.minority_delay
         self._all_at = 0.0
         """The first entry after this time (monotonic) goes to all followers."""
+        self._proposed_at = 0.0
         self._hurry_until = 0.0
         self._timer: asyncio.TimerHandle | None = None
 
@@ -35,13 +37,15 @@ class Pacing:
         """Append an entry and return its index. Raises ProposalDropped."""
         replica = self._replica
         now = replica.clock.monotonic()
-        if now < self._all_at and now >= self._hurry_until and len(data) < LARGE_BYTES:
-            if self._timer is None:
-                self._timer = replica.loop.call_later(self._delay, self._send)
-            return replica.node.propose(data, majority_only=True)
-        index = replica.node.propose(data)
-        self._all_at = now + self._delay
+        soon = now - self._proposed_at < self._delay
+        majority_only = soon and self._hurry_until <= now < self._all_at and len(data) < LARGE_BYTES
+        index = replica.node.propose(data, majority_only=majority_only)
+        self._proposed_at = now
         self.stop()
+        if majority_only:
+            self._timer = replica.loop.call_later(self._delay, self._send)
+        else:
+            self._all_at = now + BATCH_SECONDS
         return index
 
     def hurry(self) -> None:

@@ -63,7 +63,7 @@ class GroupSettings:
     clock_drift: float = 0.1
     """A lease is shorter than `lease_window` by this share, because clocks run at different speeds."""
     minority_delay: float = 0.003
-    """How long followers that a commit does not need may wait for entries (`pacing`)."""
+    """Entries that follow each other faster than this go to a majority first (`pacing`)."""
 
     @property
     def tick_interval(self) -> float:

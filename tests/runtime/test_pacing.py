@@ -11,6 +11,11 @@ from tests.kit.eventually import eventually
 HOUR = 3600.0
 
 
+@pytest.fixture(autouse=True)
+def _rare_batches(monkeypatch):
+    monkeypatch.setattr(pacing, "BATCH_SECONDS", HOUR)
+
+
 async def followers_with_write(nodes, value=b"v"):
     """Write, and return to how many followers the leader has sent the entry when it proposed it."""
     leader = await nodes.leader()
@@ -45,6 +50,13 @@ async def test_only_small_entries_in_quick_succession_are_delayed(tmp_path, dela
         await nodes.converged()
 
 
+async def test_an_entry_goes_to_all_when_a_batch_is_due(tmp_path, monkeypatch):
+    monkeypatch.setattr(pacing, "BATCH_SECONDS", 0.0)
+    async with cluster(tmp_path, minority_delay=HOUR) as nodes:
+        await without_one_follower(nodes)
+        assert await followers_with_write(nodes) == 2
+
+
 @pytest.mark.parametrize("request_", ["read", "wait"])
 async def test_nothing_is_delayed_while_requests_wait_for_the_minority(tmp_path, monkeypatch, request_):
     monkeypatch.setattr(pacing, "HURRY_SECONDS", HOUR)
@@ -65,7 +77,7 @@ async def test_the_timer_sends_an_entry_that_the_majority_does_not_commit(tmp_pa
         leader.group._tick_handle.cancel()
         (fast,) = (node for node in nodes.running.values() if node is not leader and node is not slow)
         fast.group.replica.paused = True
-        leader.group._pacing._all_at = float("inf")
+        leader.group._pacing._proposed_at = float("inf")
         assert await followers_with_write(nodes) == 1
         fast.group.replica.paused = False
         await eventually(lambda: slow.group.replica.node.last_index == leader.group.replica.node.last_index)
