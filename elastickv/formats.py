@@ -29,6 +29,7 @@ FORMATS: Final = {
         "timelines. Data directories that were migrated from format 0. Followers forward requests over one stream, and "
         "log entries have the replies to them. Transactions of TransactionalKV. Released entries, the order of "
         "deliveries and idempotent IDs in streams. "
+        "Large strings in chunks. "
         "Users with rules for databases and for new commands. Deadlines of hash fields. "
         "An index of DynamoDB items by their time to live.",
     ),

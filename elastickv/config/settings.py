@@ -129,7 +129,7 @@ class RaftSettings:
         size(least=4 << 20, most=768 << 20),
         "32mb",
         "limit for the data that one command, transaction or script writes, because it becomes one log entry; this "
-        "also limits the size of Redis values. A large entry needs several times its size in memory and delays other "
+        "also limits the value of a Redis SET. A large entry needs several times its size in memory and delays other "
         "requests while it is sent",
     )
     max_inflight_bytes: int = flag(

@@ -83,7 +83,9 @@ class Pair:
     def _configure(self, ours: DirectClient, small: bool) -> list[Words]:
         """Set the limits of this server, and return the commands that set those of the reference."""
         if small:
-            ours.databases.limits.inline_bytes = _SMALL_RECORD
+            limits = ours.databases.limits
+            limits.inline_bytes = _SMALL_RECORD
+            limits.string_bytes, limits.edited_string_bytes, limits.page_bytes, limits.block_pages = 4, 2, 2, 9
             ours.databases.trees.shape = _SMALL_TREE
             for name, value in _LIMITS.items():
                 store = PARAMETERS[name].store

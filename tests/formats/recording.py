@@ -399,6 +399,25 @@ def _read_field_deadlines(data: Data) -> Replies:
     return _read_redis(data, commands) if data else {}
 
 
+def _write_large_strings(version: int) -> tuple[Data, Replies]:
+    """Blocks with a gap, pages above them, and pages alone."""
+    if version < 2:
+        return {}, {}
+    redis = DirectClient.alone()
+    redis.run("SETBIT", "bitmap", 8 * 100_000, 1)
+    limits = redis.databases.limits
+    limits.string_bytes, limits.page_bytes, limits.block_pages = 16, 2, 4
+    redis.run("SET", "text", b"a block:" + bytes(8) + b"the third one", "PXAT", 1_900_000_000_000)
+    redis.run("SETRANGE", "text", 3, "L")
+    redis.run("APPEND", "text", "!")
+    return dict(redis.store.engine.data), _read_large_strings(redis.store.engine.data)
+
+
+def _read_large_strings(data: Data) -> Replies:
+    commands = (("GET", "text"), ("PEXPIRETIME", "text"), ("STRLEN", "bitmap"), ("BITPOS", "bitmap", 1))
+    return _read_redis(data, commands) if data else {}
+
+
 ITEM: Mapping[str, Any] = {
     "pk": {"S": "partition"},
     "sk": {"N": "-1.50"},
@@ -549,6 +568,7 @@ APIS = (
     Api("stream backlog", _write_backlog, _read_backlog),
     Api("users", _write_users, _read_users),
     Api("field deadlines", _write_field_deadlines, _read_field_deadlines),
+    Api("large strings", _write_large_strings, _read_large_strings),
     Api("dynamodb", _write_dynamodb, _read_dynamodb),
     Api("rawkv", _write_raw, _read_raw),
     Api("transactions", _write_transactions, _read_transactions),

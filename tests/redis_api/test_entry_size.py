@@ -31,7 +31,8 @@ def refused(reply: bytes) -> bool:
 
 
 @pytest.mark.parametrize(
-    "words", [("SET", "k", b"x" * MOST + b"x"), ("SETRANGE", "k", "100000", "x"), ("APPEND", "half", b"x" * 60_000)]
+    "words",
+    [("SET", "k", b"x" * (MOST + 1)), ("SETRANGE", "k", "1", b"x" * (MOST + 1)), ("APPEND", "half", b"x" * (MOST + 1))],
 )
 def test_a_value_that_is_too_large_does_not_affect_other_requests(
     client: DirectClient, words: tuple[str | bytes, ...]
@@ -112,10 +113,13 @@ def test_a_transaction_that_writes_too_much(client: DirectClient) -> None:
 @pytest.mark.parametrize(
     "command", ["SETRANGE k 400000000 x", "SETBIT k 4000000000 1", "BITFIELD k SET u8 4000000000 1"]
 )
-def test_values_that_would_be_too_large_are_not_created(client: DirectClient, command: str) -> None:
+def test_in_format_1_strings_that_would_be_too_large_are_not_created(client: DirectClient, command: str) -> None:
+    client.store.view.format_version = 1
     tracemalloc.start()
     try:
-        assert refused(client.ask(*command.split()))
+        reply = client.ask(*command.split())
+        assert b"`elastickv finalize`" in reply
+        assert reply.endswith(REFUSED)
         _, peak = tracemalloc.get_traced_memory()
     finally:
         tracemalloc.stop()

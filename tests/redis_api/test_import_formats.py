@@ -192,15 +192,33 @@ async def test_collections_may_be_larger_than_a_write(node: RedisNode, tmp_path:
     assert (await one(node, "SCARD refused_at_first"), await one(node, "PEXPIRETIME large")) == (500, FUTURE)
 
 
+async def test_strings_may_be_larger_than_a_write(node: RedisNode, tmp_path: Path) -> None:
+    node.store.view.most_bytes = 400_000
+    values = {"large": bytes(range(256)) * 5000, "sparse": bytes(900_000) + b"x" + bytes(5000), "just": b"x" * 400_000}
+    file = file_with(tmp_path, **{name: rdb.dump_string(value) for name, value in values.items()})
+    assert await run(node, file, "--dryRun") == await run(node, file) == 0
+    for name, value in values.items():
+        assert (await one(node, f"GET {name}"), await one(node, f"PEXPIRETIME {name}")) == (value, FUTURE)
+    assert await one(node, "MEMORY USAGE sparse") < 2000
+
+
+async def test_such_strings_need_format_2(node: RedisNode, tmp_path: Path, capsys: Any) -> None:
+    node.store.view.most_bytes, node.store.view.format_version = 400_000, 1
+    for flags in ["--dryRun"], []:
+        assert await run(node, file_with(tmp_path, k=rdb.dump_string(b"x" * 1_100_000)), *flags) == 1
+        assert "`elastickv finalize`" in "".join(capsys.readouterr())
+        assert await one(node, "DBSIZE") == 0
+
+
 @pytest.mark.parametrize(
     ("payload", "cause"),
     [
-        (rdb.framed(0, [rdb.length(1_100_000), bytes(1_100_000)]), "400000 are allowed (--raftMaxEntryBytes)"),
+        (rdb.framed(0, [b"\xc3", rdb.length(20_000), rdb.length(1_100_000), b"\xff" * 20_000]), "is damaged"),
         (collection(1, [bytes(100_000)] * 12 + [bytes(500_000)]), "400000 are allowed (--raftMaxEntryBytes)"),
         (collection(1, [bytes(1_100_000)]), "an element has more than the 400000 bytes"),
         (rdb.framed(18, [b"\x0d", *[b"\x01" + rdb.length(100_000) + bytes(100_000)] * 12, b"\x02\x01x"]), "is damaged"),
     ],
-    ids=["string", "element", "huge element", "damaged"],
+    ids=["damaged string", "element", "huge element", "damaged"],
 )
 async def test_a_key_that_does_not_fit_is_named_and_no_part_stays(
     node: RedisNode, tmp_path: Path, capsys: Any, payload: bytes, cause: str

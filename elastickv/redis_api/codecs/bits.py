@@ -5,33 +5,35 @@ Counting, searching and combining are done in C by `bitarray`, on the bytes of t
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable
 from functools import reduce
 from operator import and_, or_, xor
-from typing import Final
+from typing import Final, Protocol
 
 from bitarray import bitarray
 
 Bytes = bytes | bytearray | memoryview
 
-_CHUNK: Final = 1 << 16
+
+class Readable(Protocol):
+    def __getitem__(self, where: slice, /) -> Bytes: ...
+
+
+class Writable(Readable, Protocol):
+    def __setitem__(self, where: slice, data: bytes, /) -> None: ...
 
 
 def _bits(data: Bytes) -> bitarray:
     return bitarray(buffer=data, endian="big")
 
 
-def count(data: Bytes, first: int, last: int, paced: Callable[[range], Iterable[int]] = iter) -> int:
-    """Count the ones from bit `first` to `last`, both included; both must exist.
-
-    `paced` iterates over a range and may yield to other clients in between (`View.paced`).
-    """
-    bits, step = _bits(data), 8 * _CHUNK
-    return sum(bits.count(1, at, min(at + step, last + 1)) for at in paced(range(first, last + 1, step)))
+def count(data: Bytes, first: int, last: int) -> int:
+    """Count the ones from bit `first` to `last`, both included, as far as they exist."""
+    return _bits(data).count(1, first, last + 1)
 
 
 def find(data: Bytes, bit: int, first: int, last: int) -> int:
-    """Find the first `bit` from bit `first` to `last`, both included; both must exist. -1 when there is none."""
+    """Find the first `bit` from bit `first` to `last`, both included, as far as they exist. -1 when there is none."""
     return _bits(data).find(bit, first, last + 1)
 
 
@@ -56,23 +58,13 @@ OPERATIONS: Final[dict[bytes, Callable[[bitarray, Iterable[bitarray]], bitarray]
 """The operations of BITOP."""
 
 
-def combine(operation: bytes, strings: Sequence[Bytes], paced: Callable[[range], Iterable[int]] = iter) -> bytes:
-    """Apply one of `OPERATIONS` to the strings. Shorter strings are filled up with zeros."""
-    size = max(map(len, strings), default=0)
-    parts: list[bitarray] = []
-    for at in paced(range(0, size, _CHUNK)):
-        length = min(_CHUNK, size - at)
-        chunks = (_chunk(strings[number], at, length) for number in paced(range(len(strings))))
-        parts.append(OPERATIONS[operation](next(chunks), chunks))
-    return b"".join(map(memoryview, parts))
+def combine(operation: bytes, strings: Iterable[Bytes], length: int) -> bytes:
+    """Apply one of `OPERATIONS` to the strings. Those that are shorter than `length` are filled up with zeros."""
+    filled = (_bits(one if len(one) == length else bytes(one).ljust(length, b"\0")) for one in strings)
+    return OPERATIONS[operation](next(filled), filled).tobytes()
 
 
-def _chunk(data: Bytes, at: int, length: int) -> bitarray:
-    part = data[at : at + length]
-    return _bits(part if len(part) == length else bytes(part).ljust(length, b"\0"))
-
-
-def read_field(data: Bytes, offset: int, bits: int, signed: bool) -> int:
+def read_field(data: Readable, offset: int, bits: int, signed: bool) -> int:
     """Read the integer of `bits` bits at bit `offset`. Bits after the end of the string are zero."""
     head = offset >> 3
     size = (offset + bits + 7 >> 3) - head
@@ -81,7 +73,7 @@ def read_field(data: Bytes, offset: int, bits: int, signed: bool) -> int:
     return value - (1 << bits) if signed and value >> bits - 1 else value
 
 
-def write_field(data: bytearray, offset: int, bits: int, value: int) -> None:
+def write_field(data: Writable, offset: int, bits: int, value: int) -> None:
     """Write the low `bits` bits of an integer at bit `offset`. The bytes must exist."""
     head = offset >> 3
     size = (offset + bits + 7 >> 3) - head

@@ -11,7 +11,14 @@ and the same pieces. It skips runs in one step.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
+from typing import Final
+
+Pause = Callable[[], None]
+"""Called regularly, so that it can yield to other clients."""
+
+_STEP: Final = 1 << 18
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,41 +35,50 @@ class Piece:
         return self.first_end - self.first_start + 1
 
 
-def _rows(short: bytes, long: bytes) -> list[int]:
+def _positions(byte: int, text: bytes, pause: Pause) -> int:
+    """Bit j is set if byte j of the text is this one."""
+    table = bytearray(b"0" * 256)
+    table[byte] = ord("1")
+    parts = []
+    for at in range(0, len(text), _STEP):
+        digits = text[at : at + _STEP].translate(table)[::-1]
+        parts.append(int(digits, 2).to_bytes(len(digits) + 7 >> 3, "little"))
+        pause()
+    return int.from_bytes(b"".join(parts), "little")
+
+
+def _rows(short: bytes, long: bytes, pause: Pause) -> list[int]:
     """One row for each prefix of `short`, the empty one first. Bit j is set if the length grows at byte j of `long`."""
     full = (1 << len(long)) - 1
-    masks: dict[int, int] = {}
-    backwards = long[::-1]
-    for byte in set(short):
-        table = bytearray(b"0" * 256)
-        table[byte] = ord("1")
-        masks[byte] = int(b"0" + backwards.translate(table), 2)
+    masks = {byte: _positions(byte, long, pause) for byte in set(short)}
     rows = [0]
     row = full
     for byte in short:
+        pause()
         matching = row & masks[byte]
         row = ((row + matching) | (row - matching)) & full
         rows.append(row ^ full)
     return rows
 
 
-def length(first: bytes, second: bytes) -> int:
+def length(first: bytes, second: bytes, pause: Pause = lambda: None) -> int:
     """The length of the longest common subsequence."""
     if not first or not second:
         return 0
     short, long = sorted((first, second), key=len)
-    return _rows(short, long)[-1].bit_count()
+    return _rows(short, long, pause)[-1].bit_count()
 
 
-def pieces(first: bytes, second: bytes) -> list[Piece]:
+def pieces(first: bytes, second: bytes, pause: Pause = lambda: None) -> list[Piece]:
     """The pieces of the subsequence that Redis finds, the last one first."""
     if not first or not second:
         return []
-    matches = _walk_by_second(first, second) if len(second) <= len(first) else _walk_by_first(first, second)
+    matches = (_walk_by_second if len(second) <= len(first) else _walk_by_first)(first, second, pause)
     found: list[Piece] = []
     end: tuple[int, int] | None = None
     start = (0, 0)
     for position in matches:
+        pause()
         if end is not None and (position[0] != start[0] - 1 or position[1] != start[1] - 1):
             found.append(Piece(start[0], end[0], start[1], end[1]))
             end = None
@@ -74,14 +90,15 @@ def pieces(first: bytes, second: bytes) -> list[Piece]:
     return found
 
 
-def _walk_by_second(first: bytes, second: bytes) -> list[tuple[int, int]]:
+def _walk_by_second(first: bytes, second: bytes, pause: Pause) -> list[tuple[int, int]]:
     """The positions of all matches, the last one first. There is one row for each byte of the second string."""
-    rows = _rows(second, first)
+    rows = _rows(second, first, pause)
     matches: list[tuple[int, int]] = []
     i, j = len(first), len(second)
     here = rows[j].bit_count()
     """The length for the first `i` and `j` bytes."""
     while i and j:
+        pause()
         if first[i - 1] == second[j - 1]:
             i -= 1
             j -= 1
@@ -95,12 +112,13 @@ def _walk_by_second(first: bytes, second: bytes) -> list[tuple[int, int]]:
     return matches
 
 
-def _walk_by_first(first: bytes, second: bytes) -> list[tuple[int, int]]:
+def _walk_by_first(first: bytes, second: bytes, pause: Pause) -> list[tuple[int, int]]:
     """The positions of all matches, the last one first. There is one row for each byte of the first string."""
-    rows = _rows(first, second)
+    rows = _rows(first, second, pause)
     matches: list[tuple[int, int]] = []
     i, j = len(first), len(second)
     while i and j:
+        pause()
         if first[i - 1] == second[j - 1]:
             i -= 1
             j -= 1

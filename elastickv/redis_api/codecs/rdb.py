@@ -39,7 +39,7 @@ _INT_SIZES: Final = {_INT8: 1, _INT16: 2, _INT32: 4}
 
 _COMPRESS_ABOVE: Final = 20
 """Shorter strings are not compressed, as in Redis."""
-_COMPRESS_UP_TO: Final = 1 << 20
+COMPRESS_UP_TO: Final = 1 << 20
 """Our own limit: longer strings are not compressed, because that would block the event loop."""
 
 _STRINGS_BETWEEN_PAUSES: Final = 256
@@ -91,7 +91,7 @@ def string(value: bytes | memoryview) -> list[bytes | memoryview]:
         if number is not None:
             kind = _INT8 if -(1 << 7) <= number < 1 << 7 else _INT16 if -(1 << 15) <= number < 1 << 15 else _INT32
             return [bytes((_SPECIAL << 6 | kind,)), number.to_bytes(_INT_SIZES[kind], "little", signed=True)]
-    if _COMPRESS_ABOVE < size <= _COMPRESS_UP_TO:
+    if _COMPRESS_ABOVE < size <= COMPRESS_UP_TO:
         packed = compress(bytes(value), size - 4)
         if packed is not None:
             return [bytes((_SPECIAL << 6 | _LZF,)), length(len(packed)), length(size), packed]

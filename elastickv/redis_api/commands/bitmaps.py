@@ -1,11 +1,12 @@
 """Commands for strings as bitmaps: SETBIT, BITCOUNT, BITOP and others; and BITFIELD, for integers of any width.
 
 BITFIELD parses all operations before it executes the first one, so a syntax error changes nothing. The string grows to
-the last bit that an operation may write, even if OVERFLOW FAIL then prevents the write. It is copied and stored once.
+the last bit that an operation may write, even if OVERFLOW FAIL then prevents the write.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import partial
 from typing import Final
@@ -14,18 +15,19 @@ from elastickv.redis_api.codecs import bits
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.arguments import string_to_integer
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
+from elastickv.redis_api.commands.string_replies import cost_of, will_take
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
-from elastickv.redis_api.values import events
-from elastickv.redis_api.values.records import RecordType
+from elastickv.redis_api.values import events, string_chunks, strings
+from elastickv.redis_api.values.records import Record, RecordType
 
 command = partial(COMMANDS.command, group="bitmap")
 
 BAD_OFFSET: Final = RedisError(b"ERR bit offset is not an integer or out of range")
 _BAD_BIT: Final = RedisError(b"ERR bit is not an integer or out of range")
 
-_BITS_PER_ELEMENT: Final = 1 << 15
-"""Counting this many bits takes as long as reading one element of a collection (`will_read`)."""
+_BLOCKS_PER_STEP: Final = 4
+"""Of BITOP."""
 
 
 def bit_offset(text: bytes, limit: int, width: int = 0) -> int:
@@ -50,23 +52,27 @@ def setbit(call: Call) -> Reply:
     if bit not in (0, 1):
         raise _BAD_BIT
     at = offset >> 3
-    call.view.check_size(at + 1)  # before this much memory is allocated
     mask = 0x80 >> (offset & 7)
-    record = call.db.typed(name, RecordType.STRING)
-    if record is None:
-        call.db.store(name, RecordType.STRING, bytes(at) + bytes((mask if bit else 0,)), edited=True)
-        call.db.notify(events.STRING, b"setbit", name)
-        return 0
-    old = record.view
-    byte = old[at] if at < len(old) else 0
-    changed = byte | mask if bit else byte & ~mask
-    differs = changed != byte or at >= len(old)
-    if differs or not record.edited:
-        gap = bytes(max(at - len(old), 0))
-        call.db.rewrite(record, old[:at], gap, bytes((changed,)), old[at + 1 :], edited=True)
-    if differs:
-        call.db.notify(events.STRING, b"setbit", name)
-    return int(bool(byte & mask))
+    db = call.db
+    record = db.typed(name, RecordType.STRING)
+    chunks = strings.chunks_to_edit(db, record, at + 1)
+    if chunks is not None:
+        old = chunks.read(at, at + 1)
+    else:
+        old = b"" if record is None else strings.part_of(call.view, record, at, at + 1)
+    byte = old[0] if old else 0
+    new = bytes((byte | mask if bit else byte & ~mask,))
+    if chunks is not None:
+        chunks.write(at, new)
+        strings.save(db, name, record, chunks, new != old)
+    elif record is None:
+        db.store(name, RecordType.STRING, bytes(at) + new, edited=True)
+    elif new != old or not record.edited:
+        whole = record.view
+        db.rewrite(record, whole[:at], bytes(max(at - len(whole), 0)), new, whole[at + 1 :], edited=True)
+    if new != old:
+        db.notify(events.STRING, b"setbit", name)
+    return 1 if byte & mask else 0
 
 
 @command("getbit", arity=3, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))
@@ -74,9 +80,8 @@ def getbit(call: Call) -> Reply:
     _, name, offset_text = call.argv
     offset = bit_offset(offset_text, call.state.max_bulk_bytes)
     record = call.db.read_typed(name, RecordType.STRING)
-    if record is None or offset >> 3 >= record.length:
-        return 0
-    return record.view[offset >> 3] >> (7 - (offset & 7)) & 1
+    byte = b"" if record is None else strings.part_of(call.view, record, offset >> 3, (offset >> 3) + 1)
+    return byte[0] >> (7 - (offset & 7)) & 1 if byte else 0
 
 
 def _unit_is_bit(text: bytes) -> bool:
@@ -94,6 +99,14 @@ def _bit_range(start: int, end: int, length: int, by_bit: bool) -> tuple[int, in
     return (first, last) if by_bit else (first * 8, last * 8 + 7)
 
 
+def _parts(call: Call, record: Record, first: int, last: int) -> Iterator[tuple[int, bytes]]:
+    """Yield the bytes with the bits from `first` to `last` in parts, each with the number of its first bit."""
+    at = first & ~7
+    for part in strings.parts_of(call.view, record, first >> 3, (last >> 3) + 1):
+        yield at, part
+        at += 8 * len(part)
+
+
 @command("bitcount", arity=-2, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))
 def bitcount(call: Call) -> Reply:
     argv = call.argv
@@ -105,12 +118,17 @@ def bitcount(call: Call) -> Reply:
     record = call.db.read_typed(argv[1], RecordType.STRING)
     if record is None or (start < 0 and end < 0 and start > end):
         return 0
-    first, last = _bit_range(start, end, record.length, by_bit)
-    call.db.will_read((last - first) // _BITS_PER_ELEMENT)
-    return bits.count(record.view, first, last, call.view.paced) if first <= last else 0
+    first, last = _bit_range(start, end, strings.length_of(record), by_bit)
+    if first > last:
+        return 0
+    will_take(call, cost_of(call, record, last - first >> 3))
+    ones = 0
+    for at, part in _parts(call, record, first, last):
+        ones += bits.count(part, max(first - at, 0), last - at)
+    return ones
 
 
-@command("bitpos", arity=-3, flags=Flag.READONLY, key_access=("RO ACCESS",))
+@command("bitpos", arity=-3, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))
 def bitpos(call: Call) -> Reply:
     """Finds the first one or zero in a string, or in a range of it.
 
@@ -128,11 +146,15 @@ def bitpos(call: Call) -> Reply:
     record = call.db.read_typed(argv[1], RecordType.STRING)
     if record is None:
         return -1 if bit else 0
-    first, last = _bit_range(start, end, record.length, by_bit)
+    first, last = _bit_range(start, end, strings.length_of(record), by_bit)
     if first > last:
         return -1
-    position = bits.find(record.view, bit, first, last)
-    return last + 1 if position < 0 and not bit and len(argv) < 5 else position
+    for at, part in _parts(call, record, first, last):
+        position = bits.find(part, bit, max(first - at, 0), last - at)
+        if position >= 0:
+            return at + position
+        will_take(call, cost_of(call, record, at - first >> 3))  # not before, because most searches end early
+    return last + 1 if not bit and len(argv) < 5 else -1
 
 
 @command(
@@ -152,15 +174,56 @@ def bitop(call: Call) -> Reply:
     if operation == b"NOT" and len(sources) != 1:
         raise RedisError(b"ERR BITOP NOT must be called with a single source key.")
     records = [call.db.read_typed(name, RecordType.STRING) for name in sources]
-    result = bits.combine(
-        operation, [record.view if record is not None else b"" for record in records], call.view.paced
-    )
-    if result:
-        call.db.store(destination, RecordType.STRING, result, edited=True)
-        call.db.notify(events.STRING, b"set", destination)
-    elif call.db.delete(destination):
-        call.db.notify(events.GENERIC, b"del", destination)
-    return len(result)
+    length = max([0 if record is None else strings.length_of(record) for record in records])
+    if not length:
+        if call.db.delete(destination):
+            call.db.notify(events.GENERIC, b"del", destination)
+        return 0
+    parts = _combined(call, operation, records, length)
+    if length > call.databases.limits.string_bytes and call.view.format_version >= string_chunks.FORMAT_VERSION:
+        _store_chunks(call, destination, parts, length)
+    else:
+        strings.check_whole(call.view, length)
+        call.db.store(destination, RecordType.STRING, b"".join(parts), edited=True)
+    call.db.notify(events.STRING, b"set", destination)
+    return length
+
+
+def _combined(call: Call, operation: bytes, records: list[Record | None], length: int) -> Iterator[bytes]:
+    """Yield the result of BITOP in parts."""
+    step = _BLOCKS_PER_STEP * call.databases.limits.block_bytes
+    for at in range(0, length, step):
+        end = min(at + step, length)
+        yield bits.combine(operation, _part_of_each(call, records, at, end), end - at)
+
+
+def _part_of_each(call: Call, records: list[Record | None], start: int, end: int) -> Iterator[bytes]:
+    view = call.view
+    for record in records:
+        if record is None:
+            yield b""
+        elif record.chunked:
+            yield string_chunks.opened(view, record).read(start, end)
+        else:
+            yield strings.part_of(view, record, start, end)
+        view.pause()
+
+
+def _store_chunks(call: Call, name: bytes, parts: Iterator[bytes], length: int) -> None:
+    """Nothing is written before it is known that everything fits into a log entry."""
+    writes: list[tuple[int, bytes]] = []
+    at = size = 0
+    for part in parts:
+        for offset, chunk in string_chunks.without_zeros(part, call.databases.limits):
+            writes.append((at + offset, chunk))
+            size += len(chunk)
+        call.view.check_size(size)
+        at += len(part)
+    chunks = call.db.new_chunks(b"")
+    for offset, chunk in writes:
+        chunks.write(offset, chunk)
+    chunks.length = length
+    strings.save(call.db, name, None, chunks)
 
 
 _BAD_TYPE: Final = RedisError(
@@ -240,7 +303,9 @@ def _encoding(text: bytes) -> tuple[bool, int]:
 
 def _get(call: Call, operations: list[_Operation]) -> Reply:
     record = call.db.read_typed(call.argv[1], RecordType.STRING)
-    data = record.view if record is not None else b""
+    data: bits.Readable = b""
+    if record is not None:
+        data = string_chunks.opened(call.view, record) if record.chunked else record.view
     return [bits.read_field(data, one.offset, one.width, one.signed) for one in call.view.paced(operations)]
 
 
@@ -257,11 +322,28 @@ def bitfield(call: Call) -> Reply:
         return _get(call, operations)
     name = call.argv[1]
     size = max(one.offset + one.width + 7 >> 3 for one in writes)
-    call.view.check_size(size)  # before this much memory is allocated
     record = call.db.typed(name, RecordType.STRING)
-    data = bytearray(record.view if record is not None else b"")
-    changed = record is None or size > len(data)
-    data.extend(bytes(max(size - len(data), 0)))
+    changed = record is None or size > strings.length_of(record)
+    chunks = strings.chunks_to_edit(call.db, record, size)
+    if chunks is not None:
+        chunks.length = max(chunks.length, size)
+        replies, differs = _apply(call, operations, chunks)
+        strings.save(call.db, name, record, chunks, changed or differs)
+    else:
+        data = bytearray(record.view if record is not None else b"").ljust(size, b"\0")
+        replies, differs = _apply(call, operations, data)
+        if record is None:
+            call.db.store(name, RecordType.STRING, data, edited=True)
+        elif changed or differs or not record.edited:
+            call.db.rewrite(record, data, edited=True)
+    if changed or differs:
+        call.db.notify(events.STRING, b"setbit", name)
+    return replies
+
+
+def _apply(call: Call, operations: list[_Operation], data: bits.Writable) -> tuple[list[int | None], bool]:
+    """Return the replies, and whether a bit has changed."""
+    changed = False
     replies: list[int | None] = []
     for one in call.view.paced(operations):
         before = bits.read_field(data, one.offset, one.width, one.signed)
@@ -275,13 +357,7 @@ def bitfield(call: Call) -> Reply:
         bits.write_field(data, one.offset, one.width, after)
         changed = changed or after != before
         replies.append(before if one.name == b"SET" else after)
-    if record is None:
-        call.db.store(name, RecordType.STRING, data, edited=True)
-    elif changed or not record.edited:
-        call.db.rewrite(record, data, edited=True)
-    if changed:
-        call.db.notify(events.STRING, b"setbit", name)
-    return replies
+    return replies, changed
 
 
 @command("bitfield_ro", arity=-2, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))

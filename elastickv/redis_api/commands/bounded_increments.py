@@ -22,6 +22,7 @@ from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.records import Record, RecordType
+from elastickv.redis_api.values.strings import number_in
 
 Bound = TypeVar("Bound")
 
@@ -164,7 +165,7 @@ def increx(call: Call) -> Reply:
     if b"ENX" in options and deadline is None:
         raise RedisError(b"ERR ENX flag requires an expiration")
     record = call.db.typed(call.argv[1], RecordType.STRING)
-    outcome = numbers.add_to(b"0" if record is None else record.payload, b"SATURATE" in options)
+    outcome = numbers.add_to(b"0" if record is None else number_in(call.view, record), b"SATURATE" in options)
     if outcome.accepted:
         keeps = b"ENX" in options and record is not None and record.deadline
         _write(call, record, outcome.number, None if keeps else deadline, numbers.event)

@@ -18,6 +18,7 @@ from elastickv.redis_api.commands.help import container
 from elastickv.redis_api.commands.info import counted, peak_bytes, resident_bytes
 from elastickv.redis_api.execution.session import Call, Later
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
+from elastickv.redis_api.values import string_chunks
 from elastickv.redis_api.values.collections import elements, incarnation_of, read_split
 from elastickv.redis_api.values.kinds import KINDS
 from elastickv.redis_api.values.records import Record, RecordType, summary_of
@@ -129,6 +130,9 @@ def _elements_size(call: Call, record: Record, samples: int) -> int:
     incarnation = incarnation_of(record.raw)
     if incarnation is None:
         return 0
+    if record.chunked:
+        chunks = string_chunks.opened(call.view, record)
+        return chunks.stored + chunks.pages * _RECORD_OVERHEAD
     prefix = elements(incarnation)
     sizes = (
         len(where) + len(stored) + _RECORD_OVERHEAD for where, stored in call.view.scan(prefix, prefix_end(prefix))
@@ -224,7 +228,8 @@ def debug_object(call: Call) -> Reply:
     record = call.db.lookup(call.argv[2])
     if record is None:
         raise NO_SUCH_KEY
-    return Simple(b"type:%d serializedlength:%d deadline:%d" % (record.type, len(record.raw), record.deadline))
+    size = len(record.raw) + (string_chunks.opened(call.view, record).stored if record.chunked else 0)
+    return Simple(b"type:%d serializedlength:%d deadline:%d" % (record.type, size, record.deadline))
 
 
 @command("debug|error", arity=3, flags=_DEBUG | Flag.LOCAL)

@@ -18,6 +18,7 @@ from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import ALL_KEYS, COMMANDS, Flag, Handler, KeySpan, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.records import Record, RecordType
+from elastickv.redis_api.values.strings import part_of
 
 command = partial(COMMANDS.command, group="hyperloglog")
 
@@ -25,11 +26,13 @@ _NO_SKETCH: Final = RedisError(b"WRONGTYPE Key is not a valid HyperLogLog string
 _CORRUPTED: Final = RedisError(b"INVALIDOBJ Corrupted HLL object detected")
 
 _A_FEW: Final = 64
+_LONGEST: Final = 1 << 16
+"""A longer string has too many registers, and the rest of it need not be read to see that."""
 
 
-def _parsed(record: Record) -> HyperLogLog:
+def _parsed(call: Call, record: Record) -> HyperLogLog:
     try:
-        return HyperLogLog.parse(record.payload)
+        return HyperLogLog.parse(part_of(call.view, record, 0, _LONGEST))
     except NotAHyperLogLog:
         raise _NO_SKETCH from None
 
@@ -39,7 +42,7 @@ def _read(call: Call, names: list[bytes]) -> Iterator[HyperLogLog]:
     for name in names:
         record = call.db.read_typed(name, RecordType.STRING)
         if record is not None:
-            yield _parsed(record)
+            yield _parsed(call, record)
 
 
 def _checked(handler: Handler) -> Handler:
@@ -57,10 +60,12 @@ def _checked(handler: Handler) -> Handler:
 
 def _known(call: Call, record: Record) -> HyperLogLog:
     """The parsed sketch from the cache. A caller that changes it must `_store` it."""
+    if record.chunked:  # its record does not show whether it has changed
+        return _parsed(call, record)
     known = call.databases.decoded.known(record.physical, record.raw)
     if type(known) is HyperLogLog:
         return known
-    sketch = _parsed(record)
+    sketch = _parsed(call, record)
     call.databases.decoded.put(record.physical, record.raw, sketch)
     return sketch
 
@@ -82,7 +87,7 @@ def pfadd(call: Call) -> Reply:
         sketch = HyperLogLog()
     else:
         # A long PFADD may be suspended, and its changes dropped: it must not change the cached sketch.
-        sketch = _known(call, record) if len(elements) <= _A_FEW else _parsed(record)
+        sketch = _known(call, record) if len(elements) <= _A_FEW else _parsed(call, record)
     most = call.databases.limits.hll_sparse_bytes
     changed = record is None
     try:
@@ -128,7 +133,7 @@ def pfcount(call: Call) -> Reply:
 def pfmerge(call: Call) -> Reply:
     _, name, *sources = call.argv
     record = call.db.typed(name, RecordType.STRING)
-    sketch = HyperLogLog() if record is None else _parsed(record)
+    sketch = HyperLogLog() if record is None else _parsed(call, record)
     all_registers = [sketch.registers()]
     dense = False
     for one in _read(call, sources):
@@ -152,7 +157,7 @@ def pfdebug(call: Call) -> Reply:
     record = call.db.typed(name, RecordType.STRING)
     if record is None:
         raise RedisError(b"ERR The specified key does not exist")
-    sketch = _parsed(record)
+    sketch = _parsed(call, record)
     wanted = sub.upper()
     if wanted == b"ENCODING":
         return Simple(b"sparse" if sketch.is_sparse else b"dense")

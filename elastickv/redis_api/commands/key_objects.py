@@ -27,6 +27,7 @@ from elastickv.redis_api.values.accesses import Frequency, LastUse
 from elastickv.redis_api.values.collections import incarnation_of
 from elastickv.redis_api.values.kinds import KINDS
 from elastickv.redis_api.values.records import Record, RecordType
+from elastickv.redis_api.values.strings import length_of, number_in, part_of
 
 command = partial(COMMANDS.command, group="generic")
 
@@ -41,7 +42,7 @@ _LONGEST_INTEGER: Final = 20
 
 _TOO_LARGE: Final = (
     b"ERR the value has more than the %d bytes that are allowed (--raftMaxEntryBytes); nothing was done. "
-    b"`elastickv import` writes collections of any size"
+    b"`elastickv import` writes larger values"
 )
 _UNSUPPORTED: Final = b"ERR Bad data format: the payload for the key '%b' is %b, which is not supported"
 _NO_TIMES: Final = RedisError(
@@ -57,11 +58,11 @@ _SWITCH: Final = (
 container("object", group="generic")
 
 
-def _integer(record: Record) -> int | None:
+def _integer(call: Call, record: Record) -> int | None:
     """The integer that Redis would store in place of the string."""
-    if record.type is not RecordType.STRING or record.edited or record.length > _LONGEST_INTEGER:
+    if record.type is not RecordType.STRING or record.edited or length_of(record) > _LONGEST_INTEGER:
         return None
-    return string_to_integer(record.payload)
+    return string_to_integer(number_in(call.view, record))
 
 
 @command("object|encoding", arity=3, flags=Flag.READONLY, keys=_SECOND, key_access=("RO",))
@@ -71,9 +72,9 @@ def object_encoding(call: Call) -> Reply:
         return None
     if record.type is not RecordType.STRING:
         return KINDS[record.type].encoding(call.db, record)
-    if _integer(record) is not None:
+    if _integer(call, record) is not None:
         return b"int"
-    return b"embstr" if record.length <= _EMBEDDED and not record.edited else b"raw"
+    return b"embstr" if length_of(record) <= _EMBEDDED and not record.edited else b"raw"
 
 
 @command("object|refcount", arity=3, flags=Flag.READONLY, keys=_SECOND, key_access=("RO",))
@@ -107,9 +108,11 @@ def dump(call: Call) -> Reply:
     if record is None:
         return None
     if record.type is RecordType.STRING:
-        call.db.will_read(record.length // _ELEMENT_BYTES)
-        return rdb.dump_string(record.view)
-    if record.field_deadlines or incarnation_of(record.raw) is not None:
+        length = length_of(record)
+        call.db.will_read(length // _ELEMENT_BYTES)
+        if length <= rdb.COMPRESS_UP_TO:
+            return rdb.dump_string(part_of(call.view, record, 0, length))
+    if record.type is RecordType.STRING or record.field_deadlines or incarnation_of(record.raw) is not None:
         pieces = rdb_saving.payload_pieces(call.db, record, call.state.rdb_dialect)
         size = sum(map(len, pieces))
         if record.field_deadlines or size > _COMPACT_BYTES:

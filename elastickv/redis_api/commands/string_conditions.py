@@ -5,16 +5,19 @@ SET has the same conditions. The digest of a value is its XXH3 hash of 64 bits, 
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from xxhash import xxh3_64_hexdigest
+from xxhash import xxh3_64, xxh3_64_hexdigest
 
 from elastickv.redis_api.codecs.errors import RedisError, wrong_arity
+from elastickv.redis_api.commands.string_replies import cost_of, will_take
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.records import Record, RecordType
+from elastickv.redis_api.values.strings import length_of, parts_of
 
 command = partial(COMMANDS.command, group="string")
 
@@ -22,21 +25,44 @@ CONDITIONS: Final = frozenset((b"IFEQ", b"IFNE", b"IFDEQ", b"IFDNE"))
 _DIGEST_LENGTH: Final = 16
 
 
-def holds(condition: bytes, operand: bytes, record: Record | None) -> bool:
-    """Whether one of `CONDITIONS` holds for a string. A key that does not exist is not equal to anything."""
+def holds(call: Call, condition: bytes, operand: bytes, record: Record | None) -> bool:
+    """Whether one of `CONDITIONS` holds for a string. A key that does not exist is not equal to anything. May raise
+    TooMany."""
     if record is None:
         equal = False
     elif condition in (b"IFEQ", b"IFNE"):
-        equal = record.length == len(operand) and record.raw.endswith(operand)
+        equal = length_of(record) == len(operand) and _begins_with(call, record, operand)
     elif len(operand) == _DIGEST_LENGTH:
-        equal = _digest(record) == operand.lower()
+        equal = _digest(call, record) == operand.lower()
     else:
         raise RedisError(b"ERR must be exactly 16 hexadecimal characters")
     return equal == condition.endswith(b"EQ")
 
 
-def _digest(record: Record) -> bytes:
-    return xxh3_64_hexdigest(record.view).encode()
+def _parts(call: Call, record: Record) -> Iterator[bytes]:
+    length = length_of(record)
+    will_take(call, cost_of(call, record, length))
+    return parts_of(call.view, record, 0, length)
+
+
+def _begins_with(call: Call, record: Record, operand: bytes) -> bool:
+    if not record.chunked:
+        return record.raw.startswith(operand, record.start)
+    at = 0
+    for part in _parts(call, record):
+        if not operand.startswith(part, at):
+            return False
+        at += len(part)
+    return True
+
+
+def _digest(call: Call, record: Record) -> bytes:
+    if not record.chunked:
+        return xxh3_64_hexdigest(record.view).encode()
+    hashed = xxh3_64()
+    for part in _parts(call, record):
+        hashed.update(part)
+    return hashed.hexdigest().encode()
 
 
 def _delete(call: Call, record: Record) -> int:
@@ -45,20 +71,20 @@ def _delete(call: Call, record: Record) -> int:
     return 1
 
 
-@command("digest", arity=2, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))
+@command("digest", arity=2, flags=Flag.READONLY | Flag.FAST | Flag.LONG_STRING, key_access=("RO ACCESS",))
 def digest(call: Call) -> Reply:
     record = call.db.read_typed(call.argv[1], RecordType.STRING)
-    return None if record is None else _digest(record)
+    return None if record is None else _digest(call, record)
 
 
-@command("delifeq", arity=3, flags=Flag.WRITE | Flag.FAST, key_access=("RM DELETE",))
+@command("delifeq", arity=3, flags=Flag.WRITE | Flag.FAST | Flag.LONG_STRING, key_access=("RM DELETE",))
 def delifeq(call: Call) -> Reply:
     _, name, value = call.argv
     record = call.db.typed(name, RecordType.STRING)
-    return _delete(call, record) if record is not None and holds(b"IFEQ", value, record) else 0
+    return _delete(call, record) if record is not None and holds(call, b"IFEQ", value, record) else 0
 
 
-@command("delex", arity=-2, flags=Flag.WRITE | Flag.FAST, key_access=("RW DELETE VARIABLE_FLAGS",))
+@command("delex", arity=-2, flags=Flag.WRITE | Flag.FAST | Flag.LONG_STRING, key_access=("RW DELETE VARIABLE_FLAGS",))
 def delex(call: Call) -> Reply:
     argv = call.argv
     if len(argv) not in (2, 4):
@@ -72,6 +98,6 @@ def delex(call: Call) -> Reply:
             raise RedisError(b"ERR Key should be of string type if conditions are specified")
         if condition not in CONDITIONS:
             raise RedisError(b"ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE")
-        if not holds(condition, argv[3], record):
+        if not holds(call, condition, argv[3], record):
             return 0
     return _delete(call, record)

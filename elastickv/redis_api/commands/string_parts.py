@@ -1,7 +1,4 @@
-"""Commands for parts of strings: APPEND, STRLEN, GETRANGE, SETRANGE and LCS.
-
-A write copies the string once; a read copies only the part that is returned.
-"""
+"""Commands for parts of strings: APPEND, STRLEN, GETRANGE, SETRANGE and LCS."""
 
 from __future__ import annotations
 
@@ -11,78 +8,92 @@ from typing import Final
 from elastickv.redis_api.codecs import lcs
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import STRING_TOO_LONG, SYNTAX, RedisError
+from elastickv.redis_api.commands.string_replies import cost_of, part_reply, will_take
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
-from elastickv.redis_api.values import events
+from elastickv.redis_api.values import events, strings
 from elastickv.redis_api.values.records import Record, RecordType
 
 command = partial(COMMANDS.command, group="string")
 
+_EDITS: Final = Flag.WRITE | Flag.DENYOOM | Flag.LONG_STRING
 _LCS_CELL_BYTES: Final = 4
 """The size of a cell in Redis' table, needed for the same limit on the memory of LCS."""
+_LCS_CELLS_PER_ELEMENT: Final = 256
+_LCS_BYTES_PER_ELEMENT: Final = 16
+"""So many take as long as one element of a collection (`will_read`)."""
 
 
-@command("append", arity=3, flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST, key_access=("RW INSERT",))
+def _write(call: Call, record: Record | None, offset: int, value: bytes) -> None:
+    """Write a part of the string, which grows as needed."""
+    db, name = call.db, call.argv[1]
+    end = offset + len(value)
+    if end > call.state.max_bulk_bytes:
+        raise STRING_TOO_LONG
+    call.view.check_size(len(value))
+    if record is not None and record.chunked:
+        will_take(call, cost_of(call, record, len(value)))
+    chunks = strings.chunks_to_edit(db, record, end)
+    if chunks is not None:
+        chunks.write(offset, value)
+        strings.save(db, name, record, chunks)
+    elif record is None:
+        db.store(name, RecordType.STRING, bytes(offset) + value, edited=True)
+    else:
+        old = record.view
+        db.rewrite(record, old[:offset], bytes(max(offset - len(old), 0)), value, old[end:], edited=True)
+
+
+@command("append", arity=3, flags=_EDITS | Flag.FAST, key_access=("RW INSERT",))
 def append(call: Call) -> Reply:
     _, name, tail = call.argv
     record = call.db.typed(name, RecordType.STRING)
+    length = 0 if record is None else strings.length_of(record)
     if record is None:
-        call.db.store(name, RecordType.STRING, tail)
-        call.db.notify(events.STRING, b"append", name)
-        return len(tail)
-    length = record.length + len(tail)
-    if length > call.state.max_bulk_bytes:
-        raise STRING_TOO_LONG
-    if tail or not record.edited:
-        call.db.rewrite(record, record.view, tail, edited=True)
+        call.db.set_string(name, tail)
+    elif tail or not record.edited:
+        _write(call, record, length, tail)
     call.db.notify(events.STRING, b"append", name)
-    return length
+    return length + len(tail)
 
 
 @command("strlen", arity=2, flags=Flag.READONLY | Flag.FAST, key_access=("RO",))
 def strlen(call: Call) -> Reply:
     record = call.db.read_typed(call.argv[1], RecordType.STRING)
-    return record.length if record is not None else 0
+    return strings.length_of(record) if record is not None else 0
 
 
-@command("getrange", arity=4, flags=Flag.READONLY, key_access=("RO ACCESS",))
-@command("substr", arity=4, flags=Flag.READONLY, key_access=("RO ACCESS",))
+@command("getrange", arity=4, flags=Flag.READONLY | Flag.LONG_STRING, key_access=("RO ACCESS",))
+@command("substr", arity=4, flags=Flag.READONLY | Flag.LONG_STRING, key_access=("RO ACCESS",))
 def getrange(call: Call) -> Reply:
     _, name, start_text, end_text = call.argv
     start, end = read_integer(start_text), read_integer(end_text)
     record = call.db.read_typed(name, RecordType.STRING)
     if record is None or (start < 0 and end < 0 and start > end):
         return b""
-    length = record.length
+    length = strings.length_of(record)
     start = max(start + length if start < 0 else start, 0)
     end = max(end + length if end < 0 else end, 0)
-    return record.part(start, end + 1)
+    start, end = min(start, length), min(end + 1, length)
+    return part_reply(call, record, start, end) if record.chunked else strings.part_of(call.view, record, start, end)
 
 
-@command("setrange", arity=4, flags=Flag.WRITE | Flag.DENYOOM, key_access=("RW UPDATE",))
+@command("setrange", arity=4, flags=_EDITS, key_access=("RW UPDATE",))
 def setrange(call: Call) -> Reply:
     _, name, offset_text, value = call.argv
     offset = read_integer(offset_text)
     if offset < 0:
         raise RedisError(b"ERR offset is out of range")
     record = call.db.typed(name, RecordType.STRING)
+    length = 0 if record is None else strings.length_of(record)
     if not value:
-        return record.length if record is not None else 0
-    end = offset + len(value)
-    if end > call.state.max_bulk_bytes:
-        raise STRING_TOO_LONG
-    call.view.check_size(end)  # before this much memory is allocated
-    if record is None:
-        call.db.store(name, RecordType.STRING, bytes(offset) + value, edited=True)
-        call.db.notify(events.STRING, b"setrange", name)
-        return end
-    old = record.view
-    call.db.rewrite(record, old[:offset], bytes(max(offset - len(old), 0)), value, old[end:], edited=True)
+        return length
+    _write(call, record, offset, value)
     call.db.notify(events.STRING, b"setrange", name)
-    return max(end, len(old))
+    return max(offset + len(value), length)
 
 
-@command("lcs", arity=-3, flags=Flag.READONLY, keys=KeySpan(1, 2, 1), key_access=("RO ACCESS",))
+@command("lcs", arity=-3, flags=Flag.READONLY | Flag.LONG_READ, keys=KeySpan(1, 2, 1), key_access=("RO ACCESS",))
 def lcs_(call: Call) -> Reply:
     argv = call.argv
     records = [call.db.read(name) for name in argv[1:3]]
@@ -107,16 +118,14 @@ def lcs_(call: Call) -> Reply:
         at += 1
     if want_length and want_index:
         raise RedisError(b"ERR If you want both the length and indexes, please just use IDX.")
-    first, second = (_bytes(record) for record in records)
-    if (len(first) + 1) * (len(second) + 1) * _LCS_CELL_BYTES > call.state.max_bulk_bytes:
-        raise RedisError(b"ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len")
+    first, second = _compared(call, records)
     if want_length:
-        return lcs.length(first, second)
-    pieces = lcs.pieces(first, second)
+        return lcs.length(first, second, call.view.pause)
+    pieces = lcs.pieces(first, second, call.view.pause)
     if not want_index:
-        return b"".join(first[piece.first_start : piece.first_end + 1] for piece in reversed(pieces))
+        return b"".join([first[piece.first_start : piece.first_end + 1] for piece in reversed(pieces)])
     matches: list[Reply] = []
-    for piece in pieces:
+    for piece in call.view.paced(pieces):
         if piece.length >= least:
             match: list[Reply] = [[piece.first_start, piece.first_end], [piece.second_start, piece.second_end]]
             if with_lengths:
@@ -125,5 +134,14 @@ def lcs_(call: Call) -> Reply:
     return {b"matches": matches, b"len": sum(piece.length for piece in pieces)}
 
 
-def _bytes(record: Record | None) -> bytes:
-    return record.payload if record is not None else b""
+def _compared(call: Call, records: list[Record | None]) -> list[bytes]:
+    """Read the two strings of LCS, unless one is empty."""
+    lengths = [0 if record is None else strings.length_of(record) for record in records]
+    cells = (lengths[0] + 1) * (lengths[1] + 1)
+    if cells * _LCS_CELL_BYTES > call.state.max_bulk_bytes:
+        raise RedisError(b"ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len")
+    if not all(lengths):
+        return [b"", b""]
+    call.db.will_read(cells // _LCS_CELLS_PER_ELEMENT + sum(lengths) // _LCS_BYTES_PER_ELEMENT)
+    found = [record for record in records if record is not None]
+    return [b"".join(strings.parts_of(call.view, record, 0, strings.length_of(record))) for record in found]

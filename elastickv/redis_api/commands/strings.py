@@ -18,11 +18,13 @@ from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import NOT_A_FLOAT, SYNTAX, RedisError, wrong_arity
 from elastickv.redis_api.codecs.replies import OK
 from elastickv.redis_api.commands.string_conditions import CONDITIONS, holds
+from elastickv.redis_api.commands.string_replies import list_reply, whole_reply
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import ALL_KEYS, COMMANDS, Flag, KeySpan, KeySpec, Reply, counted_keys
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.records import Data, RecordType
+from elastickv.redis_api.values.records import Record, RecordType
+from elastickv.redis_api.values.strings import number_in
 
 command = partial(COMMANDS.command, group="string")
 
@@ -120,12 +122,15 @@ def _set(call: Call, key: bytes, value: bytes) -> None:
         call.db.notify(events.STRING, b"set", key)
 
 
-@command("get", arity=2, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))
+@command("get", arity=2, flags=Flag.READONLY | Flag.FAST | Flag.LONG_STRING, key_access=("RO ACCESS",))
 def get(call: Call) -> Reply:
-    return call.db.string(call.argv[1])
+    found = call.db.string_or_record(call.argv[1])
+    return whole_reply(call, found) if type(found) is Record else found
 
 
-@command("set", arity=-3, flags=Flag.WRITE | Flag.DENYOOM, key_access=("RW ACCESS UPDATE VARIABLE_FLAGS",))
+@command(
+    "set", arity=-3, flags=Flag.WRITE | Flag.DENYOOM | Flag.LONG_STRING, key_access=("RW ACCESS UPDATE VARIABLE_FLAGS",)
+)
 def set_(call: Call) -> Reply:
     argv = call.argv
     if len(argv) == 3:
@@ -135,10 +140,10 @@ def set_(call: Call) -> Reply:
     options = _Options(argv, 3, _SET_WORDS, True)
     deadline = options.deadline(call.view.now_ms, "set")
     flags = options.flags
-    previous = call.db.string(name) if b"GET" in flags else None
+    previous = get(call) if b"GET" in flags else None
     if options.condition is not None:
         record = call.db.typed(name, RecordType.STRING)
-        if not holds(options.condition, options.operand, record):
+        if not holds(call, options.condition, options.operand, record):
             return previous
         if record is not None and _KEEPTTL in flags:
             deadline = record.deadline
@@ -181,25 +186,27 @@ def psetex(call: Call) -> Reply:
     return OK
 
 
-@command("getset", arity=3, flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST, key_access=("RW ACCESS UPDATE",))
+@command(
+    "getset", arity=3, flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST | Flag.LONG_STRING, key_access=("RW ACCESS UPDATE",)
+)
 def getset(call: Call) -> Reply:
     _, name, value = call.argv
-    previous = call.db.string(name)
+    previous = get(call)
     _set(call, name, value)
     return previous
 
 
-@command("getdel", arity=2, flags=Flag.WRITE | Flag.FAST, key_access=("RW ACCESS DELETE",))
+@command("getdel", arity=2, flags=Flag.WRITE | Flag.FAST | Flag.LONG_STRING, key_access=("RW ACCESS DELETE",))
 def getdel(call: Call) -> Reply:
     name = call.argv[1]
-    value = call.db.string(name)
+    value = get(call)
     if value is not None:
         call.db.delete(name)
         call.db.notify(events.GENERIC, b"del", name)
     return value
 
 
-@command("getex", arity=-2, flags=Flag.WRITE | Flag.FAST, key_access=("RW ACCESS UPDATE",))
+@command("getex", arity=-2, flags=Flag.WRITE | Flag.FAST | Flag.LONG_STRING, key_access=("RW ACCESS UPDATE",))
 def getex(call: Call) -> Reply:
     name = call.argv[1]
     options = _Options(call.argv, 2, _GETEX_WORDS)
@@ -207,7 +214,7 @@ def getex(call: Call) -> Reply:
     record = call.db.read_typed(name, RecordType.STRING)
     if record is None:
         return None
-    value = record.part()
+    value = whole_reply(call, record) if record.chunked else record.payload
     if deadline and deadline <= call.view.now_ms:
         call.db.remove(record)
         call.db.notify(events.EXPIRED, b"expired", name)
@@ -220,12 +227,16 @@ def getex(call: Call) -> Reply:
 @command("mget", arity=-2, flags=Flag.READONLY | Flag.FAST | Flag.LONG_READ, keys=ALL_KEYS, key_access=("RO ACCESS",))
 def mget(call: Call) -> Reply:
     call.db.will_read(len(call.argv))
-    return [_string_or_none(call.db, name) for name in call.argv[1:]]
+    records = [_string_or_none(call.db, name) for name in call.argv[1:]]
+    for record in records:
+        if record is not None and record.chunked:
+            return list_reply(call, records)
+    return [None if record is None else record.payload for record in records]
 
 
-def _string_or_none(db: Database, name: bytes) -> Data | None:
+def _string_or_none(db: Database, name: bytes) -> Record | None:
     record = db.read(name)
-    return record.part() if record is not None and record.type is RecordType.STRING else None
+    return record if record is not None and record.type is RecordType.STRING else None
 
 
 @command("mset", arity=-3, flags=Flag.WRITE | Flag.DENYOOM | Flag.MANY_VALUES, keys=_PAIRS, key_access=("OW UPDATE",))
@@ -317,7 +328,7 @@ def decrby(call: Call) -> Reply:
 def incrbyfloat(call: Call) -> Reply:
     _, name, increment = call.argv
     record = call.db.typed(name, RecordType.STRING)
-    number = long_double.parse(record.payload if record is not None else b"0")
+    number = long_double.parse(number_in(call.view, record) if record is not None else b"0")
     step = long_double.parse(increment)
     if number is None or step is None:
         raise NOT_A_FLOAT

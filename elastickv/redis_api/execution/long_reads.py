@@ -23,7 +23,7 @@ from greenlet import GreenletExit, getcurrent, greenlet
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Ticket
-from elastickv.redis_api.codecs.replies import Members, Raw, encode, encoders
+from elastickv.redis_api.codecs.replies import RESP2, RESP3, Members, Raw, encode, encoders
 from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Call, Later
 from elastickv.redis_api.values.databases import Databases
@@ -86,6 +86,9 @@ class Pieces:
     def __init__(self, parts: deque[bytes]) -> None:
         self.parts = parts
 
+
+# A command that runs in slices may end within the first one. Then its reply is written as any other.
+RESP2[Pieces] = RESP3[Pieces] = lambda reply: b"".join(reply.parts)
 
 RETRY_AT_LEADER: Final = object()
 """Returned instead of a reply when the leader has changed: the new leader must execute the command."""

@@ -56,6 +56,8 @@ class Flag(BitFlag):
     """Ours: stores any number of values from its arguments, as MSET and RPUSH do."""
     LONG_READ = auto()
     """Ours: may read any number of elements, and then runs in steps (`long_reads`)."""
+    LONG_STRING = auto()
+    """Ours: runs in steps if it reads much of a large string (`string_replies`). This costs other calls nothing."""
     SLICED_IF_LONG = auto()
     """Ours: usually changes few elements, but runs in slices when it is about to change many (`database.TooMany`)."""
     SLICED = auto()

@@ -44,6 +44,7 @@ _INCARNATION_END: Final = 9
 SECOND_INCARNATION_AT: Final = 26
 """The position of a second incarnation in the payload of a split hash with FIELD_DEADLINES."""
 _TYPE_MASK: Final = 0x0F
+"""Includes `records.CHUNKED`: a string in chunks is stored like a split collection."""
 _PREFIX_LENGTH: Final = len(ELEMENT) + 8
 _HASH_END: Final = _PREFIX_LENGTH + 8
 _FOLDED_LENGTH: Final = _HASH_END + LONG_KEY + 1
@@ -70,6 +71,18 @@ class EncodingLimits:
     hll_sparse_bytes: int = 3000
     inline_bytes: int = 8192
     """Not a Redis setting: a collection of any encoding is split when its record would be larger than this."""
+    string_bytes: int = 65_536
+    """Nor are the following. A longer string is stored in chunks (`string_chunks`)."""
+    edited_string_bytes: int = 8192
+    """The same for a string of which a part is changed."""
+    page_bytes: int = 992
+    """Four pages with their keys fill a page of LMDB."""
+    block_pages: int = 66
+    """A block fills 16 pages of LMDB."""
+
+    @property
+    def block_bytes(self) -> int:
+        return self.page_bytes * self.block_pages
 
 
 def elements(incarnation: bytes) -> bytes:

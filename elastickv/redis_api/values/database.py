@@ -5,9 +5,9 @@ removed later in the background (`clearing`); only the leader decides this (`Vie
 deadline has exactly one entry in the expiry index (`keyspace.expiry_key`); every method here maintains it. The same
 holds for a hash whose fields have deadlines (`field_expiry`), which is absent when they have all passed.
 
-The elements of a split collection (`collections`) are stored apart from its record. When such a record is deleted,
-overwritten, expired or purged, one marker record is written, and the elements are removed in the background. RENAME,
-MOVE and EXPIRE change only the record.
+The elements of a split collection (`collections`) and the chunks of a large string (`string_chunks`) are stored apart
+from its record. When such a record is deleted, overwritten, expired or purged, one marker record is written, and the
+elements are removed in the background. RENAME, MOVE and EXPIRE change only the record.
 
 Everything is synchronous and goes through the view.
 """
@@ -22,10 +22,11 @@ from elastickv.kv.batch import Unwritten
 from elastickv.kv.keyspace import LONG_KEY, expiry_key, read_u64, redis_prefix, u32, u64
 from elastickv.redis_api.codecs.arguments import INT64_MAX, INT64_MIN, integer
 from elastickv.redis_api.codecs.errors import OVERFLOW
-from elastickv.redis_api.values import events
+from elastickv.redis_api.values import events, string_chunks
 from elastickv.redis_api.values.collections import SPLIT, copy_elements, incarnation_of
 from elastickv.redis_api.values.lookups import Lookups
 from elastickv.redis_api.values.records import (
+    CHUNKED,
     EDITED,
     FIELD_DEADLINES,
     HAS_DEADLINE,
@@ -36,14 +37,16 @@ from elastickv.redis_api.values.records import (
     RecordType,
     build,
     key_of,
+    parse,
 )
 from elastickv.redis_api.values.sizes import SIZE_PREFIX, read_sizes
+from elastickv.redis_api.values.string_chunks import Chunks
 
 if TYPE_CHECKING:
     from elastickv.redis_api.values.databases import Databases
 
-LONG_VALUE: Final = 65_536
-"""Shorter values need no size check: the limit for one request is always higher."""
+_KEPT_FLAGS: Final = EDITED | CHUNKED | FIELD_DEADLINES
+_LONGEST_INTEGER: Final = 20
 
 MANY = 4096
 """A command that reads more elements than this runs in steps. Reading this many takes a few milliseconds."""
@@ -123,8 +126,11 @@ class Database(Lookups):
 
     def set_string(self, key: bytes, value: bytes, deadline: int = 0) -> None:
         """Set the key, whatever its type was. `deadline` 0: it does not expire. This is the hot path of SET."""
-        if len(value) > LONG_VALUE:
+        if len(value) > self.databases.limits.string_bytes:
             self.view.check_size(len(value))
+            if self.view.format_version >= string_chunks.FORMAT_VERSION:
+                self._set_chunks(key, value, deadline)
+                return
         if len(key) <= LONG_KEY and not deadline:
             physical = self.prefix + xxh3_64_digest(key, self.seed) + key
             old = self._get(physical)
@@ -132,6 +138,39 @@ class Database(Lookups):
                 self.put_plain(physical, key, old, b"\0" + value)
                 return
         self.store(key, RecordType.STRING, value, deadline)
+
+    def _set_chunks(self, key: bytes, value: bytes, deadline: int) -> None:
+        old = self.view.get(self.physical(key))
+        chunks = None if old is None else self._chunks_in(old)
+        if chunks is not None and chunks.can_become(len(value)):
+            chunks.replace(value)
+        else:
+            chunks = self.new_chunks(value)
+        self.store(key, RecordType.STRING, chunks.header(), deadline, flags=CHUNKED)
+
+    def new_chunks(self, source: bytes, start: int = 0) -> Chunks:
+        """Write `source[start:]` in chunks. The caller must store their header."""
+        chunks = string_chunks.empty(self.view, self.databases.new_incarnation(), self.databases.limits)
+        chunks.replace(source, start)
+        return chunks
+
+    def _chunks_in(self, raw: bytes) -> Chunks | None:
+        return string_chunks.opened(self.view, parse(b"", raw)) if raw[0] & CHUNKED else None
+
+    def _converted(self, record: Record) -> Record:
+        """For a record that is written again. If it has a large string of an older format, write this in chunks, and
+        return a record that refers to them."""
+        if (
+            record.length <= self.databases.limits.string_bytes
+            or record.type is not RecordType.STRING
+            or record.chunked
+            or record.length > self.view.most_bytes
+            or self.view.format_version < string_chunks.FORMAT_VERSION
+        ):
+            return record
+        old, start = record.raw, record.start
+        raw = bytes((old[0] | CHUNKED,)) + old[1:start] + self.new_chunks(old, start).header()
+        return Record(record.physical, raw, record.type, record.deadline, start)
 
     def add_to_string(self, key: bytes, step: int) -> int:
         """Add `step` to the integer at `key` (0 if there is none) and return the sum. This is the hot path of INCR.
@@ -149,7 +188,8 @@ class Database(Lookups):
         if record is None:
             self.store(key, RecordType.STRING, b"%d" % step)
             return step
-        number = _sum(record.payload, step)
+        chunks = self._chunks_in(record.raw)
+        number = _sum(record.payload if chunks is None else chunks.read(0, _LONGEST_INTEGER + 1), step)
         self.rewrite(record, b"%d" % number)
         return number
 
@@ -203,23 +243,29 @@ class Database(Lookups):
 
         A split collection keeps its elements: `remove` the other key with `keep_elements`.
         """
-        self.store(key, record.type, record.view, record.deadline, flags=record.raw[0] & (EDITED | FIELD_DEADLINES))
+        record = self._converted(record)
+        self.store(key, record.type, record.view, record.deadline, flags=record.raw[0] & _KEPT_FLAGS)
 
     def copy_record(self, key: bytes, record: Record) -> None:
         """Store a copy of another key's record under `key`. The elements of a split collection are copied, too."""
-        is_split = incarnation_of(record.raw) is not None
-        payload = copy_elements(self.view, record, self.databases.new_incarnation) if is_split else record.view
-        self.store(key, record.type, payload, record.deadline, flags=record.raw[0] & (EDITED | FIELD_DEADLINES))
+        if incarnation_of(record.raw) is None:
+            self.store_record(key, record)
+            return
+        chunks = self._chunks_in(record.raw)
+        if chunks is not None:
+            self.view.check_size(chunks.stored)
+        payload = copy_elements(self.view, record, self.databases.new_incarnation)
+        self.store(key, record.type, payload, record.deadline, flags=record.raw[0] & _KEPT_FLAGS)
 
     def rewrite(self, record: Record, *payload: Data, edited: bool = False) -> bytes:
         """Replace the payload of an existing key by these parts. Returns the new record, for `decoded`."""
         raw = record.raw
-        head = raw[0] | EDITED if edited else raw[0] & ~EDITED
+        head = raw[0] & ~(EDITED | CHUNKED) | (EDITED if edited else 0)
         new = b"".join((bytes((head,)), memoryview(raw)[1 : record.start], *payload))
         if len(new) > self.view.most_bytes:
             self.view.check_size(len(new))
         start = record.start
-        if (
+        if raw[0] & CHUNKED or (
             record.type is not RecordType.STRING
             and raw[start] == SPLIT
             and new[start : start + 9] != raw[start : start + 9]
@@ -265,7 +311,7 @@ class Database(Lookups):
 
     def set_deadline(self, record: Record, deadline: int) -> None:
         """Change the deadline of an existing key; 0 removes it."""
-        raw = record.raw
+        raw = self._converted(record).raw
         physical = record.physical
         self._drop_deadline(physical, raw, deadline)
         rest = memoryview(raw)[9 if record.deadline else 1 :]
@@ -300,7 +346,9 @@ class Database(Lookups):
         self._release(raw)
         self._remove(physical, raw)
         self.notify(events.EVICTED, b"evicted", key_of(physical, raw))
-        return len(physical) + len(raw) + (len(expiry_key(0, physical)) if raw[0] & HAS_DEADLINE else 0)
+        chunks = self._chunks_in(raw)
+        freed = len(physical) + len(raw) + (0 if chunks is None else chunks.stored)
+        return freed + (len(expiry_key(0, physical)) if raw[0] & HAS_DEADLINE else 0)
 
     def remove(self, record: Record, *, keep_elements: bool = False) -> None:
         """Remove an existing key. `keep_elements`: its elements belong to another key now (`store_record`)."""
@@ -320,7 +368,11 @@ class Database(Lookups):
 
     def _release(self, old: bytes, new: bytes | None = None) -> None:
         """Drop the elements of a record that is removed, unless the record that replaces it refers to them."""
-        if incarnation_of(old) is not None:
+        incarnation = incarnation_of(old)
+        if incarnation is None:
+            return
+        chunks = self._chunks_in(old)
+        if chunks is None or (new is not None and incarnation_of(new) == incarnation) or not chunks.delete_if_few():
             self.databases.clearing.release(old, new)
 
     def _index_fields(self, physical: bytes, old: bytes | None, new: bytes | None) -> None:

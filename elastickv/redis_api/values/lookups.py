@@ -17,7 +17,8 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.keyspace import LONG_KEY, redis_prefix
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.accesses import Get
-from elastickv.redis_api.values.records import FIELD_DEADLINES, PLAIN, Record, RecordType, has_expired, parse
+from elastickv.redis_api.values.records import CHUNKED, FIELD_DEADLINES, PLAIN, Record, RecordType, has_expired, parse
+from elastickv.redis_api.values.string_chunks import opened
 
 if TYPE_CHECKING:
     from elastickv.redis_api.values.databases import Databases
@@ -117,7 +118,15 @@ class Lookups:
         return record
 
     def string(self, key: bytes) -> bytes | None:
-        """The string at `key`, or None. KvError(WRONG_TYPE) for another type. This is the hot path of GET."""
+        """The string at `key`, or None. KvError(WRONG_TYPE) for another type; also see `Chunks.whole`."""
+        found = self.string_or_record(key)
+        if not isinstance(found, Record):
+            return found
+        chunks = opened(self.view, found)
+        return chunks.whole(0, chunks.length)
+
+    def string_or_record(self, key: bytes) -> bytes | Record | None:
+        """`string`, but for a string in chunks its record, without the physical key. This is the hot path of GET."""
         raw = self._get(
             self.prefix + xxh3_64_digest(key, self.seed) + key if len(key) <= LONG_KEY else self.physical(key)
         )
@@ -136,7 +145,7 @@ class Lookups:
         self.databases.hits += 1
         if record.type is not RecordType.STRING:
             raise KvError(Fault.WRONG_TYPE)
-        return record.payload
+        return record if raw[0] & CHUNKED else record.payload
 
     def exists(self, key: bytes) -> bool:
         return self.lookup(key) is not None

@@ -20,7 +20,7 @@ from elastickv.kv.keyspace import prefix_end, read_u32
 from elastickv.kv.view import View
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.codecs.crc64 import crc64
-from elastickv.redis_api.values import hashes, rdb_hashes, rdb_streams, sets, sorted_sets
+from elastickv.redis_api.values import hashes, rdb_hashes, rdb_streams, sets, sorted_sets, strings
 from elastickv.redis_api.values.database import MANY, Database
 from elastickv.redis_api.values.databases import FIRST_FREE_GENERATION, Databases
 from elastickv.redis_api.values.expiring_hashes import ExpiringHash
@@ -101,7 +101,8 @@ def value_parts(db: Database, record: Record, dialect: str) -> tuple[int, Iterab
     """Return the RDB type of a value, and its parts, which are read when they are needed."""
     match record.type:
         case RecordType.STRING:
-            return rdb.TYPE_STRING, (rdb.length(record.length), record.part())
+            length = strings.length_of(record)
+            return rdb.TYPE_STRING, chain((rdb.length(length),), strings.parts_of(db.view, record, 0, length))
         case RecordType.LIST:
             elements = List(db, b"", record)
             return _LIST, _counted(elements.count, map(_string, elements))

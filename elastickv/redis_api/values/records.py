@@ -2,11 +2,9 @@
 
     head:1  [deadline ms:8]  [length:4 key]  payload
 
-The low four bits of `head` are the type; HAS_DEADLINE and LONG_KEY_FLAG show which optional parts follow. The payload
-of a string is the string. For other types, see their modules. With FIELD_DEADLINES, the payload ends with a SUMMARY.
-
-Values may have up to 512 MB. Memoryviews avoid copies: a change copies the value once, and reading a part copies only
-that part.
+The low three bits of `head` are the type; HAS_DEADLINE and LONG_KEY_FLAG show which optional parts follow. The payload
+of a string is the string, unless it is CHUNKED. For other types, see their modules. With FIELD_DEADLINES, the payload
+ends with a SUMMARY.
 """
 
 from __future__ import annotations
@@ -18,7 +16,6 @@ from typing import Final
 
 from elastickv.kv.keyspace import LONG_KEY, read_u32, read_u64, redis_prefix, u32, u64
 
-_LARGE: Final = 1 << 16
 PREFIX_LENGTH: Final = len(redis_prefix(0))
 HASH_END: Final = PREFIX_LENGTH + 8
 
@@ -55,7 +52,9 @@ SUMMARY: Final = Struct(">QQQ")
 """The number of fields with a deadline, the first of these deadlines, and the time at which no field is left."""
 NEVER: Final = (1 << 64) - 1
 """The last of these three if a field has no deadline."""
-_TYPE_MASK: Final = 0x0F
+CHUNKED: Final = 0x08
+"""The key is a large string, and the payload refers to its chunks (`string_chunks`). Read strings with `strings`."""
+_TYPE_MASK: Final = 0x07
 _TYPES: Final = {int(one): one for one in RecordType}
 PLAIN: Final = frozenset((0, EDITED))
 """The heads of strings without optional parts."""
@@ -82,12 +81,6 @@ class Record:
     def view(self) -> memoryview:
         return memoryview(self.raw)[self.start :]
 
-    def part(self, start: int = 0, end: int | None = None) -> bytes | memoryview:
-        """The payload from `start` to `end`, for a reply. A large part is returned as a view, to avoid the copy."""
-        first = self.start + start
-        stop = len(self.raw) if end is None else max(self.start + end, first)
-        return self.raw[first:stop] if stop - first < _LARGE else memoryview(self.raw)[first:stop]
-
     @property
     def length(self) -> int:
         """The length of the payload in bytes."""
@@ -96,6 +89,10 @@ class Record:
     @property
     def edited(self) -> bool:
         return bool(self.raw[0] & EDITED)
+
+    @property
+    def chunked(self) -> bool:
+        return bool(self.raw[0] & CHUNKED)
 
     @property
     def field_deadlines(self) -> bool:
@@ -116,7 +113,7 @@ def parse(physical: bytes, raw: bytes) -> Record:
 
 
 def build(key: bytes, head: int, payload: Data, deadline: int) -> bytes:
-    """Build a record. `head` is the type, possibly with EDITED or FIELD_DEADLINES."""
+    """Build a record. `head` is the type, possibly with EDITED, CHUNKED or FIELD_DEADLINES."""
     parts: list[Data] = []
     if deadline:
         head |= HAS_DEADLINE

@@ -106,7 +106,10 @@ class _Examination:
 
     def _cause(self, key: LargeKey) -> str:
         if key.type is RecordType.STRING:
-            return self._too_large("it", len(key.name) + key.size + 32)
+            if key.size > rdb.MAX_STRING:
+                return f"it has {key.size} bytes, and a string can have {rdb.MAX_STRING}"
+            if len(key.name) + key.size + 32 <= self._most_bytes:
+                return ""
         pieces = Pieces(key, self._most_bytes)
         try:
             for command in pieces:

@@ -1,4 +1,4 @@
-"""Turns a collection of any size into commands that each write a small piece of it."""
+"""Turns a collection or a string of any size into commands that each write a small piece of it."""
 
 from __future__ import annotations
 
@@ -9,8 +9,10 @@ from typing import Any, Final, NamedTuple
 
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.values import rdb_streams, rdb_values
+from elastickv.redis_api.values.collections import EncodingLimits
 from elastickv.redis_api.values.records import RecordType
 from elastickv.redis_api.values.stream_values import StreamValue
+from elastickv.redis_api.values.string_chunks import without_zeros
 from elastickv.tools.migration.expiry import postponed
 from elastickv.tools.migration.rdb_file import LargeKey
 from elastickv.tools.migration.rdb_input import skip_nodes
@@ -29,6 +31,7 @@ class _Commands(NamedTuple):
 
 
 _COMMANDS: Final = {
+    RecordType.STRING: _Commands(b"SETRANGE", b"STRLEN"),
     RecordType.LIST: _Commands(b"RPUSH", b"LLEN"),
     RecordType.SET: _Commands(b"SADD", b"SCARD"),
     RecordType.ZSET: _Commands(b"ZADD", b"ZCARD"),
@@ -55,6 +58,8 @@ class Pieces:
 
     def __iter__(self) -> Iterator[Command]:
         reader = self._key.reader()
+        if self._key.type is RecordType.STRING:
+            return self._string(reader)
         if self._key.type is RecordType.STREAM:
             return self._stream(reader)
         return self._collection(self._each(reader, rdb_values.elements(self._key.kind, reader)))
@@ -65,6 +70,15 @@ class Pieces:
         for part in found:
             yield part
             reader.room = self._room
+
+    def _string(self, reader: rdb.Reader) -> Iterator[Command]:
+        """Its bytes count as elements. It gets its length first, so that zeros need not be written."""
+        self.needs_format_2 = "it is larger than --raftMaxEntryBytes"
+        name, self.elements = self._key.name, self._key.size
+        yield [b"SETRANGE", name, b"%d" % (self.elements - 1), b"\0"]
+        reader.room = 2 * self.elements
+        for offset, part in without_zeros(reader.string(), EncodingLimits()):
+            yield [b"SETRANGE", name, b"%d" % offset, part]
 
     def _collection(self, elements: Iterable[Any]) -> Iterator[Command]:
         type = self._key.type

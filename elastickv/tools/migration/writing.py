@@ -56,12 +56,10 @@ class KeyWriter:
             if each.database != database:
                 database = each.database
                 ask(self._cluster, database, [])  # if it does not exist, a pipeline would change another one
-            if isinstance(each, LargeKey) and each.type is not RecordType.STRING:
+            if isinstance(each, LargeKey) and (each.type is not RecordType.STRING or each.size > self._most_bytes):
                 yield from (done for _ in self._write_pieces(each))
                 done += 1
                 continue
-            if isinstance(each, LargeKey) and each.size > self._most_bytes:
-                raise _failure(each, f"it has {each.size} bytes, and {self._most_bytes} are allowed ({_LIMIT})")
             batch.append(each.whole() if isinstance(each, LargeKey) else each)
             size += len(batch[-1].payload)
         self._restore(database, batch)
@@ -87,7 +85,7 @@ class KeyWriter:
         for key, answer in zip(keys, ask(self._cluster, database, commands, strict=False), strict=True):
             if not isinstance(answer, Exception):
                 continue
-            if _LIMIT not in str(answer) or key.payload[0] == rdb.TYPE_STRING:
+            if _LIMIT not in str(answer):
                 raise _failure(key, answer)
             for _ in self._write_pieces(LargeKey.of(key)):  # it is much larger in the cluster than in the file
                 pass

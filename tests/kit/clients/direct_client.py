@@ -17,7 +17,7 @@ from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
 from tests.kit.fakes.wire import Wire
 
-_IN_STEPS = Flag.LONG_READ | Flag.SLICED | Flag.SLICED_IF_LONG
+_IN_STEPS = Flag.LONG_READ | Flag.LONG_STRING | Flag.SLICED | Flag.SLICED_IF_LONG
 _LONG = {
     name.encode()
     for name, command in COMMANDS.items()

@@ -262,10 +262,10 @@ def test_combine(strings: list[bytes]) -> None:
     padded = [one.ljust(size, b"\0") for one in strings]
     for name, function in ((b"AND", min), (b"OR", max)):
         expected = "".join(function(column) for column in zip(*map(row, padded), strict=True))
-        assert row(bits.combine(name, strings)) == expected
+        assert row(bits.combine(name, strings, size)) == expected
     parity = "".join(str(column.count("1") % 2) for column in zip(*map(row, padded), strict=True))
-    assert row(bits.combine(b"XOR", strings)) == parity
-    assert bits.combine(b"NOT", strings[:1]) == bytes(255 - byte for byte in strings[0])
+    assert row(bits.combine(b"XOR", strings, size)) == parity
+    assert bits.combine(b"NOT", strings[:1], len(strings[0])) == bytes(255 - byte for byte in strings[0])
 
 
 def test_large_strings_are_quick(redis: DirectClient) -> None:
@@ -284,5 +284,5 @@ def test_large_strings_are_quick(redis: DirectClient) -> None:
 
 def test_long_strings_of_different_lengths() -> None:
     long, short = b"\x0f" * 200_000, b"\x3c" * 70_000
-    assert bits.combine(b"ONE", [short, long, b""]) == b"\x33" * 70_000 + b"\x0f" * 130_000
+    assert bits.combine(b"ONE", [short, long, b""], len(long)) == b"\x33" * 70_000 + b"\x0f" * 130_000
     assert bits.count(long, 5, 8 * len(long) - 3) == 4 * len(long) - 3

@@ -737,18 +737,6 @@ def test_flushed_keys_that_expire_before_the_purge_do_not_change_the_counts(worl
     assert world[0].string(b"old") == b"new"
 
 
-def test_a_large_value_is_copied_once_when_it_changes(world: World) -> None:
-    database = world[0]
-    database.set_string(b"big", bytes(1 << 20))
-    record = database.lookup(b"big")
-    assert record is not None
-    assert record.view.obj is record.raw
-    part = record.part(5)
-    assert isinstance(part, memoryview)
-    assert part.obj is record.raw
-    assert isinstance(record.part(5, 10), bytes)
-
-
 def test_the_purge_continues_and_starts_again_after_its_deletions_were_lost(world: World) -> None:
     for number in range(30):
         world[0].set_string(b"%d" % number, b"", START + number if number % 3 else 0)

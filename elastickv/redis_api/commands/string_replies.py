@@ -1,0 +1,67 @@
+"""Lets commands that read much of a large string yield to other clients, and builds their replies in pieces."""
+
+from __future__ import annotations
+
+from collections import deque
+from typing import Final
+
+from elastickv.kv.batch import PacedPuts
+from elastickv.kv.snapshot_view import SnapshotView
+from elastickv.redis_api.codecs.replies import encode
+from elastickv.redis_api.execution.long_reads import Pieces
+from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.registry import Reply
+from elastickv.redis_api.values.database import TooMany
+from elastickv.redis_api.values.records import Record
+from elastickv.redis_api.values.string_chunks import opened
+from elastickv.redis_api.values.strings import length_of, part_of, parts_of
+
+AT_ONCE = 4 << 20
+"""Reading this many bytes takes a few milliseconds."""
+_PAGE_COST: Final = 2048
+"""Reading a page takes as long as reading this many bytes more."""
+
+
+def will_take(call: Call, size: int) -> bool:
+    """The command is about to process this many bytes. Returns whether it does so in steps. Call this before it changes
+    anything: a command with Flag.LONG_STRING may be interrupted here and start again."""
+    if size <= AT_ONCE or call.session.in_exec:
+        return False
+    view = call.view
+    if not isinstance(view, SnapshotView) and type(view.forming.puts) is not PacedPuts:
+        raise TooMany
+    return True
+
+
+def cost_of(call: Call, record: Record, size: int) -> int:
+    """The size for `will_take` if this many bytes of the string are read."""
+    if not record.chunked:
+        return size
+    return size + min(2 * size, _PAGE_COST * opened(call.view, record).pages)
+
+
+def part_reply(call: Call, record: Record, start: int, end: int) -> Reply:
+    """The bytes of a string from `start` up to `end`, as far as they exist. May raise TooMany."""
+    size = min(end, length_of(record)) - start
+    if will_take(call, cost_of(call, record, size)):
+        return Pieces(deque(_encoded(call, record, start, size)))
+    return part_of(call.view, record, start, end)
+
+
+def whole_reply(call: Call, record: Record) -> Reply:
+    return part_reply(call, record, 0, length_of(record))
+
+
+def list_reply(call: Call, records: list[Record | None]) -> Reply:
+    """A list of whole strings and nils. May raise TooMany."""
+    view = call.view
+    if not will_take(call, sum([cost_of(call, one, length_of(one)) for one in records if one is not None])):
+        return [None if one is None else part_of(view, one, 0, length_of(one)) for one in records]
+    parts = deque([b"*%d\r\n" % len(records)])
+    for one in records:
+        parts.extend([encode(None, call.protocol)] if one is None else _encoded(call, one, 0, length_of(one)))
+    return Pieces(parts)
+
+
+def _encoded(call: Call, record: Record, start: int, size: int) -> list[bytes]:
+    return [b"$%d\r\n" % size, *parts_of(call.view, record, start, start + size), b"\r\n"]
