@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Protocol
+from typing import Final, Protocol
 
 from elastickv.kv.layers import Layer
 
-STEPS_BETWEEN_PAUSES = 64
+STEPS_BETWEEN_PAUSES: Final = 64
 
 
 class Unwritten(Protocol):
@@ -18,28 +18,6 @@ class Unwritten(Protocol):
         """Encode the record. May also put other records that belong to it. To change the object after this call, its
         owner must put it again."""
         ...
-
-
-class PacedPuts(dict[bytes, bytes | None]):
-    """The `puts` of a request that may take long, such as a script. Every few dozen reads and writes it calls `pause`,
-    which may yield to other requests."""
-
-    __slots__ = ("_left", "pause")
-
-    def __init__(self, pause: Callable[[], None]) -> None:
-        super().__init__()
-        self.pause = pause
-        self._left = STEPS_BETWEEN_PAUSES
-
-    def __setitem__(self, key: bytes, value: bytes | None) -> None:
-        dict.__setitem__(self, key, value)
-        self.step()
-
-    def step(self) -> None:
-        self._left -= 1
-        if self._left <= 0:
-            self._left = STEPS_BETWEEN_PAUSES
-            self.pause()
 
 
 class BatchWaiter(Protocol):
@@ -60,9 +38,11 @@ class Batch(Layer):
     """The writes of one log entry, from the first request until the entry is applied. Replies can wait for it."""
 
     __slots__ = (
+        "_steps_left",
         "further_clients",
         "index",
         "must_log",
+        "pause",
         "receipt_bytes",
         "receipts",
         "sequence",
@@ -88,6 +68,17 @@ class Batch(Layer):
         self.receipts: dict[object, Receipts] | None = None
         self.unwritten: dict[bytes, Unwritten] = {}
         """Records that are newer than those in `puts`. Only the forming batch has some."""
+        self.pause: Callable[[], None] | None = None
+        """Only in the layer of a request that may take long, such as a script: may yield to other requests."""
+        self._steps_left = STEPS_BETWEEN_PAUSES
+
+    def step(self) -> None:
+        """Count a read or a write, and call `pause` after every few dozen."""
+        self._steps_left -= 1
+        if self._steps_left <= 0:
+            self._steps_left = STEPS_BETWEEN_PAUSES
+            if self.pause is not None:
+                self.pause()
 
     def __bool__(self) -> bool:
         return bool(self.puts or self.unwritten or self.ranges or self.timestamp or self.must_log)

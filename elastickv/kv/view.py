@@ -28,7 +28,7 @@ from typing import Protocol, TypeVar
 from mypy_extensions import mypyc_attr
 
 from elastickv.errors import Fault, KvError, NotServing
-from elastickv.kv.batch import STEPS_BETWEEN_PAUSES, Batch, Layered, PacedPuts, Unwritten
+from elastickv.kv.batch import STEPS_BETWEEN_PAUSES, Batch, Layered, Unwritten
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Layer
 from elastickv.kv.merging import merged
@@ -117,8 +117,8 @@ class View:
         """Return the value, or None."""
         forming = self.forming
         puts = forming.puts
-        if type(puts) is PacedPuts:
-            puts.step()
+        if forming.pause is not None:
+            forming.step()
         if forming.unwritten and key in forming.unwritten:
             self._write_out(key)
         if key in puts:
@@ -202,11 +202,11 @@ class View:
         may wait for a batch that it did not need.
         """
         self.write_out()
-        puts = self.forming.puts
-        if type(puts) is PacedPuts:
+        forming = self.forming
+        if forming.pause is not None:
             for pair in self._scan(start, end, reverse=reverse):
                 yield pair
-                puts.step()
+                forming.step()
         else:
             yield from self._scan(start, end, reverse=reverse)
 
@@ -274,13 +274,13 @@ class View:
     def pause(self) -> None:
         """Yield to other requests, if the present request can be interrupted. Long computations that neither read nor
         write call this now and then."""
-        puts = self.forming.puts
-        if type(puts) is PacedPuts:
-            puts.pause()
+        pause = self.forming.pause
+        if pause is not None:
+            pause()
 
     def paced(self, items: Iterable[T]) -> Iterator[T]:
         """Iterate over the items and `pause` every few dozen items."""
-        return self._paced(items) if type(self.forming.puts) is PacedPuts else iter(items)
+        return self._paced(items) if self.forming.pause is not None else iter(items)
 
     def _paced(self, items: Iterable[T]) -> Iterator[T]:
         for number, item in enumerate(items, start=1):
@@ -305,6 +305,8 @@ class View:
         self.dependency = forming
         if forming.unwritten:
             forming.unwritten.pop(key, None)
+        if forming.pause is not None:
+            forming.step()
 
     def check_space(self) -> None:
         """Raise KvError(DISK_FULL) when there is little disk space. Requests that add data call this before they
@@ -362,6 +364,8 @@ class View:
         self.dependency = forming
         if forming.unwritten:
             forming.unwritten.pop(key, None)
+        if forming.pause is not None:
+            forming.step()
 
     def delete_range(self, start: bytes, end: bytes) -> None:
         """Delete all keys with start <= key < end (end b"": no upper bound). The log entry only has the bounds."""
@@ -404,8 +408,7 @@ class View:
         outer = self.forming
         self.inflight.append(outer)
         self.forming = Batch(outer.sequence + 1)
-        if pause is not None:
-            self.forming.puts = PacedPuts(pause)
+        self.forming.pause = pause
         self.forming.timestamp = outer.timestamp
 
     def atomically(self, body: Callable[[View], T]) -> T:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
@@ -55,23 +54,23 @@ def parsed_ids(words: Iterable[bytes]) -> list[int]:
     return [ids.parse(one) for one in words]
 
 
-@dataclass(slots=True)
 class _Options:
     """The options of XADD and XTRIM."""
 
-    next: int = 0
-    """The position of the first argument after the options."""
-    create: bool = True
-    trims: bool = False
-    most: int | None = None
-    """The value of MAXLEN; None with MINID."""
-    min_id: int = 0
-    approximate: bool = False
-    limit: int | None = None
-    on_references: bytes = b""
-    producer: bytes = b""
-    idempotent_id: bytes = b""
-    """Empty with IDMPAUTO."""
+    def __init__(self) -> None:
+        self.next = 0
+        """The position of the first argument after the options."""
+        self.create = True
+        self.trims = False
+        self.most: int | None = None
+        """The value of MAXLEN; None with MINID."""
+        self.min_id = 0
+        self.approximate = False
+        self.limit: int | None = None
+        self.on_references = b""
+        self.producer = b""
+        self.idempotent_id = b""
+        """Empty with IDMPAUTO."""
 
     def will_trim(self, stream: Stream) -> None:
         """Tell the database how much work `trim` may be."""
@@ -177,11 +176,14 @@ def _idempotence(found: _Options, argv: list[bytes], at: int) -> int:
 )
 def xadd(call: Call) -> Reply:
     argv = call.argv
+    added = None
     if argv[2] == b"*" and len(argv) % 2:
         added = add_next(call.db, argv[1], argv[3:])
-        if added is not None:
-            call.db.notify(events.STREAM, b"xadd", argv[1])
-            return b"%d-%d" % added
+    elif len(argv) >= 8 and not len(argv) % 2 and argv[5] == b"*" and argv[3] == b"~" and argv[2].upper() == b"MAXLEN":
+        added = add_next(call.db, argv[1], argv[6:], read_integer(argv[4]))
+    if added is not None:
+        call.db.notify(events.STREAM, b"xadd", argv[1])
+        return b"%d-%d" % added
     options = _options(argv, adding=True)
     words = argv[options.next + 1 :]
     if len(words) < 2 or len(words) % 2:

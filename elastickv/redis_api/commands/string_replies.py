@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import deque
 from typing import Final
 
-from elastickv.kv.batch import PacedPuts
 from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.execution.long_reads import Pieces
@@ -28,7 +27,7 @@ def will_take(call: Call, size: int) -> bool:
     if size <= AT_ONCE or call.session.in_exec:
         return False
     view = call.view
-    if not isinstance(view, SnapshotView) and type(view.forming.puts) is not PacedPuts:
+    if not isinstance(view, SnapshotView) and view.forming.pause is None:
         raise TooMany
     return True
 

@@ -9,7 +9,6 @@ ends with a SUMMARY.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from enum import IntEnum
 from struct import Struct
 from typing import Final
@@ -60,17 +59,19 @@ PLAIN: Final = frozenset((0, EDITED))
 """The heads of strings without optional parts."""
 
 
-@dataclass(slots=True)
 class Record:
-    """A parsed record."""
+    """A parsed record. It is not a dataclass, whose `__init__` would not be compiled."""
 
-    physical: bytes
-    raw: bytes
-    type: RecordType
-    deadline: int
-    """Unix milliseconds; 0 when the key does not expire."""
-    start: int
-    """The position of the payload in `raw`."""
+    __slots__ = ("deadline", "physical", "raw", "start", "type")
+
+    def __init__(self, physical: bytes, raw: bytes, type: RecordType, deadline: int, start: int) -> None:
+        self.physical = physical
+        self.raw = raw
+        self.type = type
+        self.deadline = deadline
+        """Unix milliseconds; 0 when the key does not expire."""
+        self.start = start
+        """The position of the payload in `raw`."""
 
     @property
     def payload(self) -> bytes:

@@ -45,6 +45,7 @@ _PAIR_HEAD = Struct(">IIII")
 """The header of an entry with one field."""
 _LENGTHS: Final = tuple(Struct(f">{count}I") for count in range(64))
 _ENTRY: Final = b"e"
+_UNLIMITED: Final = 1 << 61
 _FEW: Final = 1000
 """Up to this many records are deleted one by one, because a deleted range slows down reads until it is flushed."""
 
@@ -75,12 +76,13 @@ def _is_full(limits: EncodingLimits, entries: int, node_bytes: int) -> bool:
     return 0 < limits.stream_node_entries <= entries or 0 < limits.stream_node_bytes <= node_bytes
 
 
-def add_next(db: Database, key: bytes, words: Sequence[bytes]) -> tuple[int, int] | None:
+def add_next(db: Database, key: bytes, words: list[bytes], most: int = _UNLIMITED) -> tuple[int, int] | None:
     """Add an entry with a generated ID, without decoding the whole header. This is the hot path of XADD.
 
-    Returns both halves of the ID. None, without a change, when the case is not simple enough.
+    Returns both halves of the ID. None, without a change, when the case is not simple enough, or when MAXLEN ~ `most`
+    would remove entries.
     """
-    if len(key) > LONG_KEY:
+    if len(key) > LONG_KEY or most <= 0:
         return None
     physical = db.physical(key)
     view = db.view
@@ -98,7 +100,7 @@ def add_next(db: Database, key: bytes, words: Sequence[bytes]) -> tuple[int, int
         if last_sequence == ids.SEQUENCE or _is_full(limits, count, size):
             return None
     elif len(old) == _OLD_LENGTH and old[0] == _TYPE:
-        return _add_to_old(db, physical, key, old, words)
+        return _add_to_old(db, physical, key, old, words, size, most)
     else:
         return None
     ms, sequence = (view.now_ms, 0) if view.now_ms > last_ms else (last_ms, last_sequence + 1)
@@ -111,26 +113,28 @@ def add_next(db: Database, key: bytes, words: Sequence[bytes]) -> tuple[int, int
 
 
 def _add_to_old(
-    db: Database, physical: bytes, key: bytes, old: bytes, words: Sequence[bytes]
+    db: Database, physical: bytes, key: bytes, old: bytes, words: list[bytes], size: int, most: int
 ) -> tuple[int, int] | None:
-    """`add_next` for a stream with a long header."""
-    incarnation, count, last_ms, last_sequence, start, added, *node, end = _OLD.unpack_from(old, 2)
+    """`add_next` for a stream with a long header. `size` is that of the words."""
+    fields = _OLD.unpack_from(old, 2)
+    incarnation, count, last_ms, last_sequence, start, added = fields[:6]
+    number, entries, node_bytes, first_number, first_entries, first_last, end = fields[6:]
     if not count or last_sequence == ids.SEQUENCE:
         return None
-    number, entries, node_bytes, first_number, first_entries, first_last = node
     view = db.view
     limits = db.databases.limits
     ms, sequence = (view.now_ms, 0) if view.now_ms > last_ms else (last_ms, last_sequence + 1)
     id = _HALVES.pack(ms, sequence)
-    size = sum(map(len, words))
     if _is_full(limits, entries, node_bytes + size):
         number += 1
         entries = node_bytes = 0
     if number == first_number:
         first_entries += 1
         first_last = id
+    if count + 1 - first_entries >= most:
+        return None
     view.put(b"%b%b%b%b" % (ELEMENT, incarnation, _ENTRY, id), _entry(number, words))
-    node = [number, entries + 1, node_bytes + size, first_number, first_entries, first_last]
+    node = (number, entries + 1, node_bytes + size, first_number, first_entries, first_last)
     raw = old[:2] + _OLD.pack(incarnation, count + 1, ms, sequence, start, added + 1, *node, end)
     db.put_plain(physical, key, old, raw)
     return ms, sequence

@@ -27,7 +27,8 @@ def plan(rng: Random) -> list[list[bytes]]:
 
     def added() -> list[bytes]:
         fields = [b"x" * rng.choice((0, 1, 40, 200)) for _ in range(2 * rng.randint(1, 2))]
-        return [b"XADD", key(), rng.choice((b"*", b"*", b"*", b"%d-*" % (1 << 42))), *fields]
+        trim = [b"maxlen", b"~", rng.choice((b"-1", b"x", b"0", b"1", b"3", b"8", b"9"))] if rng.random() < 0.4 else []
+        return [b"XADD", key(), *trim, rng.choice((b"*", b"*", b"*", b"%d-*" % (1 << 42))), *fields]
 
     rare = [
         lambda: [b"XDEL", key(), b"%d-0" % (1 << 42)],
@@ -46,8 +47,8 @@ def test_both_ways_to_add_leave_the_same_records(seed: int) -> None:
     commands_run = plan(Random(seed))
     stored = []
     replies = []
-    # With an option, XADD does not use the fast path. This limit is never reached.
-    for options in ([], [b"MAXLEN", b"1000"]):
+    # With this option, which is the default, XADD does not use the fast path.
+    for options in ([], [b"KEEPREF"]):
         calls = DirectClient.alone()
         calls.databases.limits.stream_node_entries = 7
         calls.databases.limits.stream_node_bytes = 600
