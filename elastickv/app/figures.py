@@ -118,7 +118,10 @@ class Figures:
         metrics.register_value(m.RAFT_PROPOSALS_FAILED, lambda: group.proposals_failed, group_id)
         metrics.register_value(m.LEASE_READS, lambda: group.executor.lease_reads, "hit")
         metrics.register_value(m.LEASE_READS, lambda: group.executor.confirmed_reads, "miss")
-        metrics.register_value(m.STORAGE_MEMTABLE_BYTES, lambda: group.replica.view.unflushed_bytes, group_id)
+        view = group.replica.view
+        metrics.register_value(
+            m.STORAGE_MEMTABLE_BYTES, lambda: view.unflushed_bytes + view.buffer.size_bytes, group_id
+        )
         # Installing a snapshot replaces the engine, so it is looked up each time.
         metrics.register_value(m.STORAGE_STATE_BYTES, lambda: group.replica.engine.size_bytes(), group_id)  # noqa: PLW0108
         metrics.register_value(m.STORAGE_LOG_BYTES, group.replica.log.size_bytes, group_id)

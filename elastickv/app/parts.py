@@ -15,6 +15,7 @@ from elastickv.grpc_api.server import GrpcServer
 from elastickv.kv.keyspace import BACKUP_KEY, read_u64
 from elastickv.metadata.events import EVENTS_KEY, EventLog
 from elastickv.network.tls import Tls, TlsFiles
+from elastickv.observability.memory import total_memory
 from elastickv.observability.sources import GrpcCounts
 from elastickv.observability.status import Facts
 from elastickv.pb.console_pb2 import ObserveRequest
@@ -26,7 +27,7 @@ from elastickv.runtime.control import GroupControl
 from elastickv.runtime.disk_space import snapshot_reserve
 from elastickv.runtime.group import Group
 from elastickv.runtime.replica import Replica
-from elastickv.runtime.settings import GroupSettings
+from elastickv.runtime.settings import BUFFER_SECONDS, FLUSH_SECONDS, MEMTABLE_BYTES, GroupSettings, memtable_most_bytes
 from elastickv.runtime.store import GroupStore
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.transport.settings import TransportSettings
@@ -145,7 +146,7 @@ class Parts:
 
 
 def _group_settings(settings: Settings) -> GroupSettings:
-    raft = settings.raft
+    raft, storage = settings.raft, settings.storage
     return GroupSettings(
         node_id=raft.id,
         address=str(settings.grpc.address),
@@ -165,8 +166,10 @@ def _group_settings(settings: Settings) -> GroupSettings:
         snapshot_entries=raft.snapshot_entries,
         log_retain=raft.log_retain,
         log_retain_bytes=raft.log_retain_bytes,
-        flush_interval=settings.storage.flush_interval,
-        memtable_bytes=settings.storage.memtable_bytes,
+        flush_interval=storage.flush_interval or FLUSH_SECONDS,
+        buffer_seconds=storage.flush_interval or BUFFER_SECONDS,
+        memtable_bytes=storage.memtable_bytes or MEMTABLE_BYTES,
+        memtable_most_bytes=0 if storage.memtable_bytes else memtable_most_bytes(total_memory()),
         disk_reserve_bytes=settings.storage.reserve_bytes,
         map_bytes=settings.storage.map_bytes,
     )

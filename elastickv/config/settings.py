@@ -33,6 +33,7 @@ from elastickv.config.kinds import (
     choice,
     duration,
     integer,
+    optional,
     size,
     whole,
 )
@@ -462,19 +463,22 @@ class TlsSettings:
 class StorageSettings:
     """Storage"""
 
-    flush_interval: float = flag(
+    flush_interval: float | None = flag(
         "storageFlushInterval",
-        duration(least=0.005, most=60),
-        "5s",
+        optional(duration(least=0.005, most=60)),
+        "",
         "how long applied changes may stay in memory before they are written to the state on disk; the log on disk "
-        "has them already",
+        "has them already. Without this flag: 5s, and up to 5m while writes continue and more than 32mb of them may "
+        "be in memory",
     )
-    memtable_bytes: int = flag(
+    memtable_bytes: int | None = flag(
         "storageMemtableBytes",
-        size(least=1 << 20, most=1 << 36),
-        "32mb",
-        "size of the applied changes in memory at which they are written earlier. When the disk is so slow that they "
-        "have eight times this size, further writes of Redis clients wait, but reads do not",
+        optional(size(least=1 << 20, most=1 << 36)),
+        "",
+        "size of the applied changes in memory at which they are written earlier. Without this flag: 32mb, or half "
+        "the size of the state if that is more, up to 256mb and a sixteenth of the memory. When the disk is so slow "
+        "that eight times this size (without the flag, 256mb) waits for it, further writes of Redis clients wait, but "
+        "reads do not",
     )
     map_bytes: int = flag(
         "storageMapBytes",

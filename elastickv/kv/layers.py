@@ -10,9 +10,12 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right, insort
 from itertools import chain, islice
+from typing import Final
 
 Puts = dict[bytes, bytes | None]
 
+ENTRY_OVERHEAD: Final = 160
+"""Approximate memory that a new key needs besides the bytes of the key and its value."""
 _MAX_INSERTS = 8
 """Up to this many new keys are inserted into the sorted list one by one."""
 _MERGE_SHARE = 16

@@ -41,6 +41,7 @@ class SnapshotView(View):
         self.applied = Layer()
         self.applied.copy_from(view.applied)
         self.frozen = view.frozen
+        self.buffer = view.buffer.copy(flushed)
         self.now_ms = view.now_ms
         self.hash_seed = view.hash_seed
         self.format_version = view.format_version
@@ -65,4 +66,5 @@ class SnapshotView(View):
         return self._paced(items)
 
     def close(self) -> None:
+        self.buffer.close()
         self._flushed.close()

@@ -10,14 +10,11 @@ from collections.abc import Callable, Iterable
 from elastickv.kv.batch import Batch
 from elastickv.kv.effects import Effects, decode
 from elastickv.kv.keyspace import META, read_u64, u64
-from elastickv.kv.layers import Layer, Puts
+from elastickv.kv.layers import ENTRY_OVERHEAD, Layer, Puts
 from elastickv.kv.view import View
 from elastickv.raft.types import Entry, EntryKind
 
 TIMESTAMP_KEY = META + b"timestamp"
-_ENTRY_OVERHEAD = 160
-"""Approximate memory that a new key needs besides the bytes of the key and its value. Further writes of the key count
-with their bytes in the log, because a restart has to read them."""
 
 
 Observer = Callable[[bytes | None], None]
@@ -90,7 +87,8 @@ class StateMachine:
         applied = self.view.applied
         before = len(applied.puts)
         merge_effects(applied, effects)
-        applied.size_bytes += len(data) + (len(applied.puts) - before) * _ENTRY_OVERHEAD
+        # Further writes of a key count with their bytes in the log, because a restart has to read them.
+        applied.size_bytes += len(data) + (len(applied.puts) - before) * ENTRY_OVERHEAD
         if effects.timestamp:
             self.view.hybrid_clock.observe(effects.timestamp)
             self.timestamp_term = term
@@ -106,7 +104,7 @@ class StateMachine:
         applied = self.view.applied
         before = len(applied.puts)
         applied.merge(batch)
-        applied.size_bytes += data_bytes + (len(applied.puts) - before) * _ENTRY_OVERHEAD
+        applied.size_bytes += data_bytes + (len(applied.puts) - before) * ENTRY_OVERHEAD
         if batch.timestamp:
             applied.merge_parts({TIMESTAMP_KEY: u64(batch.timestamp)}, [])
         self._notify(batch.puts)

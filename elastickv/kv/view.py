@@ -5,8 +5,8 @@ The layers, newest first:
 - *forming*: the writes of requests that are not in the log yet;
 - *in flight*: batches that are in the log and not committed yet;
 - *applied*: the memtable, with committed writes that are not in the engine yet;
-- *frozen*: the part of the memtable that is being written to the engine;
-- *flushed*: the engine.
+- *frozen*: the part of the memtable that is being written to the buffer or the engine;
+- *flushed*: the engine, and its write buffer if the state is large.
 
 The reply of a read that found its value in *forming* or *in flight* must wait until that batch is committed. The view
 keeps the newest such batch in `dependency`.
@@ -23,7 +23,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from itertools import islice
-from typing import Protocol, TypeVar
+from typing import TypeVar
 
 from mypy_extensions import mypyc_attr
 
@@ -32,21 +32,16 @@ from elastickv.kv.batch import STEPS_BETWEEN_PAUSES, Batch, Layered, Unwritten
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Layer
 from elastickv.kv.merging import merged
+from elastickv.kv.write_buffer import Flushed as Flushed  # noqa: PLC0414  # released under this name
+from elastickv.kv.write_buffer import WriteBuffer
 
 T = TypeVar("T")
 
 _MAX_BENEATH = 4096
 """The size of the cache of `View.get_often`."""
 MOST_BYTES = 32 << 20
+MOST_BUFFERED = 1 << 40
 _USUAL_KEY_BYTES = 64
-
-
-class Flushed(Protocol):
-    """The methods of `storage.engine.Engine` that the view uses."""
-
-    def get(self, key: bytes) -> bytes | None: ...
-
-    def scan(self, start: bytes, end: bytes, *, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]: ...
 
 
 @mypyc_attr(allow_interpreted_subclasses=True)
@@ -59,8 +54,8 @@ class View:
 
     __slots__ = (
         "_flushed_get",
-        "_flushed_scan",
         "applied",
+        "buffer",
         "dependency",
         "format_version",
         "forming",
@@ -69,6 +64,7 @@ class View:
         "hash_seed",
         "hybrid_clock",
         "inflight",
+        "most_buffered",
         "most_bytes",
         "now_ms",
         "overloaded",
@@ -82,6 +78,9 @@ class View:
         would never be committed or dropped, and would hide the replicated values."""
         self.most_bytes = MOST_BYTES
         """How many bytes one request may write, because all its writes are in one log entry."""
+        self.most_buffered = MOST_BUFFERED
+        """An API that limits the size of the data lowers this, because buffered changes count in addition to the values
+        that they replace."""
         self.full = ""
         """Why requests that add data are refused when there is little disk space; otherwise empty. Requests that delete
         data still work, and so do writes of the server itself. See `check_space`."""
@@ -109,7 +108,7 @@ class View:
     def use_flushed(self, flushed: Flushed) -> None:
         """Read from this engine. Called at the start, and after a snapshot was installed."""
         self._flushed_get = flushed.get
-        self._flushed_scan = flushed.scan
+        self.buffer = WriteBuffer(flushed)
 
     # reading
 
@@ -146,7 +145,8 @@ class View:
                 return frozen.puts[key]
             if frozen.ranges and frozen.masks(key):
                 return None
-        return self._flushed_get(key)
+        buffer = self.buffer
+        return buffer.get(key) if buffer.key_count else self._flushed_get(key)
 
     def get_often(self, key: bytes) -> bytes | None:
         """Like `get`, but with a cache of the engine's values. Use it for records that most requests read and that
@@ -169,7 +169,7 @@ class View:
             return beneath[key]
         if len(beneath) >= _MAX_BENEATH:
             beneath.clear()
-        value = beneath[key] = self._flushed_get(key)
+        value = beneath[key] = self.buffer.get(key)
         return value
 
     def depend(self, batch: Batch) -> None:
@@ -216,7 +216,7 @@ class View:
             layers.append(self.frozen)
         speculative = 1 + len(self.inflight)
         if not any(layer.puts or layer.ranges for layer in layers):
-            yield from self._flushed_scan(start, end, reverse=reverse)
+            yield from self.buffer.scan(start, end, reverse=reverse)
             return
         for layer in layers[:speculative]:
             if any(_overlaps(one, other, start, end) for one, other in layer.ranges):
@@ -229,19 +229,19 @@ class View:
                 assert isinstance(layer, Batch)
                 self.depend(layer)
 
-        scan = self._flushed_scan
+        scan = self.buffer.scan
         flushed = scan(start, end, reverse=reverse)
         yield from merged(
             layers, flushed, start, end, on_layer, reverse=reverse, scan_flushed=scan, speculative=speculative
         )
 
     def scan_flushed(self, start: bytes, end: bytes) -> Iterator[tuple[bytes, bytes]]:
-        """Scan the engine only. This is faster than `scan`, but does not include the latest writes (`unflushed`)."""
-        return self._flushed_scan(start, end)
+        """Scan the engine and its buffer. This is faster than `scan`, but lacks the latest writes (`unflushed`)."""
+        return self.buffer.scan(start, end)
 
     @property
     def unflushed(self) -> int:
-        """The number of committed writes that the engine does not have yet, approximately."""
+        """The number of committed writes that neither the engine nor its buffer has yet, approximately."""
         return len(self.applied.puts) + (len(self.frozen.puts) if self.frozen is not None else 0)
 
     @property

@@ -91,7 +91,8 @@ def measure(replica: Replica) -> DiskSpace:
     unused = max(engine.size_bytes() - ahead - used, 0)
     in_place = overwrites_in_place(state_dir / DATA_FILE)
     # Changes that are not flushed yet will need space in the state. Afterwards the log no longer needs them.
-    of_state = room(state_disk, (unused if in_place else 0) - replica.view.unflushed_bytes)
+    unflushed = replica.view.unflushed_bytes + replica.view.buffer.size_bytes
+    of_state = room(state_disk, (unused if in_place else 0) - unflushed)
     of_log = room(log_disk, log.size_bytes() - log.used_bytes() if overwrites_in_place(log_dir) else 0)
     rooms = [of_state]
     # A shared file system has one reserve. Half of it must be outside of the file of the state, for the log.

@@ -7,6 +7,9 @@ contains only puts and deletes, so applying it again from the index results in t
 fuzzy snapshot.) Small commits keep LMDB's memory and the pages that it cannot reuse yet at a few megabytes. One large
 commit over random keys would copy every page of the tree.
 
+When the state is large, a flush adds the frozen layer to the write buffer instead, and writes only the blocks that
+`buffering` chooses. The applied index of the state is then the one before the oldest change that stays in the buffer.
+
 A change is written to the state only after the local log has it on disk, and the log is truncated only up to the
 applied index of the state. So after a crash at any time, the node applies the rest of the log again.
 
@@ -29,8 +32,10 @@ from itertools import chain, islice
 from elastickv.errors import Fault, KvError
 from elastickv.kv.executor import Executor
 from elastickv.kv.layers import Layer, Puts
+from elastickv.kv.write_buffer import Block
 from elastickv.observability.durations import Durations
 from elastickv.process import allocator
+from elastickv.runtime.buffering import Buffering, Point, commits_of
 from elastickv.runtime.disk_space import measure
 from elastickv.runtime.replica import Replica
 from elastickv.storage.engine import Applied, WriteBatch
@@ -92,6 +97,7 @@ class Flushing:
         self.flushed_index = replica.engine.applied().index
         self.written_index = replica.log.last_index()
         """The state on disk may contain changes up to this index. After a crash, this is only known from the log."""
+        self.buffering = Buffering(replica)
         self.durations = Durations()
         """How long the flushes took."""
         self.disk_full = ""
@@ -111,6 +117,8 @@ class Flushing:
         self._log_problem = ""
         self._truncated_to = replica.log.first_index()
         self._idle: list[asyncio.Future[None]] = []
+        self._callers = 0
+        """How many calls of `flush` wait for a state that has no newer changes than its index."""
         self._stopped = False
         self._holding = asyncio.Lock()
         self._task: asyncio.Task[None] | None = None
@@ -144,6 +152,7 @@ class Flushing:
             self._space_checked_at = now
             self._space_checked_bytes = self._logged_bytes
             self._check_space()
+        replica.view.buffer.free_some()
         applied = replica.view.applied
         if not applied and self.flushed_index == replica.machine.index:
             self._unflushed_since = None
@@ -154,7 +163,12 @@ class Flushing:
             return
         settings = replica.settings
         interval = min(settings.flush_interval, _INTERVAL_WHEN_SCARCE) if self.scarce else settings.flush_interval
-        if applied.size_bytes >= settings.memtable_bytes or now - self._unflushed_since >= interval:
+        since = self._unflushed_since
+        if (
+            applied.size_bytes >= self.buffering.layer_bytes
+            or now - since >= interval
+            or self.buffering.expired(now, since)
+        ):
             self._begin()
 
     def _begin(self) -> bool:
@@ -166,7 +180,11 @@ class Flushing:
             return False
         self.busy = True
         self._began_at = replica.clock.monotonic()
+        since = self._began_at if self._unflushed_since is None else self._unflushed_since
         self._unflushed_since = None
+        idle = replica.machine.index == self.buffering.end.mark.index
+        completely = idle or self._callers or replica.stopping or self.buffering.expired(self._began_at, since)
+        buffered_since = since if self.buffering.limit and not completely else None
         view = replica.view
         if view.frozen is None:
             view.frozen = view.applied
@@ -176,47 +194,86 @@ class Flushing:
         view.applied = Layer()
         view.applied.gaps = view.frozen.gaps.copy()
         self.written_index = replica.machine.index
-        self._task = replica.loop.create_task(self._flush(view.frozen, replica.applied_mark()), name="flush")
+        end = Point(replica.applied_mark(), self._logged_bytes)
+        self._task = replica.loop.create_task(self._flush(view.frozen, end, buffered_since), name="flush")
         return True
 
-    async def _flush(self, frozen: Layer, mark: Applied) -> None:
+    async def _flush(self, frozen: Layer, end: Point, buffered_since: float | None) -> None:
         error: Exception | None = None
+        large = buffered_since is None and frozen.size_bytes + self._replica.view.buffer.size_bytes > _TRIM_BYTES
         try:
-            await self._write(frozen, mark)
+            await (
+                self._write(frozen, end.mark) if buffered_since is None else self._buffer(frozen, end, buffered_since)
+            )
         except Exception as caught:
             error = caught
-        large = frozen.size_bytes > _TRIM_BYTES
-        self._done(mark, error)
+        self._done(end, error)
         if large:
             del frozen  # so that its memory is free
             self._thread.run(allocator.trim)
 
-    async def _write(self, frozen: Layer, mark: Applied) -> None:
+    async def _buffer(self, frozen: Layer, end: Point, began_at: float) -> None:
+        """Add a layer to the write buffer, and write the blocks that are due."""
         replica = self._replica
-        run = self._thread.run
-        engine = replica.engine  # Installing a snapshot replaces the engine, but only after this flush has ended.
+        engine, buffer = replica.engine, replica.view.buffer
         before = engine.applied()
         size = replica.settings.flush_chunk_keys
-        chunks = await run(lambda: list(chunks_of(frozen.puts, size))) or [{}]
-        last = len(chunks) - 1
-        for number, chunk in enumerate(chunks):
-            began = self.writing_since = replica.clock.monotonic()
-            batch = WriteBatch(mark if number == last else before, chunk, frozen.ranges if number == 0 else [])
-            await run(lambda batch=batch: engine.write(batch))  # type: ignore[misc]  # bound at once
-            # Readers switch to the new commit, so that the next chunk can reuse the old pages.
-            engine.refresh()
-            if (
-                number < last
-                and not replica.stopping
-                and replica.view.applied.size_bytes < replica.settings.memtable_bytes
-            ):
-                await asyncio.sleep(min(replica.clock.monotonic() - began, _LONGEST_PAUSE_SECONDS))
+        if frozen.ranges:
+            await self._write_blocks(buffer.overlapping(frozen.ranges))
+            await self._commit(WriteBatch(before, ranges=frozen.ranges))
+        since = self.buffering.begin_layer(began_at)
+        chunks = await self._thread.run(lambda: list(chunks_of(frozen.puts, size)))
+        while chunks:
+            for _ in buffer.add(chunks.pop(0), since, size):
+                await asyncio.sleep(0)
+        buffer.join_empty()
+        due, mark = self.buffering.due(end)
+        await self._write_blocks(due)
+        if mark.index > before.index:
+            await self._commit(WriteBatch(mark), last=True)
+
+    async def _write_blocks(self, blocks: list[Block]) -> None:
+        """Move blocks from the buffer to the state. The list is emptied, so that they are freed one by one."""
+        replica = self._replica
+        commits = deque(commits_of(blocks, replica.settings.flush_chunk_keys))
+        blocks.clear()
+        while commits:
+            batch = WriteBatch(replica.engine.applied())
+            for block in commits[0]:
+                batch.puts.update(block.puts)
+            await self._commit(batch)
+            for block in commits.popleft():
+                replica.view.buffer.remove(block)
+
+    async def _commit(self, batch: WriteBatch, *, last: bool = False) -> None:
+        replica = self._replica
+        engine = replica.engine  # Installing a snapshot replaces the engine, but only after this flush has ended.
+        began = self.writing_since = replica.clock.monotonic()
+        await self._thread.run(lambda: engine.write(batch))
+        self.writing_since = None
+        # Readers switch to the new commit, so that the next one can reuse the old pages.
+        engine.refresh()
+        if not last and not replica.stopping and replica.view.applied.size_bytes < self.buffering.layer_bytes:
+            await asyncio.sleep(min(replica.clock.monotonic() - began, _LONGEST_PAUSE_SECONDS))
+
+    async def _write(self, frozen: Layer, mark: Applied) -> None:
+        """Write the whole buffer and a layer."""
+        replica = self._replica
+        engine, buffer = replica.engine, replica.view.buffer
+        await self._write_blocks(buffer.overlapping([(b"", b"")]))
+        buffer.join_empty()
+        before = engine.applied()
+        size = replica.settings.flush_chunk_keys
+        chunks = await self._thread.run(lambda: list(chunks_of(frozen.puts, size))) or [{}]
+        for number, chunk in enumerate(chunks, start=1):
+            last = number == len(chunks)
+            await self._commit(
+                WriteBatch(mark if last else before, chunk, frozen.ranges if number == 1 else []), last=last
+            )
         if self.scarce:
             # LMDB reuses freed pages only when no reader uses the commit that freed them. An empty commit makes all
             # readers switch to a newer one.
-            await run(lambda: engine.write(WriteBatch(mark)))
-            engine.refresh()
-            self.writing_since = None  # compacting a large state takes long
+            await self._commit(WriteBatch(mark), last=True)
             await self._compact()
 
     async def _compact(self) -> None:
@@ -229,11 +286,11 @@ class Flushing:
         except (OSError, KvError) as error:
             _log.warning("the state could not be compacted: %s", error)
 
-    def _done(self, mark: Applied, error: Exception | None) -> None:
+    def _done(self, end: Point, error: Exception | None) -> None:
         self.busy = False
         self.writing_since = None
         try:
-            self._handle_result(mark, error)
+            self._handle_result(end, error)
             self._executor.check_load()
         finally:
             # The flush has ended, even if an error occurred.
@@ -242,12 +299,13 @@ class Flushing:
                 if not future.done():
                     future.set_result(None)
 
-    def _handle_result(self, mark: Applied, error: Exception | None) -> None:
+    def _handle_result(self, end: Point, error: Exception | None) -> None:
         replica = self._replica
         if error is None:
             replica.view.frozen = None
             replica.view.applied.gaps.clear()  # they cost every write a little, and most deleted keys are gone now
-            self.flushed_index = self.written_index = mark.index
+            self.flushed_index = replica.engine.applied().index
+            self.buffering.reached(end, self.flushed_index)
             self.durations.observe(int((replica.clock.monotonic() - self._began_at) * 1e9))
             self._truncate_log()
         elif isinstance(error, KvError) and error.fault is Fault.DISK_FULL:
@@ -269,10 +327,14 @@ class Flushing:
         while self.flushed_index < target:
             if replica.stopping:
                 raise KvError(Fault.SHUTTING_DOWN)
-            if not self.busy and not self._begin():
-                await asyncio.sleep(replica.settings.tick_interval)
-                continue
-            await self._when_idle()
+            self._callers += 1
+            try:
+                if not self.busy and not self._begin():
+                    await asyncio.sleep(replica.settings.tick_interval)
+                    continue
+                await self._when_idle()
+            finally:
+                self._callers -= 1
             if self.disk_full:
                 raise KvError(Fault.DISK_FULL, self.disk_full)
 
@@ -289,6 +351,7 @@ class Flushing:
         self.flushed_index = self.written_index = index
         self._unflushed_since = None
         self._truncated_to = index + 1
+        self.buffering.reached(Point(self._replica.engine.applied(), self._logged_bytes), index)
 
     # the log
 
@@ -360,6 +423,7 @@ class Flushing:
             return
         room = space.tightest
         self.scarce = space.scarce
+        self.buffering.adapt(space)
         self.space = max(room.free, 0), room.total
         if room.free < room.reserve:
             self._set_disk_full(f"disk full: {room}")

@@ -1,7 +1,7 @@
 """Reads all keys and values as they were after one log entry, while clients go on writing.
 
 Nodes flush their state at different indexes, and new entries arrive all the time. So the state at the wanted index is
-put together from the state on disk, which is older, and the log entries that follow it. While a flush is in progress,
+put together from the state on disk, its write buffer, and the log entries that follow. While a flush is in progress,
 some keys on disk are newer than its index, but this is harmless: the following entries contain them, too (see
 `flushing`). Only an index before the newest change on disk is not possible. The caller then tries a newer index.
 
@@ -60,7 +60,8 @@ class PastState:
         """Setting this, on any thread, ends `steps` with KvError(SHUTTING_DOWN)."""
         self._flushed = replica.engine.snapshot()
         self._log = replica.log
-        self._first = flushing.flushed_index + 1
+        self._buffer = replica.view.buffer.copy(self._flushed)
+        self._first = flushing.buffering.end.mark.index + 1
 
     def steps(self) -> Iterator[list[Pair]]:
         """Yield all pairs, some at a time, in the order of the keys. Call this on a worker thread, after `on_disk`.
@@ -68,7 +69,7 @@ class PastState:
         Raises KvError: COMPACTED, or OVERLOAD when the database was replaced meanwhile.
         """
         newer = _changes(self._log, self._first, self.index, self.stop)
-        pairs = merged([newer], self._flushed.everything(), b"", b"", lambda _: None, reverse=False)
+        pairs = merged([newer], self._buffer.over(self._flushed.everything()), b"", b"", lambda _: None, reverse=False)
         while True:
             # Only the processor's time counts: clients lose nothing while the disk or the receiver is awaited.
             began = time.thread_time()
@@ -95,6 +96,7 @@ class PastState:
 
     def close(self) -> None:
         with self._flushed.in_use:
+            self._buffer.close()
             self._flushed.close()
 
 

@@ -10,6 +10,16 @@ from elastickv.raft.config import RaftConfig
 from elastickv.raft.types import NodeId
 from elastickv.storage.disk_log import SEGMENT_BYTES
 
+FLUSH_SECONDS = 5.0
+BUFFER_SECONDS = 300.0
+MEMTABLE_BYTES = 32 << 20
+
+
+def memtable_most_bytes(memory_bytes: int) -> int:
+    """Return how large the changes in memory may grow by default. After a crash, the node needs twice as much for a
+    moment, and some seconds to read them from the log."""
+    return min(memory_bytes // 16, 256 << 20)
+
 
 @dataclass(frozen=True, slots=True)
 class GroupSettings:
@@ -41,8 +51,16 @@ class GroupSettings:
     """Applied entries that stay in the log, so that a follower that lags a little needs no snapshot."""
     log_retain_bytes: int = 64 << 20
     """The same in bytes; the lower of the two limits applies."""
-    flush_interval: float = 5.0
-    memtable_bytes: int = 32 << 20
+    flush_interval: float = FLUSH_SECONDS
+    memtable_bytes: int = MEMTABLE_BYTES
+    memtable_most_bytes: int = 0
+    """The changes in memory may grow beyond `memtable_bytes` with the state, up to this size."""
+    unbuffered_bytes: int = MEMTABLE_BYTES
+    """If the changes in memory may be larger than this, most of them are in the write buffer."""
+    buffer_seconds: float = BUFFER_SECONDS
+    """For how long a change may stay in the write buffer."""
+    buffer_entries: int = 100_000
+    """For how many log entries a change may stay there."""
     flush_chunk_keys: int = 4096
     """How many keys, approximately, one commit of a flush writes."""
     log_cache_bytes: int = 16 << 20

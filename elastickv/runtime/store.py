@@ -103,7 +103,8 @@ class GroupStore:
     def used_bytes(self) -> int:
         view = self._view
         layers = (view.forming, *view.inflight, view.applied, view.frozen)
-        return self._replica.engine.used_bytes() + sum(layer.size_bytes for layer in layers if layer is not None)
+        in_memory = view.buffer.data_bytes + sum(layer.size_bytes for layer in layers if layer is not None)
+        return self._replica.engine.used_bytes() + in_memory
 
     @property
     def exclusion(self) -> str:

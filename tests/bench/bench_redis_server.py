@@ -25,6 +25,7 @@ from elastickv.app import Node
 from elastickv.config.load import load
 from elastickv.redis_api.client.connection import Connection
 from elastickv.redis_api.codecs.resp import encode_command
+from elastickv.runtime.settings import FLUSH_SECONDS
 from tests.bench.nowhere import Nowhere
 from tests.kit.eventually import eventually
 from tests.kit.ports import free_port
@@ -89,7 +90,7 @@ async def run(pipelines: list[int], directory: Path) -> None:
             connection.connection_made(cast(Any, Nowhere()))
             connections.append(connection)
         await fill(connections[0])
-        await asyncio.sleep(2 * node.settings.storage.flush_interval)
+        await asyncio.sleep(2 * (node.settings.storage.flush_interval or FLUSH_SECONDS))
         for pipeline in pipelines:
             print(f"GET -P {pipeline:<5}{await measure(connections, pipeline):8.2f} µs")
     finally:

@@ -1,56 +1,22 @@
 """A group with one node on a real disk: acknowledged writes survive, failed requests change nothing."""
 
 import asyncio
-import random
-from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 
-from elastickv.clock import SystemClock
 from elastickv.errors import Fault, KvError
 from elastickv.kv.view import View
 from elastickv.raft.types import Entry, Kind, Message, SnapshotMeta
 from elastickv.runtime.control import GroupControl
-from elastickv.runtime.group import Group
-from elastickv.runtime.replica import Replica
-from elastickv.runtime.settings import GroupSettings
-from elastickv.runtime.store import GroupStore
-from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.lmdb_env import LmdbEnvironment
 from elastickv.transport.base import LOST_LOG, Refusal
+from tests.kit.clusters.single_group import single_group as node
 from tests.kit.eventually import eventually
-from tests.kit.fakes.in_memory_transport import InMemoryNetwork
-from tests.kit.fakes.schedulers import LoopScheduler
 from tests.kit.fakes.snapshots import received
-
-
-@asynccontextmanager
-async def node(path: Path, **changes: float) -> AsyncIterator[tuple[Group, GroupStore]]:
-    settings = GroupSettings(
-        node_id="n1",
-        address="127.0.0.1:1",
-        version="test",
-        heartbeat_interval=0.02,
-        election_timeout=0.1,
-        request_timeout=2.0,
-        map_bytes=64 << 20,
-        disk_reserve_bytes=0,
-        **changes,
-    )
-    data_dir = DataDirectory.open(path, "n1")
-    replica = Replica(settings, data_dir, SystemClock(), asyncio.get_running_loop(), random.Random(1))
-    group = Group(replica, InMemoryNetwork(LoopScheduler(), random.Random(1)).transport(settings.address))
-    await group.start(bootstrap=True, members=())
-    store = GroupStore(group)
-    try:
-        await store.wait_for_leader()
-        yield group, store
-    finally:
-        await group.stop()
 
 
 def put(key: bytes, value: bytes) -> Callable[[View], None]:

@@ -21,6 +21,7 @@ from typing import Final
 
 from elastickv.kv.keyspace import MAX_ENGINE_KEY, META, read_u64, u64
 from elastickv.kv.ports import Store
+from elastickv.kv.view import MOST_BUFFERED
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.values.databases import Databases
 from elastickv.redis_api.values.eviction import NO_EVICTION
@@ -187,6 +188,9 @@ class MemoryLimit:
             # values, so add the largest possible keys.
             most = self._store.used_bytes() + self._store.view.unflushed * MAX_ENGINE_KEY
             self._bytes = min(self._bytes, most)
+        view = self._store.view
+        on_disk = self.maximum > 0 and self.eviction.policy == NO_EVICTION
+        view.most_buffered = (self.maximum - self.used()) // 2 if on_disk else MOST_BUFFERED
         counted = self._bytes is not None or self.eviction.policy == NO_EVICTION
         if counted and 0 < self.maximum < self.used():
             self.exceeded_ms += round(CHECK_SECONDS * 1000)

@@ -77,7 +77,8 @@ class Cluster:
         """Tests that inject bugs pass another class as `node`."""
         self.seed = seed
         self.rng = Random(f"{seed}/{voters}")
-        self.profile = profile or replace(draw(self.rng, voters, seconds), upgrades=upgrades)
+        buffer_bytes = (0, 1500, 0, 4000, 0)[seed % 5]
+        self.profile = profile or replace(draw(self.rng, voters, seconds), upgrades=upgrades, buffer_bytes=buffer_bytes)
         self._node_class = node
         self.connects_redis_servers = self.profile.redis
         """Whether the Redis servers know the addresses of the others. The relay does not need them."""

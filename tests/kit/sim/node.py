@@ -143,6 +143,14 @@ class SimProcess(Node):
             log_cache_bytes=profile.log_cache_bytes,
             log_segment_bytes=4 << 10,
         )
+        if profile.buffer_bytes:
+            settings = replace(
+                settings,
+                memtable_bytes=profile.buffer_bytes,
+                unbuffered_bytes=1400,
+                buffer_seconds=5,
+                buffer_entries=60,
+            )
         directory = SimDirectory.open(machine.directory, machine.id, machine.formats)
         directory.node = machine
         network = machine.cluster.network

@@ -1,0 +1,247 @@
+"""Committed changes that wait in memory until more changes for the same pages of the engine have arrived.
+
+A B+ tree writes a whole page for each key, unless several keys of a commit share the page. So the larger the state, the
+more changes must be collected. One dict of that size would block the event loop whenever it grows, is sorted, copied
+or freed. The buffer therefore consists of *blocks*, each a layer with a few thousand neighboring keys.
+
+`runtime.flushing` adds the frozen layer to the buffer, and writes and removes the oldest blocks. It is the only writer.
+Readers see no change by this, because the frozen layer hides what is being added, and a block is removed only after the
+engine has it. See docs/decisions/0108-write-buffer.md.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Iterator
+from typing import Final, Protocol
+
+from elastickv.kv.layers import ENTRY_OVERHEAD, Layer, Puts
+from elastickv.kv.merging import Pair, merged
+
+_FREED_AT_ONCE: Final = 4
+
+
+class Flushed(Protocol):
+    """The methods of `storage.engine.Engine` that the view uses."""
+
+    def get(self, key: bytes) -> bytes | None: ...
+
+    def scan(self, start: bytes, end: bytes, *, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]: ...
+
+
+class Block(Layer):
+    """The changes of the keys from `start` up to the start of the next block. It has no deleted ranges."""
+
+    __slots__ = ("deleted", "shared", "since", "start")
+
+    def __init__(self, start: bytes) -> None:
+        super().__init__()
+        self.start = start
+        self.since = 0
+        """Its changes are from log entries after this index."""
+        self.deleted = 0
+        """How many of its changes are deletions."""
+        self.shared = False
+        """A copy of the buffer has or had the same `puts`."""
+
+    def add(self, puts: Puts, since: int) -> None:
+        own = self.puts
+        if not own:
+            self.since = since
+        size = deleted = 0
+        for key, value in puts.items():
+            if value is None:
+                deleted += 1
+            else:
+                size += len(value)
+            if key not in own:
+                size += len(key) + ENTRY_OVERHEAD
+            elif (old := own[key]) is None:
+                deleted -= 1
+            else:
+                size -= len(old)
+        self.size_bytes += size
+        self.deleted += deleted
+        self.merge_parts(puts, [])
+
+
+class WriteBuffer:
+    """The buffer together with the engine beneath it."""
+
+    def __init__(self, flushed: Flushed) -> None:
+        self._get = flushed.get
+        self._scan = flushed.scan
+        self.blocks: list[Block] = []
+        """In the order of their keys; the first one starts at b"". Scans hold this list, so it is never changed."""
+        self._starts: list[bytes] = []
+        self.size_bytes = 0
+        """The approximate memory."""
+        self.key_count = 0
+        self._original: WriteBuffer | None = None
+        self._copies: set[WriteBuffer] = set()
+        self._released: list[Puts] = []
+
+    @property
+    def data_bytes(self) -> int:
+        """The size of the keys and values."""
+        return self.size_bytes - ENTRY_OVERHEAD * self.key_count
+
+    # reading
+
+    def get(self, key: bytes) -> bytes | None:
+        if self.key_count:
+            puts = self.blocks[bisect_right(self._starts, key) - 1].puts
+            if key in puts:
+                return puts[key]
+        return self._get(key)
+
+    def scan(self, start: bytes, end: bytes, *, reverse: bool = False) -> Iterator[Pair]:
+        if not self.key_count or (end and end <= start):
+            return self._scan(start, end, reverse=reverse)
+        return self._scan_blocks(self.blocks, self._numbers(start, end), start, end, reverse)
+
+    def _numbers(self, start: bytes, end: bytes) -> range:
+        starts = self._starts
+        return range(max(bisect_right(starts, start) - 1, 0), bisect_left(starts, end) if end else len(starts))
+
+    def _scan_blocks(
+        self, blocks: list[Block], numbers: range, start: bytes, end: bytes, reverse: bool
+    ) -> Iterator[Pair]:
+        for number in numbers[::-1] if reverse else numbers:
+            block = blocks[number]
+            low = max(start, block.start)
+            high = end if number == numbers[-1] else blocks[number + 1].start
+            flushed = self._scan(low, high, reverse=reverse)
+            if block.puts:
+                yield from merged([block], flushed, low, high, _ignore, reverse=reverse, scan_flushed=self._scan)
+            else:
+                yield from flushed
+
+    def over(self, flushed: Iterator[Pair]) -> Iterator[Pair]:
+        """Like a scan of all keys, but with these pairs of the engine."""
+        blocks = self.blocks
+        if not blocks:
+            return flushed
+        return _over(blocks, flushed)
+
+    def overlapping(self, ranges: list[tuple[bytes, bytes]]) -> list[Block]:
+        """Return the blocks that have changes and may have keys in these ranges."""
+        numbers: set[int] = set()
+        for start, end in ranges:
+            numbers.update(self._numbers(start, end))
+        return [self.blocks[number] for number in sorted(numbers) if self.blocks[number].puts]
+
+    # writing
+
+    def add(self, chunk: Puts, since: int, most_keys: int) -> Iterator[None]:
+        """Add changes, which are in the order of their keys and from log entries after `since`. Blocks with more than
+        `most_keys` are split. Yields when it has worked for a millisecond or two."""
+        if not self.blocks:
+            self._use([Block(b"")])
+        keys = list(chunk)
+        at = 0
+        while at < len(keys):
+            starts = self._starts
+            following = bisect_right(starts, keys[at])
+            stop = bisect_left(keys, starts[following], at) if following < len(starts) else len(keys)
+            block = self.blocks[following - 1]
+            copied = block.shared and bool(self._copies)
+            if copied:
+                block.puts = block.puts.copy()
+            block.shared = False
+            self._count(block, -1)
+            block.add({key: chunk[key] for key in keys[at:stop]}, since)
+            self._count(block, 1)
+            at = stop
+            if len(block.puts) > most_keys:
+                yield
+                self._replace(block, _split(block, most_keys))
+                yield
+            elif copied:
+                yield
+        yield
+
+    def join_empty(self) -> None:
+        """Join neighboring blocks without changes."""
+        old = self.blocks
+        blocks = [block for at, block in enumerate(old) if block.puts or not at or old[at - 1].puts]
+        self._use(blocks if self.key_count else [])
+
+    def remove(self, block: Block) -> None:
+        """Forget the changes of a block, because the engine has them. Its bounds stay, for the next changes."""
+        self._count(block, -1)
+        self._replace(block, [Block(block.start)])
+
+    def _count(self, block: Block, sign: int) -> None:
+        self.size_bytes += sign * block.size_bytes
+        self.key_count += sign * len(block.puts)
+
+    def _replace(self, block: Block, others: list[Block]) -> None:
+        at = bisect_left(self._starts, block.start)
+        self._use(self.blocks[:at] + others + self.blocks[at + 1 :])
+
+    def _use(self, blocks: list[Block]) -> None:
+        self.blocks = blocks
+        self._starts = [block.start for block in blocks]
+
+    # copies
+
+    def copy(self, flushed: Flushed) -> WriteBuffer:
+        """Return the present changes above a snapshot of the engine. Another thread may read and must `close` it."""
+        copy = WriteBuffer(flushed)
+        if not self.key_count:
+            return copy
+        blocks = []
+        for block in self.blocks:
+            block.shared = True
+            twin = Block(block.start)
+            twin.puts = block.puts
+            blocks.append(twin)
+        copy._use(blocks)
+        copy.size_bytes, copy.key_count = self.size_bytes, self.key_count
+        copy._original = self
+        self._copies.add(copy)
+        return copy
+
+    def close(self) -> None:
+        """Close a copy. What only the copy has is left to `free_some`, because freeing all of it takes too long."""
+        original, self._original = self._original, None
+        if original is not None:
+            original._copies.discard(self)
+            in_use = {id(block.puts) for block in original.blocks}
+            original._released.extend([block.puts for block in self.blocks if id(block.puts) not in in_use])
+            self.key_count = 0
+            self._use([])
+
+    def free_some(self) -> None:
+        del self._released[-_FREED_AT_ONCE:]
+
+
+def _ignore(_: int) -> None:
+    """Replies never wait for a block."""
+
+
+def _split(block: Block, most_keys: int) -> list[Block]:
+    puts = block.puts
+    keys = sorted(puts)
+    count = -(-len(keys) // most_keys)
+    parts = []
+    for number in range(count):
+        own = keys[len(keys) * number // count : len(keys) * (number + 1) // count]
+        part = Block(own[0] if number else block.start)
+        part.add({key: puts[key] for key in own}, block.since)
+        parts.append(part)
+    return parts
+
+
+def _over(blocks: list[Block], flushed: Iterator[Pair]) -> Iterator[Pair]:
+    ahead = [next(flushed, None)]
+
+    def before(end: bytes) -> Iterator[Pair]:
+        while (pair := ahead[0]) is not None and (not end or pair[0] < end):
+            ahead[0] = next(flushed, None)
+            yield pair
+
+    for number, block in enumerate(blocks, start=1):
+        end = blocks[number].start if number < len(blocks) else b""
+        yield from merged([block], before(end), block.start, end, _ignore, reverse=False)

@@ -1,0 +1,121 @@
+"""Decides how many changes wait in the write buffer (`kv.write_buffer`), and which of its blocks are written next.
+
+The oldest blocks are written first. So the flushes go round the keys, and each block has collected twice as many
+changes as the average one when its turn comes.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterator
+from dataclasses import dataclass
+from operator import attrgetter
+from typing import Final
+
+from elastickv.kv.write_buffer import Block
+from elastickv.runtime.disk_space import DiskSpace
+from elastickv.runtime.replica import Replica
+from elastickv.storage.engine import Applied
+
+_STATE_SHARE: Final = 2
+"""With half as many bytes in memory as the state has, a small change costs the state about twice its size."""
+_DISK_SHARE: Final = 4
+"""The changes need space in the log, and then in the state."""
+_COMMIT_BYTES: Final = 4 << 20
+"""A block of this size has large values, which share no pages."""
+_OVERDUE_SHARE: Final = 8
+"""When the log is too long, one flush writes this part of the blocks for it, so that new changes need not pile up."""
+
+
+@dataclass(frozen=True, slots=True)
+class Point:
+    """The end of a frozen layer, and so the beginning of the next one."""
+
+    mark: Applied
+    logged_bytes: int
+    """The size of all entries up to it."""
+
+
+class Buffering:
+    def __init__(self, replica: Replica) -> None:
+        self._replica = replica
+        self.limit = 0
+        """How large the changes in memory may become, if they are buffered; otherwise 0."""
+        self.end = Point(replica.engine.applied(), 0)
+        """The state and the buffer together have all changes up to here."""
+        self._layers: deque[tuple[Point, float]] = deque()
+        """Where and when each layer began of which the buffer may have changes, oldest first."""
+
+    def adapt(self, space: DiskSpace) -> None:
+        """Set the limit according to the size of the state, and to what the disk and the APIs allow."""
+        replica = self._replica
+        settings = replica.settings
+        grown = min(replica.engine.used_bytes() // _STATE_SHARE, settings.memtable_most_bytes)
+        spare = min(room.free - 2 * room.reserve for room in space.rooms)
+        limit = min(max(settings.memtable_bytes, grown), spare // _DISK_SHARE, replica.view.most_buffered)
+        self.limit = limit if limit > settings.unbuffered_bytes and not space.scarce else 0
+
+    @property
+    def layer_bytes(self) -> int:
+        """The size at which the applied layer is frozen. With a buffer it costs nothing to keep it small."""
+        settings = self._replica.settings
+        return settings.unbuffered_bytes // 4 if self.limit else min(settings.memtable_bytes, settings.unbuffered_bytes)
+
+    def expired(self, now: float, newer_since: float) -> bool:
+        """Whether the oldest change has waited for too long. `newer_since` is when the applied layer began."""
+        since = self._layers[0][1] if self._layers else newer_since
+        return now - since >= self._replica.settings.buffer_seconds
+
+    def begin_layer(self, began_at: float) -> int:
+        """Note that the changes after `end` are added to the buffer, and return the index of `end`."""
+        self._layers.append((self.end, began_at))
+        return self.end.mark.index
+
+    def due(self, newest: Point) -> tuple[list[Block], Applied]:
+        """Return the blocks that are to be written, and the last entry that the state has completely after that."""
+        replica = self._replica
+        buffer = replica.view.buffer
+        due, kept = [], []
+        excess = buffer.size_bytes + self.layer_bytes - self.limit
+        for block in buffer.blocks:
+            # Scans would have to skip the deleted keys.
+            if block.size_bytes > _COMMIT_BYTES or 4 * block.deleted > 3 * len(block.puts):
+                due.append(block)
+                excess -= block.size_bytes
+            elif block.puts:
+                kept.append(block)
+        kept.sort(key=attrgetter("since"))
+        points = {point.mark.index: point for point, _ in self._layers}
+        for number, block in enumerate(kept):
+            point = points[block.since]
+            # A restart reads the log from the oldest change on.
+            overdue = (
+                newest.logged_bytes - point.logged_bytes > self.limit
+                or newest.mark.index - block.since > replica.settings.buffer_entries
+            )
+            if excess <= 0 and not (overdue and number <= len(kept) // _OVERDUE_SHARE):
+                return due, point.mark
+            due.append(block)
+            excess -= block.size_bytes
+        return due, newest.mark
+
+    def reached(self, end: Point, flushed_index: int) -> None:
+        """Note that a flush has ended, or that a snapshot has replaced the state."""
+        self.end = end
+        while self._layers and self._layers[0][0].mark.index < flushed_index:
+            self._layers.popleft()
+
+
+def commits_of(blocks: list[Block], keys: int) -> Iterator[list[Block]]:
+    """Group the blocks, so that each group has about this many keys."""
+    group: list[Block] = []
+    count = size = 0
+    for block in blocks:
+        group.append(block)
+        count += len(block.puts)
+        size += block.size_bytes
+        if count >= keys or size >= _COMMIT_BYTES:
+            yield group
+            group, count, size = [], 0, 0
+    if group:
+        yield group
