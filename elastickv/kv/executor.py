@@ -208,6 +208,10 @@ class Executor:
                 self._schedule(self._seal_turn)
         return batch
 
+    @property
+    def has_lease(self) -> bool:
+        return self._monotonic() < self._lease.granted
+
     def _join_round(self) -> ReadRound:
         round = self._round
         if round is None:

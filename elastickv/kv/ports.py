@@ -79,6 +79,11 @@ class Store(Protocol):
         ...
 
     @property
+    def has_lease(self) -> bool:
+        """While `serving`: whether reads of committed data can be answered at once."""
+        ...
+
+    @property
     def view(self) -> View:
         """The data. Use it only while `serving`, and without an await in between."""
         ...

@@ -61,6 +61,10 @@ class GroupStore:
         return self._executor.serving and self._executor.refusal is None
 
     @property
+    def has_lease(self) -> bool:
+        return self._executor.has_lease
+
+    @property
     def view(self) -> View:
         return self._view
 

@@ -63,6 +63,8 @@ def text_in_exec(denial: Denial) -> bytes:
 
 _USES_DATA: Final = Flag.READONLY | Flag.WRITE | Flag.SCRIPT | Flag.LONG_READ
 _WRITING: Final = frozenset(("INSERT", "DELETE", "UPDATE"))
+NAME_DATABASES: Final = frozenset(("flushall", "sync", "psync", "select", "swapdb", "move", "copy"))
+"""Commands that may use other databases than the selected one."""
 
 
 def access_of(command: Command, argv: Sequence[bytes]) -> tuple[str, ...]:
@@ -81,6 +83,12 @@ def access_of(command: Command, argv: Sequence[bytes]) -> tuple[str, ...]:
         case "sort":
             return ("RO ACCESS", "OW UPDATE")
     return command.key_access or tuple(spec.access for spec in command.key_specs)
+
+
+def most_needed(command: Command) -> int:
+    """Return permissions that are enough for each key of the command, with any options."""
+    words = " ".join(access_of(command, ())).split()
+    return READ if Flag.READONLY in command.flags and words and _WRITING.isdisjoint(words) else READ | WRITE
 
 
 def keys_with_access(command: Command, argv: Sequence[bytes]) -> list[tuple[bytes, int]]:
@@ -102,7 +110,7 @@ def denial(user: User, command: Command, argv: Sequence[bytes], database: int, c
         found: tuple[Denied, bytes] | None
         if selector.databases is not None and (word := _refused_database(selector, command, argv, database, count)):
             found = Denied.DATABASE, word
-        elif not _may_run(selector, command, argv):
+        elif not may_run(selector, command, argv):
             found = Denied.COMMAND, command.name.encode()
         else:
             if keys is None and not selector.all_keys:
@@ -116,7 +124,7 @@ def denial(user: User, command: Command, argv: Sequence[bytes], database: int, c
     return Denial(user.name, worst[0], worst[1], command.name)
 
 
-def _may_run(selector: Selector, command: Command, argv: Sequence[bytes]) -> bool:
+def may_run(selector: Selector, command: Command, argv: Sequence[bytes]) -> bool:
     if selector.all_commands or command.name in selector.allowed or Flag.NO_AUTH in command.flags:
         return True
     words = selector.first_args.get(command.name)
@@ -167,7 +175,7 @@ def may_read_any_key(user: User, command: Command, argv: Sequence[bytes], databa
     return any(
         (selector.all_keys or selector.keys.get(b"*", 0) & READ)
         and (selector.databases is None or database in selector.databases)
-        and _may_run(selector, command, argv)
+        and may_run(selector, command, argv)
         and not _refused_key(selector, keys_with_access(command, argv))
         for selector in user.selectors
     )

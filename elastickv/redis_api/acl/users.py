@@ -14,6 +14,7 @@ from typing import Final
 
 from elastickv.kv.keyspace import USERS_KEY
 from elastickv.kv.ports import Store
+from elastickv.redis_api.acl.permits import Permits
 from elastickv.redis_api.acl.rules import RuleError, Selector, User, hash_password, merge_selectors
 from elastickv.redis_api.codecs.resp import split_words
 from elastickv.redis_api.values.shared import SharedRecord
@@ -37,6 +38,7 @@ class Users:
         """The hashes that each node has sent last, by node ID. So a node that still has an old file changes nothing.
 
         The empty ID stands for nodes that have sent none yet, and has the hashes that were replaced last."""
+        self._permits: dict[bytes, Permits] = {}
         self._on_change: Callable[[], None] = lambda: None
         self.acting: object = None
         """The session that executes ACL SETUSER or DELUSER. It gets its reply before it may be disconnected."""
@@ -52,6 +54,15 @@ class Users:
 
     def get(self, name: bytes) -> User | None:
         return self.all.get(name)
+
+    def permits_of(self, user: User) -> Permits | None:
+        """Return the fast check of permissions that the sessions of this user share; None if the user needs none."""
+        if user.unrestricted:
+            return None
+        permits = self._permits.get(user.name)
+        if permits is None or permits.user is not user:
+            permits = self._permits[user.name] = Permits(user)
+        return permits
 
     # on the leader, within a command
 
@@ -144,6 +155,7 @@ class Users:
                 log.error("the rule %r of user %r is unknown to this version; the user is disabled", error.word, name)
                 users[name] = User(name)
         self._recorded = users
+        self._permits.clear()
         users = self._with_pending_passwords(users)
         self.all = {name: users[name] for name in sorted(users)}
         self._on_change()

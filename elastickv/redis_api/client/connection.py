@@ -345,7 +345,10 @@ class Connection(asyncio.Protocol):
         pending.watched = bool(self.session.watched)
         self._commits.add(pending)
         output.flush()
-        self.wake()
+        if self.backlog or self.input.parser.waiting:
+            self.wake()
+        else:
+            self.advance()  # has nothing to execute
 
     def stop_waiting(self) -> None:
         blocked = self.session.blocked

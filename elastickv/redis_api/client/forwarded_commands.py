@@ -55,15 +55,13 @@ class ForwardingRules:
             return needed and session.queue is not None and not session.queue_failed and not session.dirty
         if session.queue is not None:
             return False
-        return not route.is_local(argv) and (
-            session.user.unrestricted or session.call.denial(route.command, argv) is None
-        )
+        return not route.is_local(argv) and session.call.denial(route.command, argv) is None
 
     def take_run(self, backlog: deque[Words], most: int) -> tuple[list[Words], bool, bool]:
         """Remove the commands from the head of the backlog that can be sent together; a blocking one is sent alone.
         Return them, whether one of them must not be repeated, and whether all are commands for the hot loop."""
         run: list[Words] = []
-        restricted = not self._session.user.unrestricted
+        call = self._session.call
         plain = self._router.plain
         writes, all_plain = False, True
         while backlog and len(run) < most:
@@ -71,7 +69,7 @@ class ForwardingRules:
             if type(argv) is not list:
                 break
             route = plain.get(argv[0])
-            if route is None or route.local or restricted or not route.accepts(len(argv)):
+            if route is None or route.local or not route.accepts(len(argv)) or call.denial(route.command, argv):
                 if (run and not self.is_for_leader(argv)) or self.awaits_copy(argv):
                     break
                 if self.blocks(argv):

@@ -2,8 +2,8 @@
 
 The leader runs all of them here, and a follower those that it answers itself (`local_reads`).
 
-Commands with special flags, transactions, sessions in an unusual mode and long reads are left to `GeneralLoop`.
-docs/decisions/0041 has the measurements behind this code.
+Commands with special flags, refused commands, transactions, sessions in an unusual mode and long reads are left to
+`GeneralLoop`. docs/decisions/0041 has the measurements behind this code.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from time import perf_counter_ns
 from typing import Final
 
 from elastickv.errors import NotServing
+from elastickv.kv.executor import ReadRound
 from elastickv.redis_api.client.commits import Commits
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
@@ -87,12 +88,14 @@ class HotLoop:
             return False
         state = self._state
         call = self._call
+        if self._session.permits is not None and call.denial(route.command, argv) is not None:
+            return False
         call.argv = argv
         call.view.now_ms = state.clock.wall_ms()
         database = call.db.number
         self._session.last_active_at = before = perf_counter_ns()
         try:
-            reply = route.handler(call)
+            reply = 1 if route.pushes and self._hand_over() else route.handler(call)
             if type(reply) is bytes:
                 part = b"$%d\r\n%b\r\n" % (len(reply), reply)
             else:
@@ -120,7 +123,8 @@ class HotLoop:
         """
         state = self._state
         call = self._call
-        route_of = self._plain.get
+        plain = self._plain
+        restricted = self._session.permits is not None
         encoder_of = encoders(call.protocol)
         database = call.db.number
         parts: list[bytes] = []
@@ -137,8 +141,8 @@ class HotLoop:
         ends: list[int] = []
         rest = commands
         if len(commands) > 1 and commands[0] == commands[1] and len(commands[0]) <= MANY:
-            route = route_of(commands[0][0])
-            if route is not None:
+            route = plain.get(commands[0][0])
+            if route is not None and call.denial(route.command, commands[0]) is None:
                 parts += run_together(call, route, commands)
                 rest = commands[len(parts) :]
                 wrote = route.write
@@ -146,25 +150,27 @@ class HotLoop:
                 if ready:
                     self._blocking.serve()
         for argv in rest:
-            if argv[0] != name or len(argv) != length:
-                found = route_of(argv[0])
+            if restricted or argv[0] != name or len(argv) != length:
+                found = plain.get(argv[0])
                 if found is None:
                     break
                 length = len(argv)
                 arity = found.arity
                 if arity != length and (arity > 0 or length < -arity or length > MANY):
                     break
-                if ends:
+                if restricted and call.denial(found.command, argv) is not None:
+                    break
+                if ends and found is not route:
                     self._count(route, before, ends, commands, len(parts))
                     before = ends[-1]
                     ends.clear()
                 route = found
                 wrote = wrote or found.write
-                handler = found.handler
+                handler, pushes = found.handler, found.pushes
                 name = argv[0]
             call.argv = argv
             try:
-                reply = handler(call)
+                reply = 1 if pushes and self._hand_over() else handler(call)
                 if type(reply) is bytes:
                     parts.append(b"$%d\r\n%b\r\n" % (len(reply), reply))
                 else:
@@ -191,6 +197,10 @@ class HotLoop:
         self._conclude(parts, executed, database, arrived_at or self._session.last_active_at, after, wrote)
         return done
 
+    def _hand_over(self) -> bool:
+        # The client that gets the element may rely on earlier writes of this one, so these must not be in doubt.
+        return not self._output.outbox and self._blocking.hand_over(self._call)
+
     def _count(self, route: Route | None, began: int, ends: list[int], commands: list[Words], done: int) -> None:
         """Add the last of `commands[:done]` to the statistics and the slow log. They ended at the times `ends`."""
         assert route is not None
@@ -215,6 +225,12 @@ class HotLoop:
         if state.monitors:
             feed(session, commands)
         ticket = self._settle()
+        if self._served and type(ticket) is ReadRound:
+            # The lease has ended since an element was handed over. Both replies must have the same fate, which only
+            # an entry ensures (`Commits._share_proof`).
+            state.view.forming.must_log = True
+            state.view.dependency = state.view.forming
+            ticket = self._settle()
         if ticket is None and not output.outbox:
             if session.measured:
                 # The same as `Output.count_replies`, without two calls, because this is the path of most reads.

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import logging
 from functools import partial
-from itertools import islice, takewhile
+from itertools import islice
 
 from elastickv.redis_api.client.hot_loop import HotLoop
 from elastickv.redis_api.client.hub import Hub
@@ -62,17 +62,14 @@ class ClientReads:
         done = 0
         denied = False
         if confirmed and self._may_read():
-            commands = list(islice(backlog, reads))
-            if not self._session.user.unrestricted:
-                # This node now knows every change of permissions that was acknowledged before the commands arrived.
-                commands = list(takewhile(self._is_permitted, commands))
-                denied = not commands
+            # This node now knows every change of permissions that was acknowledged before the commands arrived.
             try:
-                done = self._hot_loop.run(commands, arrived_at)
+                done = self._hot_loop.run(list(islice(backlog, reads)), arrived_at)
             except Exception:
                 log.exception("client %d was disconnected because its reads failed", self._session.id)
                 self._owner.abort()
                 return
+            denied = not done and bool(backlog) and not self._is_permitted(backlog[0])
             for _ in range(done):
                 backlog.popleft()
         self.must_forward = not (done or denied)

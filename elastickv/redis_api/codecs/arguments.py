@@ -147,6 +147,8 @@ def timeout_seconds(word: bytes, now_ms: int) -> int:
 
     Returns milliseconds, rounded up.
     """
+    if len(word) < 10 and word.isdigit():
+        return _timeout(int(word) * 1000, now_ms)
     number = long_double.parse(word)
     if number is None:
         raise _TIMEOUT_NOT_FLOAT

@@ -7,6 +7,7 @@ between, and all writes of the transaction are in one log entry.
 from __future__ import annotations
 
 from functools import partial
+from typing import Final
 
 from elastickv.redis_api.codecs.errors import (
     DISCARD_WITHOUT_MULTI,
@@ -14,6 +15,7 @@ from elastickv.redis_api.codecs.errors import (
     EXEC_WITHOUT_MULTI,
     NESTED_MULTI,
     WATCH_INSIDE_MULTI,
+    RedisError,
 )
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, OK, Raw, encode
 from elastickv.redis_api.execution.atomic import atomically
@@ -25,8 +27,7 @@ from elastickv.redis_api.table.registry import ALL_KEYS, COMMANDS, Flag, Reply
 
 command = partial(COMMANDS.command, group="transactions")
 
-_MAY_TAKE_LONG = Flag.SCRIPT | Flag.SLICED | Flag.LONG_READ | Flag.SLICED_IF_LONG
-_A_FEW = 100
+_A_FEW: Final = 100
 """Transactions with at most this many commands, with at most this many arguments each, need no slices."""
 
 _COMMON = Flag.NOSCRIPT | Flag.LOADING | Flag.STALE | Flag.FAST | Flag.ALLOW_BUSY | Flag.SESSION
@@ -75,14 +76,16 @@ def run_queue(call: Call, queue: list[list[bytes]]) -> Reply:
 
     Other clients can then continue in between, but do not see its writes.
     """
-    if len(queue) > _A_FEW or any(len(argv) > _A_FEW or _may_take_long(argv) for argv in queue):
+    if len(queue) > _A_FEW or any(len(argv) > _A_FEW or _may_take_long(call, argv) for argv in queue):
         return scripts_of(call.state).slices.run(lambda: _run_all(call, queue))
     return atomically(call.state, lambda: _run_all(call, queue))
 
 
-def _may_take_long(argv: list[bytes]) -> bool:
-    command = COMMANDS.find(argv)
-    return command is not None and bool(command.flags & _MAY_TAKE_LONG)
+def _may_take_long(call: Call, argv: list[bytes]) -> bool:
+    try:
+        return call.state.routes.find(argv).may_take_long
+    except RedisError:
+        return False  # queued by a node with another version
 
 
 def _run_all(call: Call, queue: list[list[bytes]]) -> Reply:
@@ -91,7 +94,7 @@ def _run_all(call: Call, queue: list[list[bytes]]) -> Reply:
     large = call.state.large_replies.least
     session.in_exec = True
     try:
-        replies = []
+        replies: list[bytes] = []
         for argv in queue:
             if view.forming.size_bytes > view.most_bytes:
                 view.check_size()  # so that a transaction that is too large ends early

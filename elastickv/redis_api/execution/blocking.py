@@ -11,6 +11,9 @@ only if the key holds the type that it waits for. XREADGROUP is also run when th
 (`any_change`), because it then returns an error. With CLAIM it also waits for pending entries to become idle
 (`Block.again_ms`), and for changes to them (`ServerState.wake`).
 
+An element that is pushed to a missing list while BLPOP or BRPOP waits for it leaves the data as they were. `hand_over`
+then passes it on without a log entry (docs/decisions/0111).
+
 When this node stops being the leader, the commands of its blocked clients go to the next one.
 """
 
@@ -27,7 +30,7 @@ from elastickv.redis_api.codecs.replies import NULL_ARRAY
 from elastickv.redis_api.execution.announcements import Announcements
 from elastickv.redis_api.execution.dispatch import Router, failure, finish
 from elastickv.redis_api.execution.policy import RESUMED
-from elastickv.redis_api.execution.session import Block, Session
+from elastickv.redis_api.execution.session import Block, Call, Session
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.values.database import Database
 
@@ -36,6 +39,8 @@ ROLE_CHANGED: Final = RedisError(
 )
 _LONGEST_TIMER: Final = 365 * 86400.0
 """Seconds; longer timeouts are treated as no timeout."""
+_LONGEST_HANDED: Final = 65_536
+"""Bytes; longer elements may exceed what a request may write, which the general path checks."""
 
 
 class Client(Protocol):
@@ -98,13 +103,13 @@ class _Queue:
         self.key = key
         self.any_change = 0
         """How many of them are run again after any change, also after the deletion of the key."""
-        self.name = database.databases.watch(database, key, self.key_changed)
+        self.name = database.databases.watch(database, key, self)
 
-    def key_changed(self) -> None:
+    def __call__(self) -> None:
         """The key has changed."""
         self._blocking.key_changed(self)
 
-    def __iter__(self) -> Iterator[Blocked]:
+    def each(self) -> Iterator[Blocked]:
         """Iterate over the clients that are in the queue now.
 
         Clients usually leave the queue when they are served. As long as they do, only its head is read, so that a long
@@ -192,7 +197,7 @@ class Blocking:
             queue.clients.pop(blocked, None)
             queue.any_change -= blocked.kind is None
             if not queue.clients:
-                self._databases.unwatch(queue.name, queue.key_changed)
+                self._databases.unwatch(queue.name, queue)
                 self._queues.pop((queue.database, queue.key), None)
 
     def unblock_all(self) -> None:
@@ -226,6 +231,41 @@ class Blocking:
 
     # serving
 
+    def hand_over(self, call: Call) -> bool:
+        """The fast path for LPUSH and RPUSH: give the only element to the client that would pop it at once. Return
+        False, without a change, if the commands of both clients must be executed. Otherwise call `deliver` as after
+        `serve`. The replies to all earlier commands of the pushing client must be sent, or be among the present ones.
+
+        Clients of other nodes are left out, because they need a receipt in the log."""
+        if not self._queues or len(call.argv) != 3:
+            return False
+        database, databases = call.db, self._databases
+        _, key, element = call.argv
+        queue = self._queues.get((database, key))
+        if queue is None or self.ready or databases.listener is not None or len(element) > _LONGEST_HANDED:
+            return False
+        blocked = next(iter(queue.clients))
+        block, session = blocked.block, blocked.client.session
+        if (
+            block.route.name not in ("blpop", "brpop")
+            or session.forwarded_from
+            or call.session.forwarded_from
+            or len(databases.watched.get(queue.name, ())) != 1  # WATCH must notice a change
+            or session.call.denial(block.route.command, blocked.argv) is not None
+        ):
+            return False
+        for earlier in block.keys:
+            if call.view.get(database.physical(earlier)) is not None:
+                return False
+            if earlier == key:
+                break
+        if not self._state.store.has_lease:
+            return False
+        self.remove(blocked)
+        finish(session, block.route, block.original, block.spent_ns)
+        self.served.append((blocked, [key, element]))
+        return True
+
     def serve(self) -> None:
         """Run the commands of clients in the ready queues. Call this after each command, in the same turn of the event
         loop, and `deliver` after `Store.settle`."""
@@ -235,11 +275,11 @@ class Blocking:
             ready.clear()
             for queue in queues:
                 if queue.clients:
-                    queue.name = self._databases.watch(queue.database, queue.key, queue.key_changed)
+                    queue.name = self._databases.watch(queue.database, queue.key, queue)
                     self._serve_queue(queue)
 
     def _serve_queue(self, queue: _Queue) -> None:
-        for blocked in queue:
+        for blocked in queue.each():
             record = queue.database.lookup(queue.key)
             if record is None and not queue.any_change:
                 return

@@ -2,7 +2,7 @@
 
 `Router.perform` executes all commands, whether they come from a client, EXEC or a script, or are blocked and run again.
 The rules that depend on the caller are in a `Policy`. Only `client.hot_loop` has a fast path for the commands in
-`Router.plain`, which need no checks; tests/redis_api/test_paths.py compares the results of all paths.
+`Router.plain`, which need few checks; tests/redis_api/test_paths.py compares the results of all paths.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from elastickv.redis_api.codecs.errors import (
 )
 from elastickv.redis_api.codecs.replies import QUEUED
 from elastickv.redis_api.execution.login import log_denial
-from elastickv.redis_api.execution.long_reads import LongReads, in_slices, interruptible
+from elastickv.redis_api.execution.long_reads import LongReads, in_slices
 from elastickv.redis_api.execution.monitor import show
 from elastickv.redis_api.execution.pending import queue_in
 from elastickv.redis_api.execution.policy import CLIENT, IN_MULTI, Policy
@@ -49,10 +49,29 @@ def size_limited(handler: Callable[[Call], object]) -> Callable[[Call], object]:
     its arguments together exceed what one request may write."""
 
     def run(call: Call) -> object:
-        size = sum(map(len, call.argv))
+        size = 0
+        for word in call.argv:
+            size += len(word)
         if size > call.view.most_bytes:
             call.view.check_size(size)
         return handler(call)
+
+    return run
+
+
+def interruptible(handler: Callable[[Call], object]) -> Callable[[Call], object]:
+    """Wrap the handler of a command with Flag.LONG_READ or Flag.SLICED_IF_LONG, so that TooMany may interrupt it,
+    unless it runs in a transaction or script."""
+
+    def run(call: Call) -> object:
+        databases = call.databases
+        if call.session.in_exec or call.resumed is not None:
+            return handler(call)
+        databases.interruptible = True
+        try:
+            return handler(call)
+        finally:
+            databases.interruptible = False
 
     return run
 
@@ -137,7 +156,7 @@ class Router(Routes):
             raise NO_AUTH
         if route.flag_bits & policy.forbidden:
             raise policy.forbidden_error
-        if not session.user.unrestricted and not route.internal:
+        if session.permits is not None and not route.internal:
             found = call.denial(route.command, argv)
             if found is not None:
                 log_denial(session, found, policy.context)

@@ -43,7 +43,7 @@ def would_refuse(session: Session, argv: list[bytes]) -> bool:
             return False
         user = session.state.users.get(login[0])
         return user is None or not user.accepts_password(login[1])
-    if session.user.unrestricted or route.internal or not session.authenticated:
+    if session.permits is None or route.internal or not session.authenticated:
         return False
     return session.call.denial(route.command, argv) is not None
 

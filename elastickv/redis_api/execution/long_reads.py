@@ -39,23 +39,6 @@ PIECE_BYTES: Final = 128 * 1024
 """The approximate size of the pieces in which a reply is written."""
 
 
-def interruptible(handler: Callable[[Call], object]) -> Callable[[Call], object]:
-    """Wrap the handler of a command with Flag.LONG_READ or Flag.SLICED_IF_LONG, so that TooMany may interrupt it,
-    unless it runs in a transaction or script."""
-
-    def run(call: Call) -> object:
-        databases = call.databases
-        if call.session.in_exec or call.resumed is not None:
-            return handler(call)
-        databases.interruptible = True
-        try:
-            return handler(call)
-        finally:
-            databases.interruptible = False
-
-    return run
-
-
 def in_slices(handler: Callable[[Call], object]) -> Callable[[Call], object]:
     """Wrap the handler of a command that may write much, so that it runs in slices, as scripts do."""
 

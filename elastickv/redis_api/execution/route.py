@@ -31,8 +31,10 @@ class Route(CommandStats):
         "in_slices",
         "internal",
         "local",
+        "may_take_long",
         "no_auth",
         "plain",
+        "pushes",
         "readonly",
         "reads_keys",
         "replicates",
@@ -61,7 +63,9 @@ class Route(CommandStats):
         """CLIENT PAUSE WRITE delays it."""
         self.deny_oom = Flag.DENYOOM in flags
         self.executes_queue = command.name in ("exec", "elastickv.exec")
+        self.pushes = command.name in ("lpush", "rpush")
         self.runs_script = Flag.SCRIPT in flags
+        self.may_take_long = bool(flags & (Flag.SCRIPT | Flag.SLICED | Flag.LONG_READ | Flag.SLICED_IF_LONG))
         self.local = Flag.LOCAL in flags
         self.allow_busy = Flag.ALLOW_BUSY in flags
         self.blocking = Flag.BLOCKING in flags

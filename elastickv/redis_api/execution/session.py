@@ -13,6 +13,8 @@ from elastickv.kv.ports import Ticket
 from elastickv.kv.view import View
 from elastickv.observability import audit
 from elastickv.redis_api.acl.permissions import Denial, denial
+from elastickv.redis_api.acl.permits import Permits
+from elastickv.redis_api.acl.rules import User
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import NULL_ARRAY
 from elastickv.redis_api.execution.link import Link
@@ -26,7 +28,7 @@ from elastickv.redis_api.table.registry import Command
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.databases import Databases
 from elastickv.redis_api.values.field_expiry import expired_since
-from elastickv.redis_api.values.records import RecordType, has_expired
+from elastickv.redis_api.values.records import FIELD_DEADLINES, RecordType, has_expired
 
 
 class Call:
@@ -58,10 +60,15 @@ class Call:
     def state(self) -> ServerState:
         return self.session.state
 
-    def denial(self, command: Command, argv: Sequence[bytes]) -> Denial | None:
+    def denial(self, command: Command, argv: list[bytes]) -> Denial | None:
         """Return why the user may not run the command, or queue it after MULTI; None if the user may."""
         session = self.session
+        permits = session.permits
+        if permits is None:
+            return None
         database = self.db.number if session.queue is None else session.database_in_queue
+        if permits.cover(command, argv, database):
+            return None
         return denial(session.user, command, argv, database, len(self.databases.numbered))
 
     def block(
@@ -164,12 +171,13 @@ class WatchedKey:
 
     __slots__ = ("database", "expired", "key", "name", "session", "since_ms")
 
-    def __init__(self, session: Session, database: Database, key: bytes) -> None:
+    def __init__(self, session: Session, database: Database, key: bytes, raw: bytes | None) -> None:
+        """`raw` is the record of the key."""
         self.session = session
         self.database = database
         self.key = key
         self.since_ms = database.view.now_ms
-        self.expired = self.past_deadline()
+        self.expired = raw is not None and has_expired(raw, self.since_ms)
         """The key had already expired when it was watched, so its deletion does not count as a change."""
         self.name = session.state.databases.watch(database, key, self)
 
@@ -180,15 +188,15 @@ class WatchedKey:
             return
         self.session.dirty = True
 
-    def past_deadline(self) -> bool:
-        """Return whether the key has expired and was not deleted yet."""
-        database = self.database
-        raw = database.view.get(database.physical(self.key))
-        return raw is not None and has_expired(raw, database.view.now_ms)
-
     def has_expired_since(self) -> bool:
         """Return whether the key, or a field of it, has expired since it was watched."""
-        return not self.expired and (self.past_deadline() or expired_since(self.database, self.key, self.since_ms))
+        database = self.database
+        raw = None if self.expired else database.view.get(database.physical(self.key))
+        if raw is None:
+            return False
+        return has_expired(raw, database.view.now_ms) or (
+            bool(raw[0] & FIELD_DEADLINES) and expired_since(database, self.key, self.since_ms)
+        )
 
 
 class Clients(dict[int, "Session"]):
@@ -214,6 +222,7 @@ class Session:
     """The state of one client."""
 
     __slots__ = (
+        "_user",
         "address",
         "arrived_at",
         "authenticated",
@@ -247,6 +256,7 @@ class Session:
         "origin",
         "peer",
         "perform",
+        "permits",
         "plain",
         "queue",
         "queue_failed",
@@ -259,7 +269,6 @@ class Session:
         "subscriptions",
         "sync_epoch",
         "tracking",
-        "user",
         "waiting_in",
         "waiting_since",
         "watched",
@@ -295,7 +304,9 @@ class Session:
         """Its commands count for the load of this node. Those of other nodes and of the web console do not."""
         self.refusal = b""
         """The token by which that node recognises a real NOTLEADER error (see `Upstream.refusal`)."""
-        self.user = state.users.default
+        self._user = state.users.default
+        self.permits: Permits | None = state.users.permits_of(self._user)
+        """None if the user may do everything."""
         self.blocked: Unblockable | None = None
         self.waiting_in: list[bytes] | None = None
         """The last blocking command. If this very list is executed again, it only has the rest of its timeout."""
@@ -322,6 +333,16 @@ class Session:
         self.held_pushes: list[bytes] | None = None
         """Messages that arrived while SUBSCRIBE waits for the other nodes. They are sent after its confirmation."""
         self.reset()
+
+    @property
+    def user(self) -> User:
+        return self._user
+
+    @user.setter
+    def user(self, user: User) -> None:
+        if user is not self._user:
+            self._user = user
+            self.permits = self.state.users.permits_of(user)
 
     def reset(self) -> None:
         """Set everything to the state of a new connection, for RESET."""
@@ -356,21 +377,21 @@ class Session:
 
     def update_mode(self) -> None:
         """Set `plain` and `ordinary`; call this after each change of the attributes below. With `plain` the hot loop
-        may run commands without checking the session. `ordinary` is the same, except that permissions must be
-        checked."""
+        may run commands, and checks nothing but permissions. `ordinary` is the same, but also holds with client-side
+        caching and NO-TOUCH."""
         self.ordinary = (
             self.authenticated
             and self.queue is None
             and self.peer is None
             and not (self.muted or self.skip_next or self.skipping)
-            and not (self.subscriptions and self.call.protocol == 2)
+            and not self.in_subscribed_mode
         )
-        self.plain = self.ordinary and self.user.unrestricted and self.tracking is None and not self.no_touch
+        self.plain = self.ordinary and self.tracking is None and not self.no_touch
 
     @property
     def in_subscribed_mode(self) -> bool:
         """A RESP2 client that has subscribed may only use a few commands, as in Redis."""
-        return self.call.protocol == 2 and bool(self.subscriptions)
+        return self.call.protocol == 2 and any(names for names in self.subscriptions.names.values())
 
     def begin_waiting(self, command: list[bytes], repeated_as: list[bytes]) -> int:
         """Note that a blocking command waits. Return for how many milliseconds it has waited at former leaders."""
@@ -388,11 +409,10 @@ class Session:
 
     def watch(self, key: bytes) -> None:
         database = self.call.db
-        for watched in self.watched.values():
-            if watched.database is database and watched.key == key:
-                return
-        watched = WatchedKey(self, database, key)
-        self.watched[watched.name] = watched
+        physical = database.physical(key)
+        if database.watch_name(physical) not in self.watched:
+            watched = WatchedKey(self, database, key, database.view.get(physical))
+            self.watched[watched.name] = watched
 
     def record(self, action: str, details: Mapping[str, object]) -> None:
         """Write a change to the audit log."""

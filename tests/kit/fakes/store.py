@@ -97,6 +97,10 @@ class FakeStore:
     def accepts_writes(self) -> bool:
         return self.serving
 
+    @property
+    def has_lease(self) -> bool:
+        return not (self.hold or self.hold_reads)
+
     def snapshot(self, look: Callable[[], None]) -> SnapshotView:
         held = DictEngine()
         held.data = dict(self.engine.data)
