@@ -12,6 +12,7 @@ from collections.abc import Callable
 from time import thread_time
 from typing import Final, TypeVar
 
+from elastickv.dynamodb_api.http.long_requests import LongRequests
 from elastickv.dynamodb_api.items.backfill import Backfill
 from elastickv.dynamodb_api.items.expiry import Expiry
 from elastickv.dynamodb_api.items.versions import Trim
@@ -42,8 +43,11 @@ _EXPECTED: Final = frozenset(
 
 
 class Housekeeping:
-    def __init__(self, store: Store, *, idle_seconds: float = IDLE_SECONDS) -> None:
+    def __init__(
+        self, store: Store, long_requests: LongRequests | None = None, *, idle_seconds: float = IDLE_SECONDS
+    ) -> None:
         self._store = store
+        self._long_requests = long_requests
         self._idle_seconds = idle_seconds
         self._purge = Purge()
         self._backfill = Backfill()
@@ -119,4 +123,6 @@ class Housekeeping:
         return done
 
     async def _step(self, work: Callable[[View], T]) -> T:
+        if self._long_requests is not None:
+            await self._long_requests.wait_for_turn()
         return await self._store.execute(work)

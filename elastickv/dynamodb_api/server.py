@@ -64,7 +64,6 @@ class DynamoServer:
             tls=tls,
         )
         router = Router(OPERATIONS)
-        relay.server.services[DYNAMODB] = RelayService(router, store.view)
         self.context = Context(
             store,
             clock,
@@ -74,6 +73,8 @@ class DynamoServer:
             max_connections=settings.max_connections,
             max_unfinished_bytes=settings.max_unfinished_bytes,
         )
+        long_requests = self.context.long_requests
+        relay.server.services[DYNAMODB] = RelayService(router, long_requests)
         self.credentials: Mapping[str, Credentials] = {}
         """Those of --dynamoCredentialsFile. Their clients may do everything."""
         self.on_keys: Callable[[], None] = lambda: None
@@ -83,7 +84,7 @@ class DynamoServer:
         store.observe(RECORD, self._use_stored_keys)
         if settings.credentials_file is not None:
             self.use_credentials(read_credentials(settings.credentials_file))
-        self.housekeeping = Housekeeping(store)
+        self.housekeeping = Housekeeping(store, long_requests)
         store.hooks.on_serving.append(self.housekeeping.reset)
         self._listener = Listener(partial(Connection, self.context), tls, Port.HTTP, TLS_REQUIRED)
         self._checks: asyncio.TimerHandle | None = None

@@ -10,7 +10,7 @@ from elastickv.dynamodb_api.model.registry import DYNAMODB, OPERATIONS, READ, WR
 from elastickv.dynamodb_api.model.request import Request
 from elastickv.dynamodb_api.model.shapes import Shape
 from elastickv.kv.batch import Batch
-from tests.kit.clients.dynamo_store import DynamoStore, S
+from tests.kit.clients.dynamo_store import DynamoStore, S, respond
 from tests.kit.fakes.view import FakeView
 
 REGISTRY = Registry()
@@ -52,7 +52,7 @@ def run(view: FakeView, name: str) -> None:
     exchange = Exchange(request)
     parsed = router.find(exchange)
     assert parsed is not None
-    router.run(exchange, parsed, view)
+    respond(router, exchange, parsed, view)
     assert exchange.response
 
 
@@ -111,7 +111,7 @@ def test_a_write_that_fails_halfway_is_undone(name: str, monkeypatch: pytest.Mon
     router = Router(OPERATIONS)
     exchange.route = router.routes[f"{DYNAMODB}.{name}".encode()]
     assert not exchange.route.undo_on_error
-    router.run(exchange, parsed, store.view)
+    respond(router, exchange, parsed, store.view)
     assert exchange.outcome == "InternalServerError"
     assert not store.view.inflight
     assert store.view.dump() == before

@@ -13,6 +13,7 @@ from elastickv.dynamodb_api.model.kinds import Blob, Boolean, Integer, Kind, Lis
 from elastickv.dynamodb_api.model.request import Request
 from elastickv.dynamodb_api.model.shapes import AttributeValueKind
 from elastickv.dynamodb_api.operations import OPERATIONS
+from tests.kit.clients.dynamo_store import respond
 from tests.kit.fakes.view import FakeView
 
 REQUESTS = int(os.environ.get("ELASTICKV_RANDOM_REQUESTS", "3000"))
@@ -171,7 +172,7 @@ def run(router: Router, view: FakeView, operation: str, request: Any) -> int:
     def body(_: object) -> None:
         parsed = router.find(exchange)
         if parsed is not None:
-            router.run(exchange, parsed, view)
+            respond(router, exchange, parsed, view)
 
     view.run(body)
     return int(exchange.response.split()[1])

@@ -12,8 +12,8 @@ from collections import deque
 from functools import partial
 from typing import Any, Final, cast
 
-from elastickv.dynamodb_api.http.context import Context
-from elastickv.dynamodb_api.http.dispatch import Exchange, Verify, set_error
+from elastickv.dynamodb_api.http.context import Context, LongRequest
+from elastickv.dynamodb_api.http.dispatch import Exchange, Verify, set_error, set_result
 from elastickv.dynamodb_api.http.forwarding import misdirected_response
 from elastickv.dynamodb_api.http.http1 import CONTINUE, MAX_BODY_BYTES, RequestReader
 from elastickv.dynamodb_api.http.relaying import Relayed
@@ -45,6 +45,8 @@ class Connection(asyncio.Protocol):
         """Some received requests are executed later. The server does not read from the connection until then."""
         self._postponed: list[Request] = []
         """Postponed requests that are parsed already. The others are in the reader."""
+        self._long = 0
+        """How many requests wait for `LongRequests`. The following ones join them, to keep their order."""
         self._stalled = False
         """The postponed requests wait until the client has read some responses."""
         self._transport: asyncio.Transport | None = None
@@ -304,8 +306,8 @@ class Connection(asyncio.Protocol):
             view = context.view
             if not executed:
                 view.now_ms = context.clock.wall_ms()
-            context.router.run(exchange, parsed, view)
-            executed.append(exchange)
+            if self._run(exchange, parsed):
+                executed.append(exchange)
         elif request.forwarded:
             exchange.response = misdirected_response()
         elif context.local_reads.allowed and (parsed is None or not (exchange.route and exchange.route.write)):
@@ -332,10 +334,36 @@ class Connection(asyncio.Protocol):
             return
         if parsed is not None:
             context.view.now_ms = context.clock.wall_ms()
-            context.router.run(exchange, parsed, context.view)
-            self._settle([exchange])
+            if self._run(exchange, parsed, on_follower=True):
+                self._settle([exchange])
         exchange.forwarding = False
         self._flush()
+
+    def _run(self, exchange: Exchange, parsed: dict[str, Any], *, on_follower: bool = False) -> bool:
+        """Execute a request, or return False if this is done later."""
+        context = self._context
+        if not self._long and context.run(exchange, parsed):
+            return True
+        self._long += 1
+        exchange.ticket = caller = LongRequest(self, exchange, on_follower)
+        context.long_requests.postpone(exchange, caller, on_follower=on_follower)
+        return False
+
+    def long_request_ended(self, exchange: Exchange, result: bytes | Exception | None, on_follower: bool) -> None:
+        """`result` is None if the request was not executed."""
+        self._long -= 1
+        exchange.ticket = None
+        if result is None:
+            self._send_to_new_leader(exchange)
+        else:
+            set_result(exchange, result)
+            if not on_follower:
+                self._settle([exchange])
+        self._flush()
+
+    @property
+    def is_open(self) -> bool:
+        return self._transport is not None
 
     def _settle(self, executed: list[Exchange]) -> None:
         ticket = self._context.store.settle()
@@ -364,12 +392,16 @@ class Connection(asyncio.Protocol):
             exchange.ticket = None
             if error.fault is not Fault.NOT_LEADER:
                 set_error(exchange, error)
-            elif exchange.request.forwarded:
-                exchange.response = misdirected_response()
             else:
-                # The request is not in the log, so it can be sent to the new leader.
-                self._forward(exchange)
+                self._send_to_new_leader(exchange)
         self._flush()
+
+    def _send_to_new_leader(self, exchange: Exchange) -> None:
+        """Repeat a request that is not in the log."""
+        if exchange.request.forwarded:
+            exchange.response = misdirected_response()
+        else:
+            self._forward(exchange)
 
     def _forward(self, exchange: Exchange) -> None:
         exchange.forwarding = True
@@ -390,8 +422,8 @@ class Connection(asyncio.Protocol):
         parsed = context.router.find(exchange)
         if parsed is not None:
             context.view.now_ms = context.clock.wall_ms()
-            context.router.run(exchange, parsed, context.view)
-            self._settle([exchange])
+            if self._run(exchange, parsed):
+                self._settle([exchange])
 
     def execute_here(self, exchange: Exchange) -> None:
         self._execute(exchange)

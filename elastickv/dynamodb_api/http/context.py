@@ -8,9 +8,10 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from elastickv.clock import Clock
-from elastickv.dynamodb_api.http.dispatch import Exchange, Router, set_error
+from elastickv.dynamodb_api.http.dispatch import Exchange, Router, set_error, set_result
 from elastickv.dynamodb_api.http.forwarding import Forwarder, misdirected_response
 from elastickv.dynamodb_api.http.http1 import RequestReader
+from elastickv.dynamodb_api.http.long_requests import LongRequests
 from elastickv.errors import Fault, KvError
 from elastickv.kv.local_reads import LocalReads
 from elastickv.kv.ports import Store, Ticket
@@ -73,6 +74,7 @@ class Context:
         self.view = store.view
         self.clock = clock
         self.router = router
+        self.long_requests = LongRequests(store, clock, router)
         self.relay = relay
         self.forwarder = forwarder
         """Used until the format of the cluster has the relay."""
@@ -100,6 +102,18 @@ class Context:
     async def end_tasks(self) -> None:
         await cancel(*self._tasks)
 
+    def run(self, exchange: Exchange, parsed: dict[str, Any]) -> bool:
+        """Execute a request and set its response. The caller must then call `Store.settle`. Returns False if it must
+        pass the request to `LongRequests.postpone` instead."""
+        try:
+            encoded = self.long_requests.execute(exchange, parsed)
+        except Exception as error:
+            set_error(exchange, error)
+            return True
+        if encoded is not None:
+            set_result(exchange, encoded)
+        return encoded is not None
+
     async def serve_carried(self, data: bytes) -> bytes:
         """Execute an HTTP request that another node has forwarded over gRPC, and return the HTTP response."""
         requests = RequestReader().feed(data)
@@ -112,28 +126,45 @@ class Context:
         if parsed is None:
             return exchange.response
         self.view.now_ms = self.clock.wall_ms()
-        self.router.run(exchange, parsed, self.view)
-        ticket = self.store.settle()
-        if ticket is not None:
-            waiter = _FutureWaiter(self.loop)
-            ticket.wait(waiter)
-            try:
-                await waiter.future
-            except KvError as error:
-                if error.fault is Fault.NOT_LEADER:
-                    return misdirected_response()
-                set_error(exchange, error)
+        waiter = _Carried(self, exchange)
+        if self.run(exchange, parsed):
+            waiter.settle()
+        else:
+            self.long_requests.postpone(exchange, waiter)
+        try:
+            await waiter.future
+        except KvError as error:
+            if error.fault is Fault.NOT_LEADER:
+                return misdirected_response()
+            set_error(exchange, error)
         exchange.finished()
         return exchange.response
 
 
-class _FutureWaiter:
-    """Sets a future to the result of a ticket."""
+class _Carried:
+    """Sets a future when the response to a request may be sent."""
 
-    __slots__ = ("future",)
+    def __init__(self, context: Context, exchange: Exchange) -> None:
+        self._store = context.store
+        self._exchange = exchange
+        self.future: asyncio.Future[None] = context.loop.create_future()
 
-    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
-        self.future: asyncio.Future[None] = loop.create_future()
+    def is_waiting(self) -> bool:
+        return not self.future.done()
+
+    def executed(self, result: bytes | Exception) -> None:
+        set_result(self._exchange, result)
+        self.settle()
+
+    def not_executed(self) -> None:
+        self.future.set_exception(KvError(Fault.NOT_LEADER))
+
+    def settle(self) -> None:
+        ticket = self._store.settle()
+        if ticket is None:
+            self.future.set_result(None)
+        else:
+            ticket.wait(self)
 
     def release(self, ticket: Ticket) -> None:
         if not self.future.done():
@@ -142,3 +173,21 @@ class _FutureWaiter:
     def fail(self, ticket: Ticket, fault: Exception) -> None:
         if not self.future.done():
             self.future.set_exception(fault)
+
+
+class LongRequest:
+    """A request of a connection. Implements `long_requests.Caller`."""
+
+    def __init__(self, connection: Connection, exchange: Exchange, on_follower: bool) -> None:
+        self._connection = connection
+        self._exchange = exchange
+        self._on_follower = on_follower
+
+    def is_waiting(self) -> bool:
+        return self._connection.is_open
+
+    def executed(self, result: bytes | Exception) -> None:
+        self._connection.long_request_ended(self._exchange, result, self._on_follower)
+
+    def not_executed(self) -> None:
+        self._connection.long_request_ended(self._exchange, None, self._on_follower)

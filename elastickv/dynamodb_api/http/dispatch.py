@@ -26,6 +26,7 @@ from elastickv.dynamodb_api.http.http1 import (
     ok_response,
     preflight_response,
 )
+from elastickv.dynamodb_api.model import pacing
 from elastickv.dynamodb_api.model.errors import (
     ApiError,
     InternalServerError,
@@ -169,17 +170,9 @@ class Router:
             raise SerializationException()
         return parsed
 
-    def run(self, exchange: Exchange, parsed: dict[str, Any], view: View) -> None:
-        """Execute the operation on the leader, and set the response. The caller must then call `Store.settle`."""
-        try:
-            encoded = self.execute(exchange, parsed, view)
-        except Exception as error:
-            set_error(exchange, error)
-        else:
-            exchange.response = ok_response(encoded, exchange.request, exchange.content_type)
-
     def execute(self, exchange: Exchange, parsed: dict[str, Any], view: View) -> bytes:
-        """Like `run`, but return the JSON of the response, or raise the exception."""
+        """Execute the operation, and return the JSON of the response. The caller must then call `Store.settle`, also
+        after an exception."""
         route = exchange.route
         assert route is not None
         access_key = exchange.access_key
@@ -196,6 +189,7 @@ class Router:
                 if access_key is not None:
                     route.operation.authorize(call, route.operation)
                 result = route.body(call)
+                pacing.pause()
                 encoded = orjson.dumps(result) if result is not None else b""
             if undo_on_error:
                 view.check_size()
@@ -233,6 +227,14 @@ def _depend_on_reads(view: View) -> None:
     """
     if view.dependency is view.forming and not view.forming:
         view.dependency = view.inflight[-1] if view.inflight else None
+
+
+def set_result(exchange: Exchange, result: bytes | Exception) -> None:
+    """Set the response of the exchange to the JSON of a success, or to an error."""
+    if isinstance(result, bytes):
+        exchange.response = ok_response(result, exchange.request, exchange.content_type)
+    else:
+        set_error(exchange, result)
 
 
 def set_error(exchange: Exchange, error: Exception) -> None:

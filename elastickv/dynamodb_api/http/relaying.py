@@ -16,10 +16,10 @@ import orjson
 
 from elastickv.dynamodb_api.http.dispatch import Exchange, Router, set_error, set_error_response, to_api_error
 from elastickv.dynamodb_api.http.http1 import ok_response
+from elastickv.dynamodb_api.http.long_requests import LongRequests
 from elastickv.dynamodb_api.model.errors import ValidationException
 from elastickv.dynamodb_api.model.request import Request
-from elastickv.errors import KvError
-from elastickv.kv.view import View
+from elastickv.errors import Fault, KvError
 from elastickv.relay import client as relay
 from elastickv.relay.frames import DYNAMODB
 from elastickv.relay.server import Follower, Incoming
@@ -75,9 +75,9 @@ class Relayed:
 class RelayService:
     """Implements `relay.server.Service`."""
 
-    def __init__(self, router: Router, view: View) -> None:
+    def __init__(self, router: Router, long_requests: LongRequests) -> None:
         self._router = router
-        self._view = view
+        self._long_requests = long_requests
 
     def execute(self, incoming: Incoming) -> None:
         lines = incoming.head.split(b"\n", 5)
@@ -87,19 +87,47 @@ class RelayService:
         request.client = lines[3].decode()
         request.encoded_body = incoming.body
         exchange = Exchange(request)
-        head = b""
+        result: bytes | Exception | None
         try:
-            body = self._router.execute(exchange, self._router.parse(exchange), self._view)
+            result = self._long_requests.execute(exchange, self._router.parse(exchange))
         except Exception as error:
-            cause = ValidationException("The request is too large") if isinstance(error, OverflowError) else error
-            refused = to_api_error(cause, exchange.route)
-            exchange.outcome = refused.code
-            head, body = b"%d %b" % (refused.status, refused.code.encode()), orjson.dumps(refused.body())
-        exchange.count()
-        incoming.answer(head, [body])
+            result = error
+        if result is None:
+            self._long_requests.postpone(exchange, _Long(incoming, exchange))
+        else:
+            _answer(incoming, exchange, result)
 
     def signal(self, head: bytes) -> None:
-        """Followers send none, because requests are executed at once."""
+        """Followers send none."""
 
     def closed(self, follower: Follower) -> None:
-        """Nothing is kept of a stream."""
+        """Its long requests are dropped before their next slice."""
+
+
+def _answer(incoming: Incoming, exchange: Exchange, result: bytes | Exception) -> None:
+    if isinstance(result, bytes):
+        head, body = b"", result
+    else:
+        cause = ValidationException("The request is too large") if isinstance(result, OverflowError) else result
+        refused = to_api_error(cause, exchange.route)
+        exchange.outcome = refused.code
+        head, body = b"%d %b" % (refused.status, refused.code.encode()), orjson.dumps(refused.body())
+    exchange.count()
+    incoming.answer(head, [body])
+
+
+class _Long:
+    """Implements `long_requests.Caller`."""
+
+    def __init__(self, incoming: Incoming, exchange: Exchange) -> None:
+        self._incoming = incoming
+        self._exchange = exchange
+
+    def is_waiting(self) -> bool:
+        return not self._incoming.follower.link.closed
+
+    def executed(self, result: bytes | Exception) -> None:
+        _answer(self._incoming, self._exchange, result)
+
+    def not_executed(self) -> None:
+        self._incoming.refuse(KvError(Fault.NOT_LEADER))

@@ -16,8 +16,9 @@ from typing import Any, Final
 from elastickv.dynamodb_api.items import records
 from elastickv.dynamodb_api.items.item_keys import partition
 from elastickv.dynamodb_api.items.items import entry_key, in_index, projected
+from elastickv.dynamodb_api.model import pacing
 from elastickv.dynamodb_api.model.attributes import Item, equal, item_size
-from elastickv.dynamodb_api.tables.tables import Table
+from elastickv.dynamodb_api.tables.tables import Table, counts
 from elastickv.kv.keyspace import prefix_end
 from elastickv.kv.view import View
 
@@ -133,8 +134,12 @@ def collection_metrics(view: View, table: Table, item: Item) -> dict[str, Any] |
     if not any(index.local for index in table.indexes.values()):
         return None
     value = item[table.hash.name]
-    prefix = table.prefix + partition(value)
-    total = sum(records.size(record) for _, record in islice(view.scan(prefix, prefix_end(prefix)), _SAMPLE))
+    total = 0
+    if counts(view, table.id)[1] >= _GIGABYTE:  # otherwise no collection can have one
+        prefix = table.prefix + partition(value)
+        for _, record in islice(view.scan(prefix, prefix_end(prefix)), _SAMPLE):
+            total += records.size(record)
+            pacing.checkpoint()  # the writes to a table with indexes can be undone
     least = total // _GIGABYTE
     return {
         "ItemCollectionKey": {table.hash.name: value},

@@ -41,4 +41,4 @@ class Projection:
         """Apply the projection to a stored item. The result is for a JSON response."""
         if self.paths is None:
             return records.fragment(record)
-        return project(records.decode(record), self.paths)
+        return project(records.decode_first(record), self.paths)

@@ -16,6 +16,7 @@ from elastickv.dynamodb_api.items.capacity import Consumed, capacity_mode, read_
 from elastickv.dynamodb_api.items.items import entry_key, item_key, projected_names
 from elastickv.dynamodb_api.items.walks import NO_TAIL, Fold, FoldsOf, walk
 from elastickv.dynamodb_api.items.writes import ItemTest
+from elastickv.dynamodb_api.model import pacing
 from elastickv.dynamodb_api.model.attributes import INVALID, Item, Key, Value, check, item_size
 from elastickv.dynamodb_api.model.errors import ValidationException
 from elastickv.dynamodb_api.model.time_limit import TimeLimit
@@ -26,6 +27,9 @@ from elastickv.kv.view import View
 PAGE_BYTES: Final = 1 << 20
 PAGE_SECONDS = 0.25
 """A page with a filter or projection ends after this CPU time."""
+_BETWEEN_CHECKPOINTS: Final = 1 << 16
+_ITEM_COST: Final = 500
+"""Besides its size, each item takes as long as so many bytes."""
 
 BAD_START: Final = "The provided starting key is invalid"
 
@@ -254,8 +258,13 @@ class Page:
         consistent = bool(self.request.get("ConsistentRead"))
         time_limit = TimeLimit(PAGE_SECONDS)
         record = b""
+        unpaced = 0
         for _, stored in entries:
             record = stored if index is None else source.record(stored)
+            unpaced += len(record) + _ITEM_COST
+            if unpaced > _BETWEEN_CHECKPOINTS:
+                unpaced = 0
+                pacing.checkpoint()
             if plain:
                 self.size += records.size(record)
                 self.scanned += 1

@@ -12,6 +12,7 @@ from typing import Final
 import orjson
 from orjson import Fragment
 
+from elastickv.dynamodb_api.model import pacing
 from elastickv.dynamodb_api.model.attributes import Item
 
 _HEAD: Final = Struct(">I")
@@ -28,6 +29,18 @@ def encode(item: Item, size: int) -> bytes:
 
 def decode(record: bytes) -> Item:
     item: Item = orjson.loads(record[BODY:])
+    if len(record) > pacing.LARGE_BYTES:
+        pacing.pause()
+    return item
+
+
+def decode_first(record: bytes) -> Item:
+    """Like `decode`, where the request may still be postponed (`pacing.checkpoint`)."""
+    if len(record) <= pacing.LARGE_BYTES:
+        return decode(record)
+    pacing.checkpoint()
+    item = decode(record)
+    pacing.checkpoint()
     return item
 
 

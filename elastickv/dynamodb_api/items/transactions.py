@@ -19,6 +19,7 @@ from typing import Any, Final
 import orjson
 
 from elastickv.dynamodb_api.items.capacity import Consumed
+from elastickv.dynamodb_api.model import pacing
 from elastickv.dynamodb_api.model.errors import (
     ConditionalCheckFailedException,
     IdempotentParameterMismatchException,
@@ -81,7 +82,11 @@ def check_items(view: View, engine_keys: Iterable[bytes]) -> None:
         if engine_key in seen:
             raise ValidationException(ONE_ITEM)
         seen.add(engine_key)
-    if sum(len(view.get(engine_key) or b"") for engine_key in seen) > MAX_STORED_BYTES:
+    size = 0
+    for engine_key in seen:
+        pacing.checkpoint()
+        size += len(view.get(engine_key) or b"")
+    if size > MAX_STORED_BYTES:
         raise ValidationException(TOO_LARGE)
 
 

@@ -91,7 +91,7 @@ def _read_and_test(
     before = view.get(engine_key)
     if condition is None:
         return before, None
-    old = records.decode(before) if before is not None else None
+    old = records.decode_first(before) if before is not None else None
     if not condition(old if old is not None else {}):
         if return_item and old is not None:
             raise ConditionalCheckFailedException(Item=old)
@@ -147,8 +147,8 @@ def update(
         old, new, size = dict(key), dict(key), item_size(key)
     else:
         if old is None:
-            old = records.decode(before)
-        new, size = records.decode(before), records.size(before)
+            old = records.decode_first(before)
+        new, size = records.decode_first(before), records.size(before)
     if actions is not None:
         apply_update(actions, old, new, values, mismatch=mismatch)
         heads = {str(action.path.steps[0]) for action in actions.actions}

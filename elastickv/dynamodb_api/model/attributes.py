@@ -14,7 +14,7 @@ from base64 import b64decode
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
-from elastickv.dynamodb_api.model import decimals
+from elastickv.dynamodb_api.model import decimals, pacing
 from elastickv.dynamodb_api.model.errors import InvalidValue, NotOneType, ValidationException
 
 Value = dict[str, Any]
@@ -198,6 +198,8 @@ def check_item(item: Item) -> int:
                 if any(depth_of(one) > MAX_DEPTH for one in item.values()):
                     raise ValidationException(TOO_DEEP) from None
                 raise
+    if size > pacing.LARGE_BYTES:
+        pacing.checkpoint()
     return size
 
 

@@ -17,6 +17,7 @@ from base64 import b64decode, b64encode
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
+from elastickv.dynamodb_api.model import pacing
 from elastickv.dynamodb_api.model.errors import SerializationException
 
 MAX_ERRORS: Final = 10
@@ -279,7 +280,8 @@ class ListOf(_Sized):
             raise SerializationException(_PARAMETERIZED if element else "Unexpected field type")
         convert = self.member.convert
         from_null = self.member.from_null
-        return [from_null() if one is None else convert(one, element=True) for one in value]
+        elements = pacing.paced(value) if len(value) > pacing.MANY else value
+        return [from_null() if one is None else convert(one, element=True) for one in elements]
 
     def check(self, value: Any, path: str, errors: list[str]) -> None:
         super().check(value, path, errors)
@@ -325,7 +327,7 @@ class MapOf(_Sized):
                 raise SerializationException(f"Unrecognized collection type {self.name}")
             raise SerializationException(_PARAMETERIZED if element else "Unexpected field type")
         convert = self.value.convert
-        for key, one in value.items():
+        for key, one in pacing.paced(value.items()) if len(value) > pacing.MANY else value.items():
             value[key] = self.value.from_null() if one is None else convert(one, element=True)
         return value
 

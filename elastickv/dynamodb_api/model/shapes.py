@@ -52,6 +52,8 @@ class AttributeValueKind(Kind):
         )
 
     def convert(self, value: Any, *, element: bool = False) -> Any:
+        if value.__class__ is dict and len(value) == 1 and (value.get("S") or value.get("N")).__class__ is str:
+            return value
         return self._struct.convert(value, element=element)
 
     def from_null(self) -> Any:

@@ -1,4 +1,4 @@
-"""Limits the time of a request on the event loop.
+"""Limits the CPU time of a request.
 
 The size of a request does not always tell how long it takes. For example, an operator of a condition may compare a list
 of 200,000 elements, a condition can have 300 operators, and it can be applied to many items. Usual requests stay far
@@ -7,7 +7,9 @@ below the limits.
 
 from __future__ import annotations
 
-from time import perf_counter, thread_time
+from time import perf_counter
+
+from elastickv.dynamodb_api.model.pacing import cpu_seconds
 
 
 class TimeLimit:
@@ -28,6 +30,6 @@ class TimeLimit:
             return False
         if not self._cpu_end:
             # Other programs may have used the CPU until now.
-            self._cpu_end = thread_time() + self._seconds
+            self._cpu_end = cpu_seconds() + self._seconds
             return False
-        return thread_time() > self._cpu_end
+        return cpu_seconds() > self._cpu_end

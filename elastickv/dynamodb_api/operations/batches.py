@@ -12,6 +12,7 @@ from elastickv.dynamodb_api.items.item_shapes import ATTRIBUTES_TO_GET
 from elastickv.dynamodb_api.items.items import item_key
 from elastickv.dynamodb_api.items.parameters import check_styles
 from elastickv.dynamodb_api.items.projections import Projection
+from elastickv.dynamodb_api.model import pacing
 from elastickv.dynamodb_api.model.attributes import MAX_ITEM_BYTES, SEVERAL, TOO_LARGE, check_item
 from elastickv.dynamodb_api.model.errors import ValidationException
 from elastickv.dynamodb_api.model.kinds import BAD_KEYS, Boolean, ListOf, MapOf, String, Struct, required
@@ -85,6 +86,7 @@ def batch_get_item(call: Call) -> dict[str, Any]:
         cost = Consumed(table.name)
         consistent = bool(block.get("ConsistentRead"))
         for number, key in enumerate(block["Keys"]):
+            pacing.checkpoint()
             record = call.view.get(item_key(table, key))
             size = records.size(record) if record is not None else 0
             if total + size > MAX_ANSWER_BYTES or time_limit.is_exceeded():
@@ -194,6 +196,7 @@ def batch_write_item(call: Call) -> dict[str, Any]:
         cost = Consumed(table.name)
         keys = {}
         for write_request, size in zip(write_requests, sizes[name], strict=True):
+            pacing.checkpoint()
             if "PutRequest" in write_request:
                 key = write_request["PutRequest"]["Item"]
                 change = writes.put(call.view, table, key, size)

@@ -8,6 +8,7 @@ from typing import Any, Final, TypeVar
 from elastickv.dynamodb_api.items import transactions
 from elastickv.dynamodb_api.items.capacity import Consumed, capacity_mode, read_units
 from elastickv.dynamodb_api.items.item_shapes import ON_CONDITION_FAILURE, add_metrics, returns_item
+from elastickv.dynamodb_api.model import pacing
 from elastickv.dynamodb_api.model.errors import (
     ApiError,
     ConditionalCheckFailedException,
@@ -126,6 +127,7 @@ def _one(call: Call, request: dict[str, Any], consumed: dict[str, Consumed]) -> 
     has the name of the table if the table exists."""
     view = call.view
     response: dict[str, Any] = {}
+    pacing.checkpoint()
     view.begin()
     try:
         parameters = request.get("Parameters", ())
@@ -155,6 +157,9 @@ def _one(call: Call, request: dict[str, Any], consumed: dict[str, Consumed]) -> 
         code = _CODES.get(error.code, error.code.removesuffix("Exception"))
         response["Error"] = {"Code": code, "Message": error.message}
         return response
+    except BaseException:
+        view.undo()
+        raise
     view.keep()
     return response
 
@@ -222,6 +227,7 @@ def _failed(number: int, error: ValidationException) -> ValidationException:
 
 
 def _parsed(number: int, request: Request) -> Statement:
+    pacing.checkpoint()
     try:
         return parse(request["Statement"], request.get("Parameters", ()))
     except ValidationException as error:
@@ -279,6 +285,7 @@ def _write(call: Call, requests: list[Request], plans: list[Plan]) -> list[Consu
     for request, planned in zip(requests, plans, strict=True):
         if time_limit.is_exceeded():
             raise ValidationException(transactions.TOO_LONG)
+        pacing.checkpoint()
         table = planned.table
         try:
             change = execute(call.view, planned, return_item=returns_item(request))

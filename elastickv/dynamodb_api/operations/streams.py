@@ -7,6 +7,7 @@ from itertools import islice
 from typing import Any, Final
 
 from elastickv.dynamodb_api.items import stream_arguments
+from elastickv.dynamodb_api.model import pacing
 from elastickv.dynamodb_api.model.attributes import INVALID, item_size
 from elastickv.dynamodb_api.model.errors import (
     ResourceNotFoundException,
@@ -17,7 +18,7 @@ from elastickv.dynamodb_api.model.kinds import Double, Integer, String, Struct, 
 from elastickv.dynamodb_api.model.registry import READ, STREAMS, Call, Operation, operation, tables_in
 from elastickv.dynamodb_api.model.shapes import TABLE_NAME, Shape
 from elastickv.dynamodb_api.tables.arns import stream_arn
-from elastickv.dynamodb_api.tables.streams import Stream, horizon, read, streams_of
+from elastickv.dynamodb_api.tables.streams import Stream, horizon, latest, read, streams_of
 from elastickv.dynamodb_api.tables.tables import name_of
 from elastickv.kv.hybrid_clock import earliest, milliseconds
 
@@ -123,7 +124,7 @@ def get_shard_iterator(call: Call) -> dict[str, Any]:
     if kind in ("TRIM_HORIZON", "LATEST"):
         if number is not None:
             raise ValidationException(f"{INVALID}SequenceNumber must not be given for {kind}")
-        position = stream.first if kind == "TRIM_HORIZON" else call.view.last_timestamp + 1
+        position = stream.first if kind == "TRIM_HORIZON" else latest(call.view, stream)
     elif kind == "AT_TIMESTAMP":
         position = max(stream.first, _at(request.get("Timestamp"), call.now_ms))
     elif number is None:
@@ -179,6 +180,7 @@ def get_records(call: Call) -> dict[str, Any]:
 
 
 def _record(call: Call, stream: Stream, stamp: int, change: dict[str, Any]) -> dict[str, Any]:
+    pacing.checkpoint()
     inside = {member: change[member] for member in ("Keys", "NewImage", "OldImage") if member in change}
     shown: dict[str, Any] = {
         "eventID": blake2b(b"%d:%d" % (stream.id, stamp), digest_size=16).hexdigest(),

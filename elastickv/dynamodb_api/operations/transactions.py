@@ -19,6 +19,7 @@ from elastickv.dynamodb_api.items.items import item_key
 from elastickv.dynamodb_api.items.parameters import Expressions, check_styles
 from elastickv.dynamodb_api.items.projections import Projection
 from elastickv.dynamodb_api.items.writes import Change, ItemTest, condition_of
+from elastickv.dynamodb_api.model import pacing
 from elastickv.dynamodb_api.model.attributes import (
     MAX_ITEM_BYTES,
     TOO_DEEP,
@@ -104,6 +105,7 @@ def transact_get_items(call: Call) -> dict[str, Any]:
     responses: list[dict[str, Any]] = []
     consumed: dict[str, Consumed] = {}
     for record, size, table, projection in zip(stored, sizes, found, projections, strict=True):
+        pacing.checkpoint()
         item = projection.of(record) if record is not None else None
         responses.append({"Item": item} if item else {})
         consumed.setdefault(table.name, Consumed(table.name, transaction=True)).read(2 * read_units(size, True))
@@ -169,6 +171,7 @@ def transact_write_items(call: Call) -> dict[str, Any]:
     consumed: dict[str, Consumed] = {}
     if token or capacity_mode(request):
         for action in actions:
+            pacing.checkpoint()
             table, change = action.table, action.change
             assert change is not None
             cost = consumed.setdefault(table.name, Consumed(table.name, transaction=True))
@@ -296,6 +299,7 @@ def execute(view: View, actions: list[Action]) -> None:
     time_limit = TimeLimit(transactions.MAX_SECONDS)
     errors = []
     for action in actions:
+        pacing.checkpoint()
         errors.append(_error_of(action, view))
         if time_limit.is_exceeded():
             raise ValidationException(transactions.TOO_LONG)

@@ -253,7 +253,11 @@ class Row:
         """The selected columns for the response; None if the item does not exist."""
         if self.record is None:
             return None
-        return records.fragment(self.record) if self.paths is None else row_of(records.decode(self.record), self.paths)
+        return (
+            records.fragment(self.record)
+            if self.paths is None
+            else row_of(records.decode_first(self.record), self.paths)
+        )
 
 
 def one_row(view: View, statement: Select, missing: str) -> Row:

@@ -120,11 +120,12 @@ def remove(view: View, backup: Backup) -> None:
     """Delete a backup, and the items that only it has needed."""
     view.delete(_key(backup.table_name, backup.id))
     source = source_of(backup)
-    left, _ = needed(view, source)
     table = tables.find(view, source.name)
     if table is not None and table.id == source.table_id:
-        _save_versions(view, table, {**table.raw["Versions"], "Newest": max(left, default=0)})
-    elif not left:
+        if backup.timestamp >= table.raw["Versions"]["Newest"]:
+            left, _ = needed(view, source)
+            _save_versions(view, table, {**table.raw["Versions"], "Newest": max(left, default=0)})
+    elif not any(one.table["Id"] == source.table_id for one in backups_of(view, source.name)):
         tables.drop(view, source.table_id)
         tables.drop(view, source.versions_id)
 

@@ -17,6 +17,7 @@ from typing import Any, Final
 
 import orjson
 
+from elastickv.dynamodb_api.model import pacing
 from elastickv.dynamodb_api.tables import steps
 from elastickv.dynamodb_api.tables.tables import Table, fresh_id
 from elastickv.kv.hybrid_clock import earliest
@@ -184,9 +185,19 @@ def read(
     for key, raw in view.scan(prefix + u64(position), prefix_end(prefix)):
         if len(found) >= limit or (found and size + len(raw) > max_bytes):
             return found, False
+        pacing.checkpoint()
         size += len(raw)
         found.append((read_u64(key, len(prefix)), orjson.loads(raw)))
     return found, True
+
+
+def latest(view: View, stream: Stream) -> int:
+    """The position after the newest record. The present time could be too late, because a long request may already have
+    the sequence numbers for records that it has not written yet."""
+    prefix = stream.prefix
+    for key, _ in view.scan(prefix, prefix_end(prefix), reverse=True):
+        return read_u64(key, len(prefix)) + 1
+    return stream.first
 
 
 def horizon(now_ms: int) -> int:

@@ -13,6 +13,7 @@ import orjson
 import pytest
 
 import elastickv.dynamodb_api.operations
+from elastickv.dynamodb_api.http.dispatch import Exchange, Router, set_result
 from elastickv.dynamodb_api.model.errors import ApiError
 from elastickv.dynamodb_api.model.registry import DYNAMODB, OPERATIONS, Call
 from elastickv.dynamodb_api.tables import tables
@@ -117,6 +118,14 @@ class DynamoStore:
             return tables.save(view, record)
 
         return self.view.run(make)
+
+
+def respond(router: Router, exchange: Exchange, parsed: dict[str, Any], view: View) -> None:
+    """Execute a request at once, and set its response."""
+    try:
+        set_result(exchange, router.execute(exchange, parsed, view))
+    except Exception as error:
+        set_result(exchange, error)
 
 
 def S(text: str) -> dict[str, Any]:

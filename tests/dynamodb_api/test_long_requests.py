@@ -1,0 +1,228 @@
+"""Long requests are executed in slices, and are still atomic. Here each checkpoint ends a slice."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator
+from typing import Any
+
+import orjson
+import pytest
+
+from elastickv.config import DynamoSettings
+from elastickv.dynamodb_api.http import long_requests
+from elastickv.dynamodb_api.http.connection import Connection
+from elastickv.dynamodb_api.model import pacing
+from elastickv.dynamodb_api.server import DynamoServer
+from elastickv.errors import KvError
+from elastickv.kv.ports import Leader
+from elastickv.relay import Relay
+from tests.bench.nowhere import Nowhere
+from tests.dynamodb_api.definitions import PLAIN
+from tests.kit.clients.dynamo_client import parse, post
+from tests.kit.clients.dynamo_store import DynamoStore, N, S
+from tests.kit.eventually import eventually, turns
+from tests.kit.fakes.relay import RelayPort, dialer, lone_relay
+from tests.kit.fakes.store import FakeStore
+
+KEYS = [{"a": S(str(number))} for number in range(20)]
+ADD = {"UpdateExpression": "ADD n :one", "ExpressionAttributeValues": {":one": N(1)}}
+ADD_TO_ALL = {"TransactItems": [{"Update": {"TableName": "abc", "Key": key, **ADD}} for key in KEYS]}
+GET_ALL = {"TransactItems": [{"Get": {"TableName": "abc", "Key": key}} for key in KEYS]}
+STATEMENTS = {"Statements": [{"Statement": f"UPDATE abc SET n = n + 1 WHERE a = '{n}'"} for n in range(20)]}
+FIRST = {"TableName": "abc", "Key": KEYS[0]}
+
+
+class Client(Nowhere):
+    """A connection without a socket."""
+
+    def __init__(self, server: DynamoServer) -> None:
+        self.data = b""
+        self.connection = Connection(server.context)
+        self.connection.connection_made(self)
+
+    def write(self, data: bytes) -> None:
+        self.data += data
+
+    def send(self, operation: str, request: dict[str, Any], service: str = "DynamoDB") -> Client:
+        self.connection.data_received(post(orjson.dumps(request), target=f"{service}_20120810.{operation}"))
+        return self
+
+    async def responses(self, number: int) -> list[Any]:
+        await eventually(lambda: self.data.count(b"HTTP/1.1 ") == number)
+        return [parse(b"HTTP/1.1 " + one)[1] for one in self.data.split(b"HTTP/1.1 ")[1:]]
+
+    async def response(self) -> Any:
+        return (await self.responses(1))[0]
+
+
+def server_of(store: FakeStore, relay: Relay) -> DynamoServer:
+    return DynamoServer(DynamoSettings(), store, relay, store.clock, dynamo_map={}, request_timeout=10)
+
+
+class Node:
+    def __init__(self) -> None:
+        self.store = FakeStore()
+        self.relay = lone_relay(self.store)
+        self.server = server_of(self.store, self.relay)
+
+    def send(self, operation: str, request: dict[str, Any], service: str = "DynamoDB") -> Client:
+        return Client(self.server).send(operation, request, service)
+
+    async def numbers(self) -> list[int]:
+        return numbers(await self.send("TransactGetItems", GET_ALL).response())
+
+    async def suspend(self, client: Client) -> Client:
+        """Wait until a long write has written a part."""
+        queue = self.server.context.long_requests._queue
+        await eventually(lambda: queue and any(layer.batch.puts for layer in queue[0].layers), pause=0)
+        return client
+
+
+def numbers(response: Any) -> list[int]:
+    return [int(one["Item"]["n"]["N"]) for one in response["Responses"]]
+
+
+@pytest.fixture
+async def node(monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Node]:
+    monkeypatch.setattr(pacing, "AT_ONCE_SECONDS", -1.0)
+    monkeypatch.setattr(long_requests, "SLICE_SECONDS", -1.0)
+    made = Node()
+    made.send("CreateTable", PLAIN | {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}})
+    for key in KEYS:
+        made.send("PutItem", {"TableName": "abc", "Item": key | {"n": N(0), "t": N(1_699_999_999)}})
+    yield made
+    assert not made.store.view.inflight
+    assert not made.server.context.long_requests.writing
+
+
+@pytest.mark.parametrize("long", [("TransactWriteItems", ADD_TO_ALL), ("BatchExecuteStatement", STATEMENTS)])
+async def test_reads_continue_and_writes_wait_during_a_long_write(node: Node, long: Any) -> None:
+    client = await node.suspend(node.send(*long))
+    other = node.send("UpdateItem", FIRST | ADD | {"ReturnValues": "UPDATED_NEW"})
+    assert parse(node.send("GetItem", FIRST).data)[1]["Item"]["n"] == N(0)
+    assert not other.data
+    assert not client.data
+    assert (await other.response())["Attributes"]["n"] == N(2)
+    assert await node.numbers() == [2] + [1] * 19
+
+
+async def test_a_long_read_has_a_snapshot_and_delays_no_write(node: Node) -> None:
+    reading = node.send("TransactGetItems", GET_ALL)
+    await turns(5)
+    assert node.send("UpdateItem", {"TableName": "abc", "Key": KEYS[-1]} | ADD).data
+    assert not reading.data
+    assert numbers(await reading.response()) == [0] * 20
+
+
+async def test_a_follower_executes_a_long_read_itself(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
+    node.store.serving = node.store.view.writable = False
+    monkeypatch.setattr(node.store, "read_locally", lambda read: read(True))
+    settled = node.store.settled
+    assert await node.numbers() == [0] * 20
+    assert node.store.settled == settled
+
+
+async def test_the_requests_of_a_connection_keep_their_order(node: Node) -> None:
+    client = node.send("TransactWriteItems", ADD_TO_ALL).send("GetItem", FIRST)
+    assert (await client.responses(2))[1]["Item"]["n"] == N(1)
+
+
+async def test_the_response_waits_for_the_commit(node: Node) -> None:
+    node.store.hold = True
+    client = node.send("TransactWriteItems", ADD_TO_ALL)
+    await eventually(lambda: node.store.tickets)
+    assert not client.data
+    node.store.tickets[0].release()
+    assert await client.response() == {}
+
+
+async def test_a_long_write_that_fails_at_its_end_changes_nothing(node: Node) -> None:
+    check = {"TableName": "abc", "Key": {"a": S("none")}, "ConditionExpression": "attribute_exists(a)"}
+    actions = {"TransactItems": [*ADD_TO_ALL["TransactItems"], {"ConditionCheck": check}]}
+    assert "CancellationReasons" in await node.send("TransactWriteItems", actions).response()
+    assert await node.numbers() == [0] * 20
+
+
+async def test_a_long_write_begins_again_when_writes_were_dropped(node: Node) -> None:
+    client = await node.suspend(node.send("TransactWriteItems", ADD_TO_ALL))
+    other = DynamoStore()
+    other.view.applied.puts.update(node.store.engine.data)
+    other.call("UpdateItem", **FIRST, **ADD)
+    node.store.engine.data.update(other.view.dump())
+    for hook in node.store.hooks.on_serving:
+        hook()
+    await client.response()
+    assert await node.numbers() == [2] + [1] * 19
+
+
+async def test_a_long_write_is_forwarded_when_the_leadership_is_lost(node: Node) -> None:
+    before = dict(node.store.engine.data)
+    client = await node.suspend(node.send("TransactWriteItems", ADD_TO_ALL))
+    node.store.view.format_version = 1
+    node.store.change(serving=False, leader=None)
+    await eventually(lambda: node.server.context.forwarder.forwarded)
+    assert node.store.engine.data == before
+    assert not node.store.view.forming.puts
+    node.store.change(serving=True, leader=Leader("n1", ""))
+    assert await client.response() == {}
+    assert await node.numbers() == [1] * 20
+
+
+async def test_the_long_write_of_a_client_that_has_gone_is_dropped(node: Node) -> None:
+    client = await node.suspend(node.send("TransactWriteItems", ADD_TO_ALL))
+    client.connection.connection_lost(None)
+    assert await node.numbers() == [0] * 20
+
+
+async def test_items_do_not_expire_during_a_long_write(node: Node) -> None:
+    node.send(
+        "UpdateTimeToLive", {"TableName": "abc", "TimeToLiveSpecification": {"Enabled": True, "AttributeName": "t"}}
+    )
+    client = await node.suspend(node.send("TransactWriteItems", ADD_TO_ALL))
+    while await node.server.housekeeping.round():
+        pass
+    assert await client.response() == {}
+    assert (await node.send("Scan", {"TableName": "abc"}).response())["Count"] == 0
+
+
+async def test_the_latest_position_of_a_stream_is_before_a_suspended_write(node: Node) -> None:
+    arn = (await node.send("DescribeTable", {"TableName": "abc"}).response())["Table"]["LatestStreamArn"]
+    described = await node.send("DescribeStream", {"StreamArn": arn}, "DynamoDBStreams").response()
+    shard = {"StreamArn": arn, "ShardId": described["StreamDescription"]["Shards"][0]["ShardId"]}
+    client = await node.suspend(node.send("TransactWriteItems", ADD_TO_ALL))
+    latest = node.send("GetShardIterator", shard | {"ShardIteratorType": "LATEST"}, "DynamoDBStreams")
+    await client.response()
+    assert len((await node.send("GetRecords", await latest.response(), "DynamoDBStreams").response())["Records"]) == 20
+
+
+@pytest.mark.parametrize("cut", [False, True])
+async def test_a_forwarded_long_write_is_executed_once(node: Node, cut: bool) -> None:
+    port = RelayPort(node.relay.server.serve)
+    async with await asyncio.get_running_loop().create_server(port, "127.0.0.1", 0) as listener:
+        store = FakeStore()
+        store.serving = False
+        node.store.followers.append(store)
+        relay = Relay(store, store.clock, dialer("n2", lambda *_: listener.sockets[0].getsockname()[1]), b"n2", 60)
+        client = await node.suspend(Client(server_of(store, relay)).send("TransactWriteItems", ADD_TO_ALL))
+        if cut:
+            node.relay.server.close_all()
+        assert await client.response() == {}
+        relay.client.stop()
+        await eventually(lambda: not port.tasks)
+    assert await node.numbers() == [1] * 20
+
+
+async def test_a_carried_long_write(node: Node) -> None:
+    request = post(orjson.dumps(ADD_TO_ALL), target="DynamoDB_20120810.TransactWriteItems")
+    assert parse(await node.server.serve_carried(request)) == (200, {})
+    assert await node.numbers() == [1] * 20
+
+
+def test_a_batch_of_statements_on_a_full_disk_leaves_no_layer_behind() -> None:
+    store = DynamoStore()
+    store.call("CreateTable", **PLAIN)
+    store.view.full = "disk full"
+    with pytest.raises(KvError):
+        store.call("BatchExecuteStatement", Statements=[{"Statement": "INSERT INTO abc VALUE {'a': 'a'}"}])
+    assert not store.view.inflight
