@@ -169,7 +169,7 @@ soak: $(READY) ## run the simulation with new seeds for MINUTES_OF_SOAK=30 minut
 	@$(PYTHON) -m tests.e2e.failover --kills 100 --transfers 100
 
 .PHONY: bench
-bench: $(READY) ## compare three nodes with Valkey and dynalite for docs/performance.md; ROUNDS=5, SHORT=1
+bench: $(READY) ## compare clusters with Valkey and dynalite for docs/performance.md; ROUNDS=5, SHORT=1
 	@$(PYTHON) -m tests.bench.comparison --rounds $(ROUNDS) $(if $(SHORT),--short)
 
 .PHONY: bench-details

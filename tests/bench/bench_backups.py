@@ -22,7 +22,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from tests.bench.bench_large_data import first_answer, join, load, show
-from tests.bench.comparison import BUILD, compile_nodes
+from tests.bench.compiled_nodes import BUILD, compile_nodes
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 CLIENTS = 4

@@ -22,7 +22,7 @@ import redis
 from elastickv.admin.client import AdminClient
 from elastickv.pb import raftadmin_pb2 as pb
 from tests.bench import dynamodb_load
-from tests.bench.comparison import BUILD, compile_nodes
+from tests.bench.compiled_nodes import BUILD, compile_nodes
 from tests.kit.clients import dynamo_client
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 

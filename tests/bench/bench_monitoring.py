@@ -16,7 +16,7 @@ from collections.abc import Callable
 from pathlib import Path
 from statistics import median
 
-from tests.bench.comparison import BUILD, compile_nodes
+from tests.bench.compiled_nodes import BUILD, compile_nodes
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.processes import cpu_seconds
 

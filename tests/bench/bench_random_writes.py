@@ -31,7 +31,7 @@ from elastickv.runtime.flushing import chunks_of
 from elastickv.storage.engine import WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
 from tests.bench.bench_large_data import MEBIBYTE, VALUE, first_answer, show, sizes
-from tests.bench.comparison import BUILD, compile_nodes
+from tests.bench.compiled_nodes import BUILD, compile_nodes
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 PASSES = 5

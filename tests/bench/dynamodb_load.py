@@ -165,7 +165,11 @@ class _Running:
         task.add_done_callback(self._tasks.discard)
 
     async def _connect(self) -> None:
-        await self.loop.create_connection(lambda: _Client(self), *self.address, ssl=self.tls)
+        try:
+            await self.loop.create_connection(lambda: _Client(self), *self.address, ssl=self.tls)
+        except OSError:
+            self.failed += 1
+            self.gone()
 
     def gone(self) -> None:
         self._left -= 1
@@ -225,8 +229,10 @@ def measure(
 class _Sending(_Running):
     """Sends each request once."""
 
-    def __init__(self, address: tuple[str, int], requests: Iterator[bytes], clients: int) -> None:
-        super().__init__(address, [], clients, math.inf)
+    def __init__(
+        self, address: tuple[str, int], requests: Iterator[bytes], clients: int, tls: ssl.SSLContext | None
+    ) -> None:
+        super().__init__(address, [], clients, math.inf, tls)
         self._rest = requests
         self._following = next(requests)
 
@@ -239,18 +245,21 @@ class _Sending(_Running):
         return request
 
 
-def send_all(address: tuple[str, int], requests: Iterator[bytes], clients: int) -> None:
-    """Send each request once, over `clients` connections with one request in flight each."""
+def send_all(
+    address: tuple[str, int], requests: Iterator[bytes], clients: int, tls: ssl.SSLContext | None = None
+) -> list[float]:
+    """Send each request once, over `clients` connections with one request in flight each. Return the latencies."""
 
-    async def run() -> None:
-        sending = _Sending(address, requests, clients)
+    async def run() -> list[float]:
+        sending = _Sending(address, requests, clients, tls)
         for _ in range(clients):
             sending.connect()
         await sending.finished.wait()
         if sending.failed:
             raise RuntimeError(f"{sending.failed} of {len(sending.latencies)} requests failed")
+        return sending.latencies
 
-    uvloop.run(run())
+    return uvloop.run(run())
 
 
 def create_table(address: tuple[str, int], authority: Path | None = None) -> Any:

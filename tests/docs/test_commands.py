@@ -104,12 +104,6 @@ def numbers(markdown):
 
 
 def test_the_figures_of_the_readme_are_those_of_the_page_on_performance():
-    """The README rounds them to two digits."""
     table = "\n".join(line for line in section("README.md", "Figures").splitlines() if line.startswith("|"))
-    measured = text("docs/performance.md")
-    rates = re.findall(r"([\d,]+000) (\w+)", table)
-    assert len(rates) > 1
-    for rate, request in rates:
-        (exact,) = numbers(re.search(rf"^\| {request} \| ([\d,]+) \|", measured, re.MULTILINE)[1])
-        assert numbers(rate) == {float(f"{exact:.2g}")}, request
-    assert numbers(table) - {number for rate, _ in rates for number in numbers(rate)} <= numbers(measured)
+    assert len(numbers(table)) > 5
+    assert numbers(table) <= numbers(text("docs/performance.md"))

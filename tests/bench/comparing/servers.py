@@ -1,0 +1,133 @@
+"""The servers that a benchmark measures: clusters of Elastickv, and the references."""
+
+from __future__ import annotations
+
+import ctypes
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+from urllib.parse import urlsplit
+
+from tests.bench import dynamodb_load
+from tests.bench.comparing.loads import Endpoint, Load
+from tests.kit.certificates import Authority
+from tests.kit.clusters.local_cluster import LocalCluster, Node
+from tests.kit.ports import free_port
+from tests.kit.references import redis_server
+from tests.kit.references.dynalite_server import running_dynalite
+
+FLUSH_SECONDS = 1.5
+"""Nodes write their changes to the state after this time instead of five seconds. A measurement waits for that, so that
+it is charged with the CPU time, and the next one is not disturbed."""
+
+
+def cpu_seconds(pid: int) -> float:
+    """Of all threads. The process's clock is much finer than the figures in /proc."""
+    clock = ctypes.c_int()
+    if error := ctypes.CDLL(None).clock_getcpuclockid(pid, ctypes.byref(clock)):
+        raise OSError(error, f"the process {pid} has no CPU clock")
+    return time.clock_gettime(clock.value)
+
+
+@dataclass(frozen=True, slots=True)
+class Target:
+    """A server, as one measurement sees it."""
+
+    endpoint: Endpoint
+    pids: Sequence[int]
+    """The first is that of the leader. With followers, the second is the one to which clients may connect."""
+    settle: Callable[[], None] = lambda: None
+    """Waits until the server has done all the work that the requests have caused."""
+
+
+@dataclass(frozen=True, slots=True)
+class Server:
+    target: Callable[[Load, bool], Target]
+    """The second argument says whether clients connect to a follower."""
+    prepared: set[object] = field(default_factory=set)
+
+    def prepare(self, load: Load) -> None:
+        if load.prepare and load.prepare not in self.prepared:
+            target = self.target(load, False)
+            load.prepare(target.endpoint)
+            self.prepared.add(load.prepare)
+            target.settle()
+
+
+def _wait_for_flush(cluster: LocalCluster, node: Node) -> str:
+    """Return the role of the node. INFO costs it less CPU time than a status."""
+    with node.redis() as client:
+        info = {}
+
+        def has_flushed() -> bool:
+            info.update(client.info("elastickv"))
+            return info["raft_flushed_index"] >= info["raft_applied_index"]
+
+        cluster.wait_until(has_flushed, f"{node.id} writes its changes to the state")
+    return info["raft_role"]
+
+
+@contextmanager
+def running_cluster(
+    directory: Path, *, secured: bool = False, flags: Sequence[str] = (), **options: Any
+) -> Iterator[Server]:
+    """`options` are those of LocalCluster. A secured cluster has TLS between its nodes, too, and checks signatures."""
+    cluster = LocalCluster(directory, extra_flags=[f"--storageFlushInterval={FLUSH_SECONDS}s", *flags], **options)
+    authority = None
+    if secured:
+        issuer = Authority(directory)
+        authority = issuer.certificate
+        for node in cluster.nodes:
+            node.own_flags = [*issuer.flags(node.id, node.ip, "prefer"), dynamodb_load.credentials_flag(directory)]
+
+    def target(load: Load, at_follower: bool) -> Target:
+        leader = cluster.wait_for_leader()
+        nodes = [leader, *(node for node in cluster.nodes if node is not leader)]
+
+        def settle() -> None:
+            roles = [_wait_for_flush(cluster, node) for node in reversed(nodes)]  # so the leader is seldom asked twice
+            if roles[-1] != "leader":
+                raise RuntimeError(f"the leader has changed during the measurement\n{leader.log_tail(5)}")
+
+        address = nodes[at_follower].ip, cluster.ports.dynamo if load.dynamodb else cluster.ports.redis
+        return Target(Endpoint(address, authority), [node.pid for node in nodes], settle)
+
+    with cluster:
+        cluster.wait_until_ready()
+        yield Server(target)
+
+
+@contextmanager
+def running_redis(directory: Path, kind: redis_server.Server) -> Iterator[Server]:
+    """A server that syncs each write. It does not rewrite its log, which would disturb other measurements."""
+    authority = Authority(directory)
+    certificate, key = authority.issue("reference", "127.0.0.1")
+    tls_port = free_port()
+    options = [
+        *("--appendonly", "yes", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0"),
+        *("--dir", str(directory), "--tls-port", str(tls_port), "--tls-auth-clients", "no"),
+        *("--tls-cert-file", str(certificate), "--tls-key-file", str(key)),
+    ]
+    with redis_server.running_redis_server(*options, server=kind) as reference:
+        plain = Endpoint((reference.host, reference.port))
+        secured = Endpoint((reference.host, tls_port), authority.certificate)
+        with plain.redis() as client:
+            pid = client.info("server")["process_id"]
+        yield Server(lambda load, _: Target(secured if load.secured else plain, [pid]))
+
+
+def _children() -> set[int]:
+    return {int(pid) for path in Path("/proc/self/task").glob("*/children") for pid in path.read_text().split()}
+
+
+@contextmanager
+def running_dynamodb_reference() -> Iterator[Server]:
+    before = _children()
+    with running_dynalite() as url:
+        (pid,) = _children() - before
+        parts = urlsplit(url)
+        target = Target(Endpoint((str(parts.hostname), int(parts.port or 0))), [pid])
+        yield Server(lambda *_: target)

@@ -1,0 +1,43 @@
+"""Nodes with compiled modules, as in the container image."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+import sys
+import sysconfig
+from pathlib import Path
+
+from tests.kit.clusters.local_cluster import REPOSITORY
+
+BUILD = REPOSITORY / "build" / "bench"
+
+
+def nodes_of(build: Path) -> tuple[list[str], dict[str, str]]:
+    """Return the command and the environment of nodes whose package `elastickv` is in this directory.
+
+    Nodes run with Debian's Python, as in the image, because others are up to a fifth slower. It uses the packages in
+    .venv, so it must have the same version.
+    """
+    debian = Path(f"/usr/bin/python3.{sys.version_info.minor}")
+    python = str(debian) if debian.exists() else sys.executable
+    # With -P, Python does not import the modules in the current directory, which are not compiled.
+    return [python, "-P", "-m", "elastickv"], {"PYTHONPATH": f"{build.resolve()}:{sysconfig.get_path('purelib')}"}
+
+
+def compile_nodes() -> tuple[list[str], dict[str, str]]:
+    """Compile the hot modules into BUILD. Return the command and the environment of the nodes."""
+    executable, environment = nodes_of(BUILD)
+    shutil.rmtree(BUILD / "elastickv", ignore_errors=True)
+    shutil.copytree(REPOSITORY / "elastickv", BUILD / "elastickv", ignore=shutil.ignore_patterns("__pycache__"))
+    for name in ("setup.py", "pyproject.toml", "README.md", "LICENSE"):
+        shutil.copy2(REPOSITORY / name, BUILD / name)
+    print("Compiling the hot modules, which takes several minutes if they have changed.", flush=True)
+    command = [executable[0], "setup.py", "--quiet", "build_ext", "--inplace"]
+    done = subprocess.run(
+        command, cwd=BUILD, env={**os.environ, **environment, "USE_MYPYC": "1"}, capture_output=True, text=True
+    )
+    if done.returncode:
+        print(done.stderr[-1000:])
+    return executable, environment
