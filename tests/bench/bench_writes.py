@@ -1,12 +1,10 @@
 """CPU time and log size of the writes that redis-benchmark sends, on a leader without sockets.
 
-    python -m tests.bench.bench_writes [--rounds 3] [--only INCR ZADD ...] [--one-by-one]
+    python -m tests.bench.bench_writes [--rounds 3] [--only INCR ZADD ...]
 
 Each batch has 256 commands on 100,000 keys or members, as from clients with a pipeline. Prints the microseconds per
 command for the handler, for applying the batch, and for encoding and decoding the log entry (a follower only decodes
 it), and the bytes and records per command in the log. The result is the lowest value of all rounds.
-
-Successive pops with the same arguments are executed together, as on a node, but not with `--one-by-one`.
 """
 
 from __future__ import annotations
@@ -24,7 +22,6 @@ from tests.kit.clients.direct_client import DirectClient
 Words = list[bytes]
 
 BATCH: Final = 256
-PIPELINE: Final = 16
 COMMANDS: Final = 200 * BATCH
 KEYS: Final = 100_000
 VALUE: Final = b"x" * 64
@@ -52,9 +49,8 @@ _FILLED: Final = {"LPOP": "LPUSH", "SPOP": "SADD", "ZPOPMIN": "ZADD"}
 
 
 class Bench:
-    def __init__(self, *, one_by_one: bool) -> None:
+    def __init__(self) -> None:
         self._calls = DirectClient.alone()
-        self._one_by_one = one_by_one
 
     def run(self, plan: list[Words]) -> tuple[float, float, float, float, float]:
         """Return, per command, the time of the handler, of applying the batch and of the log entry, and its bytes and
@@ -68,19 +64,12 @@ class Bench:
             batch = plan[start : start + BATCH]
             view.now_ms += 1
             command = calls.router.find(batch[0]).command
-            run_repeated = command.run_repeated if batch[0] == batch[1] and not self._one_by_one else None
+            handler = command.handler
             began = time.process_time()
-            if run_repeated is not None:
-                for _ in range(0, len(batch), PIPELINE):
-                    call.argv = batch[0]
-                    for reply in run_repeated(call, PIPELINE) or ():
-                        encoder_of[type(reply)](reply)
-            else:
-                handler = command.handler
-                for argv in batch:
-                    call.argv = argv
-                    reply = handler(call)
-                    encoder_of[type(reply)](reply)
+            for argv in batch:
+                call.argv = argv
+                reply = handler(call)
+                encoder_of[type(reply)](reply)
             calls.databases.save_sizes()
             view.write_out()
             handled += time.process_time() - began
@@ -101,12 +90,11 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--only", nargs="*", default=list(LOADS))
-    parser.add_argument("--one-by-one", action="store_true")
     arguments = parser.parse_args()
     print(f"{'':10}{'handler µs':>12}{'apply µs':>10}{'log µs':>10}{'log bytes':>11}{'records':>9}")
     for name in arguments.only:
         rng = Random(1)
-        bench = Bench(one_by_one=arguments.one_by_one)
+        bench = Bench()
         found = []
         for _ in range(arguments.rounds):
             filler = _FILLED.get(name)

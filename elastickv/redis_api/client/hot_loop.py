@@ -17,7 +17,6 @@ from elastickv.kv.executor import ReadRound
 from elastickv.redis_api.client.commits import Commits
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
-from elastickv.redis_api.client.repeated import run_together
 from elastickv.redis_api.codecs.replies import encode, encoders
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.announcements import Announcements
@@ -139,17 +138,7 @@ class HotLoop:
         # Successive commands with the same name and number of arguments are looked up once and counted together.
         name, length = b"", 0
         ends: list[int] = []
-        rest = commands
-        if len(commands) > 1 and commands[0] == commands[1] and len(commands[0]) <= MANY:
-            route = plain.get(commands[0][0])
-            if route is not None and call.denial(route.command, commands[0]) is None:
-                parts += run_together(call, route, commands)
-                rest = commands[len(parts) :]
-                wrote = route.write
-                before = after = clock()
-                if ready:
-                    self._blocking.serve()
-        for argv in rest:
+        for argv in commands:
             if restricted or argv[0] != name or len(argv) != length:
                 found = plain.get(argv[0])
                 if found is None:

@@ -96,24 +96,12 @@ def _pop(left: bool, call: Call) -> Reply:
     return taken[0] if count < 0 else taken
 
 
-def _pop_repeatedly(left: bool, call: Call, times: int) -> list[Reply]:
-    """Execute this many identical LPOP or RPOP commands."""
-    name = call.argv[1]
-    opened = open_list(call.db, name)
-    replies: list[Reply] = []
-    if opened is not None:
-        replies += opened.pop(times, left=left)
-        close_list(call.db, opened, b"lpop" if left else b"rpop")
-    return replies + [None] * (times - len(replies))
-
-
 for _name, _left in (("lpop", True), ("rpop", False)):
     command(
         _name,
         arity=-2,
         flags=Flag.WRITE | Flag.FAST | Flag.SLICED_IF_LONG,
         key_access=("RW ACCESS DELETE",),
-        run_repeated=partial(_pop_repeatedly, _left),
     )(partial(_pop, _left))
 
 
@@ -151,7 +139,7 @@ def lrange(call: Call) -> Reply:
     if opened is None:
         return []
     start, stop = _bounds(start, stop, opened.count)
-    return list_reading.reply(opened, start, stop) if start < stop else []
+    return list_reading.between(opened, start, stop) if start < stop else []
 
 
 @command("linsert", arity=5, flags=Flag.WRITE | Flag.DENYOOM | Flag.SLICED, key_access=("RW INSERT",))

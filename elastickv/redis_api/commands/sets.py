@@ -90,23 +90,11 @@ def smembers(call: Call) -> Reply:
     return CachedMembers() if found is None else found.all()
 
 
-def _pop_repeatedly(call: Call, times: int) -> list[Reply] | None:
-    """Execute this many identical SPOP commands. None for a small set, which needs no fast path."""
-    found = sets.find(call.db, call.argv[1])
-    if found is None:
-        return [None] * times
-    if not isinstance(found, sets.SplitSet):
-        return None
-    popped: list[Reply] = [*found.pop_many(min(times, len(found)))]
-    return popped + [None] * (times - len(popped))
-
-
 @command(
     "spop",
     arity=-2,
     flags=Flag.WRITE | Flag.FAST | Flag.SLICED_IF_LONG,
     key_access=("RW ACCESS DELETE",),
-    run_repeated=_pop_repeatedly,
 )
 def spop(call: Call) -> Reply:
     argv = call.argv

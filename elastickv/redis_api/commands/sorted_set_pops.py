@@ -6,7 +6,7 @@ from functools import partial
 
 from elastickv.redis_api.codecs.arguments import MOST_DRAWS, draw_options, positive, timeout_seconds
 from elastickv.redis_api.codecs.errors import OUT_OF_RANGE, SYNTAX
-from elastickv.redis_api.codecs.replies import Raw, format_double
+from elastickv.redis_api.codecs.replies import format_double
 from elastickv.redis_api.commands import counted_pops, scan_options
 from elastickv.redis_api.commands.sorted_set_ranges import scored
 from elastickv.redis_api.commands.sorted_sets import close_set
@@ -37,22 +37,6 @@ def pop(call: Call, name: bytes, found: SortedSet, count: int, *, highest: bool)
     return entries
 
 
-def _pop_repeatedly(highest: bool, call: Call, times: int) -> list[Reply]:
-    """Execute this many identical ZPOPMIN or ZPOPMAX commands."""
-    name = call.argv[1]
-    found = sorted_sets.find(call.db, name)
-    entries = [] if found is None else pop(call, name, found, times, highest=highest)
-    replies: list[Reply] = []
-    for entry in entries:
-        member, score = entry[SCORE_BYTES:], score_of(entry)
-        if call.protocol == 2:
-            text = format_double(score)
-            replies.append(Raw(b"*2\r\n$%d\r\n%b\r\n$%d\r\n%b\r\n" % (len(member), member, len(text), text)))
-        else:
-            replies.append([member, score])
-    return replies + [[]] * (times - len(entries))
-
-
 def _pop(highest: bool, call: Call) -> Reply:
     argv = call.argv
     if len(argv) > 3:
@@ -74,7 +58,6 @@ for _name, _highest in (("zpopmin", False), ("zpopmax", True)):
         arity=-2,
         flags=Flag.WRITE | Flag.FAST | Flag.SLICED_IF_LONG,
         key_access=("RW ACCESS DELETE",),
-        run_repeated=partial(_pop_repeatedly, _highest),
     )(partial(_pop, _highest))
 
 

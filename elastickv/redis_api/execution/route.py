@@ -38,7 +38,6 @@ class Route(CommandStats):
         "readonly",
         "reads_keys",
         "replicates",
-        "run_repeated",
         "runs_script",
         "shown_first",
         "skip_slow_log",
@@ -54,7 +53,6 @@ class Route(CommandStats):
         self.handler = handler
         self.in_slices = in_slices
         """The handler for calls with many arguments: if the command only reads and writes data, it runs in slices."""
-        self.run_repeated = command.run_repeated
         self.arity = command.arity
         self.write = Flag.WRITE in flags
         self.readonly = Flag.READONLY in flags

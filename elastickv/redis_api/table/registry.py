@@ -17,7 +17,6 @@ Reply = object
 
 Handler = Callable[[Any], Reply]
 """Executes a command. The argument is an `execution.session.Call`, which this package must not import."""
-RunRepeated = Callable[[Any, int], list[Reply] | None]
 
 
 class Flag(BitFlag):
@@ -156,10 +155,6 @@ class Command:
     """Why this server does not support the command, and what to use instead."""
     at_leader: Callable[[Sequence[bytes]], bool] | None = None
     """For commands with Flag.LOCAL: whether these arguments need the leader all the same."""
-    run_repeated: RunRepeated | None = None
-    """Executes a number of identical commands together (see `client.repeated`), when their only argument is a key.
-
-    Returns their replies, or None to execute them one by one. It must raise KvError before it changes anything."""
     subcommands: dict[str, Command] = field(default_factory=dict)
 
     def accepts(self, words: int) -> bool:
@@ -203,7 +198,6 @@ class Registry(dict[str, Command]):
         channel_patterns: bool = False,
         refusal: str = "",
         at_leader: Callable[[Sequence[bytes]], bool] | None = None,
-        run_repeated: RunRepeated | None = None,
     ) -> Callable[[Handler], Handler]:
         """Declare the decorated function as the handler of `name` ("container|sub" for a subcommand).
 
@@ -236,7 +230,6 @@ class Registry(dict[str, Command]):
                 channel_patterns=channel_patterns,
                 refusal=refusal,
                 at_leader=at_leader,
-                run_repeated=run_repeated,
             )
             container, _, sub = name.partition("|")
             table: dict[str, Command] = self[container].subcommands if sub else self

@@ -369,19 +369,6 @@ class List:
                 at = 0
         yield _TAIL, self._tail_count
 
-    def chunk_key(self, position: ChunkPosition) -> bytes:
-        """The key of a chunk in the cache: that of its record, or a key of its own when it is in the list's record."""
-        if not self._prefix:
-            assert self.record is not None
-            return self.record.physical + CHUNK
-        if position == _HEAD:
-            id = self._head_id
-        elif position == _TAIL:
-            id = self._tail_id
-        else:
-            id = self._middle().page(position[0])[position[1]][0]
-        return self._prefix + CHUNK + u64(id)
-
     def __iter__(self) -> Iterator[bytes]:
         self.db.will_read(self.count)
         for position, count in self.positions():

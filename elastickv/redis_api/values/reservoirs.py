@@ -58,14 +58,12 @@ class Reservoirs:
     def clear(self) -> None:
         self._by_prefix.clear()
 
-    def pop(self, view: View, prefix: bytes, count: int, times: int, rng: random.Random) -> list[bytes]:
-        """Remove `times` random members of the set, which has `count` members."""
-        get, delete = view.get, view.delete
+    def pop(self, view: View, prefix: bytes, count: int, rng: random.Random) -> bytes:
+        """Remove a random member of the set, which has `count` members."""
         reservoir = self._by_prefix.get(prefix)
-        popped: list[bytes] = []
-        while len(popped) < times:
+        while True:
             if reservoir is None or not reservoir.drawn:
-                reservoir = self._fill(view, prefix, count - len(popped), rng)
+                reservoir = self._fill(view, prefix, count, rng)
             drawn = reservoir.drawn
             if reservoir.complete:
                 at = int(rng.random() * len(drawn))
@@ -77,10 +75,9 @@ class Reservoirs:
             else:
                 member = drawn.pop()
             physical = member_key(view, prefix, member)
-            if get(physical) is not None:
-                delete(physical)
-                popped.append(member)
-        return popped
+            if view.get(physical) is not None:
+                view.delete(physical)
+                return member
 
     def added(self, prefix: bytes, member: bytes) -> None:
         """A new member was added to the set."""

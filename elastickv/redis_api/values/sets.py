@@ -218,13 +218,9 @@ class SplitSet(SplitMembers):
 
     def pop(self) -> bytes:
         """Remove a random member."""
-        return self.pop_many(1)[0]
-
-    def pop_many(self, times: int) -> list[bytes]:
-        """Remove `times` random members; the set must have that many."""
         databases = self._db.databases
-        popped = databases.reservoirs.pop(self._db.view, self._prefix, self._count, times, databases.rng)
-        self._save(self._count - times, self.encoding)
+        popped = databases.reservoirs.pop(self._db.view, self._prefix, self._count, databases.rng)
+        self._save(self._count - 1, self.encoding)
         return popped
 
     def draw_distinct(self, wanted: int) -> list[bytes]:

@@ -5,11 +5,9 @@ from random import Random
 import pytest
 
 from elastickv.kv.keyspace import prefix_end
-from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.values import list_chunks, list_directory, list_reading
 from elastickv.redis_api.values.collections import elements, incarnation_of
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.decoded import DecodedCache
 from elastickv.redis_api.values.list_ends import open_ends
 from elastickv.redis_api.values.lists import List, open_list, store_list
 from elastickv.redis_api.values.records import RecordType
@@ -167,11 +165,10 @@ def test_an_end_of_a_long_list_costs_one_chunk() -> None:
 
 
 @pytest.mark.parametrize("seed", range(6))
-def test_ranges_that_are_read_again_are_those_of_the_list(seed: int) -> None:
+def test_ranges_are_those_of_the_list(seed: int) -> None:
     rng = Random(seed)
     redis = DirectClient.alone(batch=rng.choice((1, 20)))
     redis.databases.limits.inline_bytes = 60
-    redis.databases.decoded = DecodedCache(limit_bytes=rng.choice((800, 20_000)))
     model: list[bytes] = []
     for number in range(1500):
         word = b"%d" % number
@@ -195,8 +192,4 @@ def test_ranges_that_are_read_again_are_those_of_the_list(seed: int) -> None:
             case _:
                 start = rng.choice((0, 0, rng.randrange(60)))
                 end = start + rng.choice((3, 30, 1000))
-                for _ in range(3):
-                    expected = model[start : end + 1]
-                    assert redis.run("LRANGE", "l", start, end) == expected
-                    assert redis.encoded([b"LRANGE", b"l", b"%d" % start, b"%d" % end], 3) == encode(expected, 3)
-    assert redis.databases.decoded._size <= 20_000
+                assert redis.run("LRANGE", "l", start, end) == model[start : end + 1]
