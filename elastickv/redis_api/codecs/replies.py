@@ -4,8 +4,7 @@
     bytes        $1 a                       bool         #t            (RESP2: :1)
     None         _      (RESP2: $-1)        NULL_ARRAY   _             (RESP2: *-1)
     list, tuple  *n                         dict         %n            (RESP2: flat array)
-    CachedMap    %n     (RESP2: flat array) Verbatim     =n txt:...    (RESP2: bulk string)
-    set, Members, CachedMembers  ~n  (RESP2: *n)
+    set, Members ~n     (RESP2: *n)         Verbatim     =n txt:...    (RESP2: bulk string)
     Simple       +OK                        Push         >n            (RESP2: *n)
     RedisError   -ERR ...   (also inside arrays, as EXEC needs it)     Raw   bytes that are RESP already
 
@@ -66,34 +65,11 @@ class Push:
         self.items = list(items)
 
 
-class CachedMap(dict[bytes, bytes]):
-    """A map of bulk strings that caches its encoded form. It must not be changed after its first use as a reply."""
-
-    __slots__ = ("resp2", "resp3")
-
-    def __init__(self, items: Iterable[tuple[bytes, bytes]] | Mapping[bytes, bytes] = ()) -> None:
-        super().__init__(items)
-        self.resp2 = b""
-        self.resp3 = b""
-
-
 @mypyc_attr(native_class=False)
 class Members(list[object]):
     """A set whose members are sent in this order."""
 
     __slots__ = ()
-
-
-@mypyc_attr(native_class=False)
-class CachedMembers(Members):
-    """A set of bulk strings that caches its encoded form. It must not be changed after its first use as a reply."""
-
-    __slots__ = ("resp2", "resp3")
-
-    def __init__(self, members: Iterable[bytes] = ()) -> None:
-        super().__init__(members)
-        self.resp2 = b""
-        self.resp3 = b""
 
 
 class Raw:
@@ -197,7 +173,6 @@ def _table(protocol: int) -> _Table:
     # RESP2 has only arrays. A map is an array of twice its length there.
     map_mark, set_mark, push_mark = (b"%", b"~", b">") if protocol == 3 else (b"*", b"*", b"*")
     per_pair = 1 if protocol == 3 else 2
-    cache = "resp3" if protocol == 3 else "resp2"
 
     def items(mark: bytes, sequence: Iterable[object], count: int) -> bytes:
         parts = [b"%b%d\r\n" % (mark, count)]
@@ -217,23 +192,6 @@ def _table(protocol: int) -> _Table:
     def pairs(mapping: Mapping[object, object]) -> bytes:
         return items(map_mark, [one for pair in mapping.items() for one in pair], per_pair * len(mapping))
 
-    def bulk_pairs(mapping: CachedMap) -> bytes:
-        parts = [b"%b%d\r\n" % (map_mark, per_pair * len(mapping))]
-        parts += [
-            b"$%d\r\n%b\r\n$%d\r\n%b\r\n" % (len(name), name, len(value), value) for name, value in mapping.items()
-        ]
-        return b"".join(parts)
-
-    def cached(encode: Callable[[Any], bytes]) -> Encoder:
-        def encoder(reply: CachedMap | CachedMembers) -> bytes:
-            encoded: bytes = getattr(reply, cache)
-            if not encoded:
-                encoded = encode(reply)
-                setattr(reply, cache, encoded)
-            return encoded
-
-        return encoder
-
     table.update(
         {
             int: _integer,
@@ -246,8 +204,6 @@ def _table(protocol: int) -> _Table:
             frozenset: members,
             Members: members,
             dict: pairs,
-            CachedMap: cached(bulk_pairs),
-            CachedMembers: cached(members),
             Push: lambda push: items(push_mark, push.items, len(push.items)),
             Simple: _encoded,
             Raw: _encoded,

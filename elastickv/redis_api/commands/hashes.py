@@ -9,7 +9,7 @@ from elastickv.redis_api.codecs import long_double
 from elastickv.redis_api.codecs.arguments import INT64_MAX, INT64_MIN, MOST_DRAWS, draw_options
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import NOT_A_FLOAT, OUT_OF_RANGE, OVERFLOW, RedisError, wrong_arity
-from elastickv.redis_api.codecs.replies import OK, CachedMap
+from elastickv.redis_api.codecs.replies import OK
 from elastickv.redis_api.commands import scan_options
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
@@ -83,7 +83,7 @@ def hmget(call: Call) -> Reply:
 @command("hgetall", arity=2, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))
 def hgetall(call: Call) -> Reply:
     found = hashes.read(call.db, call.argv[1])
-    return CachedMap() if found is None else found.all()
+    return {} if found is None else found.all()
 
 
 @command("hkeys", arity=2, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))

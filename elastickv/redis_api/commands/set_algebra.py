@@ -9,7 +9,7 @@ from typing import Final
 
 from elastickv.redis_api.codecs.arguments import INT64_MAX, string_to_integer
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
-from elastickv.redis_api.codecs.replies import CachedMembers
+from elastickv.redis_api.codecs.replies import Members
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import ALL_KEYS, COMMANDS, Flag, KeySpec, Reply, counted_keys
 from elastickv.redis_api.values import events, sets
@@ -91,7 +91,7 @@ def _encoding_of_intersection(limits: EncodingLimits, smallest: Set | None, memb
 
 @command("sinter", arity=-2, flags=Flag.READONLY | Flag.LONG_READ, keys=ALL_KEYS, key_access=("RO ACCESS",))
 def sinter(call: Call) -> Reply:
-    return CachedMembers(_intersection(_sources(call, call.argv[1:]))[1])
+    return Members(_intersection(_sources(call, call.argv[1:]))[1])
 
 
 @command("sinterstore", arity=-3, flags=_STORE | Flag.SLICED, keys=ALL_KEYS, key_access=("OW UPDATE", "RO ACCESS"))
@@ -132,7 +132,7 @@ def _between(word: bytes, low: int, error: RedisError) -> int:
 
 @command("sunion", arity=-2, flags=Flag.READONLY | Flag.LONG_READ, keys=ALL_KEYS, key_access=("RO ACCESS",))
 def sunion(call: Call) -> Reply:
-    return CachedMembers(_union(_sources(call, call.argv[1:])))
+    return Members(_union(_sources(call, call.argv[1:])))
 
 
 @command("sunionstore", arity=-3, flags=_STORE | Flag.SLICED, keys=ALL_KEYS, key_access=("OW UPDATE", "RO ACCESS"))
@@ -143,7 +143,7 @@ def sunionstore(call: Call) -> Reply:
 
 @command("sdiff", arity=-2, flags=Flag.READONLY | Flag.LONG_READ, keys=ALL_KEYS, key_access=("RO ACCESS",))
 def sdiff(call: Call) -> Reply:
-    return CachedMembers(_difference(_sources(call, call.argv[1:]))[0])
+    return Members(_difference(_sources(call, call.argv[1:]))[0])
 
 
 @command("sdiffstore", arity=-3, flags=_STORE | Flag.SLICED, keys=ALL_KEYS, key_access=("OW UPDATE", "RO ACCESS"))

@@ -7,7 +7,7 @@ from typing import Final
 
 from elastickv.redis_api.codecs.arguments import MOST_DRAWS, draw_count, positive
 from elastickv.redis_api.codecs.errors import OUT_OF_RANGE, SYNTAX
-from elastickv.redis_api.codecs.replies import CachedMembers
+from elastickv.redis_api.codecs.replies import Members
 from elastickv.redis_api.commands import scan_options
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
@@ -87,7 +87,7 @@ def scard(call: Call) -> Reply:
 @command("smembers", arity=2, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))
 def smembers(call: Call) -> Reply:
     found = sets.read(call.db, call.argv[1])
-    return CachedMembers() if found is None else found.all()
+    return Members() if found is None else found.all()
 
 
 @command(
@@ -112,13 +112,13 @@ def spop(call: Call) -> Reply:
     count = positive(argv[2])
     found = sets.find(call.db, name)
     if found is None or not count:
-        return CachedMembers()
+        return Members()
     before = len(found)
     call.db.will_read(min(count, before))
     members = found.draw_distinct(count)
     found.remove(members)
     _notify(call, emptied=len(members) == before)
-    return CachedMembers(members)
+    return Members(members)
 
 
 def _notify(call: Call, *, emptied: bool) -> None:

@@ -25,7 +25,6 @@ from typing import Final
 from elastickv.kv.keyspace import prefix_end, read_u64, u64
 from elastickv.kv.view import View
 from elastickv.redis_api.codecs.errors import RedisError
-from elastickv.redis_api.codecs.replies import CachedMap
 from elastickv.redis_api.values import events, members
 from elastickv.redis_api.values.collections import (
     HASHTABLE,
@@ -154,8 +153,8 @@ class ExpiringHash(ABC):
         for field, value, _ in self.timed_items():
             yield field, value
 
-    def all(self) -> CachedMap:
-        return CachedMap(self.items())
+    def all(self) -> dict[bytes, bytes]:
+        return dict(self.items())
 
     def scan_step(self, cursor: int, count: int) -> tuple[int, list[Pair]]:
         return 0, list(self.items())
@@ -234,7 +233,7 @@ class InlineExpiring(ExpiringHash):
     """All fields are in the record. They are split when that becomes too large."""
 
     def __init__(
-        self, db: Database, key: bytes, record: Record | None, values: CachedMap, deadlines: dict[bytes, int]
+        self, db: Database, key: bytes, record: Record | None, values: dict[bytes, bytes], deadlines: dict[bytes, int]
     ) -> None:
         super().__init__(db, key, record)
         self._values = values
@@ -255,7 +254,7 @@ class InlineExpiring(ExpiringHash):
         for field, value in self._values.items():
             yield field, value, self._deadline(field)
 
-    def all(self) -> CachedMap:
+    def all(self) -> dict[bytes, bytes]:
         return super().all() if self._has_expired_fields else self._values
 
     def due(self, time_ms: int) -> int:
@@ -263,7 +262,7 @@ class InlineExpiring(ExpiringHash):
 
     def _own(self) -> None:
         if self._shared:
-            self._values, self._deadlines, self._shared = CachedMap(self._values), dict(self._deadlines), False
+            self._values, self._deadlines, self._shared = dict(self._values), dict(self._deadlines), False
 
     def _put(self, field: bytes, value: bytes | None, growth: int) -> None:
         self._own()
@@ -310,14 +309,14 @@ class InlineExpiring(ExpiringHash):
         return b"".join(parts), True
 
 
-def decode_inline(payload: bytes) -> tuple[CachedMap, dict[bytes, int]]:
+def decode_inline(payload: bytes) -> tuple[dict[bytes, bytes], dict[bytes, int]]:
     """Read (values, deadlines) by field from an inline payload with deadlines."""
     words = read_texts(payload, 2)
     count = len(words) // 2
     deadlines = struct.unpack_from(f">{count}Q", payload, len(payload) - SUMMARY.size - 8 * count)
     fields = words[:count]
     timed = {field: deadline for field, deadline in zip(fields, deadlines, strict=True) if deadline}
-    return CachedMap(zip(fields, words[count:], strict=True)), timed
+    return dict(zip(fields, words[count:], strict=True)), timed
 
 
 class SplitExpiring(ExpiringHash):
@@ -491,4 +490,4 @@ def opened(db: Database, key: bytes, record: Record) -> ExpiringHash:
 
 
 def new(db: Database, key: bytes) -> ExpiringHash:
-    return InlineExpiring(db, key, None, CachedMap(), {})
+    return InlineExpiring(db, key, None, {}, {})

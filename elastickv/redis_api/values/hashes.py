@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
-from elastickv.redis_api.codecs.replies import CachedMap
 from elastickv.redis_api.values import expiring_hashes, members
 from elastickv.redis_api.values.collections import (
     ENCODINGS,
@@ -33,7 +32,7 @@ from elastickv.redis_api.values.records import FIELD_DEADLINES, Record, RecordTy
 from elastickv.redis_api.values.split_members import SplitMembers, split
 
 
-class Fields(CachedMap):
+class Fields(dict[bytes, bytes]):
     """The fields of a small hash, in their order.
 
     Once it is in the cache it must not be changed, because replies that have not been sent share it.
@@ -90,7 +89,7 @@ class InlineHash:
     def items(self) -> Iterable[Pair]:
         return self.fields.items()
 
-    def all(self) -> CachedMap:
+    def all(self) -> dict[bytes, bytes]:
         return self.fields
 
     def update(self, pairs: Sequence[bytes]) -> int:
@@ -163,10 +162,8 @@ class SplitHash(SplitMembers):
         self._db.will_read(self._count)
         return members.items(self._db.view, self._prefix)
 
-    def all(self) -> CachedMap:
-        return self._all_members(
-            lambda: CachedMap(self.items()), lambda found: sum(len(one) + len(found[one]) for one in found)
-        )
+    def all(self) -> dict[bytes, bytes]:
+        return dict(self.items())
 
     def update(self, pairs: Sequence[bytes]) -> int:
         view, prefix = self._db.view, self._prefix

@@ -12,7 +12,7 @@ from operator import itemgetter
 from typing import Final, cast
 
 from elastickv.redis_api.codecs.arguments import string_to_integer
-from elastickv.redis_api.codecs.replies import CachedMembers
+from elastickv.redis_api.codecs.replies import Members
 from elastickv.redis_api.values import members
 from elastickv.redis_api.values.collections import (
     ENCODINGS,
@@ -48,13 +48,13 @@ class PackedMembers(dict[bytes, bytes]):
 
     def __init__(self, members: dict[bytes, bytes]) -> None:
         super().__init__(members)
-        self._listed: CachedMembers | None = None
+        self._listed: Members | None = None
 
-    def listed(self) -> CachedMembers:
-        """The members as a reply, which is cached, too."""
+    def listed(self) -> Members:
+        """The members as a list, for replies and random draws."""
         listed = self._listed
         if listed is None:
-            listed = self._listed = CachedMembers(self)
+            listed = self._listed = Members(self)
         return listed
 
 
@@ -83,7 +83,7 @@ class InlineSet:
     def members(self) -> Iterable[bytes]:
         return self.packed
 
-    def all(self) -> CachedMembers:
+    def all(self) -> Members:
         return self.packed.listed()
 
     def add(self, wanted: Sequence[bytes]) -> int:
@@ -165,10 +165,8 @@ class SplitSet(SplitMembers):
         self._db.will_read(self._count)
         return map(itemgetter(0), members.items(self._db.view, self._prefix))
 
-    def all(self) -> CachedMembers:
-        return self._all_members(
-            lambda: CachedMembers(self.members()), lambda found: sum(len(cast(bytes, one)) for one in found)
-        )
+    def all(self) -> Members:
+        return Members(self.members())
 
     def add(self, wanted: Sequence[bytes]) -> int:
         view, prefix = self._db.view, self._prefix

@@ -5,25 +5,19 @@ once.
 
     record    SPLIT incarnation:8 count:8 encoding:1 stamp:8
 
-The stamp is a new random number after every change, even if only the value of a field changes. A cached copy of all
-members is therefore valid as long as the header is the same.
+The stamp is a new random number after every change, even if only the value of a field changes. Release 0.1.0 keeps a
+copy of all members as long as the header is the same.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sized
-from typing import Final, TypeVar
+from collections.abc import Iterable
 
 from elastickv.kv.keyspace import u64
 from elastickv.redis_api.values import members
 from elastickv.redis_api.values.collections import elements, read_split, split_header
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.records import Record
-
-_MOST_KEPT: Final = 512
-"""Larger collections are not cached."""
-
-AllMembers = TypeVar("AllMembers", bound=Sized)
 
 
 def split(db: Database, pairs: Iterable[members.Pair], encoding: int) -> bytes:
@@ -44,7 +38,7 @@ def _header(db: Database, incarnation: bytes, count: int, encoding: int) -> byte
 
 
 class SplitMembers:
-    __slots__ = ("_changed", "_count", "_db", "_incarnation", "_prefix", "_record", "deadline", "encoding")
+    __slots__ = ("_count", "_db", "_incarnation", "_prefix", "_record", "deadline", "encoding")
 
     def __init__(self, db: Database, record: Record) -> None:
         self._db = db
@@ -52,7 +46,6 @@ class SplitMembers:
         self.deadline = record.deadline
         self._incarnation, self._count, rest = read_split(record.payload)
         self.encoding = rest[0]
-        self._changed = False
         self._prefix = elements(self._incarnation)
 
     def __len__(self) -> int:
@@ -62,7 +55,6 @@ class SplitMembers:
         """Store the header after a change. Without members, the key is deleted."""
         self._count = count
         self.encoding = encoding
-        self._changed = True
         if count:
             self._db.keep_open(self._record, self)
         else:
@@ -73,18 +65,3 @@ class SplitMembers:
         record = self._record
         payload = _header(self._db, self._incarnation, self._count, self.encoding)
         return record.raw[: record.start] + payload
-
-    def _all_members(self, make: Callable[[], AllMembers], size_of: Callable[[AllMembers], int]) -> AllMembers:
-        """All members as built by `make`, from the cache if possible. Callers must not change the result.
-
-        `size_of` returns its size in bytes.
-        """
-        self._db.will_read(self._count)
-        if self._changed or self._count > _MOST_KEPT:
-            return make()
-        decoded, record = self._db.databases.decoded, self._record
-        found: AllMembers | None = decoded.known(record.physical, record.raw)
-        if found is None:
-            found = make()
-            decoded.put(record.physical, record.raw, found, size_of(found))
-        return found

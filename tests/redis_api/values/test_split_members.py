@@ -1,4 +1,4 @@
-"""The replies of HGETALL and SMEMBERS for large hashes and sets are cached, and never outdated."""
+"""The replies of HGETALL and SMEMBERS for large hashes and sets have all changes, also those of the forming batch."""
 
 from random import Random
 
@@ -14,20 +14,8 @@ def redis(request: pytest.FixtureRequest) -> DirectClient:
     return redis
 
 
-def test_the_reply_for_an_unchanged_hash_is_cached() -> None:
-    redis = DirectClient.alone()
-    redis.databases.limits.inline_bytes = 100
-    redis.run("HSET", "h", *range(200))
-    first = redis.reply([b"HGETALL", b"h"])
-    assert redis.reply([b"HGETALL", b"h"]) is first
-    redis.run("HSET", "h", 0, 1)  # the same value
-    assert redis.reply([b"HGETALL", b"h"]) == first
-    redis.run("HSET", "large", *range(2000))
-    assert redis.reply([b"HGETALL", b"large"]) is not redis.reply([b"HGETALL", b"large"])
-
-
 @pytest.mark.parametrize("seed", range(3))
-def test_cached_replies_are_never_outdated(redis: DirectClient, seed: int) -> None:
+def test_replies_are_never_outdated(redis: DirectClient, seed: int) -> None:
     rng = Random(seed)
     fields: dict[bytes, bytes] = {}
     members: set[bytes] = set()
