@@ -14,7 +14,7 @@ from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
 from elastickv.redis_api.values import events, list_reading
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.list_ends import open_ends
+from elastickv.redis_api.values.list_ends import OpenEnds, open_ends
 from elastickv.redis_api.values.lists import List, open_list, read_list
 from elastickv.redis_api.values.records import RecordType
 
@@ -78,22 +78,27 @@ def _pop(left: bool, call: Call) -> Reply:
     count = positive(argv[2], errors.MUST_BE_POSITIVE) if len(argv) == 3 else -1
     db = call.db
     name = argv[1]
-    event = b"lpop" if left else b"rpop"
     ends = open_ends(db, name)
     if ends is None:
         return None if count < 0 else NULL_ARRAY
     if not count:
         return []
     db.will_read(count)
-    if count < 0:
-        one = ends.pop(left=left)
-        if one is not None:
-            db.notify(events.LIST, event, name)
-            return one
-    opened = List(db, name, db.typed(name, RecordType.LIST))
-    taken = opened.pop(max(count, 1), left=left)
-    close_list(db, opened, event)
+    taken = _take(db, name, ends, max(count, 1), left)
     return taken[0] if count < 0 else taken
+
+
+def _take(db: Database, name: bytes, ends: OpenEnds, count: int, left: bool) -> list[bytes]:
+    """Pop up to `count` elements from an existing list."""
+    event = b"lpop" if left else b"rpop"
+    one = ends.pop(left=left) if count == 1 else None
+    if one is not None:
+        db.notify(events.LIST, event, name)
+        return [one]
+    opened = List(db, name, db.typed(name, RecordType.LIST))
+    taken = opened.pop(count, left=left)
+    close_list(db, opened, event)
+    return taken
 
 
 for _name, _left in (("lpop", True), ("rpop", False)):
@@ -305,11 +310,9 @@ def brpoplpush(call: Call) -> Reply:
 def _pop_first(call: Call, names: list[bytes], count: int, left: bool) -> list[Any] | None:
     """Pop from the first list that exists. Returns its key and the elements, or None when there is none."""
     for name in names:
-        opened = open_list(call.db, name)
-        if opened is not None:
-            taken = opened.pop(count, left=left)
-            close_list(call.db, opened, b"lpop" if left else b"rpop")
-            return [name, taken]
+        ends = open_ends(call.db, name)
+        if ends is not None:
+            return [name, _take(call.db, name, ends, count, left)]
     return None
 
 
