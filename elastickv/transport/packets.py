@@ -24,6 +24,8 @@ STREAM_ERRORS: Final = (OSError, WireError)
 """The exceptions of a broken connection, including timeouts. Any other exception is a bug."""
 HEADER_BYTES: Final = 4
 MAX_PACKET_BYTES: Final = (1 << 32) - 1
+_JOINED_BYTES: Final = (16 << 10) - HEADER_BYTES
+"""With TLS, each piece that is written becomes a record, which costs both nodes more than a copy of this size."""
 
 
 _lookups: dict[str, asyncio.Task[Any]] = {}
@@ -127,8 +129,11 @@ class PacketStream(asyncio.Protocol):
         transport = self._transport
         if transport is None or transport.is_closing():
             return
-        # Joining them would copy the packet.
-        transport.writelines((len(packet).to_bytes(HEADER_BYTES, "little"), packet))
+        header = len(packet).to_bytes(HEADER_BYTES, "little")
+        if len(packet) <= _JOINED_BYTES:
+            transport.write(header + packet)
+        else:
+            transport.writelines((header, packet))
 
     def receive(self, on_packet: Callable[[bytes], None], on_writable: Callable[[], None]) -> None:
         """From now on, call `on_packet` with each packet, and `on_writable` when the connection is writable again.
