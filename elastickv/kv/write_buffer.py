@@ -19,6 +19,7 @@ from elastickv.kv.layers import ENTRY_OVERHEAD, Layer, Puts
 from elastickv.kv.merging import Pair, merged
 
 _FREED_AT_ONCE: Final = 4
+_KEYS_PER_STEP: Final = 1024
 
 
 class Flushed(Protocol):
@@ -139,11 +140,12 @@ class WriteBuffer:
         if not self.blocks:
             self._use([Block(b"")])
         keys = list(chunk)
-        at = 0
+        at = rested_at = 0
         while at < len(keys):
             starts = self._starts
             following = bisect_right(starts, keys[at])
             stop = bisect_left(keys, starts[following], at) if following < len(starts) else len(keys)
+            stop = min(stop, at + _KEYS_PER_STEP)
             block = self.blocks[following - 1]
             copied = block.shared and bool(self._copies)
             if copied:
@@ -157,9 +159,9 @@ class WriteBuffer:
                 yield
                 self._replace(block, _split(block, most_keys))
                 yield
-            elif copied:
+            elif copied or at - rested_at >= _KEYS_PER_STEP or at == len(keys):
+                rested_at = at
                 yield
-        yield
 
     def join_empty(self) -> None:
         """Join neighboring blocks without changes."""

@@ -57,9 +57,10 @@ class Buffering:
 
     @property
     def layer_bytes(self) -> int:
-        """The size at which the applied layer is frozen. With a buffer it costs nothing to keep it small."""
+        """The size at which the applied layer is frozen. With a buffer it costs nothing to keep it so small that a
+        scan sorts it in a few milliseconds."""
         settings = self._replica.settings
-        return settings.unbuffered_bytes // 4 if self.limit else min(settings.memtable_bytes, settings.unbuffered_bytes)
+        return settings.unbuffered_bytes // 8 if self.limit else min(settings.memtable_bytes, settings.unbuffered_bytes)
 
     def expired(self, now: float, newer_since: float) -> bool:
         """Whether the oldest change has waited for too long. `newer_since` is when the applied layer began."""

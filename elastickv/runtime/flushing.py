@@ -56,6 +56,7 @@ _SPACE_CHECK_BYTES = 2 << 20
 _INTERVAL_WHEN_SCARCE = 0.5
 _RETRY_SECONDS = 1.0
 _LONGEST_PAUSE_SECONDS = 0.02
+_MOST_STEPS = 4
 _MARK_BYTES = 1 << 20
 _TRIM_BYTES = 1 << 20
 """After a flush of more than this, free memory is returned to the system."""
@@ -223,14 +224,19 @@ class Flushing:
             await self._commit(WriteBatch(before, ranges=frozen.ranges))
         since = self.buffering.begin_layer(began_at)
         chunks = await self._thread.run(lambda: list(chunks_of(frozen.puts, size)))
+        steps = 0
         while chunks:
             for _ in buffer.add(chunks.pop(0), since, size):
-                await asyncio.sleep(0)
+                steps += 1
+                # When the clients write more in a turn of the event loop than a step adds, take several steps.
+                if steps >= min(2 * replica.view.applied.size_bytes // self.buffering.layer_bytes, _MOST_STEPS):
+                    steps = 0
+                    await asyncio.sleep(0)
         buffer.join_empty()
         due, mark = self.buffering.due(end)
         await self._write_blocks(due)
         if mark.index > before.index:
-            await self._commit(WriteBatch(mark), last=True)
+            await self._commit(WriteBatch(mark), pause=False)
 
     async def _write_blocks(self, blocks: list[Block]) -> None:
         """Move blocks from the buffer to the state. The list is emptied, so that they are freed one by one."""
@@ -241,11 +247,11 @@ class Flushing:
             batch = WriteBatch(replica.engine.applied())
             for block in commits[0]:
                 batch.puts.update(block.puts)
-            await self._commit(batch)
+            await self._commit(batch, pause=not self._callers)
             for block in commits.popleft():
                 replica.view.buffer.remove(block)
 
-    async def _commit(self, batch: WriteBatch, *, last: bool = False) -> None:
+    async def _commit(self, batch: WriteBatch, *, pause: bool = True) -> None:
         replica = self._replica
         engine = replica.engine  # Installing a snapshot replaces the engine, but only after this flush has ended.
         began = self.writing_since = replica.clock.monotonic()
@@ -253,7 +259,7 @@ class Flushing:
         self.writing_since = None
         # Readers switch to the new commit, so that the next one can reuse the old pages.
         engine.refresh()
-        if not last and not replica.stopping and replica.view.applied.size_bytes < self.buffering.layer_bytes:
+        if pause and not replica.stopping and replica.view.applied.size_bytes < self.buffering.layer_bytes:
             await asyncio.sleep(min(replica.clock.monotonic() - began, _LONGEST_PAUSE_SECONDS))
 
     async def _write(self, frozen: Layer, mark: Applied) -> None:
@@ -268,12 +274,12 @@ class Flushing:
         for number, chunk in enumerate(chunks, start=1):
             last = number == len(chunks)
             await self._commit(
-                WriteBatch(mark if last else before, chunk, frozen.ranges if number == 1 else []), last=last
+                WriteBatch(mark if last else before, chunk, frozen.ranges if number == 1 else []), pause=not last
             )
         if self.scarce:
             # LMDB reuses freed pages only when no reader uses the commit that freed them. An empty commit makes all
             # readers switch to a newer one.
-            await self._commit(WriteBatch(mark), last=True)
+            await self._commit(WriteBatch(mark), pause=False)
             await self._compact()
 
     async def _compact(self) -> None:
