@@ -30,6 +30,7 @@ FORMATS: Final = {
         "log entries have the replies to them. Transactions of TransactionalKV. Released entries, the order of "
         "deliveries and idempotent IDs in streams. "
         "Large strings in chunks. "
+        "Followers that delete their state for a snapshot, and ask for it. "
         "Users with rules for databases and for new commands. Deadlines of hash fields. "
         "An index of DynamoDB items by their time to live.",
     ),

@@ -87,14 +87,14 @@ REMEDIES: Final[tuple[tuple[str, str, str, *tuple[tuple[str, str], ...]], ...]] 
     ),
     (
         r"\S+ cannot catch up: the leader \S+ has no space for a snapshot",
-        "The leader needs free space for a copy of its data. Enlarge its disk, delete data, or transfer the leadership "
-        "to a node with more space. The member then catches up by itself.",
+        "The state of the leader grows by what is written during the transfer. Enlarge its disk, or transfer the "
+        "leadership to a node with more space. The member then catches up by itself.",
         "",
     ),
     (
         r"\S+ cannot catch up: it has no space for the snapshot",
-        "The member needs space for the new data beside its old data. Enlarge its disk, and it catches up by itself. "
-        "Or replace it, and delete its old data.",
+        "The disk of the member is too small for the data, or it may not delete its old state yet. Enlarge its disk, "
+        "or do what the message says. It then catches up by itself.",
         "",
     ),
     (
@@ -106,6 +106,11 @@ REMEDIES: Final[tuple[tuple[str, str, str, *tuple[tuple[str, str], ...]], ...]] 
         r"\S+ cannot catch up: ",
         "Read the log of the member, and check its disk and the network between it and the leader. It catches up by "
         "itself when the cause is gone.",
+        "",
+    ),
+    (
+        r"\S+ reports: this node has deleted its old state",
+        "Wait for the snapshot, and stop no other node meanwhile.",
         "",
     ),
     (

@@ -41,7 +41,7 @@ from elastickv.observability import audit
 
 _RAFT_ADMIN: Final = (
     "AddNonvoter", "AddVoter", "DemoteVoter", "RemoveServer", "LeadershipTransfer", "LeadershipTransferToServer",
-    "AddLearner", "PromoteLearner", "TransferLeadership", "FinalizeUpgrade", "Digest", "Backup",
+    "AddLearner", "PromoteLearner", "TransferLeadership", "FinalizeUpgrade", "Defragment", "Digest", "Backup",
     "Entries", "RecordBackup", "RecordArchive", "Snapshot", "Shutdown", "SetAccessKey", "DeleteAccessKey",
 )  # fmt: skip
 ADMINISTRATION: Final = frozenset(f"/RaftAdmin/{name}" for name in _RAFT_ADMIN)

@@ -122,6 +122,7 @@ class RaftAdmin:
             "PromoteLearner": self.promote_learner,
             "TransferLeadership": self.transfer_leadership,
             "FinalizeUpgrade": self.finalize_upgrade,
+            "Defragment": self.defragment,
             "Digest": self.digest,
             "Backup": self.backup,
             "Entries": self.entries,
@@ -350,6 +351,11 @@ class RaftAdmin:
     ) -> pb.FinalizeUpgradeResponse:
         index = await self._futures.run(partial(self._control.finalize_upgrade, timeout=self._timeout(context)))
         return pb.FinalizeUpgradeResponse(format_version=self._control.status().format_version, index=index)
+
+    async def defragment(self, request: pb.DefragmentRequest, _: Context) -> pb.DefragmentResponse:
+        """Unlike other operations, this one ends with its call."""
+        done = await self._control.defragment(min_percent=request.min_percent, dry_run=request.dry_run)
+        return pb.DefragmentResponse(bytes_before=done.bytes_before, bytes_after=done.bytes_after)
 
     async def digest(self, request: pb.DigestRequest, context: Context) -> pb.DigestResponse:
         limit = time_limit(context, self._limits.join_timeout)

@@ -155,6 +155,14 @@ class Store(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
+class Defragmented:
+    """The size of the state on disk."""
+
+    bytes_before: int
+    bytes_after: int
+
+
+@dataclass(frozen=True, slots=True)
 class Digest:
     """Proves that nodes have the same data. Digests of the same index are equal on all nodes."""
 
@@ -227,6 +235,12 @@ class ClusterControl(Protocol):
         cluster uses it already. Raises CONFLICT when a member does not know that version, or does not answer."""
         ...
 
+    async def defragment(self, *, min_percent: int = 0, dry_run: bool = False) -> Defragmented:
+        """Return the free pages of the state to the file system, if they are this share of it and 1 MiB; with `dry_run`
+        only check and estimate this. Works on every node. Raises DISK_FULL, CONFLICT or OVERLOAD, and then, as after a
+        cancellation, the data are intact."""
+        ...
+
     async def digest(self, index: int = 0, *, timeout: float | None = None) -> Digest:
         """Calculate the digest of the data after the log entry `index`, or after the last applied entry if it is 0.
         Works on every node. Raises COMPACTED when this node no longer has that state; then try a newer index."""
@@ -248,7 +262,7 @@ class ClusterControl(Protocol):
         ...
 
     async def snapshot(self, *, timeout: float | None = None) -> int:
-        """Flush the data, create a snapshot and truncate the log. Returns the snapshot's index. Works on every node."""
+        """Flush the data and truncate the log. Returns the index of the state on disk. Works on every node."""
         ...
 
     async def shutdown(self) -> None:

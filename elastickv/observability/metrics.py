@@ -315,6 +315,11 @@ STORAGE_MEMTABLE_BYTES = _gauge(
     "elastickv_storage_memtable_bytes", "Size of the applied changes that are not in the state on disk yet.", "group"
 )
 STORAGE_STATE_BYTES = _gauge("elastickv_storage_state_bytes", "Size of the state on disk.", "group")
+STORAGE_RECLAIMABLE_BYTES = _gauge(
+    "elastickv_storage_reclaimable_bytes",
+    "Free pages in the state on disk, which `elastickv defrag` would return to the file system.",
+    "group",
+)
 STORAGE_LOG_BYTES = _gauge("elastickv_storage_log_bytes", "Size of the Raft log on disk.", "group")
 STORAGE_FREE_BYTES = _gauge(
     "elastickv_storage_free_bytes",

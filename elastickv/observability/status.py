@@ -17,6 +17,10 @@ class Facts(TypedDict, total=False):
     disk_bytes: int
     """The size of the fullest file system of the data directory; 0 when it is unknown."""
     disk_free_bytes: int
+    state_bytes: int
+    """The size of the state on disk; 0 when it is unknown."""
+    reclaimable_bytes: int
+    """How much of it `elastickv defrag` would return to the file system."""
     certificate_expires: float | None
     """Unix time; 0 without TLS, None when it is unknown."""
     archive_restorable: float | None
@@ -114,6 +118,8 @@ def from_stats(stats: Mapping[str, str]) -> Facts:
         "cannot_catch_up": {key.removeprefix(_STUCK): stats[key] for key in sorted(stats) if key.startswith(_STUCK)},
         "disk_bytes": int(stats.get("disk_bytes", "0")),
         "disk_free_bytes": int(stats.get("disk_free_bytes", "0")),
+        "state_bytes": int(stats.get("state_bytes", "0")),
+        "reclaimable_bytes": int(stats.get("reclaimable_bytes", "0")),
         "certificate_expires": time("certificate_expires"),
         "archive_restorable": time("archive_restorable"),
         "backup_verified": time("backup_verified"),

@@ -333,6 +333,22 @@ class FinalizeUpgradeResponse(_message.Message):
     index: int
     def __init__(self, format_version: _Optional[int] = ..., index: _Optional[int] = ...) -> None: ...
 
+class DefragmentRequest(_message.Message):
+    __slots__ = ("dry_run", "min_percent")
+    DRY_RUN_FIELD_NUMBER: _ClassVar[int]
+    MIN_PERCENT_FIELD_NUMBER: _ClassVar[int]
+    dry_run: bool
+    min_percent: int
+    def __init__(self, dry_run: _Optional[bool] = ..., min_percent: _Optional[int] = ...) -> None: ...
+
+class DefragmentResponse(_message.Message):
+    __slots__ = ("bytes_before", "bytes_after")
+    BYTES_BEFORE_FIELD_NUMBER: _ClassVar[int]
+    BYTES_AFTER_FIELD_NUMBER: _ClassVar[int]
+    bytes_before: int
+    bytes_after: int
+    def __init__(self, bytes_before: _Optional[int] = ..., bytes_after: _Optional[int] = ...) -> None: ...
+
 class DigestRequest(_message.Message):
     __slots__ = ("index",)
     INDEX_FIELD_NUMBER: _ClassVar[int]

@@ -8,9 +8,10 @@ from collections.abc import AsyncGenerator
 import xxhash
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.ports import Digest
+from elastickv.kv.ports import Defragmented, Digest
 from elastickv.process.tasks import on_thread
 from elastickv.runtime.backups import backup, entries_after
+from elastickv.runtime.defragmentation import defragment
 from elastickv.runtime.flushing import Flushing
 from elastickv.runtime.operations import Operations
 from elastickv.runtime.past_state import PastState, on_disk
@@ -24,6 +25,9 @@ class Copies(Operations):
         if not self._replica.machine.index:
             raise KvError(Fault.CONFLICT, "there is no data to snapshot yet")
         return await self._bounded("the snapshot", group.snapshots.save(), 60.0 if timeout is None else timeout)
+
+    async def defragment(self, *, min_percent: int = 0, dry_run: bool = False) -> Defragmented:
+        return await defragment(self._replica, self._group.flushing, min_percent, dry_run=dry_run)
 
     async def digest(self, index: int = 0, *, timeout: float | None = None) -> Digest:
         group, replica = self._group, self._replica

@@ -1,7 +1,7 @@
 """Computes how much space a node has for further data, on each file system that it uses.
 
-The files of the state and the log do not shrink when data is deleted, so their unused parts count as free, but only
-for the same files, and only where overwriting them needs no new space.
+The files of the state and the log do not shrink by themselves when data is deleted, so their unused parts count as
+free, but only for the same files, and only where overwriting them needs no new space.
 """
 
 from __future__ import annotations
@@ -36,6 +36,9 @@ class DiskSpace:
     rooms: tuple[Room, ...]
     scarce: bool
     """Less than twice the reserve is free, or less than the reserve for the log."""
+    state_bytes: int
+    reclaimable_bytes: int
+    """The free pages in the file of the state."""
     worth_compacting: bool
     """The free pages of the state are of no use, and a compact copy that replaces it fits beside it."""
 
@@ -88,7 +91,8 @@ def measure(replica: Replica) -> DiskSpace:
 
     used = engine.used_bytes()
     # On a file system that compresses, the file occupies less than its data.
-    unused = max(engine.size_bytes() - ahead - used, 0)
+    size = engine.size_bytes() - ahead
+    unused = max(size - used, 0)
     in_place = overwrites_in_place(state_dir / DATA_FILE)
     # Changes that are not flushed yet will need space in the state. Afterwards the log no longer needs them.
     unflushed = replica.view.unflushed_bytes + replica.view.buffer.size_bytes
@@ -103,4 +107,4 @@ def measure(replica: Replica) -> DiskSpace:
         disk = directory.path
         rooms.append(Room(disk, free[disk], total[disk], min(of_state.reserve, _SMALL_FILES_BYTES)))
     worth_compacting = not in_place and unused > max(used, of_state.reserve // 4) and 2 * used < free[state_disk]
-    return DiskSpace(tuple(rooms), scarce, worth_compacting)
+    return DiskSpace(tuple(rooms), scarce, size, unused, worth_compacting)

@@ -105,6 +105,9 @@ class Flushing:
         """Why this node refuses requests that add data when it is the leader; empty when it does not."""
         self.space: tuple[int, int] | None = None
         """The free space and the size of the fullest file system in bytes, when they were checked last."""
+        self.state_bytes = replica.engine.size_bytes()
+        self.reclaimable_bytes = 0
+        """The size of the state and of its free pages at the same time."""
         self.scarce = False
         """Less than twice the reserve is free. Then the log keeps no entries for slow followers, and the state is
         flushed earlier, so that deleted data frees its space soon."""
@@ -428,6 +431,7 @@ class Flushing:
             self._set_disk_full(f"the free space of the data directory cannot be determined: {error}")
             return
         room = space.tightest
+        self.state_bytes, self.reclaimable_bytes = space.state_bytes, space.reclaimable_bytes
         self.scarce = space.scarce
         self.buffering.adapt(space)
         self.space = max(room.free, 0), room.total

@@ -93,6 +93,8 @@ def status_of(group: Group, own: Facts) -> ClusterStatus:
             "cannot_catch_up": dict(stuck),
             "disk_free_bytes": free,
             "disk_bytes": total,
+            "state_bytes": group.flushing.state_bytes,
+            "reclaimable_bytes": group.flushing.reclaimable_bytes,
         },
     )
 

@@ -119,9 +119,19 @@ def _status(call: Call[StatusSettings]) -> int:
         others = [each for each in found if each.text != facts["upgrade"]]
         until = archived_until(reports)
         archive = f"archive: restorable until {age_text(time.time() - until)} ago" if until else ""
-        lines = [*table(facts), formats, cluster, archive, compared, *notice_lines(others)]
+        lines = [*table(facts), formats, cluster, archive, _reclaimable(reports), compared, *notice_lines(others)]
         show("\n".join(filter(None, lines)))
     return FAILED if wrong else OK
+
+
+def _reclaimable(reports: Sequence[Report]) -> str:
+    """Name the nodes on which more than a quarter of the state, and 16 MiB, are free pages."""
+    sizes = [
+        f"{report['reclaimable_bytes'] >> 20:,} MiB on {report['id']}"
+        for report in reports
+        if report.get("reclaimable_bytes", 0) > max(report.get("state_bytes", 0) // 4, 16 << 20)
+    ]
+    return f"`elastickv defrag` would return {', '.join(sizes)}" if sizes else ""
 
 
 _STATUS_OF_MEMBERS = (

@@ -25,9 +25,9 @@ def test_a_healthy_cluster_needs_no_attention() -> None:
 @pytest.mark.parametrize(
     ("reason", "remedy"),
     [
-        ("the leader n1 has no space for a snapshot: 57 MiB are needed", "The leader needs free space"),
+        ("the leader n1 has no space for a snapshot, because its state grows", "The state of the leader grows"),
         ("the leader n1 cannot create a snapshot: Input/output error", "Check the disk of the leader"),
-        ("it has no space for the snapshot: 57 MiB are needed", "The member needs space"),
+        ("it has no space for the snapshot: 57 MiB are needed", "The disk of the member is too small"),
         ("it has acknowledged no entry for 12 s", "Read the log of the member"),
     ],
 )

@@ -111,6 +111,12 @@ def test_access_keys_are_changed_by_the_program(parameters: dict[str, Any], word
     assert " --dryRun " in command
 
 
+def test_defragmentation_in_check_mode_only_estimates() -> None:
+    words, ansible = run("elastickv_defrag", '{"changed": true}', only=["n2"], check_mode=True)
+    assert " defrag --only=n2 --minPercent=10 --timeout=3600.000000s --address a:1,b:1 --dryRun " in words
+    ansible.exit_json.assert_called_once_with(changed=True)
+
+
 def test_an_error_of_the_program_is_the_error_of_the_module() -> None:
     words, ansible = run("elastickv_leader", "", "elastickv: there is no leader\n", away_from="n1")
     assert " leader --from n1 " in words

@@ -388,6 +388,22 @@ def test_verification_does_not_show_the_password(tmp_path: Path) -> None:
         assert "AUTH failed" in output
 
 
+def test_defragmentation_of_the_chosen_node(tmp_path: Path) -> None:
+    with LocalCluster(tmp_path, base="127.0.88.1", extra_flags=["--storageFlushInterval=100ms"], nodes=1) as cluster:
+        cluster.wait_until_ready()
+        node = cluster["n1"]
+        with node.redis() as client:
+            client.mset({f"k{number}": b"x" * 50_000 for number in range(80)})
+            client.save()
+            client.delete(*client.keys())
+        cluster.wait_until(lambda: node.status()["reclaimable_bytes"] > 3 << 20, "the pages are free")
+        inventory = hosts(tmp_path, 1, n1={"elastickv_data_path": str(node.data_dir)})
+        code, output = run(tmp_path, inventory, "playbooks/defrag.yml", "-e", '{"_elastickv_processes": true}')
+        assert code == 0, output[-4000:]
+        assert "the state of n1 has shrunk from " in output
+        assert (node.data_dir / "state" / "data.mdb").stat().st_size < 1 << 20
+
+
 def test_recovery_refuses_check_mode(tmp_path: Path) -> None:
     code, output = run(tmp_path, hosts(tmp_path), "playbooks/recover.yml", "--check")
     assert code != 0

@@ -19,6 +19,10 @@ argument_specs:
         type: str
         default: ""
         description: Memory limit of the container, such as V(2g). Empty is no limit.
+  defrag:
+    short_description: Return the space of deleted data to the file systems
+    description: Runs C(elastickv defrag) for the nodes of the play, while clients use the cluster.
+    options: {}
   maintain:
     short_description: Run tasks of the operator on one machine after the other
     description:

@@ -8,7 +8,7 @@ from collections.abc import AsyncGenerator, Callable
 from dataclasses import replace
 from typing import Any
 
-from elastickv.kv.ports import Digest, Leader
+from elastickv.kv.ports import Defragmented, Digest, Leader
 from elastickv.observability.status import ClusterStatus, MemberStatus
 from tests.kit.fakes.store import FakeStore
 
@@ -122,6 +122,9 @@ class FakeControl:
 
     async def finalize_upgrade(self, *, timeout: float | None = None) -> int:
         return await self._answer("finalize_upgrade", timeout=timeout)
+
+    async def defragment(self, *, min_percent: int = 0, dry_run: bool = False) -> Defragmented:
+        return Defragmented(100, await self._answer("defragment", min_percent, dry_run, timeout=None))
 
     async def digest(self, index: int = 0, *, timeout: float | None = None) -> Digest:
         return Digest(await self._answer("digest", index, timeout=timeout), "c0ffee", 5)

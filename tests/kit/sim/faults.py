@@ -90,6 +90,19 @@ class FaultSchedule:
         node.crash()
         self._restart(node, self._while(self._cluster.profile.down_seconds))
 
+    def making_room(self, follower: SimNode) -> None:
+        """Kill a follower while it deletes its state for a snapshot or soon after, or its leader, or both."""
+        cluster = self._cluster
+
+        def crash(node: SimNode | None) -> None:
+            if node is not None and node.running and not self.over:
+                node.crash()
+                self._restart(node, self._while(cluster.profile.down_seconds))
+
+        for node in (follower, cluster.leader()) if "crash" in cluster.profile.faults else ():
+            if self._rng.random() < 0.3:
+                cluster.world.after(self._while(10 * cluster.profile.disk_seconds), lambda node=node: crash(node))
+
     def _power_cut(self) -> None:
         """Stop all nodes at the same time."""
         for node in list(self._cluster.nodes.values()):

@@ -163,6 +163,7 @@ class SimTransport(InMemoryTransport):
             self._has_made_room = not obstacle
 
         self._loop.create_task(make_room())
+        node.cluster.fault_schedule.making_room(node)
         return False
 
     def kill(self) -> None:

@@ -1,7 +1,8 @@
 """Lets a node run on a machine with a slow disk or a wrong clock, if this directory is in its PYTHONPATH.
 
 Python imports this module when it starts. SLOW_SYNC is the time that each fdatasync takes, and WRONG_CLOCK how far the
-clock is ahead, both in seconds. With HANGING_SYNC, the syncs of the thread that writes the log never end.
+clock is ahead, both in seconds. With HANGING_SYNC, the syncs of the thread that writes the log never end. Nor does an
+fsync of a file whose path contains HANGING_FILES.
 
 FAULTS names a directory in which a test changes the faults of a running process: its syncs hang while the file
 `<pid>.hang` exists, and its clocks have stood still for the seconds in `<pid>.paused`.
@@ -15,6 +16,7 @@ import time
 from pathlib import Path
 
 _sync, _now, _clock = os.fdatasync, time.time_ns, time.clock_gettime
+_fsync = os.fsync
 _FAULTS = os.environ.get("FAULTS")
 
 
@@ -25,6 +27,13 @@ def slow_sync(fd) -> None:
     while _FAULTS and Path(_FAULTS, f"{os.getpid()}.hang").exists():
         time.sleep(0.05)
     _sync(fd)
+
+
+def hanging_fsync(fd) -> None:
+    path = Path(f"/proc/self/fd/{fd}").readlink()
+    if os.environ["HANGING_FILES"] in str(path) and path.is_file():
+        threading.Event().wait()
+    _fsync(fd)
 
 
 def wrong_clock() -> int:
@@ -38,5 +47,7 @@ def paused_clock(source) -> float:
 
 os.fdatasync = slow_sync
 time.time_ns = wrong_clock
+if "HANGING_FILES" in os.environ:
+    os.fsync = hanging_fsync
 if _FAULTS:
     time.clock_gettime = paused_clock

@@ -1,0 +1,87 @@
+"""Lets one node after the other return the space of deleted data to its file system."""
+
+from __future__ import annotations
+
+import re
+import time
+from collections.abc import Iterator, Sequence
+from typing import TypedDict
+
+from elastickv.admin.changes import ELECTION_SECONDS, QUERY_SECONDS, transfer_leadership, with_leader
+from elastickv.admin.client import AdminClient, AdminError, Report
+from elastickv.admin.cluster import POLL_SECONDS, ask_members, problems, summary
+from elastickv.pb import raftadmin_pb2 as pb
+
+_MAX_LAG = 1000
+_LACK_OF_SPACE = re.compile(r"\S+ (reports: disk full: |cannot catch up: the leader \S+ has no space)")
+"""Problems that a defragmentation may solve."""
+
+
+class NodeChange(TypedDict):
+    id: str
+    changed: bool
+    bytes_before: int
+    bytes_after: int
+
+
+def defragment(
+    addresses: Sequence[str],
+    node_ids: Sequence[str] = (),
+    *,
+    min_percent: int,
+    timeout: float,
+    secret: str = "",
+    force: bool = False,
+    dry_run: bool = False,
+) -> Iterator[NodeChange]:
+    """Defragment these nodes, or all, and yield the result of each. The leader is the last, and hands over before.
+
+    Raises AdminError. This happens before the first node if the cluster is not healthy, or any node has no space.
+    """
+    reports = ask_members(addresses, QUERY_SECONDS) if force else _healthy(addresses, wait=0)
+    facts = summary(reports)
+    members: dict[str, str] = {member["id"]: member["address"] for member in facts["members"]}
+    for node_id in node_ids:
+        if node_id not in members:
+            raise AdminError(f"{node_id} is not a member; the members are {', '.join(members)}")
+
+    def call(node_id: str, *, dry_run: bool) -> NodeChange:
+        request = pb.DefragmentRequest(dry_run=dry_run, min_percent=min_percent)
+        try:
+            with AdminClient(members[node_id], timeout, secret) as client:
+                done = client.call(request, pb.DefragmentResponse)
+        except AdminError as error:
+            raise AdminError(f"{node_id} cannot be defragmented: {error}") from None
+        before, after = done.bytes_before, done.bytes_after
+        return {"id": node_id, "changed": after != before, "bytes_before": before, "bytes_after": after}
+
+    chosen = [report for report in reports if report["id"] in (node_ids or members)]
+    for report in chosen:
+        if report["reachable"] and not report["state_bytes"]:
+            raise AdminError(f"{report['id']} runs release {report['version']}, which is too old: upgrade it")
+    chosen.sort(key=lambda report: report["id"] == facts["leader"])
+    for expected in [call(report["id"], dry_run=True) for report in chosen]:
+        if dry_run or not expected["changed"]:
+            yield expected
+            continue
+        if not force:
+            _hand_over(list(members.values()), expected["id"], secret)
+        yield call(expected["id"], dry_run=False)
+
+
+def _hand_over(addresses: Sequence[str], node_id: str, secret: str) -> None:
+    """Keep the copy away from the leader's disk, if there is another voter."""
+    if summary(_healthy(addresses, wait=ELECTION_SECONDS))["quorum"] > 1:
+        transfer_leadership(addresses, away_from=node_id, max_lag=_MAX_LAG, timeout=ELECTION_SECONDS, secret=secret)
+
+
+def _healthy(addresses: Sequence[str], wait: float) -> list[Report]:
+    deadline = time.monotonic() + wait
+    while True:
+        reports: list[Report] = with_leader(addresses, time.monotonic() + ELECTION_SECONDS)["nodes"]
+        wrong = [problem for problem in problems(reports) if not _LACK_OF_SPACE.match(problem)]
+        if not wrong:
+            return reports
+        if time.monotonic() >= deadline:
+            raise AdminError(f"the cluster is not healthy: {'; '.join(wrong)}; --force defragments nevertheless")
+        time.sleep(POLL_SECONDS)

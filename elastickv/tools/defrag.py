@@ -1,0 +1,67 @@
+"""`elastickv defrag`: returns the space of deleted data to the file systems of the nodes (docs/disks.md)."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from elastickv.config import BOOLEAN, NODE_IDS, duration, flag, integer
+from elastickv.tools.frame import Action, Call, Tool
+from elastickv.tools.settings import ChangeSettings
+
+
+@dataclass(frozen=True, slots=True)
+class DefragSettings(ChangeSettings):
+    """Flags of `elastickv defrag`"""
+
+    nodes: tuple[str, ...] = flag("only", NODE_IDS, "", "defragment only these nodes")
+    min_percent: int = flag(
+        "minPercent",
+        integer(least=0, most=100),
+        "10",
+        "skip nodes that would return less than this share of their state, or less than 1 MiB",
+    )
+    force: bool = flag("force", BOOLEAN, "false", "need no healthy cluster, and keep the leader")
+    timeout: float = flag("timeout", duration(least=1), "1h", "how long each node may take")
+
+
+USAGE = """\
+Usage: elastickv defrag [flags]
+
+Returns the space of deleted data to the file system, on one node after the other, while clients use the cluster. The
+leader is the last one, and transfers its leadership first. Each node needs free space for a copy of its data.
+
+"""
+
+
+def _defrag(call: Call[DefragSettings]) -> None:
+    from elastickv.admin.defragmentation import defragment
+
+    settings = call.settings
+    nodes, lines = [], []
+    for node in defragment(
+        settings.address_texts,
+        settings.nodes,
+        min_percent=settings.min_percent,
+        timeout=settings.timeout,
+        secret=call.use_credentials(),
+        force=settings.force,
+        dry_run=settings.dry_run,
+    ):
+        before, after = (f"{size / 2**20:,.1f} MiB" for size in (node["bytes_before"], node["bytes_after"]))
+        what = settings.tense(
+            node["changed"],
+            f"has {before}, and too little of it is free",
+            f"has shrunk from {before} to {after}",
+            f"would shrink from {before} to about {after}",
+        )
+        nodes.append(node)
+        lines.append(f"the state of {node['id']} {what}")
+        if not settings.as_json:
+            call.show(lines[-1])
+    returned = sum(node["bytes_before"] - node["bytes_after"] for node in nodes)
+    facts = {"changed": any(node["changed"] for node in nodes), "returned_bytes": returned, "nodes": nodes}
+    total = f"{returned / 2**20:,.1f} MiB {'would be' if settings.dry_run else 'were'} returned"
+    call.result(facts | {"lines": [*lines, total]}, total)
+
+
+defrag = Tool("defrag", USAGE, {"": Action(DefragSettings, _defrag)})

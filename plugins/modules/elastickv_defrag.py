@@ -1,0 +1,68 @@
+#!/usr/bin/python
+# Copyright the Elastickv authors
+# SPDX-License-Identifier: Apache-2.0
+"""See DOCUMENTATION."""
+
+from __future__ import annotations
+
+from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_program import change
+
+DOCUMENTATION = r"""
+module: elastickv_defrag
+short_description: Return the space of deleted data to the file systems of an Elastickv cluster
+description:
+  - Runs C(elastickv defrag) on the machine of a member. It checks the health of the cluster and the free space, and
+    then defragments one node after the other, while clients use the cluster.
+options:
+  only:
+    description: IDs of the nodes to defragment. By default, these are all members.
+    type: list
+    elements: str
+    default: []
+  min_percent:
+    description: Nodes that would return less than this share of their state are skipped.
+    type: int
+    default: 10
+  timeout:
+    description: Timeout for each node in seconds.
+    type: float
+    default: 3600
+extends_documentation_fragment: [elastickv.cluster.program]
+author: The Elastickv authors
+"""
+
+EXAMPLES = r"""
+- name: Defragment n2
+  elastickv.cluster.elastickv_defrag:
+    program: [docker, exec, elastickv, /app]
+    nodes: "{{ my_nodes }}"
+    only: [n2]
+  run_once: true
+"""
+
+RETURN = r"""
+nodes: {description: "For each node, its id, changed, bytes_before and bytes_after.", type: list, returned: success}
+returned_bytes: {description: The sum for all nodes; in check mode an estimate., type: int, returned: success}
+lines: {description: The same for people., type: list, returned: success}
+"""
+
+
+def main() -> None:
+    module = AnsibleModule(
+        argument_spec={
+            "program": {"type": "list", "elements": "str"},
+            "nodes": {"type": "dict", "required": True},
+            "only": {"type": "list", "elements": "str", "default": []},
+            "min_percent": {"type": "int", "default": 10},
+            "timeout": {"type": "float", "default": 3600},
+        },
+        supports_check_mode=True,
+    )
+    p = module.params
+    flags = [f"--only={','.join(p['only'])}", f"--minPercent={p['min_percent']}", f"--timeout={p['timeout']:f}s"]
+    module.exit_json(**change(module, ["defrag", *flags], p["nodes"]))
+
+
+if __name__ == "__main__":
+    main()
