@@ -21,6 +21,7 @@ from importlib import resources
 from typing import Any, Final, Protocol
 
 import lupa.lua51
+import orjson
 
 from elastickv.redis_api.codecs.replies import format_double
 from elastickv.redis_api.scripting.interrupts import Interrupts
@@ -85,9 +86,10 @@ class LuaState:
         support = load("support", lua.globals()[b"debug"], self._max_memory // 1024)
         bits = load("bit", support)
         libraries[b"bit"] = bits
-        libraries[b"struct"] = load("struct", support, bits[b"band"], _sealed(_pack_float), _sealed(_unpack_float))
-        libraries[b"cmsgpack"] = load("cmsgpack", support, _sealed(_pack_float), _sealed(_unpack_float))
-        libraries[b"cjson"] = load("cjson", support)
+        numbers = load("numbers", support, _sealed(_pack_float), _sealed(_unpack_float))
+        libraries[b"struct"] = load("struct", support, numbers, bits[b"band"])
+        libraries[b"cmsgpack"] = load("cmsgpack", support, numbers)
+        libraries[b"cjson"] = load("cjson", support, _sealed(_unescape))
         generator = load("random", support, seed)
         libraries[b"math"][b"random"] = generator[b"random"]
         libraries[b"math"][b"randomseed"] = generator[b"randomseed"]
@@ -236,7 +238,20 @@ def _find(text: bytes, word: bytes, at: int) -> int:
     return text.find(word, at - 1) + 1
 
 
+def _unescape(quoted: bytes) -> bytes | None:
+    """Decode a string of JSON; None when it is not valid."""
+    try:
+        text: str = orjson.loads(quoted)
+    except orjson.JSONDecodeError:
+        return None
+    return text.encode()
+
+
 def _pack_float(number: float, size: int, big: bool) -> bytes:
+    """Size 0: four bytes if they are exact, else eight."""
+    if not size:
+        short = _pack_float(number, 4, big)
+        return short if _FLOATS[4, big].unpack(short)[0] == number else _FLOATS[8, big].pack(number)
     form = _FLOATS[size, big]
     try:
         return form.pack(number)

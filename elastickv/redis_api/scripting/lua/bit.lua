@@ -1,11 +1,10 @@
 -- The `bit` library: 32-bit operations with signed results, as in LuaJIT and BitOp.
 local support = ...
 local number, bad_argument = support.number, support.bad_argument
-local select, floor, format, upper = select, math.floor, string.format, string.upper
+local select, type, floor, format, upper = select, type, math.floor, string.format, string.upper
 
 local WORD, HALF = 2 ^ 32, 2 ^ 31
 local ROUNDING = 6755399441055744 -- 2^52 + 2^51: adding it rounds to an integer, half to even
-local INFINITE = math.huge
 
 -- and_of[a * 256 + b] is a AND b of two bytes.
 local and_of = {}
@@ -33,11 +32,11 @@ end
 
 -- 0 <= result < 2^32
 local function word(position, name, value, given)
-    value = number(position, name, value, given)
-    if value ~= value or value == INFINITE or value == -INFINITE then
-        return 0
+    if type(value) ~= "number" then
+        value = number(position, name, value, given)
     end
-    return (value + ROUNDING - ROUNDING) % WORD
+    value = (value + ROUNDING - ROUNDING) % WORD
+    return value == value and value or 0
 end
 
 local function signed(value)
@@ -47,42 +46,52 @@ local function signed(value)
     return value
 end
 
-local function both(a, b)
-    local a0, b0 = a % 256, b % 256
-    a, b = (a - a0) / 256, (b - b0) / 256
-    local a1, b1 = a % 256, b % 256
-    a, b = (a - a1) / 256, (b - b1) / 256
-    local a2, b2 = a % 256, b % 256
-    a, b = (a - a2) / 256, (b - b2) / 256
-    return and_of[a0 * 256 + b0] + and_of[a1 * 256 + b1] * 256 + and_of[a2 * 256 + b2] * 65536
-        + and_of[a * 256 + b] * 16777216
-end
-
-local function either(a, b)
-    return a + b - both(a, b)
-end
-
-local function one_of(a, b)
-    return a + b - 2 * both(a, b)
-end
-
-local function folding(name, combine)
+-- OR is a + b - (a AND b), and XOR is a + b - 2 * (a AND b). Calls of functions would take most of the time.
+local function folding(name, sums, ands)
     return function(...)
         local given = select("#", ...)
-        local result = word(1, name, (...), given)
-        for position = 2, given do
-            result = combine(result, word(position, name, (select(position, ...)), given))
+        local first, second, third = ...
+        local result = type(first) == "number" and (first + ROUNDING - ROUNDING) % WORD
+        if not (result and result == result) then
+            result = word(1, name, first, given)
         end
-        return signed(result)
+        for position = 2, given do
+            local value = position == 2 and second or position == 3 and third or select(position, ...)
+            local a, b = result, type(value) == "number" and (value + ROUNDING - ROUNDING) % WORD
+            if not (b and b == b) then
+                b = word(position, name, value, given)
+            end
+            result = sums * (a + b)
+            local weight = ands
+            while a >= 256 and b >= 256 do
+                local low_a, low_b = a % 256, b % 256
+                result = result + weight * and_of[low_a * 256 + low_b]
+                a, b, weight = (a - low_a) / 256, (b - low_b) / 256, weight * 256
+            end
+            result = result + weight * and_of[a < 256 and a * 256 + b % 256 or a % 256 * 256 + b]
+        end
+        return result < HALF and result or result - WORD
     end
 end
 
+local POWERS = {}
+for by = 0, 31 do
+    POWERS[by] = 2 ^ by
+end
+
+-- `shift` gets a word and a power of two. Scaling by the latter is exact, so remainders are exact, too.
 local function shifting(name, shift)
     return function(...)
-        local given = select("#", ...)
         local value, by = ...
-        value = word(1, name, value, given)
-        return signed(shift(value, word(2, name, by, given) % 32))
+        local power = POWERS[by]
+        value = type(value) == "number" and (value + ROUNDING - ROUNDING) % WORD
+        if not (power and value and value == value) then
+            local given = select("#", ...)
+            value = word(1, name, (...), given)
+            power = POWERS[word(2, name, by, given) % 32]
+        end
+        value = shift(value, power)
+        return value < HALF and value or value - WORD
     end
 end
 
@@ -96,25 +105,26 @@ function bit.bnot(...)
     return signed(WORD - 1 - word(1, "bnot", (...), select("#", ...)))
 end
 
-bit.band = folding("band", both)
-bit.bor = folding("bor", either)
-bit.bxor = folding("bxor", one_of)
+bit.band = folding("band", 0, 1)
+bit.bor = folding("bor", 1, -1)
+bit.bxor = folding("bxor", 1, -2)
 
--- Scaling by a power of two is exact, so the remainder is exact, too.
-bit.lshift = shifting("lshift", function(value, by)
-    return value * 2 ^ by % WORD
+bit.lshift = shifting("lshift", function(value, power)
+    return value * power % WORD
 end)
-bit.rshift = shifting("rshift", function(value, by)
-    return floor(value / 2 ^ by)
+bit.rshift = shifting("rshift", function(value, power)
+    return (value - value % power) / power
 end)
-bit.arshift = shifting("arshift", function(value, by)
-    return floor(signed(value) / 2 ^ by) % WORD
+bit.arshift = shifting("arshift", function(value, power)
+    return (signed(value) - value % power) / power % WORD
 end)
-bit.rol = shifting("rol", function(value, by)
-    return value * 2 ^ by % WORD + floor(value / 2 ^ (32 - by))
+bit.rol = shifting("rol", function(value, power)
+    local low = value * power % WORD
+    return low + (value * power - low) / WORD
 end)
-bit.ror = shifting("ror", function(value, by)
-    return floor(value / 2 ^ by) + value * 2 ^ (32 - by) % WORD
+bit.ror = shifting("ror", function(value, power)
+    local low = value % power
+    return (value - low) / power + low * WORD / power
 end)
 
 function bit.bswap(...)

@@ -1,8 +1,8 @@
 -- The `cjson` library, compatible with Mark Pulford's lua-cjson 2.1 in Redis, with the same limits and error texts.
-local support = ...
+local support, host_unescape = ...
 local fail, bad_argument, string_of, wrong_type = support.fail, support.bad_argument, support.string, support.wrong_type
 local spend = support.spend
-local next, rawget, select, tonumber, type = next, rawget, select, tonumber, type
+local next, pcall, rawget, select, tonumber, type = next, pcall, rawget, select, tonumber, type
 local byte, char, find, format, gsub, lower, match, sub = string.byte, string.char, string.find, string.format, string.gsub, string.lower, string.match, string.sub
 local concat, floor = table.concat, math.floor
 local newproxy, getmetatable = newproxy, getmetatable
@@ -28,12 +28,31 @@ ESCAPES["\b"], ESCAPES["\t"], ESCAPES["\n"], ESCAPES["\f"], ESCAPES["\r"] = "\\b
 ESCAPES['"'], ESCAPES["\\"], ESCAPES["/"], ESCAPES["\127"] = '\\"', "\\\\", "\\/", "\\u007f"
 local NEEDS_ESCAPE = '[%z\1-\31"\\/\127]'
 
-local function quoted(text)
-    spend(4 * #text)
-    if find(text, NEEDS_ESCAPE) then
-        text = gsub(text, NEEDS_ESCAPE, ESCAPES)
+-- All other characters, the most frequent first, because the matcher tries them in this order.
+local PLAIN = "^[a-~0-Z !#-.[%]^_`\128-\255]*"
+local SHORT = support.SHORT
+
+local function escaped(text)
+    if #text > SHORT then
+        spend(4 * #text)
     end
-    return '"' .. text .. '"'
+    local _, last = find(text, PLAIN)
+    return last == #text and text or (gsub(text, NEEDS_ESCAPE, ESCAPES))
+end
+
+local KEPT = 1000 -- number of cached names
+local names, name_count = {}, 0
+
+-- The name of a member of an object, with its quotes and the colon.
+local function name_of(key)
+    local name = '"' .. escaped(key) .. '":'
+    if #key <= SHORT then
+        if name_count >= KEPT then
+            names, name_count = {}, 0
+        end
+        names[key], name_count = name, name_count + 1
+    end
+    return name
 end
 
 local function cannot_serialise(kind, reason)
@@ -44,13 +63,12 @@ end
 local function array_size(config, value)
     local most, items = 0, 0
     for key in next, value do
-        if type(key) ~= "number" or key < 1 or floor(key) ~= key then
+        items = items + 1
+        if key ~= items and (type(key) ~= "number" or key < 1 or floor(key) ~= key) then
             return nil
-        end
-        if key > most then
+        elseif key > most then
             most = key
         end
-        items = items + 1
     end
     if config.sparse_ratio > 0 and most > items * config.sparse_ratio and most > config.sparse_safe then
         if not config.sparse_convert then
@@ -62,7 +80,10 @@ local function array_size(config, value)
 end
 
 local function number_text(config, value)
-    if value ~= value or value == 1 / 0 or value == -1 / 0 then
+    local fraction = value % 1
+    if fraction == 0 and value > 0 and value < config.least_rounded then
+        return format("%d", value)
+    elseif fraction ~= fraction then -- the value is not finite
         if config.encode_invalid == "off" then
             cannot_serialise("number", "must not be NaN or Inf")
         elseif config.encode_invalid == "null" then
@@ -74,68 +95,47 @@ local function number_text(config, value)
     return format(config.number_format, value)
 end
 
-local append
-
-local function too_deep(depth)
-    fail("Cannot serialise, excessive nesting (" .. depth .. ")")
-end
-
-local function append_table(config, value, depth, parts, count)
-    if depth > config.encode_depth then
-        too_deep(depth)
-    end
-    local size = array_size(config, value)
-    if size then
-        count = count + 1
-        parts[count] = "["
-        for place = 1, size do
-            if place > 1 then
-                count = count + 1
-                parts[count] = ","
-            end
-            count = append(config, rawget(value, place), depth, parts, count)
-        end
-        count = count + 1
-        parts[count] = "]"
-        return count
-    end
-    count = count + 1
-    parts[count] = "{"
-    local first = true
-    for key, one in next, value do
-        local kind = type(key)
-        local name
-        if kind == "string" then
-            name = quoted(key)
-        elseif kind == "number" then
-            name = '"' .. number_text(config, key) .. '"'
-        else
-            cannot_serialise(kind, "table key must be a number or string")
-        end
-        count = count + 1
-        parts[count] = first and name .. ":" or "," .. name .. ":"
-        first = false
-        count = append(config, one, depth, parts, count)
-    end
-    count = count + 1
-    parts[count] = "}"
-    return count
-end
-
-function append(config, value, depth, parts, count)
+-- Append `before` and the value to the first `count` of the parts. Returns their new number.
+local function append(config, value, depth, parts, count, before)
     local kind = type(value)
-    if kind == "table" then
-        return append_table(config, value, depth + 1, parts, count)
-    end
     count = count + 1
     if kind == "string" then
-        parts[count] = quoted(value)
+        parts[count] = before .. '"' .. escaped(value) .. '"'
     elseif kind == "number" then
-        parts[count] = number_text(config, value)
+        parts[count] = before .. number_text(config, value)
+    elseif kind == "table" then
+        depth = depth + 1
+        if depth > config.encode_depth then
+            fail("Cannot serialise, excessive nesting (" .. depth .. ")")
+        end
+        local size = array_size(config, value)
+        parts[count] = before .. (size and "[" or "{")
+        before = ""
+        if size then
+            for place = 1, size do
+                count = append(config, rawget(value, place), depth, parts, count, before)
+                before = ","
+            end
+        else
+            for key, one in next, value do
+                local name = names[key]
+                if not name then
+                    kind = type(key)
+                    if kind ~= "string" and kind ~= "number" then
+                        cannot_serialise(kind, "table key must be a number or string")
+                    end
+                    name = kind == "string" and name_of(key) or '"' .. number_text(config, key) .. '":'
+                end
+                count = append(config, one, depth, parts, count, before .. name)
+                before = ","
+            end
+        end
+        count = count + 1
+        parts[count] = size and "]" or "}"
     elseif kind == "boolean" then
-        parts[count] = value and "true" or "false"
+        parts[count] = before .. (value and "true" or "false")
     elseif value == nil or value == null then
-        parts[count] = "null"
+        parts[count] = before .. "null"
     else
         cannot_serialise(kind, "type not supported")
     end
@@ -148,14 +148,17 @@ local ONE_CHARACTER = {
     [byte("{")] = "T_OBJ_BEGIN", [byte("}")] = "T_OBJ_END", [byte("[")] = "T_ARR_BEGIN", [byte("]")] = "T_ARR_END",
     [byte(",")] = "T_COMMA", [byte(":")] = "T_COLON", [0] = "T_END",
 }
-local UNESCAPED = {
-    ['"'] = '"', ["\\"] = "\\", ["/"] = "/", b = "\b", t = "\t", n = "\n", f = "\f", r = "\r",
-}
+local UNESCAPED = {}
+for letter, plain in next, { ['"'] = '"', ["\\"] = "\\", ["/"] = "/", b = "\b", t = "\t", n = "\n", f = "\f", r = "\r" } do
+    UNESCAPED[byte(letter)] = plain
+end
 local NUMBER_FORMS = {
     "^[-+]?0[xX]%x+", "^[-+]?%d+%.?%d*[eE][-+]?%d+", "^[-+]?%d+%.?%d*", "^[-+]?%.%d+[eE][-+]?%d+", "^[-+]?%.%d+",
     "^[-+]?[iI][nN][fF][iI][nN][iI][tT][yY]", "^[-+]?[iI][nN][fF]", "^[-+]?[nN][aA][nN]",
 }
-local QUOTE, MINUS, ZERO, NINE = byte('"'), byte("-"), byte("0"), byte("9")
+local QUOTE, MINUS, ZERO, NINE, SPACE, COMMA, COLON, U = byte('"-09 ,:u', 1, -1)
+local ARRAY_BEGIN, ARRAY_END, OBJECT_BEGIN, OBJECT_END = byte("[]{}", 1, -1)
+local CONTINUES_NUMBER = { [byte("e")] = true, [byte("E")] = true, [byte("x")] = true, [byte("X")] = true }
 
 local function utf8(code)
     if code < 0x80 then
@@ -185,41 +188,56 @@ local function unicode_escape(text, at)
     return utf8((code - 0xD800) * 1024 + tonumber(digits, 16) - 0xDC00 + 0x10000), at + 12
 end
 
+-- The positions of the first zero byte, and of that or the next backslash. Strings that end earlier are plain.
+local first_zero, plain_until
+
+local function find_escape(text, at)
+    local backslash = find(text, "\\", at, true)
+    plain_until = backslash and backslash < first_zero and backslash or first_zero
+end
+
+local LONGEST_FOR_HOST = 1000000 -- in bytes, because the search for the end of a string cannot be interrupted
+
+-- Let the host decode a string with escapes, which is five times as fast for JSON within JSON. Returns the string and
+-- the position after it, or nothing if that is not strict JSON in UTF-8, or if its last character is a backslash.
+local function unescaped(text, at)
+    local _, last = find(text, '[^\\]"', plain_until)
+    spend(4 * ((last or #text) - at))
+    if last then
+        support.room(2 * (last - at))
+        local ok, plain, failure = pcall(host_unescape, sub(text, at, last))
+        if ok and plain and not failure then
+            find_escape(text, last)
+            return plain, last + 1
+        end
+    end
+end
+
 -- Read a string. `at` is the position after the opening quote. Returns kind, value, end and start.
 local function string_token(text, at)
-    local begin = at - 1
-    local special = find(text, '["\\%z]', at)
-    if special and byte(text, special) == QUOTE then
-        return "T_STRING", sub(text, at, special - 1), special + 1, begin
-    end
-    local parts, count = {}, 0
+    local begin, parts, count, close = at - 1, {}, 1, 0
     while true do
-        if not special then
-            return "T_ERROR", "unexpected end of string", at, #text + 1
+        if close < at then
+            close = find(text, '"', at, true) or 1 / 0
         end
-        count = count + 1
-        parts[count] = sub(text, at, special - 1)
-        local mark = byte(text, special)
-        if mark == QUOTE then
-            return "T_STRING", concat(parts), special + 1, begin
-        elseif mark == 0 then
+        local special = plain_until
+        if close < special then
+            parts[count] = sub(text, at, close - 1)
+            return "T_STRING", concat(parts), close + 1, begin
+        elseif special == first_zero then
             return "T_ERROR", "unexpected end of string", at, special
         end
-        local letter = sub(text, special + 1, special + 1)
-        local plain = UNESCAPED[letter]
-        if plain then
-            at = special + 2
-        elseif letter == "u" then
-            plain, at = unicode_escape(text, special)
-            if not plain then
-                return "T_ERROR", "invalid unicode escape code", special, special
-            end
-        else
-            return "T_ERROR", "invalid escape code", special, special
+        local letter = close == special + 1 and QUOTE or byte(text, special + 1)
+        local plain, finish = UNESCAPED[letter], special + 2
+        if letter == U then
+            plain, finish = unicode_escape(text, special)
         end
-        count = count + 1
-        parts[count] = plain
-        special = find(text, '["\\%z]', at)
+        if not plain then
+            return "T_ERROR", letter == U and "invalid unicode escape code" or "invalid escape code", special, special
+        end
+        parts[count] = at == special and plain or sub(text, at, special - 1) .. plain
+        count, at = count + 1, finish
+        find_escape(text, at)
     end
 end
 
@@ -255,13 +273,9 @@ local function read_number(text, at)
 end
 
 local function number_token(text, at)
-    local _, last = find(text, "^-?%d+", at)
-    if last then
-        local following = byte(text, last + 1)
-        -- . E X e x: not a plain integer
-        if following ~= 46 and following ~= 69 and following ~= 88 and following ~= 101 and following ~= 120 then
-            return "T_NUMBER", tonumber(sub(text, at, last)), last + 1, at
-        end
+    local _, last = find(text, "^-?%d+%.?%d*", at)
+    if last and not CONTINUES_NUMBER[byte(text, last + 1)] then
+        return "T_NUMBER", tonumber(sub(text, at, last)), last + 1, at
     end
     local value, finish = read_number(text, at)
     if not value then
@@ -306,74 +320,136 @@ local function unexpected(wanted, kind, value, at)
     fail("Expected " .. wanted .. " but found " .. found .. " at character " .. at)
 end
 
-local function descend(config, depth, at)
-    if depth > config.decode_depth then
-        fail("Found too many nested data structures (" .. depth .. ") at character " .. at)
-    end
-end
+-- Calls of functions take most of the time. So the functions below recognise what is usual by the character `c` at
+-- `at`, and leave everything else, including all errors, to `token`.
 
-local container
-
-local function value_of(config, text, depth, kind, value, at, begin)
-    if kind == "T_STRING" or kind == "T_NUMBER" or kind == "T_BOOLEAN" or kind == "T_NULL" then
-        return value, at
-    elseif kind == "T_OBJ_BEGIN" or kind == "T_ARR_BEGIN" then
-        return container(config, text, depth + 1, kind, at)
-    end
-    unexpected("value", kind, value, begin)
-end
-
-local function array(config, text, depth, at)
-    local result, count = {}, 0
+-- Skip the token at `at`, which must be of this kind or, if that is given, `last`. Returns the position after it, and
+-- whether it is the latter.
+local function skip(config, text, at, wanted, expected, last)
     local kind, value, finish, begin = token(config, text, at)
-    if kind == "T_ARR_END" then
-        return result, finish
+    if kind ~= expected and kind ~= last then
+        unexpected(wanted, kind, value, begin)
+    end
+    return finish, kind == last
+end
+
+local array, object
+
+local function value_at(config, text, depth, at, c)
+    while c == SPACE or c == 10 or c == 13 or c == 9 do
+        at = at + 1
+        c = byte(text, at)
+    end
+    if c == QUOTE then
+        local close = find(text, '"', at + 1, true)
+        if close and close < plain_until then
+            return sub(text, at + 1, close - 1), close + 1
+        elseif #text <= LONGEST_FOR_HOST then
+            local plain, finish = unescaped(text, at)
+            if plain then
+                return plain, finish
+            end
+        end
+    elseif c == OBJECT_BEGIN or c == ARRAY_BEGIN then
+        if depth >= config.decode_depth then
+            fail("Found too many nested data structures (" .. depth + 1 .. ") at character " .. at)
+        end
+        return (c == OBJECT_BEGIN and object or array)(config, text, depth + 1, at + 1)
+    elseif c and c > ZERO and c <= NINE then
+        local digits = match(text, "^%d+%.?%d*", at)
+        if not CONTINUES_NUMBER[byte(text, at + #digits)] then
+            return digits + 0, at + #digits
+        end
+    end
+    local kind, value, finish, begin = token(config, text, at)
+    if value == nil or kind == "T_ERROR" then
+        unexpected("value", kind, value, begin)
+    end
+    return value, finish
+end
+
+local function skip_spaces(text, at)
+    local _, last = find(text, "^[ \n\r\t]*", at)
+    return last + 1, byte(text, last + 1)
+end
+
+function array(config, text, depth, at)
+    local result, count, c, mark = {}, 0, byte(text, at), nil
+    if c and c <= SPACE then
+        at, c = skip_spaces(text, at)
+    end
+    if c == ARRAY_END then
+        return result, at + 1
     end
     while true do
         count = count + 1
-        result[count], at = value_of(config, text, depth, kind, value, finish, begin)
-        kind, value, finish, begin = token(config, text, at)
-        if kind == "T_ARR_END" then
-            return result, finish
-        elseif kind ~= "T_COMMA" then
-            unexpected("comma or array end", kind, value, begin)
+        result[count], at = value_at(config, text, depth, at, c)
+        mark, c = byte(text, at, at + 1)
+        if mark == COMMA then
+            at = at + 1
+        elseif mark == ARRAY_END then
+            return result, at + 1
+        else
+            at, mark = skip(config, text, at, "comma or array end", "T_COMMA", "T_ARR_END")
+            if mark then
+                return result, at
+            end
+            c = byte(text, at)
         end
-        kind, value, finish, begin = token(config, text, finish)
     end
 end
 
-local function object(config, text, depth, at)
-    local result = {}
-    local kind, value, finish, begin = token(config, text, at)
-    if kind == "T_OBJ_END" then
-        return result, finish
-    end
+function object(config, text, depth, at)
+    local result, c, first, mark, key = {}, byte(text, at), true, nil, nil
     while true do
-        if kind ~= "T_STRING" then
-            unexpected("object key string", kind, value, begin)
+        if c and c <= SPACE then
+            at, c = skip_spaces(text, at)
         end
-        local key = value
-        kind, value, finish, begin = token(config, text, finish)
-        if kind ~= "T_COLON" then
-            unexpected("colon", kind, value, begin)
+        local close = c == QUOTE and find(text, '"', at + 1, true)
+        if close and close < plain_until then
+            key, at = sub(text, at + 1, close - 1), close + 1
+        elseif first and c == OBJECT_END then
+            return result, at + 1
+        else
+            local kind, begin
+            kind, key, at, begin = token(config, text, at)
+            if kind ~= "T_STRING" then
+                unexpected("object key string", kind, key, begin)
+            end
         end
-        result[key], at = value_of(config, text, depth, token(config, text, finish))
-        kind, value, finish, begin = token(config, text, at)
-        if kind == "T_OBJ_END" then
-            return result, finish
-        elseif kind ~= "T_COMMA" then
-            unexpected("comma or object end", kind, value, begin)
+        mark, c = byte(text, at, at + 1)
+        if mark == COLON then
+            at = at + 1
+        else
+            at = skip(config, text, at, "colon", "T_COLON")
+            c = byte(text, at)
         end
-        kind, value, finish, begin = token(config, text, finish)
+        result[key], at = value_at(config, text, depth, at, c)
+        mark, c = byte(text, at, at + 1)
+        if mark == COMMA then
+            at = at + 1
+        elseif mark == OBJECT_END then
+            return result, at + 1
+        else
+            at, mark = skip(config, text, at, "comma or object end", "T_COMMA", "T_OBJ_END")
+            if mark then
+                return result, at
+            end
+            c = byte(text, at)
+        end
+        first = false
     end
 end
 
-function container(config, text, depth, kind, at)
-    descend(config, depth, at - 1)
-    if kind == "T_ARR_BEGIN" then
-        return array(config, text, depth, at)
+local function decode(config, text)
+    spend(#text / 8)
+    first_zero = find(text, "\0", 1, true) or #text + 1
+    find_escape(text, 1)
+    local result, at = value_at(config, text, 0, 1, byte(text, 1))
+    if at <= #text then
+        skip(config, text, at, "the end", "T_END")
     end
-    return object(config, text, depth, at)
+    return result
 end
 
 -- the module
@@ -433,6 +509,7 @@ local function module()
     local config = {
         sparse_convert = false, sparse_ratio = 2, sparse_safe = 10, encode_depth = 1000, decode_depth = 1000,
         encode_invalid = "off", decode_invalid = true, keep_buffer = true, precision = 14, number_format = "%.14g",
+        least_rounded = 1e14,
     }
     local cjson = { _NAME = "cjson", _VERSION = "2.1.0", null = null, new = new }
 
@@ -441,7 +518,7 @@ local function module()
             bad_argument(1, "encode", "expected 1 argument")
         end
         local parts = {}
-        local count = append(config, (...), 0, parts, 0)
+        local count = append(config, (...), 0, parts, 0, "")
         return concat(parts, "", 1, count)
     end
 
@@ -454,12 +531,7 @@ local function module()
         if #text >= 2 and (byte(text, 1) == 0 or byte(text, 2) == 0) then
             fail("JSON parser does not support UTF-16 or UTF-32")
         end
-        local result, at = value_of(config, text, 0, token(config, text, 1))
-        local kind, value, _, begin = token(config, text, at)
-        if kind ~= "T_END" then
-            unexpected("the end", kind, value, begin)
-        end
-        return result
+        return decode(config, text)
     end
 
     function cjson.encode_sparse_array(...)
@@ -482,7 +554,7 @@ local function module()
     function cjson.encode_number_precision(...)
         local digits = arguments("encode_number_precision", 1, ...)
         digits = integer_option(config, "precision", "encode_number_precision", 1, digits, 1, 14)
-        config.number_format = "%." .. digits .. "g"
+        config.number_format, config.least_rounded = "%." .. digits .. "g", 10 ^ digits
         return digits
     end
 

@@ -1,147 +1,116 @@
 -- The `cmsgpack` library, with the same output as Salvatore Sanfilippo's lua-cmsgpack in Redis.
-local support, pack_float, unpack_float = ...
+local support, numbers = ...
 local fail, bad_argument, number, string_of = support.fail, support.bad_argument, support.number, support.string
 local error, next, select, type, floor = error, next, select, type, math.floor
 local byte, char, sub, concat, unpack = string.byte, string.char, string.sub, table.concat, unpack
+local integer_bytes, integer_value = numbers.integer_bytes, numbers.integer_value
+local float_bytes, float_value = numbers.float_bytes, numbers.float_value
 
 local DEEPEST = 16
 local TWO_63 = 2 ^ 63
 
-local function big_endian(value, size)
-    if size == 1 then
-        return char(value % 256)
-    end
-    local parts = {}
-    local negative, carry = value < 0, 1
-    if negative then
-        value = -value
-    end
-    for place = size, 1, -1 do
-        local low = value % 256
-        value = (value - low) / 256
-        if negative then
-            -- two's complement
-            low = 255 - low + carry
-            carry = low == 256 and 1 or 0
-            low = low % 256
-        end
-        parts[place] = char(low)
-    end
-    return concat(parts)
+local CHARACTERS = {}
+for code = 0, 255 do
+    CHARACTERS[code] = char(code)
 end
 
 local function integer(value)
     if value >= 0 then
         if value <= 127 then
-            return char(value)
+            return CHARACTERS[value]
         elseif value <= 0xff then
-            return "\204" .. char(value)
+            return "\204" .. CHARACTERS[value]
         elseif value <= 0xffff then
-            return "\205" .. big_endian(value, 2)
+            return "\205" .. integer_bytes(value, 2, true)
         elseif value <= 0xffffffff then
-            return "\206" .. big_endian(value, 4)
+            return "\206" .. integer_bytes(value, 4, true)
         end
-        return "\207" .. big_endian(value, 8)
+        return "\207" .. integer_bytes(value, 8, true)
     end
     if value >= -32 then
-        return char(256 + value)
+        return CHARACTERS[256 + value]
     elseif value >= -128 then
-        return "\208" .. char(256 + value)
+        return "\208" .. CHARACTERS[256 + value]
     elseif value >= -32768 then
-        return "\209" .. big_endian(value, 2)
+        return "\209" .. integer_bytes(value, 2, true)
     elseif value >= -2147483648 then
-        return "\210" .. big_endian(value, 4)
+        return "\210" .. integer_bytes(value, 4, true)
     end
-    return "\211" .. big_endian(value, 8)
+    return "\211" .. integer_bytes(value, 8, true)
 end
 
 local function double(value)
-    support.room()
-    local short = pack_float(value, 4, true)
-    if value ~= value or unpack_float(short, true) ~= value then
-        return "\203" .. pack_float(value, 8, true)
-    end
-    return "\202" .. short
+    local shortest = float_bytes(value, 0, true)
+    return (#shortest == 4 and "\202" or "\203") .. shortest
 end
 
-local function text(value)
-    local size = #value
+-- The header of a string of this size.
+local function text_head(size)
     if size < 32 then
-        return char(160 + size) .. value
+        return CHARACTERS[160 + size]
     elseif size <= 0xff then
-        return "\217" .. char(size) .. value
+        return "\217" .. CHARACTERS[size]
     elseif size <= 0xffff then
-        return "\218" .. big_endian(size, 2) .. value
+        return "\218" .. integer_bytes(size, 2, true)
     end
-    return "\219" .. big_endian(size, 4) .. value
+    return "\219" .. integer_bytes(size, 4, true)
 end
 
 local function head(size, small, short, long)
     if size <= 15 then
-        return char(small + size)
+        return CHARACTERS[small + size]
     elseif size <= 65535 then
-        return short .. big_endian(size, 2)
+        return short .. integer_bytes(size, 2, true)
     end
-    return long .. big_endian(size, 4)
+    return long .. integer_bytes(size, 4, true)
 end
 
 -- Returns n if the keys are exactly 1 to n; else nil.
 local function array_size(value)
     local count, most = 0, 0
     for key in next, value do
-        if type(key) ~= "number" or key <= 0 or floor(key) ~= key or key > 2147483647 then
+        count = count + 1
+        if key ~= count and (type(key) ~= "number" or key <= 0 or key % 1 ~= 0 or key > 2147483647) then
             return nil
-        end
-        if key > most then
+        elseif key > most then
             most = key
         end
-        count = count + 1
     end
     return most == count and count or nil
 end
 
-local encode
-
-local function encode_table(value, level, parts)
-    local size = array_size(value)
-    if size then
-        parts[#parts + 1] = head(size, 144, "\220", "\221")
-        for place = 1, size do
-            encode(value[place], level + 1, parts)
-        end
-        return
-    end
-    size = 0
-    for _ in next, value do
-        size = size + 1
-    end
-    parts[#parts + 1] = head(size, 128, "\222", "\223")
-    for key, one in next, value do
-        encode(key, level + 1, parts)
-        encode(one, level + 1, parts)
-    end
-end
-
-function encode(value, level, parts)
+-- Append to the first `count` of the parts. Returns their new number.
+local function encode(value, level, parts, count)
     local kind = type(value)
-    if kind == "table" and level == DEEPEST then
-        kind = "nil"
-    end
+    count = count + 1
     if kind == "string" then
-        parts[#parts + 1] = text(value)
-    elseif kind == "boolean" then
-        parts[#parts + 1] = value and "\195" or "\194"
+        parts[count] = text_head(#value)
+        count = count + 1
+        parts[count] = value
     elseif kind == "number" then
-        if value == floor(value) and value >= -TWO_63 and value < TWO_63 then
-            parts[#parts + 1] = integer(value)
-        else
-            parts[#parts + 1] = double(value)
-        end
-    elseif kind == "table" then
-        encode_table(value, level, parts)
+        parts[count] = value % 1 == 0 and value >= -TWO_63 and value < TWO_63 and integer(value) or double(value)
+    elseif kind == "boolean" then
+        parts[count] = value and "\195" or "\194"
+    elseif kind ~= "table" or level == DEEPEST then
+        parts[count] = "\192"
     else
-        parts[#parts + 1] = "\192"
+        local size = array_size(value)
+        if size then
+            parts[count] = head(size, 144, "\220", "\221")
+            for place = 1, size do
+                count = encode(value[place], level + 1, parts, count)
+            end
+        else
+            local here = count
+            parts[here], size = "", 0
+            for key, one in next, value do
+                count = encode(one, level + 1, parts, encode(key, level + 1, parts, count))
+                size = size + 1
+            end
+            parts[here] = head(size, 128, "\222", "\223")
+        end
     end
+    return count
 end
 
 local cmsgpack = { _NAME = "cmsgpack", _VERSION = "lua-cmsgpack 0.4.0" }
@@ -151,49 +120,15 @@ function cmsgpack.pack(...)
     if given == 0 then
         bad_argument(0, "pack", "MessagePack pack needs input.")
     end
-    local parts = {}
+    local parts, count = {}, 0
     for place = 1, given do
-        encode((select(place, ...)), 0, parts)
+        count = encode((select(place, ...)), 0, parts, count)
     end
     return concat(parts)
 end
 
 local function missing()
     fail("Missing bytes in input.")
-end
-
-local function unsigned(data, at, size)
-    if at + size - 1 > #data then
-        missing()
-    end
-    local low, high = 0, 0
-    for place = at, at + size - 1 do
-        if place > at + size - 5 then
-            low = low * 256 + byte(data, place)
-        else
-            high = high * 256 + byte(data, place)
-        end
-    end
-    return high * 4294967296 + low
-end
-
-local function signed(data, at, size)
-    local value = unsigned(data, at, size)
-    if byte(data, at) < 128 then
-        return value
-    end
-    if size < 8 then
-        return value - 256 ^ size
-    end
-    -- Use the complement, because it is small for small negative numbers and so is not rounded.
-    local low, high = 0, 0
-    for place = at, at + 3 do
-        high = high * 256 + 255 - byte(data, place)
-    end
-    for place = at + 4, at + 7 do
-        low = low * 256 + 255 - byte(data, place)
-    end
-    return -(high * 4294967296 + (low + 1))
 end
 
 local decode
@@ -231,53 +166,52 @@ end
 
 local DEEPEST_INPUT = 150 -- about the same limit as in Redis, where the size of C's stack determines it
 
+-- The size of the number that follows the first byte of a value.
+local SIZES = {
+    [0xca] = 4, [0xcb] = 8, [0xcc] = 1, [0xcd] = 2, [0xce] = 4, [0xcf] = 8, [0xd0] = 1, [0xd1] = 2, [0xd2] = 4, [0xd3] = 8,
+    [0xd9] = 1, [0xda] = 2, [0xdb] = 4, [0xdc] = 2, [0xdd] = 4, [0xde] = 2, [0xdf] = 4,
+}
+
 function decode(data, at, level)
     local first = byte(data, at)
     if not first then
         missing()
-    end
-    if level > DEEPEST_INPUT then
+    elseif level > DEEPEST_INPUT then
         fail("Bad data format in input.")
+    elseif first < 0x80 then
+        return first, at + 1
+    elseif first < 0x90 then
+        return map(data, at + 1, first - 0x80, level + 1)
+    elseif first < 0xa0 then
+        return array(data, at + 1, first - 0x90, level + 1)
+    elseif first < 0xc0 then
+        local last = at + first - 0xa0
+        if last > #data then
+            missing()
+        end
+        return sub(data, at + 1, last), last + 1
     end
     at = at + 1
-    if first < 0x80 then
-        return first, at
-    elseif first < 0x90 then
-        return map(data, at, first - 0x80, level + 1)
-    elseif first < 0xa0 then
-        return array(data, at, first - 0x90, level + 1)
-    elseif first < 0xc0 then
-        return bytes(data, at, first - 0xa0)
-    elseif first >= 0xe0 then
-        return first - 256, at
-    elseif first == 0xc0 then
-        return nil, at
-    elseif first == 0xc2 then
-        return false, at
-    elseif first == 0xc3 then
-        return true, at
-    elseif first == 0xca or first == 0xcb then
-        local value
-        value, at = bytes(data, at, first == 0xca and 4 or 8)
-        return unpack_float(value, true), at
-    elseif first >= 0xcc and first <= 0xcf then
-        local size = 2 ^ (first - 0xcc)
+    local size = SIZES[first]
+    if not size then
+        if first >= 0xe0 then
+            return first - 256, at
+        elseif first == 0xc0 then
+            return nil, at
+        elseif first == 0xc2 or first == 0xc3 then
+            return first == 0xc3, at
+        end
+        fail("Bad data format in input.")
+    elseif at + size - 1 > #data then
+        missing()
+    elseif first <= 0xcb then
+        return float_value(data, at, size, true), at + size
+    elseif first <= 0xd3 then
         -- As in the original, 64-bit integers are always signed.
-        return (size == 8 and signed or unsigned)(data, at, size), at + size
-    elseif first >= 0xd0 and first <= 0xd3 then
-        local size = 2 ^ (first - 0xd0)
-        return signed(data, at, size), at + size
-    elseif first >= 0xd9 and first <= 0xdb then
-        local size = 2 ^ (first - 0xd9)
-        return bytes(data, at + size, unsigned(data, at, size))
-    elseif first == 0xdc or first == 0xdd then
-        local size = first == 0xdc and 2 or 4
-        return array(data, at + size, unsigned(data, at, size), level + 1)
-    elseif first == 0xde or first == 0xdf then
-        local size = first == 0xde and 2 or 4
-        return map(data, at + size, unsigned(data, at, size), level + 1)
+        return integer_value(data, at, size, true, first >= 0xcf), at + size
     end
-    fail("Bad data format in input.")
+    local read = first <= 0xdb and bytes or first <= 0xdd and array or map
+    return read(data, at + size, integer_value(data, at, size, true, false), level + 1)
 end
 
 -- Decode up to `limit` values (0: all). With `shown`, the first result is the offset of the next value, or -1.

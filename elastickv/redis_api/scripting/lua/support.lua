@@ -4,7 +4,7 @@
 -- on the stack.
 local debug, limit_kilobytes = ...
 local getinfo = debug.getinfo
-local collectgarbage, error, type, tonumber, tostring = collectgarbage, error, type, tonumber, tostring
+local collectgarbage, error, gcinfo, type, tonumber, tostring = collectgarbage, error, gcinfo, type, tonumber, tostring
 local format = string.format
 
 local support = {}
@@ -110,15 +110,15 @@ function support.raised_at()
 end
 
 local HEADROOM = 1024 -- kilobytes
-support.MOST_KILOBYTES = limit_kilobytes - HEADROOM - 1 -- `room()` has nothing to do while gcinfo() is not greater
+support.MOST_KILOBYTES = limit_kilobytes - HEADROOM -- `room()` has nothing to do while gcinfo() is not greater
 
 -- Check for free memory. This must be called before host functions that return a string or a table, because an
 -- allocation error there would end the process. `bytes`: the size of the result if it may be large.
 function support.room(bytes)
     local wanted = HEADROOM + (bytes or 0) / 1024
-    if collectgarbage("count") + wanted > limit_kilobytes then
+    if gcinfo() + wanted > limit_kilobytes then
         collectgarbage()
-        if collectgarbage("count") + wanted > limit_kilobytes then
+        if gcinfo() + wanted > limit_kilobytes then
             error("not enough memory", 0)
         end
     end
