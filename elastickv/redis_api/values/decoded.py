@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, TypeVar
+from itertools import islice
+from typing import Any, Final, TypeVar
 
 from elastickv.redis_api.values.records import Record
 
 Value = TypeVar("Value")
+
+_MOST_EVICTED: Final = 256
 
 
 class DecodedCache:
@@ -51,7 +54,9 @@ class DecodedCache:
             size -= entry[2]
         entries[physical] = (raw, value, cost)
         while size > self._limit:
-            size -= entries.pop(next(iter(entries)))[2]
+            # An iteration skips all places of removed entries first, so it must not begin again for each one.
+            for oldest in list(islice(entries, min(len(entries) // 64 + 1, _MOST_EVICTED))):
+                size -= entries.pop(oldest)[2]
         self._size = size
 
     def clear(self) -> None:

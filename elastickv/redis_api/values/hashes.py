@@ -6,8 +6,8 @@ When the last field is deleted, the key is deleted, too. Hashes whose fields hav
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any, Final
 
 from elastickv.redis_api.values import expiring_hashes, members
 from elastickv.redis_api.values.collections import (
@@ -31,43 +31,12 @@ from elastickv.redis_api.values.members import Pair
 from elastickv.redis_api.values.records import FIELD_DEADLINES, Record, RecordType, key_of
 from elastickv.redis_api.values.split_members import SplitMembers, split
 
+Fields = dict[bytes, bytes]
+"""The fields of a small hash, in their order. Once they are in the cache they must not be changed, because replies that
+have not been sent share them."""
 
-class Fields(dict[bytes, bytes]):
-    """The fields of a small hash, in their order.
-
-    Once it is in the cache it must not be changed, because replies that have not been sent share it.
-    """
-
-    __slots__ = ("_packed",)
-
-    def __init__(self, items: Iterable[Pair] | Mapping[bytes, bytes] = ()) -> None:
-        super().__init__(items)
-        self._packed: dict[bytes, bytes] | None = None
-
-    def packed(self) -> dict[bytes, bytes]:
-        """Field -> field and value as the payload stores them. It is built at the first write and updated by later
-        ones, because packing one field is much less work than packing all."""
-        packed = self._packed
-        if packed is None:
-            packed = self._packed = {field: _pair(field, value) for field, value in self.items()}
-        return packed
-
-    def changed(self) -> Fields:
-        """A copy, which may be changed with `put` and `drop`."""
-        copy = Fields(self)
-        copy._packed = dict(self.packed())
-        return copy
-
-    def put(self, field: bytes, value: bytes) -> None:
-        self[field] = value
-        self.packed()[field] = _pair(field, value)
-
-    def drop(self, field: bytes) -> bool:
-        """Remove a field. Returns whether it existed."""
-        if self.pop(field, None) is None:
-            return False
-        del self.packed()[field]
-        return True
+_FEW_WORDS: Final = 16
+"""Up to this many fields and values are changed in the payload; for more, all fields are packed again."""
 
 
 class InlineHash:
@@ -97,20 +66,22 @@ class InlineHash:
         db, record = self._db, self._record
         databases = db.databases
         limits = databases.limits
-        longest = max(map(len, pairs))
-        small = longest <= min(limits.inline_bytes, LONGEST_ITEM)
-        if small:
-            fields = self.fields.changed()
-            for at in range(0, len(pairs), 2):
-                fields.put(pairs[at], pairs[at + 1])
-        else:
-            fields = Fields(self.fields)
-            fields.update(zip(pairs[::2], pairs[1::2], strict=True))
+        longest = _longest(pairs)
+        small = longest <= limits.inline_bytes and longest <= LONGEST_ITEM
+        body = record.raw[record.start + 2 :] if small and len(pairs) <= _FEW_WORDS else None
+        fields = self.fields.copy()
+        for at in range(0, len(pairs), 2):
+            field, value = pairs[at], pairs[at + 1]
+            if body is not None:
+                old = fields.get(field)
+                new = _pair(field, value)
+                body = body + new if old is None else _replaced(body, _pair(field, old), new)
+            fields[field] = value
         added = len(fields) - len(self.fields)
         encoding = encoding_of(record)
         if encoding == LISTPACK and (len(fields) > limits.hash_entries or longest > limits.hash_value):
             encoding = HASHTABLE
-        payload = pack(encoding, fields.packed().values()) if small else b""
+        payload = _payload(encoding, fields, body) if small else b""
         if payload and len(payload) <= limits.inline_bytes:
             databases.decoded.put(record.physical, db.replace(record, payload), fields)
         else:
@@ -120,12 +91,17 @@ class InlineHash:
     def delete(self, names: Sequence[bytes]) -> int:
         """Delete fields. Returns how many existed."""
         db, record = self._db, self._record
-        if not any(name in self.fields for name in names):
+        body = record.raw[record.start + 2 :] if 2 * len(names) <= _FEW_WORDS else None
+        fields = self.fields.copy()
+        for name in names:
+            old = fields.pop(name, None)
+            if old is not None and body is not None:
+                body = _replaced(body, _pair(name, old), b"")
+        deleted = len(self.fields) - len(fields)
+        if not deleted:
             return 0
-        fields = self.fields.changed()
-        deleted = sum(map(fields.drop, names))
         if fields:
-            raw = db.replace(record, pack(encoding_of(record), fields.packed().values()))
+            raw = db.replace(record, _payload(encoding_of(record), fields, body))
             db.databases.decoded.put(record.physical, raw, fields)
         else:
             db.remove(record)
@@ -236,11 +212,11 @@ def with_deadlines(db: Database, key: bytes, *, reads: bool = False) -> Expiring
 
 def create(db: Database, key: bytes, pairs: Sequence[bytes], deadline: int = 0) -> int:
     """Store a new hash, whatever the key held before; `pairs` is field, value, field, …. Returns the field count."""
-    fields = Fields(zip(pairs[::2], pairs[1::2], strict=True))
+    fields = _fields(pairs)
     limits = db.databases.limits
     encoding = _encoding(limits, pairs, len(fields))
     if sum(map(len, pairs)) <= min(limits.inline_bytes, LONGEST_ITEM):
-        payload = pack(encoding, fields.packed().values())
+        payload = _payload(encoding, fields, None)
         if len(payload) <= limits.inline_bytes:
             physical, raw = db.store(key, RecordType.HASH, payload, deadline)
             db.databases.decoded.put(physical, raw, fields)
@@ -249,18 +225,39 @@ def create(db: Database, key: bytes, pairs: Sequence[bytes], deadline: int = 0) 
     return len(fields)
 
 
+def _fields(words: Sequence[bytes]) -> Fields:
+    return {words[at]: words[at + 1] for at in range(0, len(words), 2)}
+
+
 def _decode(payload: bytes) -> Fields:
-    words = unpack(payload)
-    return Fields(zip(words[::2], words[1::2], strict=True))
+    return _fields(unpack(payload))
 
 
 def _pair(field: bytes, value: bytes) -> bytes:
     return packed_item(field) + packed_item(value)
 
 
+def _replaced(body: bytes, old: bytes, new: bytes) -> bytes | None:
+    """Replace a pair in the packed fields. None when its bytes also occur in another place, for example in a value."""
+    at = body.find(old)
+    return body[:at] + new + body[at + len(old) :] if body.find(old, at + 1) < 0 else None
+
+
+def _payload(encoding: int, fields: Fields, body: bytes | None) -> bytes:
+    """`body` has the packed fields, if they are known."""
+    return pack(encoding, [_pair(field, value) for field, value in fields.items()] if body is None else [body])
+
+
+def _longest(words: Sequence[bytes]) -> int:
+    longest = 0
+    for word in words:
+        longest = max(longest, len(word))
+    return longest
+
+
 def _encoding(limits: EncodingLimits, words: Sequence[bytes], count: int) -> int:
     """The encoding in Redis after adding these fields and values to a listpack."""
-    if count > limits.hash_entries or max(map(len, words)) > limits.hash_value:
+    if count > limits.hash_entries or _longest(words) > limits.hash_value:
         return HASHTABLE
     return LISTPACK
 

@@ -279,3 +279,16 @@ def test_memory_usage_includes_the_records_of_the_fields(redis: DirectClient) ->
     assert small < 300
     assert exact > 100_000
     assert abs(sampled - exact) < exact / 5
+
+
+@pytest.mark.parametrize("others", [0, 20])
+def test_a_value_that_looks_like_a_stored_field_stays(hashes: DirectClient, others: int) -> None:
+    disguised = b"\1\0f\1\0v"
+    more = [b"%d" % number for number in range(others)]
+    for key in ("changed", "deleted"):
+        hashes.run("HSET", key, "before", disguised, "f", "v", "after", disguised, "g", "v")
+    assert hashes.run("HSET", "changed", "f", "w", "g", "x", "g", "y", *more) == others // 2
+    assert hashes.run("HDEL", "deleted", "f", "g", "g", *more) == 2
+    hashes.databases.decoded.clear()
+    assert hashes.run("HMGET", "changed", "before", "f", "after", "g") == [disguised, b"w", disguised, b"y"]
+    assert hashes.run("HGETALL", "deleted") == {b"before": disguised, b"after": disguised}
