@@ -73,6 +73,9 @@ class Record:
         self.start = start
         """The position of the payload in `raw`."""
 
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Record) and other.physical == self.physical and other.raw == self.raw
+
     @property
     def payload(self) -> bytes:
         """A copy of the payload. Use `view` to avoid the copy."""
