@@ -93,6 +93,7 @@ def test_gets(key: Any, name: Any, consistent: Any) -> None:
             "ScanIndexForward": st.sampled_from([True, False, 1]),
             "ConsistentRead": st.booleans(),
             "Select": st.just("COUNT"),
+            "ReturnConsumedCapacity": st.sampled_from(["TOTAL", "other"]),
         },
     ),
     st.sampled_from(["plain", "plain", "one", "none"]),
@@ -112,6 +113,8 @@ def test_common_requests_use_the_fast_path() -> None:
     assert compare_paths("Query", {**query, "KeyConditionExpression": "p = :p", "Limit": 1, "ScanIndexForward": False})
     names = {"ExpressionAttributeNames": {"#n0": "p"}}
     assert compare_paths("Query", {**query, **names, "KeyConditionExpression": "#n0 = :p"})
+    of_pynamodb = {"ExpressionAttributeNames": {"#0": "p"}, "ReturnConsumedCapacity": "TOTAL"}
+    assert compare_paths("Query", {**query, **of_pynamodb, "KeyConditionExpression": "#0 = :p"})
 
 
 def test_a_reserved_word_needs_a_placeholder_on_the_fast_path() -> None:

@@ -22,7 +22,7 @@ from elastickv.kv.view import View
 _LONGEST_NAME: Final = 255
 _LONGEST_KEY: Final = 255
 """In characters. Such a key is short enough, also if each character has four bytes."""
-_equality: Final = re.compile(r"(#?[A-Za-z][A-Za-z0-9_]{0,99}) ?= ?(:[A-Za-z0-9_]{1,99})").fullmatch
+_equality: Final = re.compile(r"(#[A-Za-z0-9_]{1,99}|[A-Za-z][A-Za-z0-9_]{0,99}) ?= ?(:[A-Za-z0-9_]{1,99})").fullmatch
 _valid_table_names: Final = TABLE_NAME.valid_names
 
 

@@ -33,7 +33,7 @@ from elastickv.kv.keyspace import prefix_end, u32
 from elastickv.kv.view import View
 
 _FAST_PARAMETERS: Final = {
-    **dict.fromkeys(("TableName", "KeyConditionExpression"), str),
+    **dict.fromkeys(("TableName", "KeyConditionExpression", "ReturnConsumedCapacity"), str),
     **dict.fromkeys(("ExpressionAttributeNames", "ExpressionAttributeValues"), dict),
     **dict.fromkeys(("ConsistentRead", "ScanIndexForward"), bool),
     "Limit": int,
@@ -46,7 +46,7 @@ def _fast_query(view: View, request: dict[str, Any]) -> bytes | None:
         if value.__class__ is not _FAST_PARAMETERS.get(name):
             return None
     table = plain_table(view, request.get("TableName"))
-    if table is None or request.get("Limit", 1) < 1:
+    if table is None or request.get("Limit", 1) < 1 or request.get("ReturnConsumedCapacity", "TOTAL") != "TOTAL":
         return None
     prefix = plain_partition(table, request)
     if prefix is None:

@@ -279,8 +279,8 @@ def cases() -> list[Case]:
         *_cases(PAGES, data.tiny_items, "a page of n items", LINEAR, 5000),
         *_cases(_of_large_items(long, 40, 25), data.long_items, "items of n bytes", LINEAR, 40_000),
         *_cases(_of_large_items(wide, 10, 3), data.wide_items, "items of n attributes", LINEAR, 3000),
-        *_cases(AMONG_BACKUPS, data.many_backups, "n backups", CONSTANT, 100),
-        *_cases(AMONG_TABLES, data.many_tables, "n tables", CONSTANT, 40),
         *(_job(title, "n items", small, 1000) for title in JOBS),
         *(_job(title, "n items of 400 KB", lambda number: long(number, 400_000), 15) for title in JOBS),
+        *_cases(AMONG_BACKUPS, data.many_backups, "n backups", CONSTANT, 100),
+        *_cases(AMONG_TABLES, data.many_tables, "n tables", CONSTANT, 40),
     ]
