@@ -55,6 +55,8 @@ def extensions() -> list[Extension]:
     for extension in found:
         # Otherwise each call between two compiled functions would go through a table, so that others could replace it.
         extension.extra_compile_args = [*extension.extra_compile_args, "-fno-semantic-interposition", "-fno-plt"]
+        # Floats are rounded after each operation, as in Python, also on processors that can multiply and add at once.
+        extension.extra_compile_args.append("-ffp-contract=off")
         extension.extra_link_args = ["-Wl,-Bsymbolic"]
     return found
 

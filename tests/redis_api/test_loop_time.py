@@ -17,9 +17,7 @@ from sortedcontainers import SortedDict
 from elastickv.kv.layers import Layer
 from elastickv.kv.ports import Ticket
 from elastickv.kv.snapshot_view import SnapshotView
-from elastickv.redis_api.client import hot_loop
 from elastickv.redis_api.codecs.resp import encode_command
-from elastickv.redis_api.execution import dispatch
 from elastickv.redis_api.table.registry import Flag
 from elastickv.redis_api.values import database, streams
 from tests.kit.clients.large_calls import Words, all_commands, large_calls, large_keys
@@ -141,7 +139,7 @@ def encoded(words: Words) -> bytes:
 @pytest.fixture(autouse=True)
 def count_few_elements_as_many(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     """With a low limit, thousands of elements are processed in steps as a million would be. There are no GC pauses."""
-    for module in (database, streams, dispatch, hot_loop):
+    for module in (database, streams):
         monkeypatch.setattr(module, "MANY", 200)
     gc.disable()
     yield

@@ -13,7 +13,7 @@ from elastickv.redis_api.execution.pending import Transaction
 from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Session
 from elastickv.redis_api.table.registry import Flag
-from elastickv.redis_api.values.database import MANY
+from elastickv.redis_api.values.database import MANY_ARGUMENTS
 
 LONG_SECONDS: Final = 60.0
 """How long the leader may work on a command of many elements before it sends anything."""
@@ -123,6 +123,6 @@ class ForwardingRules:
             flags = route.command.flags
             if flags & (Flag.SCRIPT | Flag.SLICED):
                 return inf
-            if flags & (Flag.LONG_READ | Flag.SLICED_IF_LONG) or len(one) > MANY:
+            if flags & (Flag.LONG_READ | Flag.SLICED_IF_LONG) or len(one) > MANY_ARGUMENTS:
                 longest = LONG_SECONDS
         return longest

@@ -26,7 +26,7 @@ from elastickv.redis_api.execution.monitor import feed
 from elastickv.redis_api.execution.pending import PendingReplies
 from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Session
-from elastickv.redis_api.values.database import MANY, TooMany
+from elastickv.redis_api.values.database import MANY_ARGUMENTS, TooMany
 
 TURN_NS = 4_000_000
 """How long the commands of one client may run before other clients get a turn."""
@@ -83,7 +83,7 @@ class HotLoop:
         if route is None:
             return False
         arity = route.arity
-        if arity != len(argv) and (arity > 0 or len(argv) < -arity or len(argv) > MANY):
+        if arity != len(argv) and (arity > 0 or len(argv) < -arity or len(argv) > MANY_ARGUMENTS):
             return False
         state = self._state
         call = self._call
@@ -145,7 +145,7 @@ class HotLoop:
                     break
                 length = len(argv)
                 arity = found.arity
-                if arity != length and (arity > 0 or length < -arity or length > MANY):
+                if arity != length and (arity > 0 or length < -arity or length > MANY_ARGUMENTS):
                     break
                 if restricted and call.denial(found.command, argv) is not None:
                     break

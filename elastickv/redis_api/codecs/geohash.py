@@ -25,6 +25,7 @@ _RADIANS: Final = math.pi / 180.0
 _MERCATOR_MAX: Final = 20037726.37
 _SAME_MERIDIAN: Final = 1e-15
 """A smaller difference of longitudes is a rounding error."""
+_EDGES_PER_STEP: Final = 16
 _64_BITS: Final = (1 << 64) - 1
 _ALPHABET: Final = b"0123456789bcdefghjkmnpqrstuvwxyz"
 
@@ -32,19 +33,42 @@ Bounds = tuple[float, float, float, float]
 """(lowest longitude, highest longitude, lowest latitude, highest latitude)."""
 
 
-@dataclass(frozen=True, slots=True)
 class Point:
-    longitude: float
-    latitude: float
+    """Points and cells are no dataclasses, which take several times as long to make in compiled code."""
+
+    __slots__ = ("latitude", "longitude")
+
+    def __init__(self, longitude: float, latitude: float) -> None:
+        self.longitude = longitude
+        self.latitude = latitude
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Point) and self.longitude == other.longitude and self.latitude == other.latitude
+
+    def __hash__(self) -> int:
+        return hash((self.longitude, self.latitude))
 
 
-@dataclass(frozen=True, slots=True)
 class Cell:
     """A cell of the grid at a step."""
 
-    column: int
-    row: int
-    step: int
+    __slots__ = ("column", "row", "step")
+
+    def __init__(self, column: int, row: int, step: int) -> None:
+        self.column = column
+        self.row = row
+        self.step = step
+
+    def __eq__(self, other: object) -> bool:
+        return (
+            isinstance(other, Cell)
+            and self.column == other.column
+            and self.row == other.row
+            and self.step == other.step
+        )
+
+    def __hash__(self) -> int:
+        return hash((self.column, self.row, self.step))
 
     @property
     def bits(self) -> int:
@@ -77,22 +101,28 @@ class Cell:
 
 def _spread(number: int) -> int:
     """Move the low 32 bits to the even positions, with zeros between them."""
-    number &= 0xFFFFFFFF
-    number = (number | number << 16) & 0x0000FFFF0000FFFF
-    number = (number | number << 8) & 0x00FF00FF00FF00FF
-    number = (number | number << 4) & 0x0F0F0F0F0F0F0F0F
-    number = (number | number << 2) & 0x3333333333333333
-    return (number | number << 1) & 0x5555555555555555
+    # In halves, because compiled code is fast only with integers of up to 62 bits.
+    return _spread_half(number & 0xFFFF) | _spread_half(number >> 16 & 0xFFFF) << 32
+
+
+def _spread_half(number: int) -> int:
+    number = (number | number << 8) & 0x00FF00FF
+    number = (number | number << 4) & 0x0F0F0F0F
+    number = (number | number << 2) & 0x33333333
+    return (number | number << 1) & 0x55555555
 
 
 def _gather(number: int) -> int:
     """The inverse of `_spread`."""
-    number &= 0x5555555555555555
-    number = (number | number >> 1) & 0x3333333333333333
-    number = (number | number >> 2) & 0x0F0F0F0F0F0F0F0F
-    number = (number | number >> 4) & 0x00FF00FF00FF00FF
-    number = (number | number >> 8) & 0x0000FFFF0000FFFF
-    return (number | number >> 16) & 0x00000000FFFFFFFF
+    return _gather_half(number) | _gather_half(number >> 32) << 16
+
+
+def _gather_half(number: int) -> int:
+    number &= 0x55555555
+    number = (number | number >> 1) & 0x33333333
+    number = (number | number >> 2) & 0x0F0F0F0F
+    number = (number | number >> 4) & 0x00FF00FF
+    return (number | number >> 8) & 0x0000FFFF
 
 
 def cell_of(point: Point, step: int, latitude_limit: float = LATITUDE_LIMIT) -> Cell:
@@ -122,13 +152,13 @@ def _as_uint64(score: float) -> int:
     """Convert a double to an integer as C programs on x86-64 do."""
     if not -(2.0**63) <= score < 2.0**64:
         return 1 << 63 if score < 0 else 0
-    return int(score) & _64_BITS
+    return int(score) if score >= 0 else int(score) & _64_BITS
 
 
 def text(point: Point) -> bytes:
     """The standard geohash with eleven letters. Its latitudes extend to the poles; its last letter is always 0."""
     bits = cell_of(point, MAX_STEP, latitude_limit=90.0).bits
-    return bytes(_ALPHABET[bits >> 52 - 5 * place & 31] for place in range(1, 11)) + _ALPHABET[:1]
+    return bytes([_ALPHABET[bits >> 52 - 5 * place & 31] for place in range(1, 11)]) + _ALPHABET[:1]
 
 
 def distance(one: Point, other: Point) -> float:
@@ -196,7 +226,7 @@ class Polygon:
     """
 
     def __init__(self, vertices: Sequence[Point], paced: Callable[[range], Iterable[int]] = iter) -> None:
-        self._vertices = vertices
+        self._vertices = list(vertices)
         self._paced = paced
         x = y = z = 0.0
         west, east, south, north = math.inf, -math.inf, math.inf, -math.inf
@@ -218,18 +248,22 @@ class Polygon:
             return None
         # The point is inside if an odd number of edges lies to the east of it.
         crossings = 0
-        for at in self._paced(range(len(self._vertices))):
-            one, other = self._vertices[at], self._vertices[at - 1]
-            if (one.latitude > latitude) != (other.latitude > latitude):
-                across, up = other.longitude - one.longitude, other.latitude - one.latitude
-                crossings += longitude < across * (latitude - one.latitude) / up + one.longitude
+        vertices = self._vertices
+        other = vertices[-1]
+        for start in self._paced(range(0, len(vertices), _EDGES_PER_STEP)):
+            for at in range(start, min(start + _EDGES_PER_STEP, len(vertices))):
+                one = vertices[at]
+                if (one.latitude > latitude) != (other.latitude > latitude):
+                    across, up = other.longitude - one.longitude, other.latitude - one.latitude
+                    crossings += int(longitude < across * (latitude - one.latitude) / up + one.longitude)
+                other = one
         return distance(self.centre, point) if crossings % 2 else None
 
     def cells(self) -> list[Cell]:
         """The cells that cover the polygon. They are those of Valkey, unless these leave out a part of it."""
         west, east, south, north = self._bounds
         corners = [Point(longitude, latitude) for longitude in (west, east) for latitude in (south, north)]
-        reach = max(distance(self.centre, corner) for corner in corners)
+        reach = max([distance(self.centre, corner) for corner in corners])
         # The centre of a wide polygon may lie far outside it, even beyond the limits of the grid.
         step = _middle_cell(self.centre, reach, self._bounds).step
         while step > 1 and not all(_touch(self.centre, corner, step) for corner in corners):
@@ -264,19 +298,20 @@ def _middle_cell(centre: Point, reach: float, bounds: Bounds) -> Cell:
 
 def _with_neighbours(cell: Cell, bounds: Bounds) -> list[Cell]:
     west, east, south, north = bounds
-    skipped: set[tuple[int, int]] = set()
-    if cell.step >= 2:
-        cell_west, cell_east, cell_south, cell_north = cell.bounds()
-        # Where the cell extends beyond the area, the neighbours in that direction are not needed.
-        skipped |= {direction for direction in _DIRECTIONS if direction[1] == -1 and cell_south < south}
-        skipped |= {direction for direction in _DIRECTIONS if direction[1] == 1 and cell_north > north}
-        skipped |= {direction for direction in _DIRECTIONS if direction[0] == -1 and cell_west < west}
-        skipped |= {direction for direction in _DIRECTIONS if direction[0] == 1 and cell_east > east}
+    cell_west, cell_east, cell_south, cell_north = cell.bounds()
     found: list[Cell] = []
-    for direction in _DIRECTIONS:
-        candidate = cell.neighbour(*direction)
+    for right, up in _DIRECTIONS:
+        # Where the cell extends beyond the area, the neighbours in that direction are not needed.
+        if cell.step >= 2 and (
+            (up == -1 and cell_south < south)
+            or (up == 1 and cell_north > north)
+            or (right == -1 and cell_west < west)
+            or (right == 1 and cell_east > east)
+        ):
+            continue
+        candidate = cell.neighbour(right, up)
         # In large areas, both neighbours may be the same cell. Redis skips it only if they follow each other.
-        if direction not in skipped and not (found and candidate == found[-1]):
+        if not (found and candidate == found[-1]):
             found.append(candidate)
     return found
 

@@ -69,7 +69,7 @@ def _backwards(size: int) -> bytes:
     digits = [size & 127]
     while size := size >> 7:
         digits.append(size & 127)
-    return bytes((digits[-1], *(digit | 128 for digit in digits[-2::-1])))
+    return bytes((digits[-1], *[digit | 128 for digit in digits[-2::-1]]))
 
 
 def decode(data: bytes) -> list[bytes]:

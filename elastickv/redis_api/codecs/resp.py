@@ -34,6 +34,9 @@ _MAY_AUTHENTICATE: Final = frozenset({b"auth", b"hello", b"elastickv.session", b
 
 _HEADERS: Final = tuple(b"$%d" % length for length in range(2048))
 _COUNTS: Final = {b"*%d" % count: count for count in range(1, 1025)}
+_MANY_WORDS: Final = 32
+_USUAL_WORD_BYTES: Final = 128
+"""Limits how much of the input after a command is copied in vain."""
 _FAST_ATTEMPTS: Final = 2
 """How often the fast path is tried per chunk: again after a command that began in the previous chunk."""
 
@@ -240,6 +243,8 @@ class Parser:
             self.missing = count
             self._size = 0
             self._discarding = False
+        if self.missing >= _MANY_WORDS and not self._discarding:
+            position = self._short_words(data, position)
         argv = self._argv
         while self.missing:
             if position >= end:
@@ -272,6 +277,24 @@ class Parser:
         if not self._discarding:
             commands.append(argv)
             self._argv = []
+        return position
+
+    def _short_words(self, data: bytes, position: int) -> int:
+        """Take the next words of the current command as `_fast` does. Returns the position of the first other one."""
+        pieces = data[position : position + self.missing * _USUAL_WORD_BYTES].split(b"\r\n", 2 * self.missing)
+        argv, size = self._argv, self._size
+        for at in range(0, len(pieces) - 2, 2):
+            header, word = pieces[at], pieces[at + 1]
+            length = len(word)
+            if length >= len(_HEADERS) or _HEADERS[length] != header:
+                break
+            if size + length > self._usual_bytes or length > self.max_bulk_bytes:
+                break
+            argv.append(word)
+            size += length
+            position += len(header) + length + 4
+            self.missing -= 1
+        self._size = size
         return position
 
     def _check_size(self, length: int, commands: list[Words]) -> None:

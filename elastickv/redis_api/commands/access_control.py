@@ -16,8 +16,8 @@ from elastickv.redis_api.codecs.errors import RedisError, subcommand_syntax
 from elastickv.redis_api.codecs.replies import OK, Members
 from elastickv.redis_api.commands.help import container
 from elastickv.redis_api.execution.session import Call
-from elastickv.redis_api.table.documentation import documentation
-from elastickv.redis_api.table.registry import COMMANDS, Flag, Handler, Reply
+from elastickv.redis_api.table.documentation import documentation_of
+from elastickv.redis_api.table.registry import COMMANDS, Command, Flag, Handler, Reply
 
 _OPEN: Final = Flag.NOSCRIPT | Flag.LOADING | Flag.STALE | Flag.LOCAL
 _AT_LEADER: Final = Flag.ADMIN | Flag.NOSCRIPT | Flag.LOADING | Flag.STALE
@@ -78,13 +78,13 @@ def _new_in_format_2(user: User) -> bytes:
             return selector.describe_databases() or b"resetdbs"
         for rule in selector.rules:
             command = COMMANDS.named(rule[1:]) or COMMANDS.named(rule[1:].partition(b"|")[0])
-            if command is not None and (command.name == "restore-asking" or _since(command.name) > (7, 2)):
+            if command is not None and (command.name == "restore-asking" or _since(command) > (7, 2)):
                 return rule
     return b""
 
 
-def _since(name: str) -> tuple[int, ...]:
-    return tuple(map(int, documentation()[name].since.split(".")[:2]))
+def _since(command: Command) -> tuple[int, ...]:
+    return tuple(map(int, documentation_of(command).since.split(".")[:2]))
 
 
 @_sub("deluser", -3, _AT_LEADER | Flag.AWAIT_COPY)

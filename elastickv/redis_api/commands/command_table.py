@@ -5,17 +5,22 @@ It omits our own flags, the internal flags of Redis, and the commands that nodes
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable, Mapping
+from functools import cache
+from itertools import repeat
+from time import perf_counter_ns
 from typing import Any, Final
 
 from elastickv.redis_api.acl.categories import all_commands, categories
 from elastickv.redis_api.acl.permissions import access_of
 from elastickv.redis_api.codecs import glob
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
-from elastickv.redis_api.codecs.replies import Members, Simple
+from elastickv.redis_api.codecs.replies import Members, Raw, Simple, encode
 from elastickv.redis_api.commands.help import help_lines
-from elastickv.redis_api.execution.session import Call
-from elastickv.redis_api.table.documentation import documentation
+from elastickv.redis_api.execution.long_reads import SLICE_NS
+from elastickv.redis_api.execution.session import Call, Later
+from elastickv.redis_api.table.documentation import documentation_of
 from elastickv.redis_api.table.registry import COMMANDS, Command, Flag, Handler, KeySpec, Reply
 
 _COMMON: Final = Flag.LOADING | Flag.STALE | Flag.LOCAL
@@ -110,8 +115,45 @@ def _sub(name: str, arity: int) -> Callable[[Handler], Handler]:
 
 
 @COMMANDS.command("command", arity=-1, flags=_COMMON, group="server", categories=("connection",))
-def command(_: Call) -> Reply:
-    return [describe(one) for one in COMMANDS.values()]
+def command(call: Call) -> Reply:
+    return _of_all(call, b"*%d\r\n" % len(COMMANDS), _encoded_info)
+
+
+@cache
+def _encoded_info(name: str, protocol: int) -> bytes:
+    return encode(describe(COMMANDS[name]), protocol)
+
+
+@cache
+def _encoded_docs(name: str, protocol: int) -> bytes:
+    return encode(name.encode()) + encode(document(COMMANDS[name]), protocol)
+
+
+def _of_all(call: Call, header: bytes, encoded: Callable[[str, int], bytes]) -> Reply:
+    """A reply about all commands, which many clients ask for when they connect. The first one is made in steps."""
+    parts, end = [header], perf_counter_ns() + SLICE_NS
+    rest = map(encoded, COMMANDS, repeat(call.protocol))
+
+    async def finish() -> Reply:
+        for part in rest:
+            parts.append(part)
+            await asyncio.sleep(0)
+        return Raw(b"".join(parts))
+
+    may_wait = not (call.session.in_exec or call.state.scripts.running) and _has_loop()
+    for part in rest:
+        parts.append(part)
+        if may_wait and perf_counter_ns() > end:
+            return Later(finish())
+    return Raw(b"".join(parts))
+
+
+def _has_loop() -> bool:
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:
+        return False
+    return True
 
 
 @_sub("count", 2)
@@ -123,7 +165,7 @@ def command_count(_: Call) -> Reply:
 def command_info(call: Call) -> Reply:
     names = call.argv[2:]
     if not names:
-        return [describe(one) for one in COMMANDS.values()]
+        return command(call)
     found = [COMMANDS.named(name) for name in names]
     return [None if one is None else describe(one) for one in found]
 
@@ -163,7 +205,7 @@ def _argument(tree: Mapping[str, Any]) -> dict[bytes, object]:
 
 def document(one: Command) -> dict[bytes, object]:
     """The entry of COMMAND DOCS for a command."""
-    documented = documentation()[one.name]
+    documented = documentation_of(one)
     shown: dict[bytes, object] = {
         b"summary": (documented.summary or f"Not supported: {one.refusal}.").encode(),
         b"since": documented.since.encode(),
@@ -182,8 +224,10 @@ def document(one: Command) -> dict[bytes, object]:
 @_sub("docs", -2)
 def command_docs(call: Call) -> Reply:
     names = call.argv[2:]
-    chosen = list(COMMANDS.values()) if not names else [one for one in map(COMMANDS.named, names) if one is not None]
-    return {one.name.encode(): document(one) for one in chosen}
+    if not names:
+        header = b"%%%d\r\n" % len(COMMANDS) if call.protocol == 3 else b"*%d\r\n" % (2 * len(COMMANDS))
+        return _of_all(call, header, _encoded_docs)
+    return {one.name.encode(): document(one) for one in map(COMMANDS.named, names) if one is not None}
 
 
 def _parsed(call: Call) -> tuple[Command, list[bytes]]:

@@ -5,9 +5,10 @@ GEOSEARCH and the older GEORADIUS commands find members within a circle or a box
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable
-from dataclasses import dataclass, field
 from functools import partial
+from operator import attrgetter
 from typing import Final
 
 from elastickv.redis_api.codecs import geohash
@@ -21,8 +22,9 @@ from elastickv.redis_api.commands.sorted_sets import CH, NX, XX, add_members
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, ONE_KEY, Flag, Handler, KeySpan, KeySpec, Reply
 from elastickv.redis_api.values import sorted_sets
+from elastickv.redis_api.values.paced_sorting import paced_sorted
 from elastickv.redis_api.values.score_keys import member_of, score_key, score_of
-from elastickv.redis_api.values.sorted_sets import SortedSet, entries_of
+from elastickv.redis_api.values.sorted_sets import SortedSet
 
 command = partial(COMMANDS.command, group="geo")
 
@@ -56,7 +58,7 @@ def shown_distance(metres: float) -> bytes:
     """A distance with four decimals, rounded as in Redis 7.2."""
     if metres != metres:
         return b"nan"
-    if metres in (float("inf"), float("-inf")):
+    if math.isinf(metres):
         return b"%f" % metres
     scaled = round(metres * 10_000)
     return b"%d.%04d" % divmod(scaled, 10_000)
@@ -88,7 +90,7 @@ def geoadd(call: Call) -> Reply:
     words = argv[at:]
     if not words or len(words) % 3 or (flags & NX and flags & XX):
         raise SYNTAX
-    locations = [point(*words[start : start + 2]) for start in call.view.paced(range(0, len(words), 3))]
+    locations = [point(words[start], words[start + 1]) for start in call.view.paced(range(0, len(words), 3))]
     return add_members(
         call, argv[1], [float(geohash.encode(location)) for location in call.view.paced(locations)], words[2::3], flags
     )
@@ -123,42 +125,47 @@ def geopos(call: Call) -> Reply:
 
 _VERTICES_PER_ELEMENT: Final = 16
 """Comparing a point with this many edges takes as long as reading one element of a collection (`will_read`)."""
+_ELEMENTS_PER_PLACE: Final = 2
+_ENTRIES_PER_STEP: Final = 64
+"""With ANY, so many places are read at a time."""
 _BAD_COUNT: Final = RedisError(b"ERR COUNT must be > 0")
 _ANY_NEEDS_COUNT: Final = RedisError(b"ERR the ANY argument requires COUNT argument")
 _STORE_SHOWS_NOTHING: Final = b"ERR %b is not compatible with WITHDIST, WITHHASH and WITHCOORD options"
 
 
-@dataclass(slots=True)
 class _Search:
     """The parsed arguments of a search."""
 
-    found: SortedSet | None
-    centre: Point | None = None
-    """None also when the key of FROMMEMBER does not exist."""
-    centre_given: str = ""
-    """How the centre was given: "member", "lonlat" or not yet."""
-    radius: float | None = None
-    box: tuple[float, float] | None = None
-    """Width and height, in the unit of the search."""
-    vertices: list[Point] = field(default_factory=list)
-    """Of a polygon, which has neither a given centre nor a unit."""
-    metres: float = 1.0
-    """The length of the unit of the search, in metres."""
-    shown: set[bytes] = field(default_factory=set)
-    order: bytes = b""
-    count: int = 0
-    any: bool = False
-    store_at: bytes | None = None
-    store_distance: bool = False
+    def __init__(self, found: SortedSet | None) -> None:
+        self.found = found
+        self.centre: Point | None = None
+        """None also when the key of FROMMEMBER does not exist."""
+        self.centre_given = ""
+        """How the centre was given: "member", "lonlat" or not yet."""
+        self.radius: float | None = None
+        self.box: tuple[float, float] | None = None
+        """Width and height, in the unit of the search."""
+        self.vertices: list[Point] = []
+        """Of a polygon, which has neither a given centre nor a unit."""
+        self.metres = 1.0
+        """The length of the unit of the search, in metres."""
+        self.shown: set[bytes] = set()
+        self.order = b""
+        self.count = 0
+        self.any = False
+        self.store_at: bytes | None = None
+        self.store_distance = False
 
 
-@dataclass(frozen=True, slots=True)
 class _Hit:
-    member: bytes
-    score: float
-    location: Point
-    distance: float
-    """In the unit of the search."""
+    __slots__ = ("distance", "location", "member", "score")
+
+    def __init__(self, member: bytes, score: float, location: Point, distance: float) -> None:
+        self.member = member
+        self.score = score
+        self.location = location
+        self.distance = distance
+        """In the unit of the search."""
 
 
 def _set_radius(search: _Search, radius_text: bytes, unit_text: bytes) -> None:
@@ -264,9 +271,11 @@ def _reply(call: Call, search: _Search, *, geosearch: bool) -> Reply:
         raise _ANY_NEEDS_COUNT
     hits = [] if search.found is None else _hits(call, search, search.found)
     if search.store_at is not None:
-        entries = entries_of(
-            (hit.member, hit.distance if search.store_distance else hit.score) for hit in call.view.paced(hits)
-        )
+        entries = [
+            score_key(hit.distance if search.store_distance else hit.score) + hit.member
+            for hit in call.view.paced(hits)
+        ]
+        entries = paced_sorted(call.view, entries)
         return store_result(call, search.store_at, entries, b"geosearchstore" if geosearch else b"georadiusstore")
     return [_shown(call, search, hit) for hit in call.view.paced(hits)]
 
@@ -287,23 +296,28 @@ def _hits(call: Call, search: _Search, found: SortedSet) -> list[_Hit]:
     area = _area(call, search)
     enough = search.count if search.any else 0
     hits: list[_Hit] = []
+    compared = 0
     for cell in area.cells():
         if enough and len(hits) >= enough:
             break
         low, high = cell.scores()
         start, stop = found.below(score_key(float(low))), found.below(score_key(float(high)))
-        call.db.will_read((stop - start) * len(search.vertices) // _VERTICES_PER_ELEMENT)
-        for entry in call.view.paced(found.slice(start, stop)):
-            score = score_of(entry)
-            location = geohash.decode(score)
-            distance = area.contains(location)
-            if distance is None:
-                continue
-            hits.append(_Hit(member_of(entry), score, location, distance / search.metres))
-            if enough and len(hits) >= enough:
-                break
+        while start < stop and not (enough and len(hits) >= enough):
+            end = min(stop, start + _ENTRIES_PER_STEP) if enough else stop
+            compared += end - start
+            call.db.will_read(compared * (_ELEMENTS_PER_PLACE + len(search.vertices) // _VERTICES_PER_ELEMENT))
+            for entry in call.view.paced(found.slice(start, end)):
+                score = score_of(entry)
+                location = geohash.decode(score)
+                distance = area.contains(location)
+                if distance is None:
+                    continue
+                hits.append(_Hit(member_of(entry), score, location, distance / search.metres))
+                if len(hits) == enough:
+                    break
+            start = end
     if search.order or (search.count and not search.any):
-        hits.sort(key=lambda hit: hit.distance, reverse=search.order == b"DESC")
+        hits = paced_sorted(call.view, hits, attrgetter("distance"), search.order == b"DESC")
     return hits[: search.count] if search.count else hits
 
 
@@ -335,7 +349,8 @@ def geosearch(call: Call) -> Reply:
     key_access=("OW UPDATE", "RO ACCESS"),
 )
 def geosearchstore(call: Call) -> Reply:
-    search = _Search(sorted_sets.read(call.db, call.argv[2]), store_at=call.argv[1])
+    search = _Search(sorted_sets.read(call.db, call.argv[2]))
+    search.store_at = call.argv[1]
     _read_options(call, search, call.argv[3:], geosearch=True, store=True, keys=False)
     return _reply(call, search, geosearch=True)
 

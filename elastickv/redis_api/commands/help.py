@@ -5,7 +5,7 @@ from __future__ import annotations
 from elastickv.redis_api.codecs.errors import unknown_subcommand
 from elastickv.redis_api.codecs.replies import Simple
 from elastickv.redis_api.execution.session import Call
-from elastickv.redis_api.table.documentation import documentation
+from elastickv.redis_api.table.documentation import documentation_of
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 
 
@@ -22,5 +22,5 @@ def _refuse(call: Call) -> Reply:
 
 def help_lines(call: Call) -> Reply:
     """The text from the documentation of the command (`table/docs`)."""
-    name = call.argv[0].decode().lower()
-    return [Simple(line.encode()) for line in documentation()[f"{name}|help"].help.splitlines()]
+    command = COMMANDS[call.argv[0].decode().lower()].subcommands["help"]
+    return [Simple(line.encode()) for line in documentation_of(command).help.splitlines()]

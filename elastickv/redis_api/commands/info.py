@@ -12,7 +12,9 @@ import platform
 import random
 import resource
 import sys
+import time
 from collections.abc import Callable, Iterator
+from functools import lru_cache
 from typing import Final
 
 from elastickv.observability.memory import total_memory
@@ -69,6 +71,12 @@ def peak_bytes() -> int:
 
 
 def total_bytes() -> int:
+    return _total_bytes(int(time.monotonic()) // 10)
+
+
+@lru_cache(maxsize=1)
+def _total_bytes(period: int) -> int:
+    """Reading the limits of the cgroups takes as long as the rest of INFO, so it is done once in each period."""
     return total_memory()
 
 

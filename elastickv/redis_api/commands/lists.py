@@ -312,6 +312,7 @@ def _pop_first(call: Call, names: list[bytes], count: int, left: bool) -> list[A
     for name in names:
         ends = open_ends(call.db, name)
         if ends is not None:
+            call.db.will_read(count)
             return [name, _take(call.db, name, ends, count, left)]
     return None
 

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from functools import partial
-from itertools import islice
 from typing import Final
 
 from elastickv.redis_api.codecs.arguments import INT64_MAX, string_to_integer
@@ -25,13 +24,20 @@ def _sources(call: Call, names: Sequence[bytes]) -> list[Set | None]:
     return [sets.read(call.db, name) for name in names]
 
 
-def _intersection(sources: Sequence[Set | None]) -> tuple[Set | None, Iterator[bytes]]:
+def _intersection(sources: Sequence[Set | None], limit: int = 0) -> tuple[Set | None, list[bytes]]:
     """Returns (smallest set, common members). The set is None when one of the keys does not exist."""
     existing = [one for one in sources if one is not None]
     if len(existing) < len(sources):
-        return None, iter(())
-    smallest, *others = sorted(existing, key=len)
-    return smallest, (member for member in smallest.members() if all(member in other for other in others))
+        return None, []
+    existing.sort(key=len)
+    smallest, others = existing[0], existing[1:]
+    common: list[bytes] = []
+    for member in smallest.members():
+        if all(member in other for other in others):
+            common.append(member)
+            if len(common) == limit:
+                break
+    return smallest, common
 
 
 def _union(sources: Sequence[Set | None]) -> list[bytes]:
@@ -96,8 +102,7 @@ def sinter(call: Call) -> Reply:
 
 @command("sinterstore", arity=-3, flags=_STORE | Flag.SLICED, keys=ALL_KEYS, key_access=("OW UPDATE", "RO ACCESS"))
 def sinterstore(call: Call) -> Reply:
-    smallest, common = _intersection(_sources(call, call.argv[2:]))
-    members = list(common)
+    smallest, members = _intersection(_sources(call, call.argv[2:]))
     return _store(call, members, _encoding_of_intersection(call.databases.limits, smallest, members), b"sinterstore")
 
 
@@ -119,8 +124,7 @@ def sintercard(call: Call) -> Reply:
         if options[at].upper() != b"LIMIT" or at + 1 == len(options):
             raise SYNTAX
         limit = _between(options[at + 1], 0, RedisError(b"ERR LIMIT can't be negative"))
-    _, common = _intersection(_sources(call, argv[2 : 2 + count]))
-    return sum(1 for _ in islice(common, limit or None))
+    return len(_intersection(_sources(call, argv[2 : 2 + count]), limit)[1])
 
 
 def _between(word: bytes, low: int, error: RedisError) -> int:

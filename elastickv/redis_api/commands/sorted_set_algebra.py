@@ -2,21 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from typing import Final
 
 from elastickv.redis_api.codecs.arguments import double, positive
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import SYNTAX, WRONG_TYPE, RedisError
-from elastickv.redis_api.commands.sorted_set_ranges import scored, store_result
+from elastickv.redis_api.commands.sorted_set_ranges import members_of, scored, store_result
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, ONE_KEY, Flag, KeySpec, Reply, counted_keys
-from elastickv.redis_api.values.kinds import KINDS
+from elastickv.redis_api.values import sets, sorted_sets
+from elastickv.redis_api.values.paced_sorting import paced_sorted
 from elastickv.redis_api.values.records import RecordType
-from elastickv.redis_api.values.score_keys import member_of
-from elastickv.redis_api.values.sorted_sets import entries_of
+from elastickv.redis_api.values.score_keys import member_of, score_key, score_of
+from elastickv.redis_api.values.sorted_sets import SortedSet
 
 command = partial(COMMANDS.command, group="sorted-set")
 
@@ -24,6 +24,7 @@ Scores = Mapping[bytes, float]
 
 _SPECS: Final = (KeySpec("RO ACCESS", index=1, counted=(0, 1, 1)),)
 _STORE_SPECS: Final = (KeySpec("OW UPDATE", index=1), KeySpec("RO ACCESS", index=2, counted=(0, 1, 1)))
+_ENTRIES_PER_STEP: Final = 128
 _NOT_A_WEIGHT: Final = RedisError(b"ERR weight value is not a float")
 _NEGATIVE_LIMIT: Final = RedisError(b"ERR LIMIT can't be negative")
 
@@ -45,16 +46,53 @@ _AGGREGATES: Final = {b"SUM": _sum, b"MIN": _lower, b"MAX": _higher, b"COUNT": _
 """COUNT is the sum with all scores taken as 1."""
 
 
-@dataclass(slots=True)
-class _Request:
-    """The parsed arguments, with the members of all sources."""
+class _Source:
+    """A set or sorted set, which is only read as far as necessary."""
 
-    sources: list[Scores]
-    weights: list[float]
-    aggregate: Callable[[float, float], float] = _sum
-    with_scores: bool = False
-    limit: int = 0
-    """The LIMIT of ZINTERCARD; 0: no limit."""
+    def __init__(self, call: Call, name: bytes) -> None:
+        self._sorted: SortedSet | None = None
+        self._set: sets.Set | None = None
+        self.counts = False
+        """Whether all scores are taken as 1."""
+        self.size = 0
+        record = call.db.read(name)
+        if record is None:
+            return
+        if record.type is RecordType.ZSET:
+            self._sorted = sorted_sets.opened(call.db, name, record)
+            self.size = len(self._sorted)
+        elif record.type is RecordType.SET:
+            self._set = sets.opened(call.db, record)
+            self.size = len(self._set)
+        else:
+            raise WRONG_TYPE
+
+    def score(self, member: bytes) -> float | None:
+        if self._sorted is None:
+            return 1.0 if self._set is not None and member in self._set else None
+        key = self._sorted.key_of(member)
+        return None if key is None else 1.0 if self.counts else score_of(key)
+
+    def items(self) -> Iterator[tuple[bytes, float]]:
+        if self._set is not None:
+            for member in self._set.members():
+                yield member, 1.0
+        elif self._sorted is not None:
+            for start in range(0, self.size, _ENTRIES_PER_STEP):
+                for entry in self._sorted.slice(start, min(start + _ENTRIES_PER_STEP, self.size)):
+                    yield member_of(entry), 1.0 if self.counts else score_of(entry)
+
+
+class _Request:
+    """The parsed arguments."""
+
+    def __init__(self, sources: list[_Source], weights: list[float]) -> None:
+        self.sources = sources
+        self.weights = weights
+        self.aggregate: Callable[[float, float], float] = _sum
+        self.with_scores = False
+        self.limit = 0
+        """The LIMIT of ZINTERCARD; 0: no limit."""
 
 
 def _request(call: Call, name: str, at: int, *, weighted: bool, store: bool, card: bool = False) -> _Request:
@@ -66,7 +104,7 @@ def _request(call: Call, name: str, at: int, *, weighted: bool, store: bool, car
     at += 1
     if count > len(argv) - at:
         raise SYNTAX
-    request = _Request([_source(call, one) for one in argv[at : at + count]], [1.0] * count)
+    request = _Request([_Source(call, one) for one in argv[at : at + count]], [1.0] * count)
     at += count
     counts = False
     while at < len(argv):
@@ -90,25 +128,14 @@ def _request(call: Call, name: str, at: int, *, weighted: bool, store: bool, car
         else:
             raise SYNTAX
         at += 1
-    if counts:
-        request.sources = [dict.fromkeys(call.view.paced(scores), 1.0) for scores in request.sources]
+    for source in request.sources:
+        source.counts = counts
     return request
 
 
-def _source(call: Call, name: bytes) -> Scores:
-    record = call.db.read(name)
-    if record is None:
-        return {}
-    if record.type is RecordType.ZSET:
-        return dict(KINDS[record.type].load(call.db, record))
-    if record.type is RecordType.SET:
-        return dict.fromkeys(KINDS[record.type].load(call.db, record), 1.0)
-    raise WRONG_TYPE
-
-
-def _by_size(request: _Request) -> list[tuple[Scores, float]]:
+def _by_size(request: _Request) -> list[tuple[_Source, float]]:
     """The sources in the order of Redis, smallest first, because the order affects the rounding of summed scores."""
-    return sorted(zip(request.sources, request.weights, strict=True), key=lambda pair: len(pair[0]))
+    return sorted(zip(request.sources, request.weights, strict=True), key=lambda pair: pair[0].size)
 
 
 def _weighted(score: float, weight: float) -> float:
@@ -116,46 +143,67 @@ def _weighted(score: float, weight: float) -> float:
     return product if product == product else 0.0
 
 
-def _union(request: _Request) -> Scores:
+def _union(call: Call, request: _Request) -> Scores:
+    call.db.will_read(sum([source.size for source in request.sources]))
     result: dict[bytes, float] = {}
     aggregate = request.aggregate
-    for scores, weight in _by_size(request):
-        for member, score in scores.items():
+    for source, weight in _by_size(request):
+        for member, score in call.view.paced(source.items()):
             product = _weighted(score, weight)
             result[member] = aggregate(result[member], product) if member in result else product
     return result
 
 
-def _intersection(request: _Request) -> Scores:
-    (first, first_weight), *others = _by_size(request)
+def _intersection(call: Call, request: _Request) -> Scores:
+    ordered = _by_size(request)
+    (first, first_weight), others = ordered[0], ordered[1:]
     aggregate = request.aggregate
     result: dict[bytes, float] = {}
-    for member, score in first.items():
+    if not request.limit:
+        call.db.will_read(first.size * len(ordered))
+    for number, (member, score) in enumerate(call.view.paced(first.items())):
+        call.db.will_read(number * len(ordered))
         total = _weighted(score, first_weight)
-        for scores, weight in others:
-            other = scores.get(member)
+        for source, weight in others:
+            other = source.score(member)
             if other is None:
                 break
             total = aggregate(total, other * weight)
         else:
             result[member] = total
+            if len(result) == request.limit:
+                break
     return result
 
 
-def _difference(request: _Request) -> Scores:
-    first, *others = request.sources
-    return {member: score for member, score in first.items() if not any(member in scores for scores in others)}
+def _difference(call: Call, request: _Request) -> Scores:
+    first, others = request.sources[0], request.sources[1:]
+    call.db.will_read(first.size + sum([min(first.size, other.size) for other in others]))
+    result = dict(call.view.paced(first.items()))
+    for other in others:
+        if other.size <= len(result):
+            for member, _ in call.view.paced(other.items()):
+                result.pop(member, None)
+        else:
+            for member in call.view.paced(list(result)):
+                if other.score(member) is not None:
+                    del result[member]
+    return result
 
 
-def _combined(call: Call, *, name: str, combine: Callable[[_Request], Scores], weighted: bool) -> Reply:
+def _entries(call: Call, scores: Scores) -> list[bytes]:
+    return paced_sorted(call.view, [score_key(score) + member for member, score in call.view.paced(scores.items())])
+
+
+def _combined(call: Call, *, name: str, combine: Callable[[Call, _Request], Scores], weighted: bool) -> Reply:
     request = _request(call, name, 1, weighted=weighted, store=False)
-    entries = entries_of(combine(request).items())
-    return scored(call, entries) if request.with_scores else list(map(member_of, entries))
+    entries = _entries(call, combine(call, request))
+    return scored(call, entries) if request.with_scores else members_of(call, entries)
 
 
-def _stored(call: Call, *, name: str, combine: Callable[[_Request], Scores], weighted: bool) -> Reply:
+def _stored(call: Call, *, name: str, combine: Callable[[Call, _Request], Scores], weighted: bool) -> Reply:
     request = _request(call, name, 2, weighted=weighted, store=True)
-    return store_result(call, call.argv[1], entries_of(combine(request).items()), name.encode())
+    return store_result(call, call.argv[1], _entries(call, combine(call, request)), name.encode())
 
 
 _reads = partial(command, arity=-3, flags=Flag.READONLY | Flag.LONG_READ, find_keys=counted_keys(1), key_specs=_SPECS)
@@ -179,5 +227,4 @@ for _name, _combine, _is_weighted in (
 @_reads("zintercard")
 def zintercard(call: Call) -> Reply:
     request = _request(call, "zintercard", 1, weighted=False, store=False, card=True)
-    count = len(_intersection(request))
-    return min(count, request.limit) if request.limit else count
+    return len(_intersection(call, request))

@@ -66,6 +66,7 @@ def _pop_first(call: Call, names: list[bytes], count: int, *, highest: bool) -> 
     for name in names:
         found = sorted_sets.find(call.db, name)
         if found is not None:
+            call.db.will_read(min(count, len(found)))
             return name, pop(call, name, found, count, highest=highest)
     return None
 

@@ -98,8 +98,16 @@ def _query(words: list[bytes], *, by: bytes = b"", reverse: bool | None = None, 
 def scored(call: Call, entries: list[bytes]) -> Reply:
     """Members with their scores: an array of pairs in RESP3, a flat array in RESP2."""
     if call.protocol == 3:
-        return [[member_of(entry), score_of(entry)] for entry in entries]
-    return [item for entry in entries for item in (member_of(entry), score_of(entry))]
+        return [[member_of(entry), score_of(entry)] for entry in call.view.paced(entries)]
+    flat: list[object] = []
+    for entry in call.view.paced(entries):
+        flat.append(member_of(entry))
+        flat.append(score_of(entry))
+    return flat
+
+
+def members_of(call: Call, entries: list[bytes]) -> list[bytes]:
+    return [member_of(entry) for entry in call.view.paced(entries)]
 
 
 def _range(by: bytes, reverse: bool | None, call: Call) -> Reply:
@@ -108,7 +116,7 @@ def _range(by: bytes, reverse: bool | None, call: Call) -> Reply:
     if found is None:
         return []
     entries = query.entries(found)
-    return scored(call, entries) if query.with_scores else list(map(member_of, entries))
+    return scored(call, entries) if query.with_scores else members_of(call, entries)
 
 
 for _name, _by, _reverse in (
@@ -151,7 +159,7 @@ def store_result(call: Call, destination: bytes, entries: list[bytes], event: by
 
 @command("zcount", arity=4, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))
 def zcount(call: Call) -> Reply:
-    return _count(call, score_range(*call.argv[2:]))
+    return _count(call, score_range(call.argv[2], call.argv[3]))
 
 
 @command("zlexcount", arity=4, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))

@@ -103,8 +103,8 @@ def add_members(call: Call, name: bytes, scores: list[float], members: list[byte
             return 0
         found = sorted_sets.new(db, name)
     added = updated = 0
-    for score, member in zip(scores, members, strict=True):
-        new = score_key(score)
+    for at, member in enumerate(call.view.paced(members)):
+        new = score_key(scores[at])
         old = found.key_of(member)
         if old is None:
             if not flags & XX:

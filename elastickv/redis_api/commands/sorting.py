@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from operator import itemgetter
 from typing import Any, Final
 
 from elastickv.errors import Fault, KvError
@@ -21,6 +22,7 @@ from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, ONE_KEY, Flag, KeySpec, Reply
 from elastickv.redis_api.values import events, hashes
 from elastickv.redis_api.values.kinds import KINDS
+from elastickv.redis_api.values.paced_sorting import paced_sorted
 from elastickv.redis_api.values.records import Record, RecordType
 
 _SORTABLE: Final = (RecordType.LIST, RecordType.SET, RecordType.ZSET)
@@ -100,7 +102,7 @@ def _sorted(call: Call, record: Record | None, request: _Request) -> list[bytes]
     in_script = call.state.scripts.running
     if keep_order and record.type is RecordType.SET and (request.store is not None or in_script):
         # As in Redis, stored results and scripts must not depend on the internal order of a set.
-        elements.sort(reverse=request.descending)
+        elements = paced_sorted(call.view, elements, reverse=request.descending)
     elif not keep_order:
         elements = _ordered(call, elements, request)
     elif record.type is RecordType.ZSET and request.descending:
@@ -112,17 +114,18 @@ def _sorted(call: Call, record: Record | None, request: _Request) -> list[bytes]
 def _ordered(call: Call, elements: list[bytes], request: _Request) -> list[bytes]:
     by, alpha = request.by, request.alpha
     weights = elements if by is None else [_look_up(call, by, element) for element in elements]
+    view, pairs = call.view, call.view.paced(zip(weights, elements, strict=True))
     keyed: list[tuple[Any, bytes]]
-    if alpha:
-        # Elements whose BY key does not exist come first.
-        keyed = [((weight is not None, weight or b""), one) for weight, one in zip(weights, elements, strict=True)]
-        keyed.sort(key=lambda pair: pair[0], reverse=request.descending)
+    if not alpha:
+        keyed = [(0.0 if weight is None else _number(weight), one) for weight, one in pairs]
+        keyed = paced_sorted(view, keyed, reverse=request.descending)
+    elif by is None:
+        return paced_sorted(view, elements, reverse=request.descending)
     else:
-        keyed = [
-            (0.0 if weight is None else _number(weight), one) for weight, one in zip(weights, elements, strict=True)
-        ]
-        keyed.sort(reverse=request.descending)
-    return [element for _, element in keyed]
+        # Elements whose BY key does not exist come first.
+        keyed = [(b"" if weight is None else b"+" + weight, one) for weight, one in pairs]
+        keyed = paced_sorted(view, keyed, itemgetter(0), request.descending)
+    return [element for _, element in view.paced(keyed)]
 
 
 def _number(text: bytes) -> float:

@@ -110,7 +110,7 @@ def xnack(call: Call) -> Reply:
     for id in parsed_ids(call.view.paced(words)):
         pending = group.find(id)
         if pending is not None:
-            pending.count = max(pending.count - (mode == b"SILENT"), 0) if retries is None else retries
+            pending.count = max(pending.count - int(mode == b"SILENT"), 0) if retries is None else retries
             pending.delivered_ms = 0
             group.change_owner(pending, group.no_owner)
         elif force and stream.has(id):

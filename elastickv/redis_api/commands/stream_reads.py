@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
 from itertools import islice
 from typing import Final
 
@@ -11,7 +10,7 @@ from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.arguments import timeout_milliseconds, wrapped
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError, c_string
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, Raw, encode
-from elastickv.redis_api.commands.streams import shown
+from elastickv.redis_api.commands.streams import ELEMENTS_PER_ENTRY, shown, shown_range
 from elastickv.redis_api.execution.session import Block, Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpec, Reply
 from elastickv.redis_api.values import events
@@ -30,29 +29,30 @@ _NOT_IN_GROUP: Final = (
     b"ERR The %b ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by"
     b" specifying a proper ID, or use the > ID to get new messages. The %b ID would just return an empty result set."
 )
-_STEPS: Final = 1000
+_ELEMENTS_PER_DELIVERY: Final = 2 * ELEMENTS_PER_ENTRY
+_STEPS = 1000
 """A command that waits cannot run in slices. So CLAIM then reads at most this many pending entries at a time."""
 _NEW_IN_XREAD: Final = RedisError(
     b"ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option."
 )
 
 
-@dataclass(slots=True)
 class _Request:
-    keys: list[bytes] = field(default_factory=list)
-    ids: list[bytes] = field(default_factory=list)
-    first_id: int = 0
-    """The position of the first ID in argv."""
-    count: int = 0
-    """0: no limit."""
-    timeout_ms: int = -1
-    """-1: do not wait."""
-    group: bytes | None = None
-    consumer: bytes = b""
-    acknowledges: bool = True
-    """Whether delivered entries must be acknowledged (without NOACK)."""
-    min_idle_ms: int = -1
-    """The value of CLAIM; -1 without it."""
+    def __init__(self) -> None:
+        self.keys: list[bytes] = []
+        self.ids: list[bytes] = []
+        self.first_id = 0
+        """The position of the first ID in argv."""
+        self.count = 0
+        """0: no limit."""
+        self.timeout_ms = -1
+        """-1: do not wait."""
+        self.group: bytes | None = None
+        self.consumer = b""
+        self.acknowledges = True
+        """Whether delivered entries must be acknowledged (without NOACK)."""
+        self.min_idle_ms = -1
+        """The value of CLAIM; -1 without it."""
 
 
 def _parse(call: Call, *, grouped: bool) -> _Request:
@@ -124,7 +124,7 @@ def _by_stream(found: list[tuple[bytes, list[object]]], protocol: int) -> Reply:
     if len(by_name) == len(found):
         return by_name
     # A stream that was requested twice occurs twice, which a dict cannot express.
-    return Raw(b"%%%d\r\n" % len(found) + b"".join(encode(one, 3) for pair in found for one in pair))
+    return Raw(b"%%%d\r\n" % len(found) + b"".join([encode(name, 3) + encode(entries, 3) for name, entries in found]))
 
 
 @COMMANDS.command(
@@ -154,11 +154,7 @@ def xread(call: Call) -> Reply:
     for name, stream, last in zip(request.keys, streams, after, strict=True):
         if stream is None or last >= stream.last:
             continue
-        entries: list[object] = []
-        for entry in stream.range(last + 1, ids.LAST):
-            entries.append(shown(entry))
-            if len(entries) == request.count:
-                break
+        entries = shown_range(stream, last + 1, ids.LAST, request.count)
         if entries:
             found.append((name, entries))
     if found:
@@ -200,7 +196,7 @@ def xreadgroup(call: Call) -> Reply:
         stream, group = opened.setdefault(name, (stream, group))
         wanted.append((name, stream, group, None if last == ids.LAST else last))
         if last != ids.LAST or group.last < stream.last:
-            call.db.will_read(min(request.count or stream.count, stream.count))
+            call.db.will_read(min(request.count or stream.count, stream.count) * _ELEMENTS_PER_DELIVERY)
     waits: dict[bytes, int | None] = {}
     if request.min_idle_ms >= 0:
         waits = {name: _next_claim(call, group, request) for name, _, group, after in wanted if after is None}
@@ -223,8 +219,7 @@ def xreadgroup(call: Call) -> Reply:
             elif call.resumed and not is_new:
                 continue  # the consumer's time was already updated when the command began to wait
         consumer.seen_ms = call.now_ms
-        group.save_consumer(consumer)
-        group.save()
+        group.save_with_consumers()
     if found:
         return _by_stream(found, call.protocol)
     if request.timeout_ms < 0:
@@ -242,7 +237,7 @@ def _next_claim(call: Call, group: Group, request: _Request) -> int | None:
     """
     may_wait = request.timeout_ms >= 0 and not call.session.in_exec
     if not may_wait:
-        call.db.will_read(group.pending)
+        call.db.will_read(group.pending * _ELEMENTS_PER_DELIVERY)
     before = group.claim_position
     wait_ms: int | None = 1
     if group.prepare_claims(_STEPS if may_wait else 0):
@@ -258,7 +253,7 @@ def _next_claim(call: Call, group: Group, request: _Request) -> int | None:
     if group.claim_position != before:
         group.save()
     if wait_ms == 0:
-        call.db.will_read(group.pending)
+        call.db.will_read(group.pending * _ELEMENTS_PER_DELIVERY)
     return wait_ms
 
 

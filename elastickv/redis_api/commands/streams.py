@@ -44,10 +44,27 @@ _SETID_TOO_FEW: Final = RedisError(
     b"ERR The entries_added specified in XSETID is smaller than the target stream length"
 )
 
+ELEMENTS_PER_ENTRY: Final = 3
+"""For `will_read`: an entry takes as long as so many elements of other collections."""
+_SHORT_RANGE: Final = 512
+
 
 def shown(entry: Entry) -> list[object]:
     """An entry as in replies: [ID, fields]."""
     return [ids.text(entry[0]), entry[1]]
+
+
+def shown_range(stream: Stream, start: int, end: int, count: int, *, reverse: bool = False) -> list[object]:
+    """At most `count` entries (0: all), for a command that only reads."""
+    found: list[object] = []
+    for entry in stream.range(start, end, reverse=reverse):
+        found.append(shown(entry))
+        if len(found) == count:
+            break
+        if len(found) == _SHORT_RANGE:
+            # What has been read is lost when the command starts again as a long read, so decide early.
+            stream.db.will_read(min(count or stream.count, stream.count) * ELEMENTS_PER_ENTRY)
+    return found
 
 
 def parsed_ids(words: Iterable[bytes]) -> list[int]:
@@ -260,12 +277,7 @@ def _range(call: Call, *, reverse: bool) -> Reply:
         return []
     if count == 0:
         return NULL_ARRAY
-    found = []
-    for entry in stream.range(start, end, reverse=reverse):
-        found.append(shown(entry))
-        if len(found) == count:
-            break
-    return found
+    return shown_range(stream, start, end, count or 0, reverse=reverse)
 
 
 @command("xrange", arity=-4, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))

@@ -35,7 +35,7 @@ from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.execution.traits import Traits, traits_of
 from elastickv.redis_api.table.registry import Command, Flag, Registry
 from elastickv.redis_api.table.stats import CommandStats
-from elastickv.redis_api.values.database import MANY, TooMany
+from elastickv.redis_api.values.database import MANY_ARGUMENTS, TooMany
 
 log = logging.getLogger(__name__)
 
@@ -195,7 +195,7 @@ class Router(Routes):
         if state.monitors and route.shown_first:
             show(call, route, argv, policy.shown_as)
         suspended = state.suspended_ns
-        handler = route.handler if len(argv) <= MANY else route.in_slices
+        handler = route.handler if len(argv) <= MANY_ARGUMENTS or route.blocking else route.in_slices
         started = perf_counter_ns()
         try:
             if session.no_touch and route.name != "touch":

@@ -11,7 +11,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import cache
 from importlib import resources
-from typing import Any
+from typing import Any, Final
+
+from elastickv.redis_api.table.registry import Command
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,16 +29,27 @@ class Documentation:
     """The reply to HELP, for commands with subcommands."""
 
 
+_FILES: Final = resources.files("elastickv.redis_api.table") / "docs"
+
+
 @cache
 def documentation() -> Mapping[str, Documentation]:
-    """The documentation by full name ("container|sub"), read at the first call."""
+    """The documentation by full name ("container|sub"). Reading all of it takes too long for the event loop."""
+    groups = [file.name.removesuffix(".toml") for file in _FILES.iterdir() if file.name.endswith(".toml")]
+    return {name: documented for group in groups for name, documented in _of_group(group).items()}
+
+
+def documentation_of(command: Command) -> Documentation:
+    return _of_group(command.group)[command.name]
+
+
+@cache
+def _of_group(group: str) -> Mapping[str, Documentation]:
     found: dict[str, Documentation] = {}
-    for file in (resources.files("elastickv.redis_api.table") / "docs").iterdir():
-        if file.name.endswith(".toml"):
-            for name, members in tomllib.loads(file.read_text(encoding="utf-8")).items():
-                members["history"] = tuple((version, text) for version, text in members.get("history", ()))
-                members["arguments"] = tuple(map(_argument, members.get("arguments", ())))
-                found[name] = Documentation(**members)
+    for name, members in tomllib.loads((_FILES / f"{group}.toml").read_text(encoding="utf-8")).items():
+        members["history"] = tuple((version, text) for version, text in members.get("history", ()))
+        members["arguments"] = tuple(map(_argument, members.get("arguments", ())))
+        found[name] = Documentation(**members)
     return found
 
 

@@ -50,6 +50,8 @@ _LONGEST_INTEGER: Final = 20
 
 MANY = 4096
 """A command that reads more elements than this runs in steps. Reading this many takes a few milliseconds."""
+MANY_ARGUMENTS = 1024
+"""The same for a command with more arguments, each of which may change several records."""
 
 
 class OpenCollection(Unwritten, Protocol):

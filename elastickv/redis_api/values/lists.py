@@ -16,18 +16,14 @@ from struct import Struct
 from typing import Final
 
 from elastickv.kv.keyspace import u64
-from elastickv.redis_api.codecs import listpack
 from elastickv.redis_api.values import list_chunks as chunks
 from elastickv.redis_api.values.collections import INLINE, elements, read_split, split_header
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.kinds import KINDS, Kind
 from elastickv.redis_api.values.list_directory import Directory
 from elastickv.redis_api.values.list_ends import CHUNK, INLINE_HEAD
 from elastickv.redis_api.values.records import Record, RecordType
 
 _REST = Struct(">QQHQH")
-_NODE_BYTES: Final = (4096, 8192, 16384, 32768, 65536)
-_SAFE_NODE_BYTES: Final = 8192
 
 _HEAD: Final = (-1, 0)
 _TAIL: Final = (-2, 0)
@@ -139,15 +135,17 @@ class List:
             self._tail = self._load(self._tail_id)
         return self._tail
 
-    def _set_head(self, chunk: bytes) -> None:
+    def _set_head(self, chunk: bytes) -> bytes:
         self._head = chunk
         self._head_count = chunk[1]
         self._head_changed = True
+        return chunk
 
-    def _set_tail(self, chunk: bytes) -> None:
+    def _set_tail(self, chunk: bytes) -> bytes:
         self._tail = chunk
         self._tail_count = chunk[1]
         self._tail_changed = True
+        return chunk
 
     def _middle(self) -> Directory:
         directory = self._directory
@@ -196,18 +194,37 @@ class List:
 
     def push(self, values: Iterable[bytes], *, left: bool) -> None:
         """Add the values one after the other, so the last one becomes the outermost."""
-        for value in values:
-            if left:
-                self._push_left(value)
+        waiting: list[bytes] = []
+        room = places = 0
+        for value in self.db.view.paced(values):
+            if places > 0 and len(value) <= room:
+                waiting.append(value)
+                room -= len(value)
+                places -= 1
             else:
-                self._push_right(value)
+                self._fill_end(waiting, left)
+                chunk = self._push_left(value) if left else self._push_right(value)
+                room, places = self._limit - chunks.size_of(chunk), chunks.MAX_COUNT - chunk[1]
             self.count += 1
+        self._fill_end(waiting, left)
 
-    def _push_left(self, value: bytes) -> None:
+    def _fill_end(self, values: list[bytes], left: bool) -> None:
+        """Move the values into the chunk at this end, which has room for them."""
+        if not values:
+            return
+        if left:
+            self._set_head(chunks.joined(values[::-1], self._head_chunk(), ()))
+        elif self._tail_count:
+            self._set_tail(chunks.joined((), self._tail_chunk(), values))
+        else:
+            self._set_head(chunks.joined((), self._head_chunk(), values))
+        values.clear()
+
+    def _push_left(self, value: bytes) -> bytes:
+        """Returns the chunk that has the value, as `_push_right` does."""
         chunk = self._head_chunk()
         if chunks.has_room(chunk, len(value), self._limit):
-            self._set_head(chunks.joined((value,), chunk, ()))
-            return
+            return self._set_head(chunks.joined((value,), chunk, ()))
         if not self._tail_count:
             self._head_becomes_tail()
         else:
@@ -215,24 +232,19 @@ class List:
             if self._head_changed:
                 self._put(self._head_id, chunk)
         self._head_id = self._new_id()
-        self._set_head(chunks.make((value,)))
+        return self._set_head(chunks.make((value,)))
 
-    def _push_right(self, value: bytes) -> None:
-        if not self._tail_count:
-            chunk = self._head_chunk()
-            if chunks.has_room(chunk, len(value), self._limit):
-                self._set_head(chunks.joined((), chunk, (value,)))
-                return
-        else:
-            chunk = self._tail_chunk()
-            if chunks.has_room(chunk, len(value), self._limit):
-                self._set_tail(chunks.joined((), chunk, (value,)))
-                return
+    def _push_right(self, value: bytes) -> bytes:
+        chunk = self._tail_chunk() if self._tail_count else self._head_chunk()
+        if chunks.has_room(chunk, len(value), self._limit):
+            chunk = chunks.joined((), chunk, (value,))
+            return self._set_tail(chunk) if self._tail_count else self._set_head(chunk)
+        if self._tail_count:
             self._middle().add_last((self._tail_id, self._tail_count))
             if self._tail_changed:
                 self._put(self._tail_id, chunk)
         self._tail_id = self._new_id()
-        self._set_tail(chunks.make((value,)))
+        return self._set_tail(chunks.make((value,)))
 
     def pop(self, count: int, *, left: bool) -> list[bytes]:
         """Remove and return up to `count` elements from one end, the outermost first."""
@@ -454,29 +466,3 @@ class List:
             self.db.store(self.key, RecordType.LIST, payload, deadline)
         else:
             self.db.rewrite(record, payload)
-
-
-# for commands that work on every type (`kinds`)
-
-
-def _encoding(db: Database, record: Record) -> bytes:
-    """Redis 7.2 uses a listpack as long as it fits into one node of a quicklist (list-max-listpack-size).
-
-    Redis converts a quicklist back only when it has shrunk to half of that; we return "listpack" at once.
-    """
-    opened = List(db, b"", record)
-    most = db.databases.limits.list_size
-    if most > 0 and opened.count > most:
-        return b"quicklist"
-    room = _NODE_BYTES[min(max(-most, 1), 5) - 1] if most < 0 else _SAFE_NODE_BYTES
-    if 2 * opened.count > room:
-        return b"quicklist"
-    return b"listpack" if len(listpack.encode(opened)) <= room else b"quicklist"
-
-
-KINDS[RecordType.LIST] = Kind(
-    encoding=_encoding,
-    count=lambda db, record: List(db, b"", record).count,
-    load=lambda db, record: list(List(db, b"", record)),
-    save=store_list,
-)

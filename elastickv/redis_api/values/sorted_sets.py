@@ -32,6 +32,7 @@ from elastickv.redis_api.values.collections import member_of as member_stored
 from elastickv.redis_api.values.counted_tree import CountedTree
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.kinds import KINDS, Kind
+from elastickv.redis_api.values.paced_sorting import paced_sorted
 from elastickv.redis_api.values.records import Record, RecordType
 from elastickv.redis_api.values.score_keys import SCORE_BYTES, member_of, score_key, score_of
 from elastickv.redis_api.values.tree_nodes import pack_texts, read_texts
@@ -47,6 +48,8 @@ _INLINE_HEADER: Final = bytes((INLINE,))
 _MEMBERS: Final = b"m"
 _MOST_WAITING: Final = 1000
 """How many entries are added to the tree together, or removed from it."""
+_MOST_INSERTED: Final = 1000
+"""An insertion moves all later entries. So when one ZADD adds more members to an inline set, `save` sorts them."""
 _Entries = set[bytes]
 """In `SplitSet`, the name `set` is a method."""
 _HEADER: Final = Struct(">B8sQBQ")
@@ -121,7 +124,7 @@ class InlineSet(SortedSet):
         """`_entries` and `_keys` are copies, which may be changed. Otherwise they belong to the cache."""
 
     def __len__(self) -> int:
-        return len(self._entries)
+        return len(self._keys)
 
     def key_of(self, member: bytes) -> bytes | None:
         return self._keys.get(member)
@@ -129,10 +132,12 @@ class InlineSet(SortedSet):
     def set(self, member: bytes, old: bytes | None, new: bytes) -> None:
         if not self._owned:
             self._own()
+        self._keys[member] = new
+        if len(self._keys) > _MOST_INSERTED:
+            return
         if old is not None:
             del self._entries[bisect_left(self._entries, old + member)]
         insort(self._entries, new + member)
-        self._keys[member] = new
 
     def drop(self, member: bytes, old: bytes) -> None:
         if not self._owned:
@@ -168,6 +173,8 @@ class InlineSet(SortedSet):
 
     def save(self) -> None:
         db, record, entries = self._db, self._record, self._entries
+        if len(entries) != len(self._keys):
+            entries = paced_sorted(db.view, [key + member for member, key in db.view.paced(self._keys.items())])
         if not entries:
             if record is not None:
                 db.remove(record)
@@ -416,19 +423,19 @@ def _split_payload(db: Database, incarnation: bytes, count: int, encoding: int, 
     return _HEADER.pack(SPLIT, incarnation, count, encoding, db.databases.rng.getrandbits(64)) + tree.state()
 
 
-def entries_of(pairs: Iterable[tuple[bytes, float]]) -> list[bytes]:
-    """Convert members with scores to sorted entries."""
-    return sorted(score_key(score) + member for member, score in pairs)
-
-
 def _load(db: Database, record: Record) -> list[tuple[bytes, float]]:
     found = opened(db, b"", record)
-    return [(member_of(entry), score_of(entry)) for entry in found.slice(0, len(found))]
+    return [(member_of(entry), score_of(entry)) for entry in db.view.paced(found.slice(0, len(found)))]
+
+
+def _save(db: Database, key: bytes, pairs: Iterable[tuple[bytes, float]], deadline: int) -> None:
+    entries = [score_key(score) + member for member, score in db.view.paced(pairs)]
+    store(db, key, paced_sorted(db.view, entries), deadline)
 
 
 KINDS[RecordType.ZSET] = Kind(
     encoding=lambda db, record: ENCODINGS[opened(db, b"", record).encoding],
     count=lambda db, record: len(opened(db, b"", record)),
     load=_load,
-    save=lambda db, key, value, deadline: store(db, key, entries_of(value), deadline),
+    save=_save,
 )

@@ -77,7 +77,8 @@ class Pending:
 
 
 def _pending(id: int, raw: bytes) -> Pending:
-    return Pending(id, *(_PENDING if len(raw) == _PENDING.size else _ORDERED).unpack(raw))
+    fields = (_PENDING if len(raw) == _PENDING.size else _ORDERED).unpack(raw)
+    return Pending(id, fields[0], fields[1], fields[2], fields[3] if len(fields) > 3 else 0)
 
 
 class Consumer:
@@ -240,16 +241,16 @@ class Group:
     def put(self, pending: Pending, *, new: bool = False) -> None:
         """Store the changes to a pending entry, except a change of the consumer (`change_owner`)."""
         view = self._view
-        fields = (pending.consumer, pending.delivered_ms, pending.count)
+        consumer, delivered_ms, count = pending.consumer, pending.delivered_ms, pending.count
         if view.format_version < 2:
-            view.put(self._pending_key(pending.id), _PENDING.pack(*fields))
+            view.put(self._pending_key(pending.id), _PENDING.pack(consumer, delivered_ms, count))
             return
         order = view.timestamp()
-        view.put(self._pending_key(pending.id), _ORDERED.pack(*fields, order))
+        view.put(self._pending_key(pending.id), _ORDERED.pack(consumer, delivered_ms, count, order))
         if self._indexed and pending.id <= self._indexed:
             if not new:
                 self._unplace(pending)
-            pending.place = Pending(pending.id, *fields, order).place
+            pending.place = Pending(pending.id, consumer, delivered_ms, count, order).place
             self._place(pending)
 
     def deliver(self, consumer: Consumer, id: int, now_ms: int) -> None:
@@ -269,12 +270,11 @@ class Group:
         self.floor = min(self.floor, pending.id)
 
     def change_owner(self, pending: Pending, consumer: Consumer) -> None:
-        """Change the owner of a pending entry, and store its other changes, too."""
+        """Change the owner of a pending entry, and store its other changes. Then call `save_with_consumers`."""
         if pending.consumer != consumer.number:
             before = self.numbered(pending.consumer)
             before.pending -= 1
             self._view.delete(self._owned_key(before.number, pending.id))
-            self.save_consumer(before)
             consumer.pending += 1
             self._view.put(self._owned_key(consumer.number, pending.id), b"")
             pending.consumer = consumer.number

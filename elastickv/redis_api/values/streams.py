@@ -48,6 +48,8 @@ _ENTRY: Final = b"e"
 _UNLIMITED: Final = 1 << 61
 _FEW: Final = 1000
 """Up to this many records are deleted one by one, because a deleted range slows down reads until it is flushed."""
+_TRIMMED_SINGLY = 4096
+"""The same for trimming, which is more frequent."""
 
 Entry = tuple[int, list[bytes]]
 """(ID, [field, value, field, …])."""
@@ -364,17 +366,22 @@ class Stream:
         """
         if approximate:
             return self._trim_nodes(most, min_id, limit)
-        removed = 0
-        last = 0
-        for id, _ in self.stored(0, ids.LAST):
-            if self.count <= most if most is not None else id >= min_id:
-                break
-            self.db.view.delete(self._key(id))
-            self.count -= 1
-            removed += 1
-            last = id
-        if removed:
-            self._find_first_node(last + 1)
+        if not self.count or (self.count <= most if most is not None else self.first >= min_id):
+            return 0
+        view = self.db.view
+        end = self._key(min_id) if most is None else prefix_end(self.prefix + _ENTRY)
+        going = islice(view.scan(self._key(self.first), end), self.count - (most or 0))
+        keys = [key for key, _ in islice(going, _TRIMMED_SINGLY + 1)]
+        removed, last = len(keys), keys[-1]
+        for key, _ in going:
+            removed, last = removed + 1, key
+        if removed > _TRIMMED_SINGLY:
+            view.delete_range(keys[0], last + b"\0")
+        else:
+            for key in keys:
+                view.delete(key)
+        self.count -= removed
+        self._find_first_node(ids.id_of(last[-16:]) + 1)
         return removed
 
     def trim_if(

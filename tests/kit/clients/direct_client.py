@@ -12,6 +12,7 @@ from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.redis_api.commands import COMMANDS
 from elastickv.redis_api.execution.session import Block
 from elastickv.redis_api.table.registry import Flag
+from elastickv.redis_api.values.database import MANY_ARGUMENTS
 from tests.kit.clients.resp import Word, decode, pipeline, words
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
@@ -76,7 +77,7 @@ class DirectClient:
     def reply(self, argv: list[bytes]) -> object:
         """Return the reply before it is encoded. Errors are returned, and blocking commands time out at once."""
         # In a transaction, such a command is not divided into steps, which would need an event loop.
-        self.call.session.in_exec = argv[0].lower() in _LONG
+        self.call.session.in_exec = argv[0].lower() in _LONG or len(argv) > MANY_ARGUMENTS
         reply = self.router.execute(self.call, argv)
         self.call.session.in_exec = False
         assert reply is not INTERNAL, f"{argv[0]!r} has raised an exception, which is in the log"
