@@ -226,3 +226,16 @@ def test_values_with_line_ends_take_linear_time() -> None:
     started = time.process_time()
     assert len(Parser().feed(command * 20_000)) == 20_000
     assert time.process_time() - started < 10
+
+
+@settings(max_examples=30)
+@given(st.lists(words, max_size=3), st.integers(0, 40), st.lists(st.integers(min_value=0), max_size=3))
+def test_a_command_with_many_words_survives_any_cut(unusual: Words, at: int, cuts: list[int]) -> None:
+    argv = [b"%d" % number for number in range(1100)]
+    argv[at:at] = unusual
+    assert parse(pieces(encode_command(argv) + encode_command([b"PING"]), cuts)) == ([argv, [b"PING"]], None)
+
+
+def test_many_short_words_count_towards_the_size_of_a_command() -> None:
+    parser = Parser(usual_bytes=2000, refusal=lambda argv, *_: b"after %d words" % len(argv))
+    assert parser.feed(encode_command([b"xx"] * 1100))[0][1] == b"after 1000 words"

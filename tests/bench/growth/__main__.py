@@ -6,13 +6,14 @@ import argparse
 import re
 import sys
 from collections import defaultdict
+from collections.abc import Collection
 from contextlib import ExitStack
 from functools import cache
 
 from elastickv import is_compiled
 from tests.bench import growth
 from tests.bench.growth import dynamodb_cases, redis_cases
-from tests.bench.growth.cases import Case, Cost, Refused, missed_marks
+from tests.bench.growth.cases import GROWTH_MARKS, Case, Cost, Refused, missed_marks
 from tests.bench.growth.servers import Node, Target, running_node, running_reference
 from tests.kit.references.redis_server import Server
 
@@ -47,8 +48,7 @@ class Run:
         self._node = cache(lambda flags, _: servers.enter_context(running_node(*flags)))
         self._reference = cache(lambda server: servers.enter_context(running_reference(server)))
 
-    def _costs(self, case: Case) -> tuple[Cost, Cost, Cost | None]:
-        size = int(case.size * self._scale)
+    def _costs(self, case: Case, size: int) -> tuple[Cost, Cost, Cost | None]:
         small, large = (measure(case, self._node(case.flags, times), times * size) for times in (1, 10))
         if not case.compared:
             return small, large, None
@@ -59,23 +59,33 @@ class Run:
 
     def check(self, case: Case) -> list[str]:
         """Print the figures of a case, and return the marks that it misses."""
+        size = int(case.size * self._scale)
         try:
-            small, large, reference = self._costs(case)
-            for _ in range(self._attempts - 1):  # a busy machine has slow moments
-                if missed_marks(case.growth, small, large, reference):
-                    again = self._costs(case)
-                    small, large = small.least(again[0]), large.least(again[1])
-                    reference = reference and reference.least(again[2])
+            missed = self._check_at(case, size, case.title, GROWTH_MARKS if case.beyond_thresholds else ())
+            if case.beyond_thresholds and set(missed) & set(GROWTH_MARKS):
+                title = f"{case.title}, with {case.beyond_thresholds} n"
+                again = self._check_at(case, case.beyond_thresholds * size, title, ())
+                missed = sorted({*missed} - {*GROWTH_MARKS} | {*again})
         except Refused as error:
             print(f"{case.title}: refused: {error}", flush=True)
             return ["refused"]
+        return missed
+
+    def _check_at(self, case: Case, size: int, title: str, undecided: Collection[str]) -> list[str]:
+        small, large, reference = self._costs(case, size)
+        for _ in range(self._attempts - 1):  # a busy machine has slow moments
+            if set(missed_marks(case.growth, small, large, reference)).difference(undecided):
+                again = self._costs(case, size)
+                small, large = small.least(again[0]), large.least(again[1])
+                reference = reference and reference.least(again[2])
         missed = missed_marks(case.growth, small, large, reference)
+        shown = " ".join(mark for mark in missed if mark not in undecided)
         beside = reference and f"{reference.cpu_seconds * 1e6:13.0f} {large.cpu_seconds / reference.cpu_seconds:6.1f}"
         print(
             f"{small.cpu_seconds * 1e6:9.0f} {large.cpu_seconds * 1e6:9.0f}"
             f" {large.cpu_seconds / small.cpu_seconds:7.1f} {small.written_bytes:10.0f} {large.written_bytes:10.0f}"
             f" {max(small.pause_seconds, large.pause_seconds) * 1e3:9.0f} {beside or '':20}"
-            f"  {case.growth.name.lower():10}  {case.title}{'  MISSED ' if missed else ''}{' '.join(missed)}",
+            f"  {case.growth.name.lower():10}  {title}{shown and '  MISSED '}{shown}",
             flush=True,
         )
         return missed

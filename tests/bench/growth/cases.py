@@ -10,6 +10,7 @@ from tests.bench.growth.servers import Target
 
 LONGEST_PAUSE_SECONDS = 0.020
 TIMES_THE_REFERENCE = 20
+GROWTH_MARKS = ("cpu-growth", "bytes-growth")
 SPARE_BYTES = 8192
 """A write may touch a few more nodes of a tree or chunks of a list, depending on where their borders are."""
 
@@ -43,6 +44,9 @@ class Case:
     """Whether Valkey or Redis runs the case, too."""
     flags: tuple[str, ...] = ()
     """Further flags of the node."""
+    beyond_thresholds: int = 0
+    """If the cost grows too much from n to 10 n, this multiple of n decides. The layout of a value, or the way in which
+    a command runs, may change once in between."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -139,7 +139,7 @@ ZREVRANGEBYLEX zset + - LIMIT 0 10
 ZRANGESTORE new zset 0 9
 ZREMRANGEBYRANK zset 100 101
 ZREMRANGEBYSCORE zset {middle} {middle}
-ZREMRANGEBYLEX zset [m{i} [m{i}
+ZADD zset 0 a{i} ; *ZREMRANGEBYLEX zset [a{i} [a{i}
 ZSCAN zset 0
 ZADD few 1 m1 2 x => ZINTER 2 zset few
 ZADD few 1 m1 2 x => ZINTERSTORE new 2 zset few
@@ -327,8 +327,6 @@ XACK stream group ... => XREADGROUP GROUP group one COUNT 1 STREAMS stream 0
 """Here "..." stands for all elements but the last 50, and their deletions are not in the storage engine yet."""
 
 WITHOUT_REFERENCE = """
-BGREWRITEAOF
-BGSAVE
 SAVE
 SENTINEL CKQUORUM mymaster
 SENTINEL GET-MASTER-ADDR-BY-NAME mymaster
@@ -344,6 +342,12 @@ SENTINEL SENTINELS mymaster
 SENTINEL SLAVES mymaster
 """
 """Valkey does this in another process."""
+
+IN_BACKGROUND = """
+BGREWRITEAOF
+BGSAVE
+"""
+"""They answer with an error while the save before is in progress."""
 
 IN_CLUSTER_MODE = """
 ASKING
@@ -374,6 +378,7 @@ FUNCTION KILL
 SCRIPT KILL
 LATENCY GRAPH none
 OBJECT FREQ hash
+OBJECT IDLETIME hash
 SHUTDOWN ABORT
 """
 """Their reply is an error."""

@@ -28,7 +28,8 @@ REPEATS = 20
 Words = Sequence[Word]
 _large_keys, _large_calls = cache(large.large_keys), cache(large.large_calls)
 _KEYS = _large_keys(1).keys()
-_ONLY_LOGARITHMS = re.compile(r"O\((1|log\(?\s?N\)?)\)")
+_CONSTANT_TERMS = re.compile(r"O\((1|log N|log\(N\))\)")
+_Case = partial(Case, beyond_thresholds=5)
 
 
 class Client:
@@ -125,7 +126,7 @@ def _from_lines(
     for line in lines.strip().splitlines():
         before, _, measured = line.rpartition(" => ")
         name = _name_of(measured.rpartition("; *")[2].split())
-        yield Case(name, line, growth, partial(prepare, before, measured), compared=compared, flags=flags)
+        yield _Case(name, line, growth, partial(prepare, before, measured), compared=compared, flags=flags)
 
 
 def _large_cases() -> Iterator[Case]:
@@ -140,20 +141,20 @@ def _large_cases() -> Iterator[Case]:
         reads = COMMANDS.named(name.encode()).flags & Flag.READONLY
         return client.work([[call]] * (3 if reads else 1))
 
-    own = {"lcs", "function|load", "object|freq"}
+    own = {"lcs", "function|load", "object|freq", "object|idletime"}
     for name, calls in _large_calls(1000).items():
         complexity = documentation()[name].complexity
         for number, call in enumerate(calls):
             if name in own or _name_of(call) != name or call.count("PERSIST") > 1:
                 continue
-            linear = "O(" in _ONLY_LOGARITHMS.sub("", complexity) or len(call) >= 1000 or name in _RETURN_THE_STRING
+            linear = "O(" in _CONSTANT_TERMS.sub("", complexity) or len(call) >= 1000 or name in _LINEAR_IN_THE_REPLY
             title = " ".join(str(word)[:20] for word in call[:9]) + (" ..." if len(call) > 9 else "")
             growth = Growth.LINEAR if linear else Growth.CONSTANT
-            yield Case(name, title, growth, partial(prepare, name, number), compared=True)
+            yield _Case(name, title, growth, partial(prepare, name, number), compared=True)
 
 
-_RETURN_THE_STRING = {"get", "getdel", "getex", "getset", "eval_ro"}
-"""Redis does not count the size of a reply."""
+_LINEAR_IN_THE_REPLY = {"get", "getdel", "getex", "getset", "eval_ro", "xautoclaim"}
+"""Their documentation does not count the size of the reply."""
 
 
 def _restore(key: str, target: Target, size: int) -> Work:
@@ -242,7 +243,7 @@ def _huge_list(kilobytes: int) -> Iterator[Words]:
 
 
 def _coded_cases() -> Iterator[Case]:
-    linear = partial(Case, growth=Growth.LINEAR, compared=True)
+    linear = partial(_Case, growth=Growth.LINEAR, compared=True)
     for key in ("set", "hash", "zset", "list", "stream", "string"):
         yield linear("restore", f"RESTORE of the {key}", prepare=partial(_restore, key))
     yield Case("function|restore", "FUNCTION RESTORE", Growth.CONSTANT, _restore_functions, compared=True)
@@ -252,6 +253,7 @@ def _coded_cases() -> Iterator[Case]:
         yield linear("eval", f"EVAL with {library}", prepare=partial(_lua, script))
     yield Case("sync", "SYNC", Growth.LINEAR, _sync)
     yield Case("pfselftest", "PFSELFTEST", Growth.CONSTANT, lambda target, _: Client(target).work([[["PFSELFTEST"]]]))
+    linear = partial(linear, beyond_thresholds=0)
     yield linear("randomkey", "RANDOMKEY while 100,000 keys expire at once", prepare=_one_deadline, size=10_000)
     for fill, kilobytes, what, calls in (
         (_huge_string, 3000, "string of 30 MB", ("GET huge", "DUMP huge", "BITCOUNT huge", "SET huge VALUE")),
@@ -271,6 +273,7 @@ def cases() -> list[Case]:
         *_from_lines(redis_calls.ONCE, repeats=1),
         *_from_lines(redis_calls.BEHIND_DELETIONS, unflushed=True),
         *_from_lines(redis_calls.WITHOUT_REFERENCE, compared=False),
+        *_from_lines(redis_calls.IN_BACKGROUND, compared=False, errors=True),
         *_from_lines(redis_calls.ERRORS, errors=True),
         *cluster_mode(redis_calls.IN_CLUSTER_MODE),
         *cluster_mode(redis_calls.LINEAR_IN_CLUSTER_MODE, Growth.LINEAR, repeats=3),

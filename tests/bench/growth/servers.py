@@ -67,8 +67,8 @@ def running_node(*flags: str) -> Iterator[Node]:
         command = [
             *(sys.executable, "-m", "tests.bench.growth.probed_node", str(theirs.fileno())),
             *("--address", f"{host}:50051", "--redisAddress", f"{host}:6379", "--dynamoAddress", f"{host}:8000"),
-            *("--raftId", "n1", "--raftDataDir", directory, "--raftBootstrap", "--metricsAddress", ""),
-            *("--storageFlushInterval", "1m", "--logLevel", "error"),
+            *("--raftId", "n1", "--raftDataDir", f"{directory}/data", "--raftBootstrap", "--metricsAddress", ""),
+            *("--storageFlushInterval", "1m", "--logLevel", "error", "--auditLogFile", f"{directory}/audit.log"),
             *("--watchdogTimeout", "0"),  # it needs the same signal as the probe
         ]
         with theirs:

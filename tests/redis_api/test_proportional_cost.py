@@ -1,0 +1,117 @@
+"""Commands read and write what they touch, and many elements at once have the same result as one at a time."""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Iterator
+from operator import itemgetter
+
+import pytest
+
+from elastickv.redis_api.commands import command_table
+from elastickv.redis_api.values import paced_sorting, streams
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clusters.redis_node import RedisNode
+from tests.kit.fakes.engine import DictEngine
+from tests.kit.fakes.store import FakeStore
+
+SIZE = 3000
+
+
+class CountingEngine(DictEngine):
+    reads = 0
+
+    def get(self, key: bytes) -> bytes | None:
+        self.reads += 1
+        return super().get(key)
+
+    def scan(self, start: bytes, end: bytes, *, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]:
+        for pair in super().scan(start, end, reverse=reverse):
+            self.reads += 1
+            yield pair
+
+
+@pytest.fixture(scope="module")
+def stored() -> dict[bytes, bytes]:
+    redis = DirectClient.alone()
+    redis.run("SADD", "set", *range(SIZE))
+    redis.run("ZADD", "zset", *(number // 2 for number in range(2 * SIZE)))
+    redis.run("ZADD", "few", 1, 1, 2, "none")
+    redis.run(
+        "GEOADD", "geo", *(word for number in range(SIZE) for word in (number / SIZE, 1, "place" * 9 + str(number)))
+    )
+    return dict(redis.store.view.scan(b"", b""))
+
+
+@pytest.mark.parametrize(
+    ("call", "reply"),
+    [
+        ("ZINTER 3 zset few set WITHSCORES", [b"1", 3.0]),
+        ("ZDIFF 3 few set zset", [b"none"]),
+        ("ZINTERCARD 2 set zset LIMIT 5", 5),
+        ("ZINTERCARD 2 zset set LIMIT 5", 5),
+        ("SINTERCARD 2 set set LIMIT 5", 5),
+        ("GEOSEARCH geo FROMLONLAT 0 1 BYRADIUS 500 km COUNT 1 ANY", [b"place" * 9 + b"0"]),
+    ],
+)
+def test_a_small_result_needs_few_records(stored: dict[bytes, bytes], call: str, reply: object) -> None:
+    engine = CountingEngine()
+    engine.data = stored
+    redis = DirectClient.alone(store=FakeStore(engine=engine))
+    engine.reads = 0
+    assert redis.run(*call.split()) == reply
+    assert engine.reads < 30
+
+
+@pytest.mark.parametrize("limit", ["MAXLEN 10", "MINID 91"])
+def test_a_long_trim_logs_one_range(monkeypatch: pytest.MonkeyPatch, limit: str) -> None:
+    monkeypatch.setattr(streams, "_TRIMMED_SINGLY", 20)
+    redis = DirectClient.alone(batch=1000)
+    for number in range(1, 101):
+        redis.run("XADD", "stream", number, "field", "value")
+    redis.store.settle()
+    assert redis.run("XTRIM", "stream", *limit.split()) == 90
+    forming = redis.store.view.forming
+    assert len(forming.ranges) == 1
+    assert None not in forming.puts.values()
+    assert [id for id, _ in redis.run("XRANGE", "stream", "-", "+")] == [b"%d-0" % one for one in range(91, 101)]
+    assert sum(value.endswith(b"fieldvalue") for _, value in redis.store.view.scan(b"", b"")) == 10
+
+
+def test_a_large_zadd_orders_new_and_repeated_members() -> None:
+    rng, redis = random.Random(1), DirectClient.alone()
+    redis.run("ZADD", "zset", 7, b"old")
+    pairs = [(rng.randrange(100), b"%d" % rng.randrange(2000)) for _ in range(SIZE)]
+    scores = {b"old": 7} | {member: score for score, member in pairs}
+    assert redis.run("ZADD", "zset", *(word for pair in pairs for word in pair)) == len(scores) - 1
+    assert redis.run("ZRANGE", "zset", 0, -1) == sorted(scores, key=lambda member: (scores[member], member))
+
+
+@pytest.mark.parametrize("push", ["LPUSH", "RPUSH"])
+def test_a_large_push_stores_the_same_as_single_ones(push: str) -> None:
+    rng = random.Random(1)
+    values = [rng.randbytes(rng.choice([0, 1, 10] * 50 + [3000, 70_000])) for _ in range(700)]
+    together, singly = DirectClient.alone(), DirectClient.alone()
+    together.run(push, "list", *values)
+    for value in values:
+        singly.run(push, "list", value)
+    assert dict(together.store.view.scan(b"", b"")) == dict(singly.store.view.scan(b"", b""))
+
+
+@pytest.mark.parametrize("reverse", [False, True])
+def test_sorting_in_runs_keeps_the_order_of_equal_items(monkeypatch: pytest.MonkeyPatch, reverse: bool) -> None:
+    monkeypatch.setattr(paced_sorting, "RUN", 50)
+    rng, view, pauses = random.Random(1), FakeStore().view, []
+    items = [(rng.randrange(9), number) for number in range(640)]
+    view.begin(lambda: pauses.append(None))
+    found = paced_sorting.paced_sorted(view, items, itemgetter(0), reverse)
+    assert found == sorted(items, key=itemgetter(0), reverse=reverse)
+    assert len(pauses) == 20
+
+
+async def test_the_reply_about_all_commands_is_made_in_steps(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(command_table, "SLICE_NS", -1)
+    redis = DirectClient(RedisNode())
+    assert redis.send("COMMAND") == b""
+    reply = await redis.later()
+    assert redis.send("MULTI", "COMMAND", "EXEC") == b"+OK\r\n+QUEUED\r\n*1\r\n" + reply
