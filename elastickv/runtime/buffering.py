@@ -12,10 +12,12 @@ from dataclasses import dataclass
 from operator import attrgetter
 from typing import Final
 
+from elastickv.errors import KvError
+from elastickv.kv.layers import Layer
 from elastickv.kv.write_buffer import Block
 from elastickv.runtime.disk_space import DiskSpace
 from elastickv.runtime.replica import Replica
-from elastickv.storage.engine import Applied
+from elastickv.storage.engine import Applied, WriteBatch
 
 _STATE_SHARE: Final = 2
 """With half as many bytes in memory as the state has, a small change costs the state about twice its size."""
@@ -71,6 +73,30 @@ class Buffering:
         """Note that the changes after `end` are added to the buffer, and return the index of `end`."""
         self._layers.append((self.end, began_at))
         return self.end.mark.index
+
+    def take_replayed(self, end: Point) -> None:
+        """Move the applied layer to the buffer at once, while the node starts and applies its log again. Otherwise it
+        would become one huge layer, for which writes would wait."""
+        replica = self._replica
+        view, engine = replica.view, replica.engine
+        layer, buffer = view.applied, view.buffer
+        if layer.ranges:
+            blocks = buffer.overlapping(layer.ranges)
+            batches = [WriteBatch(engine.applied(), block.puts) for block in blocks]
+            try:
+                for batch in (*batches, WriteBatch(engine.applied(), ranges=layer.ranges)):
+                    engine.write(batch)
+                    engine.refresh()
+            except KvError:
+                return  # the first flush tries again, and reports it
+            for block in blocks:
+                buffer.remove(block)
+        since = self.begin_layer(replica.clock.monotonic())
+        puts = layer.puts
+        for _ in buffer.add({key: puts[key] for key in sorted(puts)}, since, replica.settings.flush_chunk_keys):
+            pass
+        view.applied = Layer()
+        self.end = end
 
     def due(self, newest: Point) -> tuple[list[Block], Applied]:
         """Return the blocks that are to be written, and the last entry that the state has completely after that."""

@@ -123,6 +123,7 @@ class Flushing:
         self._idle: list[asyncio.Future[None]] = []
         self._callers = 0
         """How many calls of `flush` wait for a state that has no newer changes than its index."""
+        self._starting = True
         self._stopped = False
         self._holding = asyncio.Lock()
         self._task: asyncio.Task[None] | None = None
@@ -148,6 +149,7 @@ class Flushing:
 
     def tick(self, now: float) -> None:
         """Start a flush when one is due, and check the free space regularly."""
+        self._starting = False
         replica = self._replica
         if (
             now - self._space_checked_at >= _SPACE_CHECK_SECONDS
@@ -369,6 +371,17 @@ class Flushing:
         self._logged_bytes += size_bytes
         if not self._marks or self._logged_bytes - self._marks[-1][1] >= _MARK_BYTES:
             self._marks.append((index, self._logged_bytes))
+        if self._starting:
+            self._take_replayed()
+
+    def _take_replayed(self) -> None:
+        replica = self._replica
+        if replica.view.applied.size_bytes < self.buffering.layer_bytes or self.busy:
+            return
+        self._check_space()
+        if self.buffering.limit and replica.view.frozen is None and replica.machine.index <= replica.node.durable_index:
+            self.written_index = max(self.written_index, replica.machine.index)
+            self.buffering.take_replayed(Point(replica.applied_mark(), self._logged_bytes))
 
     def _truncate_log(self) -> None:
         replica = self._replica

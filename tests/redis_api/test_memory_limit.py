@@ -238,3 +238,12 @@ async def test_the_limit_applies_to_the_cluster() -> None:
             assert await client.reader.readline() == b"-EXECABORT Transaction discarded because of: " + OOM[1:]
     finally:
         await cluster.stop()
+
+
+def test_the_write_buffer_leaves_room_below_the_limit(client: DirectClient, node: RedisNode) -> None:
+    view = node.store.view
+    unlimited = view.most_buffered
+    client.ask("CONFIG", "SET", "maxmemory", "100mb")
+    assert 40 << 20 < view.most_buffered <= 50 << 20
+    client.ask("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+    assert view.most_buffered == unlimited

@@ -61,7 +61,8 @@ async def large_node(path: Path, **changes: float) -> AsyncIterator[Node]:
         node = Node(*parts)
         if node.view.get(KEYS[0]) is None:
             await node.write(dict.fromkeys(KEYS, bytes(100)))
-        await eventually(lambda: node.flushing.buffering.limit == LIMIT)
+        node.flushing._check_space()
+        assert node.flushing.buffering.limit == LIMIT
         yield node
 
 
@@ -76,11 +77,14 @@ async def test_the_oldest_blocks_are_written_and_a_crash_loses_nothing(tmp_path:
             await node.overwrite()
             assert LIMIT // 2 < node.view.buffer.size_bytes < LIMIT
         await node.write({b"01500": b"after the range"}, deleted=(b"01000", b"02000"))
+        await node.write({b"01501": b"in the next entry"})
         assert first < node.flushing.flushed_index < node.replica.machine.index - 5
         node.check()
         # As after kill -9: nothing is flushed at the end.
         node.flushing._stopped = True
     async with large_node(tmp_path) as restarted:
+        assert restarted.view.buffer.key_count > 300
+        assert restarted.flushing.flushes == 0, "the start itself has put the changes into the buffer"
         restarted.model = node.model
         restarted.check()
 
@@ -125,7 +129,7 @@ async def test_the_buffer_is_emptied(tmp_path: Path, reason: str) -> None:
         assert node.view.buffer.key_count >= 50
         if reason == "maxmemory":
             node.view.most_buffered = 0
-            await eventually(lambda: not node.flushing.buffering.limit)
+            node.flushing._check_space()
             await node.overwrite()
         else:
             setting = "buffer_seconds" if reason == "age" else "flush_interval"
