@@ -76,6 +76,9 @@ class Record:
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Record) and other.physical == self.physical and other.raw == self.raw
 
+    def __hash__(self) -> int:
+        return hash(self.physical)
+
     @property
     def payload(self) -> bytes:
         """A copy of the payload. Use `view` to avoid the copy."""
