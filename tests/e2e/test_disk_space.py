@@ -50,9 +50,10 @@ def test_a_follower_without_space_for_two_states_catches_up_although_it_and_the_
             n3.kill()
             client.set("k0", "new")
             client.set("k1", "acknowledged")
-        leader = cluster.wait_for_leader()
-        with leader.redis() as client:
-            client.save()
+        for node in (n1, n2):
+            with node.redis() as client:
+                assert client.get("k1") == b"acknowledged"
+                client.save()
 
         # First it is killed while it still has its old state, and then when it has a part of the snapshot.
         for file in ("compact.draft/data.mdb", "incoming/partial-*/data.mdb"):
@@ -64,6 +65,7 @@ def test_a_follower_without_space_for_two_states_catches_up_although_it_and_the_
             n3.kill()
         assert (disk.path / "data.mdb").stat().st_size < MIB
 
+        leader = cluster.wait_for_leader()
         leader.kill()
         n3.start()
         other = n2 if leader is n1 else n1

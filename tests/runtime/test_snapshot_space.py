@@ -22,7 +22,8 @@ from tests.kit.eventually import eventually
 from tests.kit.small_disk import SmallDisk, mounted
 
 MIB = 1 << 20
-SETTINGS = {"flush_interval": 0.05, "log_segment_bytes": 256 << 10, "disk_reserve_bytes": MIB}
+# The leader must stay the same on a busy machine.
+SETTINGS = {"election_timeout": 5.0, "flush_interval": 0.05, "log_segment_bytes": 256 << 10, "disk_reserve_bytes": MIB}
 
 
 @pytest.fixture
@@ -56,6 +57,13 @@ async def three(
     await cluster.stop()
 
 
+async def start(cluster: GroupCluster) -> None:
+    """Start all nodes, and let n1 become the leader without waiting for the election timeout."""
+    await cluster.start()
+    n1 = cluster.running["n1"]
+    await eventually(lambda: n1.group.replica.node.campaign() or n1.store.serving, pause=0.2)
+
+
 async def write(cluster: GroupCluster, prefix: bytes, mebibytes: int) -> None:
     for number in range(4 * mebibytes):
         await cluster.put(b"%s%d" % (prefix, number), b"x" * (MIB // 4))
@@ -63,17 +71,14 @@ async def write(cluster: GroupCluster, prefix: bytes, mebibytes: int) -> None:
 
 async def n3_needs_a_snapshot(cluster: GroupCluster) -> RunningNode:
     """Leave 4 MiB on all nodes and n3 stopped. Return the leader n1, which alone has truncated its log."""
-    await cluster.start()
+    await start(cluster)
     await cluster.put(USERS_KEY, b"users")
     await write(cluster, b"k", 4)
     await cluster.converged()
     await cluster.stop("n3")
     await cluster.put(b"k0", b"new")
     await cluster.put(b"last", b"acknowledged")
-    if (leader := await cluster.leader()) is not cluster.running["n1"]:
-        await leader.control.transfer_leadership("n1")
     leader = cluster.running["n1"]
-    await eventually(lambda: leader.store.serving)
     index = await leader.control.snapshot()
     await eventually(lambda: leader.control.status().first_log_index > index)
     return leader
@@ -176,7 +181,7 @@ async def test_a_follower_keeps_its_state_until_the_upgrade_is_finalised(
 
 
 async def test_a_follower_deletes_its_state_only_when_it_is_safe_and_helps(three: GroupCluster) -> None:
-    await three.start()
+    await start(three)
     await three.put(b"k", b"v")
     await three.converged()
     leader = (await three.leader()).group.replica.node

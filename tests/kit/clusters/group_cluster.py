@@ -70,10 +70,9 @@ class GroupCluster:
             version=f"0.{formats.newest}.0",
             formats=formats,
             heartbeat_interval=0.03,
-            election_timeout=0.3,
             request_timeout=3.0,
             map_bytes=64 << 20,
-            **{"disk_reserve_bytes": 0, **self.changes},
+            **{"election_timeout": 0.3, "disk_reserve_bytes": 0, **self.changes},
         )
         data_dir = DataDirectory.open(self.root / node_id, node_id, formats)
         transport = TcpTransport(data_dir.incoming_dir, random.Random(), TransportSettings(snapshot_reserve_bytes=0))
