@@ -226,3 +226,15 @@ def test_a_batch_of_statements_on_a_full_disk_leaves_no_layer_behind() -> None:
     with pytest.raises(KvError):
         store.call("BatchExecuteStatement", Statements=[{"Statement": "INSERT INTO abc VALUE {'a': 'a'}"}])
     assert not store.view.inflight
+
+
+async def test_a_large_write_is_parsed_once(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
+    sizes: list[int] = []
+    loads = orjson.loads
+    monkeypatch.setattr(orjson, "loads", lambda text: (sizes.append(len(text)), loads(text))[1])
+    put = {"TableName": "abc", "Item": {"a": S("large"), "text": S("x" * 300_000)}}
+    assert await node.send("PutItem", put).response() == {}
+    assert sum(size > 300_000 for size in sizes) == 1
+    client = Client(node.server)
+    client.connection.data_received(post(orjson.dumps(put)[:-1], target="DynamoDB_20120810.PutItem"))
+    assert (await client.response())["__type"].endswith("#SerializationException")

@@ -48,6 +48,10 @@ Verify = Callable[[Request], AccessKey | None]
 """Returns the access key of the client, or None if the client may do everything. Raises ApiError when the signature of
 the request is missing or invalid."""
 
+LARGE_BODY = 1 << 18
+UNPARSED: Final[dict[str, Any]] = {}
+"""Stands for the JSON of a write with a larger body. It is parsed only on the leader, as a long request."""
+
 
 class Route:
     """An operation and its metrics."""
@@ -146,7 +150,7 @@ class Router:
             exchange.response = problem_response(request)
         return None
 
-    def parse(self, exchange: Exchange) -> dict[str, Any]:
+    def parse(self, exchange: Exchange, *, also_large: bool = False) -> dict[str, Any]:
         """Like `find`, for a POST of JSON. Raises ApiError, or OverflowError if the body is too large."""
         request = exchange.request
         route = self.routes.get(request.target)
@@ -158,8 +162,12 @@ class Router:
                 exchange.route = route
                 exchange.access_key = verify(request)
             body = request.encoded_body
+            if len(body) > LARGE_BODY and route is not None and route.write and not (also_large or request.encoding):
+                exchange.route = route
+                return UNPARSED
             if request.encoding or len(body) > MAX_TOKENS:
                 body = _decompress_and_check(body, request.encoding)
+                pacing.pause()
             parsed: Any = orjson.loads(body) if body else None
         except ValueError:  # including JSONDecodeError
             raise SerializationException() from None

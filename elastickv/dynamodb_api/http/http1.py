@@ -15,6 +15,7 @@ from typing import Any, Final
 
 import httptools
 
+from elastickv.dynamodb_api.model import pacing
 from elastickv.dynamodb_api.model.request import Request
 
 MAX_BODY_BYTES: Final = 16 << 20
@@ -183,14 +184,23 @@ def decompress(body: bytes, encoding: bytes) -> bytes:
     return body
 
 
-_too_many_tokens: Final = re.compile(
-    rb"""(?: [^"\[{,]*+ (?: [\[{,] | "[^"\\]*+(?:\\.[^"\\]*+)*+" ) ){%d}+""" % (MAX_TOKENS + 1), re.VERBOSE | re.DOTALL
-).match
+_TOKENS_AT_ONCE: Final = 200
+# The first pattern for strings is several times as fast, and suffices unless they contain quotes.
+_TOKEN: Final = rb"""[^"\[{,]*+ (?> [\[{,] | "[^"]*+(?<!\\)" | "[^"\\]*+(?:\\.[^"\\]*+)*+" )"""
+_one_token: Final = re.compile(_TOKEN, re.VERBOSE | re.DOTALL).match
+_some_tokens: Final = re.compile(rb"(?:%b){%d}+" % (_TOKEN, _TOKENS_AT_ONCE), re.VERBOSE | re.DOTALL).match
 
 
 def has_too_many_values(body: bytes) -> bool:
     """Whether the JSON has more than MAX_TOKENS strings, brackets and commas. Does not parse it."""
-    return len(body) > MAX_TOKENS and _too_many_tokens(body) is not None
+    position = 0
+    for left in range(MAX_TOKENS, 0, -_TOKENS_AT_ONCE):
+        found = _some_tokens(body, position) if len(body) - position > left else None
+        if found is None:
+            return False
+        position = found.end()
+        pacing.pause()
+    return _one_token(body, position) is not None
 
 
 _numbers = count()

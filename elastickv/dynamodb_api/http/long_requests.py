@@ -12,19 +12,18 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from time import perf_counter, thread_time
-from typing import Any, Final, Protocol
+from typing import Any, Protocol
 
 from greenlet import getcurrent, greenlet
 
 from elastickv.clock import Clock
-from elastickv.dynamodb_api.http.dispatch import Exchange, Router
+from elastickv.dynamodb_api.http.dispatch import UNPARSED, Exchange, Router
 from elastickv.dynamodb_api.model.pacing import PACE, Pace, Postponed
 from elastickv.kv.batch import Layered
 from elastickv.kv.ports import Store
 from elastickv.kv.view import View
 
 SLICE_SECONDS = 0.003
-_LARGE_BODY: Final = 1 << 18
 
 
 class Caller(Protocol):
@@ -60,7 +59,7 @@ class _Job(Pace):
         self.outdated = False
         """The writes that it has read were dropped, or another leader may have written."""
 
-    def checkpoint(self) -> None:
+    def checkpoint(self, *, long: bool = False) -> None:
         self.pause()
 
     def pause(self) -> None:
@@ -89,7 +88,7 @@ class LongRequests:
     def execute(self, exchange: Exchange, parsed: dict[str, Any]) -> bytes | None:
         """Like `Router.execute`. Returns None if nothing was done, and the request must be passed to `postpone`."""
         assert exchange.route is not None
-        if exchange.route.write and (self.writing or len(exchange.request.encoded_body) > _LARGE_BODY):
+        if parsed is UNPARSED or (self.writing and exchange.route.write):
             return None
         view = self._view
         dependency = view.dependency
@@ -191,7 +190,7 @@ class LongRequests:
         PACE.set(job)  # each greenlet has its own context
 
         def execute(view: View) -> bytes:
-            parsed = self._router.parse(job.exchange)
+            parsed = self._router.parse(job.exchange, also_large=True)
             job.pause()
             encoded = self._router.execute(job.exchange, parsed, view)
             job.pause()

@@ -12,6 +12,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from elastickv.dynamodb_api.items import composite_keys, deadlines, records, versions
 from elastickv.dynamodb_api.items.item_keys import partition, sort, tie
+from elastickv.dynamodb_api.model import pacing
 from elastickv.dynamodb_api.model.attributes import Item, Key, Value, equal, item_size
 from elastickv.dynamodb_api.tables import steps, streams, tables
 from elastickv.dynamodb_api.tables.item_checks import fits
@@ -106,6 +107,8 @@ def store(
     if table.versions is not None:
         versions.keep(view, table, table.versions, engine_key, before)
     view.put(engine_key, records.encode(new, size))
+    if size > pacing.LARGE_BYTES:
+        pacing.pause()
     if table.deadlines:
         deadlines.update(view, table, engine_key, before, deadlines.of_item(table, new))
     if before is None:

@@ -272,7 +272,7 @@ class Page:
                 if not self.count_only:
                     self.items.append(records.fragment(record))
             else:
-                item = records.decode(record)
+                item = records.decode_first(record)
                 if matches is not None and not matches(item):
                     continue
                 visible = item
@@ -290,7 +290,7 @@ class Page:
                     if not self.count_only:
                         self.items.append(self._projected(record, visible))
             if self.scanned == limit or self.size >= PAGE_BYTES or (not plain and time_limit.is_exceeded()):
-                last = records.decode(record)
+                last = records.decode_first(record)
                 self.last = {name: last[name] for name in source.start_names}
                 return
 

@@ -20,6 +20,8 @@ _FORMAT: Final = 1 << 24
 """The value of the first byte. The other three are the size, which is at most 400 KB."""
 _SIZE: Final = _FORMAT - 1
 BODY: Final = _HEAD.size
+_MUCH_SYNTAX: Final = 150_000
+"""If the JSON is so much larger than its item, it has many values, and takes milliseconds to decode."""
 
 
 def encode(item: Item, size: int) -> bytes:
@@ -38,7 +40,7 @@ def decode_first(record: bytes) -> Item:
     """Like `decode`, where the request may still be postponed (`pacing.checkpoint`)."""
     if len(record) <= pacing.LARGE_BYTES:
         return decode(record)
-    pacing.checkpoint()
+    pacing.checkpoint(long=len(record) - size(record) > _MUCH_SYNTAX)
     item = decode(record)
     pacing.checkpoint()
     return item

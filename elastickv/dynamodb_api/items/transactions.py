@@ -35,7 +35,7 @@ MAX_STORED_BYTES: Final = 48 << 20
 """The limit for the JSON of the present items. A hundred items with texts have less. A hundred items with long lists of
 booleans can have 280 MB, and other requests would have to wait for seconds."""
 TOKEN_MS: Final = 10 * 60 * 1000
-MAX_SECONDS: Final = 0.5
+MAX_SECONDS: Final = 1.0
 """The limit of CPU time for a transaction."""
 
 TOO_LONG: Final = "The transaction takes too long for items of this size"

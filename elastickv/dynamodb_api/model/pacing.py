@@ -35,11 +35,11 @@ class Pace:
         self.others_cpu = 0.0
         """The CPU time that has passed while it was suspended."""
 
-    def checkpoint(self) -> None:
+    def checkpoint(self, *, long: bool = False) -> None:
         now = thread_time()
         if not self.cpu_end:
             self.cpu_end = now + AT_ONCE_SECONDS
-        if now > self.cpu_end:
+        if long or now > self.cpu_end:
             raise Postponed
 
     def pause(self) -> None:
@@ -50,12 +50,12 @@ PACE: Final[ContextVar[Pace | None]] = ContextVar("pace", default=None)
 """That of the present request. Work in the background has none, because it limits its steps itself."""
 
 
-def checkpoint() -> None:
+def checkpoint(*, long: bool = False) -> None:
     """Like `pause`, but may raise Postponed. So all writes of the request up to here must be in a layer that an
-    exception undoes."""
+    exception undoes. `long` says that the next step alone makes the request long."""
     pace = PACE.get()
     if pace is not None:
-        pace.checkpoint()
+        pace.checkpoint(long=long)
 
 
 def pause() -> None:

@@ -179,8 +179,12 @@ def get_records(call: Call) -> dict[str, Any]:
     return response
 
 
-def _record(call: Call, stream: Stream, stamp: int, change: dict[str, Any]) -> dict[str, Any]:
+def _size(item: dict[str, Any]) -> int:
     pacing.checkpoint()
+    return item_size(item)
+
+
+def _record(call: Call, stream: Stream, stamp: int, change: dict[str, Any]) -> dict[str, Any]:
     inside = {member: change[member] for member in ("Keys", "NewImage", "OldImage") if member in change}
     shown: dict[str, Any] = {
         "eventID": blake2b(b"%d:%d" % (stream.id, stamp), digest_size=16).hexdigest(),
@@ -192,7 +196,7 @@ def _record(call: Call, stream: Stream, stamp: int, change: dict[str, Any]) -> d
             "ApproximateCreationDateTime": milliseconds(stamp) // 1000,
             **inside,
             "SequenceNumber": stream_arguments.sequence_number(stamp),
-            "SizeBytes": sum(map(item_size, inside.values())),
+            "SizeBytes": sum(map(_size, inside.values())),
             "StreamViewType": stream.view_type,
         },
     }

@@ -160,7 +160,7 @@ def _of_large_items(item: Callable[[int, int], Json], stored: int, sent: int) ->
     return {
         "GetItem": lambda s: s.named | {"Key": key(0)},
         "GetItem with a projection": lambda s: s.named | {"Key": key(0), "ProjectionExpression": "n"},
-        "PutItem": lambda s: s.named | {"Item": item(0, s.size) | {"n": {"N": str(next(_numbers))}}},
+        "PutItem": lambda s: s.named | {"Item": item(0, s.size) | {"n": {"N": str(-1 - next(_numbers))}}},
         "UpdateItem": lambda s: s.named | {"Key": key(0), "ReturnValues": "ALL_NEW"} | COUNTING | EXISTS,
         "ExecuteStatement UPDATE": lambda s: s.sql(UPDATE),
         "Scan with a filter": lambda s: s.named | FILTER,
