@@ -200,13 +200,13 @@ def _combined(call: Call, operation: bytes, records: list[Record | None], length
 def _part_of_each(call: Call, records: list[Record | None], start: int, end: int) -> Iterator[bytes]:
     view = call.view
     for record in records:
+        view.pause()
         if record is None:
             yield b""
         elif record.chunked:
             yield string_chunks.opened(view, record).read(start, end)
         else:
             yield strings.part_of(view, record, start, end)
-        view.pause()
 
 
 def _store_chunks(call: Call, name: bytes, parts: Iterator[bytes], length: int) -> None:
