@@ -12,9 +12,9 @@ from elastickv.redis_api.codecs.hyperloglog import (
     HyperLogLog,
     NotAHyperLogLog,
     estimate,
+    hashes,
     merged,
     murmur64a,
-    register_of,
 )
 
 CHANGES = st.lists(
@@ -29,7 +29,13 @@ def test_the_hash_is_murmurhash64a() -> None:
     """Values of the reference implementation."""
     assert murmur64a(b"", 0) == 0
     assert murmur64a(b"hello", 0) == 0x1E68D17C457BF117
-    assert 0 <= register_of(b"x")[0] < REGISTERS
+
+
+def test_elements_that_are_hashed_together_have_the_same_hashes() -> None:
+    chance = Random(1)
+    elements = [chance.randbytes(chance.choice((0, 1, 7, 8, 9, 24, chance.randrange(99)))) for _ in range(1030)]
+    elements += [b"\xff" * 17] * 20
+    assert hashes(elements) == [murmur64a(element) for element in elements]
 
 
 @given(CHANGES, st.sampled_from([20, 60, 3000]))
@@ -76,15 +82,22 @@ def test_merged_registers_count_the_union() -> None:
     for number in range(3000):
         one.add(b"%d" % number, 3000)
         other.add(b"%d" % (number + 1500), 3000)
-    assert abs(estimate(merged([one.registers(), other.registers()])) - 4500) < 150
+    assert abs(estimate(merged([one, other])) - 4500) < 150
     assert estimate(merged([])) == 0
 
 
 def test_each_register_of_the_union_is_the_largest() -> None:
     chance = Random(1)
-    several = [bytes(chance.choice((0, 1, 2, 31, 50, 62, 63)) for _ in range(16384)) for _ in range(4)]
-    for count in range(1, 5):
-        assert merged(several[:count]) == bytes(map(max, zip(*several[:count], strict=True)))
+    several, sketches = [], []
+    for values in (0, 1, 2, 30, 31), (0, 15, 16, 31), (0, 1, 32, 50, 63), (0, 3, 31), (0, 33, 62):
+        several.append(bytes(chance.choices(values, k=REGISTERS)))
+        sketches.append(HyperLogLog())
+        sketches[-1].raise_registers(several[-1], 0)
+        assert merged(sketches) == bytes(map(max, zip(*several, strict=True)))
+    for sketch in sketches[0], HyperLogLog():
+        merged([sketch])
+        sketch.raise_register(5, 32, 3000)
+        assert merged([sketch])[5] == 32
 
 
 @pytest.mark.parametrize("stored", [b"", b"HYLL", b"HYLX" + bytes(14), b"HYLL\x02" + bytes(20), b"HYLL" + bytes(12)])

@@ -17,12 +17,17 @@ from __future__ import annotations
 
 import math
 import re
+import struct
+from array import array
 from base64 import b64decode, b64encode
 from bisect import bisect_right
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Sequence
 from functools import cache
 from itertools import accumulate
-from operator import mul
 from typing import Final
+
+from mypy_extensions import mypyc_attr
 
 REGISTERS: Final = 1 << 14
 MAX_SPARSE_VALUE: Final = 32
@@ -46,18 +51,26 @@ _JOIN_STEPS: Final = 5
 _OUT_OF_DATE: Final = 0x80
 _RUN: Final = re.compile(rb"[\x40-\x7f].|.", re.DOTALL)
 _NOT_ZERO: Final = re.compile(rb"[^\0]")
-_HIGHEST_BITS: Final = int.from_bytes(b"\x80" * REGISTERS, "little")
+_LONG_RUN: Final = re.compile(r"([\x40-\x7f].)", re.DOTALL)
+_HIGHEST_BITS: Final = int.from_bytes(b"\x20\x08\x82" * (REGISTERS // 4), "little")
+"""Of each register, in the dense form."""
+_TOGETHER: Final = 512
+"""So many elements are hashed together, and at least `_FEWEST_TOGETHER` of the same length."""
+_FEWEST_TOGETHER: Final = 8
+_BYTES_BETWEEN_PAUSES: Final = 512
 
 
+@mypyc_attr(native_class=False)
 class NotAHyperLogLog(ValueError):
     """The string is not a HyperLogLog sketch."""
 
 
+@mypyc_attr(native_class=False)
 class Corrupted(ValueError):
     """The registers are invalid."""
 
 
-def murmur64a(data: bytes, seed: int = _SEED) -> int:
+def murmur64a(data: bytes, seed: int = _SEED, pause: Callable[[], None] = lambda: None) -> int:
     size = len(data)
     whole = size & ~7
     result = (seed ^ size * _MULTIPLIER) & _MASK
@@ -65,37 +78,75 @@ def murmur64a(data: bytes, seed: int = _SEED) -> int:
         word = int.from_bytes(data[at : at + 8], "little") * _MULTIPLIER & _MASK
         word = (word ^ word >> 47) * _MULTIPLIER & _MASK
         result = (result ^ word) * _MULTIPLIER & _MASK
+        if at and not at % _BYTES_BETWEEN_PAUSES:
+            pause()
     if size & 7:
         result = (result ^ int.from_bytes(data[whole:], "little")) * _MULTIPLIER & _MASK
     result = (result ^ result >> 47) * _MULTIPLIER & _MASK
     return result ^ result >> 47
 
 
-def register_of(element: bytes) -> tuple[int, int]:
-    """The register of an element, from the low bits of its hash, and its value, from the number of zeros above them."""
-    hashed = murmur64a(element)
-    above = hashed >> 14 | 1 << _HASH_BITS
-    return hashed & REGISTERS - 1, (above & -above).bit_length()
+def _murmur_together(elements: list[bytes], pause: Callable[[], None]) -> Sequence[int]:
+    """`murmur64a` of elements of the same length. Each has 128 bits of one long integer, so that one operation of
+    Python computes a step for all of them."""
+    size, count = len(elements[0]), len(elements)
+    padding = bytes(-size % 8)
+    words, each = array("Q", padding.join(elements) + padding), size + 7 >> 3
+    lanes = array("Q", bytes(16 * count))
+    ones = int.from_bytes((b"\1" + bytes(15)) * count, "little")
+    mask = ones * _MASK
+    result = ones * ((_SEED ^ size * _MULTIPLIER) & _MASK)
+    for number in range(each):
+        lanes[::2] = words[number::each]
+        word = int.from_bytes(lanes, "little")
+        if number < size >> 3:
+            word = word * _MULTIPLIER & mask
+            word = ((word ^ word >> 47) & mask) * _MULTIPLIER & mask
+        result = (result ^ word) * _MULTIPLIER & mask
+        pause()
+    result = ((result ^ result >> 47) & mask) * _MULTIPLIER & mask
+    return struct.unpack(f"<{2 * count}Q", (result ^ result >> 47).to_bytes(16 * count, "little"))[::2]
+
+
+def hashes(elements: list[bytes], pause: Callable[[], None] = lambda: None) -> list[int]:
+    """The hash of each element. `pause` is called regularly, so that it can yield."""
+    if len(elements) < _FEWEST_TOGETHER:
+        return [murmur64a(element, _SEED, pause) for element in elements]
+    found: list[int] = []
+    for at in range(0, len(elements), _TOGETHER):
+        some = elements[at : at + _TOGETHER]
+        by_length: dict[int, list[bytes]] = defaultdict(list)
+        for element in some:
+            by_length[len(element)].append(element)
+        known: dict[bytes, int] = {}
+        for group in by_length.values():
+            few = len(group) < _FEWEST_TOGETHER
+            known.update(zip(group, hashes(group, pause) if few else _murmur_together(group, pause), strict=True))
+            pause()
+        found += map(known.__getitem__, some)
+    return found
 
 
 class HyperLogLog:
     """A parsed sketch. `to_bytes` returns its stored form."""
 
-    __slots__ = ("_cached", "_dense", "_rest", "_runs", "_size", "_starts", "_unused", "_whole")
+    __slots__ = ("_cached", "_dense", "_number", "_rest", "_runs", "_size", "_sparse", "_starts", "_unused")
 
     def __init__(self) -> None:
         self._cached = bytes(8)
         self._unused = bytes(3)
         self._dense: bytearray | None = None
-        """One byte for each register; None in the sparse form."""
-        self._runs: list[bytes] = [b"\x7f\xff"]
-        self._starts: list[int] = [0]
-        self._size = HEADER_SIZE + 2
+        """The registers as they are stored, and one more byte; None in the sparse form."""
+        self._sparse: bytes | None = b"\x7f\xff"
+        """The runs as they are stored. Before they are changed, they are parsed into `_runs`, and this becomes None."""
+        self._runs: list[bytes] = []
+        self._starts: list[int] = []
+        self._size = 0
         """The size of the sparse form in bytes."""
         self._rest = b""
         """The first byte of an incomplete run at the end of a damaged sketch. Redis reads its second byte as 0."""
-        self._whole = True
-        """Whether the runs cover all registers. As in Redis, a damaged sketch is an error only when that matters."""
+        self._number: int | None = None
+        """The result of `number`, until a register changes."""
 
     @classmethod
     def parse(cls, stored: bytes) -> HyperLogLog:
@@ -107,42 +158,50 @@ class HyperLogLog:
         one = cls()
         one._unused, one._cached = stored[5:8], stored[8:16]
         if stored[4] == DENSE:
-            one._dense = _unpack(stored[HEADER_SIZE:])
+            one._dense = bytearray(stored[HEADER_SIZE:] + b"\0")
         else:
-            one._parse_runs(stored)
+            one._sparse = stored[HEADER_SIZE:]
         return one
 
-    def _parse_runs(self, stored: bytes) -> None:
-        runs: list[bytes] = _RUN.findall(stored, HEADER_SIZE)
-        if runs and len(runs[-1]) == 1 and runs[-1][0] >> 6 == 1:
-            self._rest = runs.pop()
-        starts = list(accumulate(map(_length, runs), initial=0))
-        covered = starts.pop() + (_length(self._rest + b"\0") if self._rest else 0)
-        self._whole = covered == REGISTERS
-        self._runs, self._starts, self._size = runs, starts, len(stored)
+    def _parse_runs(self) -> None:
+        if self._sparse is not None:
+            runs: list[bytes] = _RUN.findall(self._sparse)
+            if runs and len(runs[-1]) == 1 and runs[-1][0] >> 6 == 1:
+                self._rest = runs.pop()
+            self._runs, self._starts = runs, list(accumulate(map(_length, runs), initial=0))[:-1]
+            self._size, self._sparse = HEADER_SIZE + len(self._sparse), None
+
+    def _stored_runs(self) -> bytes:
+        return b"".join((*self._runs, self._rest)) if self._sparse is None else self._sparse
 
     def to_bytes(self) -> bytes:
         if self._dense is not None:
-            return b"%b\0%b%b%b" % (_MAGIC, self._unused, self._cached, _pack(self._dense))
-        return b"%b\1%b%b%b" % (_MAGIC, self._unused, self._cached, b"".join((*self._runs, self._rest)))
+            return b"%b\0%b%b%b" % (_MAGIC, self._unused, self._cached, bytes(self._dense[:-1]))
+        return b"%b\1%b%b%b" % (_MAGIC, self._unused, self._cached, self._stored_runs())
 
     @property
     def is_sparse(self) -> bool:
         return self._dense is None
 
-    def _check(self) -> None:
-        if not self._whole:
-            raise Corrupted
-
     def registers(self) -> bytes:
-        """All registers, one byte each. Like all methods that read registers, this raises Corrupted."""
-        self._check()
-        if self._dense is not None:
-            return bytes(self._dense)
-        return b"".join(map(mul, map(_register, self._runs), map(_length, self._runs))).ljust(REGISTERS, b"\0")
+        """All registers, one byte each. Like all methods that read registers, this raises Corrupted. As in Redis, a
+        damaged sketch is an error only when that matters."""
+        return _expand(self._stored_runs()) if self._dense is None else _unpack(bytes(self._dense[:-1]))
+
+    def number(self) -> int:
+        """The dense form as one integer."""
+        if self._number is None:
+            self._number = int.from_bytes(_pack(self.registers()) if self._dense is None else self._dense, "little")
+        return self._number
+
+    @property
+    def kept_bytes(self) -> int:
+        """The memory for the result of `number`."""
+        return 0 if self._number is None else _DENSE_BYTES
 
     def runs(self) -> list[tuple[int, int, int]]:
         """The runs of the sparse form: (value, length, size in bytes)."""
+        self._parse_runs()
         runs = [*self._runs, self._rest + b"\0"] if self._rest else self._runs
         return [(_value(run), _length(run), len(run)) for run in runs]
 
@@ -150,9 +209,15 @@ class HyperLogLog:
 
     def add(self, element: bytes, sparse_bytes: int) -> bool:
         """Add an element. Returns whether a register changed. A sketch larger than `sparse_bytes` becomes dense."""
-        return self.raise_register(*register_of(element), sparse_bytes)
+        return self.add_hash(murmur64a(element), sparse_bytes)
+
+    def add_hash(self, hashed: int, sparse_bytes: int) -> bool:
+        """`add` for one of `hashes`. Its low bits are the register, and the zeros above them determine the value."""
+        above = hashed >> 14 | 1 << _HASH_BITS
+        return self.raise_register(hashed & REGISTERS - 1, (above & -above).bit_length(), sparse_bytes)
 
     def raise_register(self, index: int, value: int, sparse_bytes: int) -> bool:
+        self._number = None
         if self._dense is None:
             if value <= MAX_SPARSE_VALUE:
                 changed = self._raise_sparse(index, value, sparse_bytes)
@@ -161,9 +226,13 @@ class HyperLogLog:
             self.make_dense()
         dense = self._dense
         assert dense is not None
-        if dense[index] >= value:
+        at, shift = 6 * index >> 3, 6 * index & 7
+        both = dense[at] | dense[at + 1] << 8
+        held = both >> shift & 63
+        if held >= value:
             return False
-        dense[index] = value
+        both += value - held << shift
+        dense[at], dense[at + 1] = both & 0xFF, both >> 8
         return True
 
     def raise_registers(self, registers: bytes, sparse_bytes: int) -> None:
@@ -173,14 +242,15 @@ class HyperLogLog:
                 break
             self.raise_register(found.start(), found[0][0], sparse_bytes)
         if self._dense is not None:
-            self._dense[:] = registers
+            self._dense[:-1], self._number = _pack(registers), None
 
     def make_dense(self) -> None:
         if self._dense is None:
-            self._dense = bytearray(self.registers())
+            self._dense = bytearray(_pack(self.registers()) + b"\0")
 
     def _raise_sparse(self, index: int, value: int, sparse_bytes: int) -> bool | None:
         """Raise a register in the sparse form. None, without a change, when the sketch would become too large."""
+        self._parse_runs()
         runs, starts = self._runs, self._starts
         if not runs:
             raise Corrupted
@@ -248,11 +318,6 @@ def _value(run: bytes) -> int:
 
 
 @cache  # there are about 16,000 different runs, and a look-up is much faster than a call
-def _register(run: bytes) -> bytes:
-    return bytes((_value(run),))
-
-
-@cache
 def _length(run: bytes) -> int:
     if run[0] & 0x80:
         return (run[0] & 3) + 1
@@ -267,27 +332,46 @@ def _run(value: int, length: int) -> bytes:
     return bytes((0x40 | length - 1 >> 8, length - 1 & 0xFF))
 
 
-def _unpack(packed: bytes) -> bytearray:
+_EXPANDED: Final = [chr(_value(run)) * _length(run) for run in [bytes((byte,)) for byte in range(256)]]
+
+
+def _expand(runs: bytes) -> bytes:
+    """Convert the sparse form to one byte for each register. `str.translate` does it for all runs of one byte."""
+    parts = _LONG_RUN.split(runs.decode("latin-1"))
+    if "\x40" <= parts[-1][-1:] <= "\x7f":
+        parts[-1:] = parts[-1][:-1], parts[-1][-1] + "\0", ""
+    short = [part.translate(_EXPANDED) for part in parts[::2]]
+    zeros = [(ord(part[0]) - 0x40 << 8 | ord(part[1])) + 1 for part in parts[1::2]]
+    if sum(map(len, short)) + sum(zeros) != REGISTERS:
+        raise Corrupted
+    parts[::2], parts[1::2] = short, ["\0" * length for length in zeros]
+    return "".join(parts).encode("latin-1")
+
+
+def _unpack(packed: bytes) -> bytes:
     """Convert 6-bit registers to bytes. Base64 does this conversion, in reverse order."""
-    return bytearray(b64encode(packed[::-1]).translate(_TO_VALUES)[::-1])
+    return b64encode(packed[::-1]).translate(_TO_VALUES)[::-1]
 
 
-def _pack(registers: bytearray) -> bytes:
-    return b64decode(bytes(registers[::-1]).translate(_TO_LETTERS))[::-1]
+def _pack(registers: bytes) -> bytes:
+    return b64decode(registers[::-1].translate(_TO_LETTERS))[::-1]
 
 
-def merged(all_registers: list[bytes]) -> bytes:
+def merged(sketches: Iterable[HyperLogLog]) -> bytes:
     """The largest value of each register."""
-    if not all_registers:
-        return bytes(REGISTERS)
-    largest = int.from_bytes(all_registers[0], "little")
-    for registers in all_registers[1:]:
-        # Compare all registers at once, as the bytes of two long integers. Values have six bits, so the highest bit of
-        # each byte is free for the result of the comparison.
-        other = int.from_bytes(registers, "little")
-        kept = (((largest | _HIGHEST_BITS) - other & _HIGHEST_BITS) >> 7) * 0xFF
-        largest = largest & kept | other & ~kept
-    return largest.to_bytes(REGISTERS, "little")
+    largest = _HIGHEST_BITS
+    high = b""
+    for sketch in sketches:
+        other = sketch.number()
+        if other & _HIGHEST_BITS:  # one element in two billion has a value above 31
+            high = bytes(map(max, high or bytes(REGISTERS), sketch.registers()))
+            continue
+        # Subtract all registers at once. The highest bit of each stays set where the difference is not negative.
+        differences = largest - other
+        kept = differences & _HIGHEST_BITS
+        largest = other + (differences & kept - (kept >> 5)) | _HIGHEST_BITS
+    low = _unpack((largest ^ _HIGHEST_BITS).to_bytes(_DENSE_BYTES, "little"))
+    return bytes(map(max, low, high)) if high else low
 
 
 def estimate(registers: bytes) -> int:

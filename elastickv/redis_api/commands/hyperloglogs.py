@@ -14,6 +14,7 @@ from elastickv.redis_api.codecs import hyperloglog
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.hyperloglog import Corrupted, HyperLogLog, NotAHyperLogLog
 from elastickv.redis_api.codecs.replies import OK, Simple
+from elastickv.redis_api.commands.string_replies import will_take
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import ALL_KEYS, COMMANDS, Flag, Handler, KeySpan, Reply
 from elastickv.redis_api.values import events
@@ -26,6 +27,10 @@ _NO_SKETCH: Final = RedisError(b"WRONGTYPE Key is not a valid HyperLogLog string
 _CORRUPTED: Final = RedisError(b"INVALIDOBJ Corrupted HLL object detected")
 
 _A_FEW: Final = 64
+_TESTED: Final = 5000
+_HASHING_COST: Final = 64
+_SKETCH_COST: Final = 64 << 10
+"""Hashing a byte, and reading a sketch, take as long as reading so many bytes of a string (`will_take`)."""
 _LONGEST: Final = 1 << 16
 """A longer string has too many registers, and the rest of it need not be read to see that."""
 
@@ -40,9 +45,14 @@ def _parsed(call: Call, record: Record) -> HyperLogLog:
 def _read(call: Call, names: list[bytes]) -> Iterator[HyperLogLog]:
     """Yield the existing sketches one by one, so that the first error is the same as in Redis."""
     for name in names:
+        call.view.pause()
         record = call.db.read_typed(name, RecordType.STRING)
         if record is not None:
-            yield _parsed(call, record)
+            sketch = _known(call, record)
+            if not sketch.kept_bytes and not record.chunked:
+                sketch.number()
+                call.databases.decoded.put(record.physical, record.raw, sketch, sketch.kept_bytes)
+            yield sketch
 
 
 def _checked(handler: Handler) -> Handler:
@@ -75,24 +85,26 @@ def _store(call: Call, name: bytes, record: Record | None, sketch: HyperLogLog) 
         physical, raw = call.db.store(name, RecordType.STRING, sketch.to_bytes(), edited=True)
     else:
         physical, raw = record.physical, call.db.rewrite(record, sketch.to_bytes(), edited=True)
-    call.databases.decoded.put(physical, raw, sketch)
+    call.databases.decoded.put(physical, raw, sketch, sketch.kept_bytes)
 
 
-@command("pfadd", arity=-2, flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST, key_access=("RW INSERT",))
+@command("pfadd", arity=-2, flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST | Flag.LONG_STRING, key_access=("RW INSERT",))
 @_checked
 def pfadd(call: Call) -> Reply:
     _, name, *elements = call.argv
     record = call.db.typed(name, RecordType.STRING)
+    will_take(call, _HASHING_COST * sum(map(len, elements)))
+    hashes = hyperloglog.hashes(elements, call.view.pause)
     if record is None:
         sketch = HyperLogLog()
     else:
         # A long PFADD may be suspended, and its changes dropped: it must not change the cached sketch.
-        sketch = _known(call, record) if len(elements) <= _A_FEW else _parsed(call, record)
+        sketch = _known(call, record) if len(elements) < _A_FEW else _parsed(call, record)
     most = call.databases.limits.hll_sparse_bytes
     changed = record is None
     try:
-        for element in call.view.paced(elements):
-            changed |= sketch.add(element, most)
+        for hashed in call.view.paced(hashes):
+            changed |= sketch.add_hash(hashed, most)
     except Corrupted:
         # Elements that were added before the error stay, as in Redis.
         if changed:
@@ -106,12 +118,19 @@ def pfadd(call: Call) -> Reply:
     return int(changed)
 
 
-@command("pfcount", arity=-2, flags=Flag.READONLY | Flag.MAY_REPLICATE, keys=ALL_KEYS, key_access=("RW ACCESS",))
+@command(
+    "pfcount",
+    arity=-2,
+    flags=Flag.READONLY | Flag.MAY_REPLICATE | Flag.LONG_STRING,
+    keys=ALL_KEYS,
+    key_access=("RW ACCESS",),
+)
 @_checked
 def pfcount(call: Call) -> Reply:
     names = call.argv[1:]
     if len(names) > 1:
-        return hyperloglog.estimate(hyperloglog.merged([one.registers() for one in _read(call, names)]))
+        will_take(call, _SKETCH_COST * len(names))
+        return hyperloglog.estimate(hyperloglog.merged(_read(call, names)))
     record = call.db.read_typed(names[0], RecordType.STRING)
     if record is None:
         return 0
@@ -134,14 +153,19 @@ def pfmerge(call: Call) -> Reply:
     _, name, *sources = call.argv
     record = call.db.typed(name, RecordType.STRING)
     sketch = HyperLogLog() if record is None else _parsed(call, record)
-    all_registers = [sketch.registers()]
     dense = False
-    for one in _read(call, sources):
-        dense |= not one.is_sparse
-        all_registers.append(one.registers())
+
+    def all_sketches() -> Iterator[HyperLogLog]:
+        nonlocal dense
+        yield sketch
+        for one in _read(call, sources):
+            dense |= not one.is_sparse
+            yield one
+
+    registers = hyperloglog.merged(all_sketches())
     if dense:
         sketch.make_dense()
-    sketch.raise_registers(hyperloglog.merged(all_registers), call.databases.limits.hll_sparse_bytes)
+    sketch.raise_registers(registers, call.databases.limits.hll_sparse_bytes)
     sketch.forget_cardinality()
     _store(call, name, record, sketch)
     call.db.notify(events.STRING, b"pfadd", name)
@@ -177,11 +201,12 @@ def pfdebug(call: Call) -> Reply:
     return list(sketch.registers()) if wanted == b"GETREG" else int(converted)
 
 
-@command("pfselftest", arity=1, flags=Flag.ADMIN)
+@command("pfselftest", arity=1, flags=Flag.ADMIN | Flag.LONG_READ)
 def pfselftest(call: Call) -> Reply:
+    call.db.will_read(_TESTED)
     sketch, dense = HyperLogLog(), HyperLogLog()
     dense.make_dense()
-    for number in range(1, 5001):
+    for number in call.view.paced(range(1, _TESTED + 1)):
         element = b"%d" % number
         sketch.add(element, call.databases.limits.hll_sparse_bytes)
         dense.add(element, 0)
