@@ -19,12 +19,12 @@ NOT_A_LEX_RANGE: Final = RedisError(b"ERR min or max not valid string range item
 Ranks = tuple[int, int]
 
 
-@dataclass(frozen=True, slots=True)
 class ScoreRange:
     """A range of entries: `low` is included, `high` is excluded."""
 
-    low: bytes
-    high: bytes
+    def __init__(self, low: bytes, high: bytes) -> None:
+        self.low = low
+        self.high = high
 
     def ranks(self, found: SortedSet, *, reverse: bool = False) -> Ranks:
         return found.below(self.low), found.below(self.high)
@@ -115,12 +115,12 @@ def _member(word: bytes) -> tuple[bytes, bytes]:
     raise NOT_A_LEX_RANGE
 
 
-@dataclass(frozen=True, slots=True)
 class RankRange:
     """A range of ranks, both included. Negative ranks count from the end."""
 
-    first: int
-    last: int
+    def __init__(self, first: int, last: int) -> None:
+        self.first = first
+        self.last = last
 
     def ranks(self, found: SortedSet, *, reverse: bool = False) -> Ranks:
         size = len(found)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
@@ -29,16 +28,16 @@ _SCORE: Final = b"BYSCORE"
 _LEX: Final = b"BYLEX"
 
 
-@dataclass(slots=True)
 class _Query:
     """The parsed arguments of ZRANGE and its variants."""
 
-    range: Range
-    reverse: bool
-    offset: int
-    limit: int
-    """Negative: no limit."""
-    with_scores: bool
+    def __init__(self, bounds: Range, reverse: bool, offset: int, limit: int, with_scores: bool) -> None:
+        self.range = bounds
+        self.reverse = reverse
+        self.offset = offset
+        self.limit = limit
+        """Negative: no limit."""
+        self.with_scores = with_scores
 
     def entries(self, found: sorted_sets.SortedSet) -> list[bytes]:
         start, stop = self.range.ranks(found, reverse=self.reverse)

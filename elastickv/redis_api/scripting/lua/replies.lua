@@ -3,7 +3,7 @@
 -- Strings, numbers, booleans and nil are returned unchanged, because the host encodes them. For all others, two values
 -- are returned: a text and its kind.
 local support, STATUS, ERROR, RAW = ...
-local concat, format, next, rawget, type = table.concat, string.format, next, rawget, type
+local concat, format, getmetatable, next, rawget, type = table.concat, string.format, getmetatable, next, rawget, type
 local gsub, find, sub = string.gsub, string.find, string.sub
 
 -- hiredis, with which followers and many clients read replies, takes no more than 1023 levels, and EXEC adds one.
@@ -27,8 +27,23 @@ local function is_text(value)
     return type(value) == "string"
 end
 
+-- The lines that consist of `mark` and a number. Those of small numbers are kept, because formatting them is slow.
+local function lines_of(mark)
+    local form = mark .. "%d\r\n"
+    return setmetatable({}, {
+        __index = function(lines, number)
+            local text = format(form, number)
+            if number >= 0 and number < 1024 and number % 1 == 0 then
+                lines[number] = text
+            end
+            return text
+        end,
+    })
+end
+local ARRAYS, BULKS, INTEGERS = lines_of("*"), lines_of("$"), lines_of(":")
+
 local function bulk(text)
-    return "$" .. #text .. "\r\n" .. text .. "\r\n"
+    return BULKS[#text] .. text .. "\r\n"
 end
 
 local double_text -- a host function that formats a double
@@ -62,7 +77,8 @@ local function append_set(set, parts, count, depth)
     return count
 end
 
-local function append_table(value, parts, count, depth)
+-- Append a table that stands for another type than an array. Returns nil if it does not.
+local function append_special(value, parts, count, depth)
     local one = rawget(value, "err")
     if is_text(one) then
         parts[count] = "-" .. line(cut(one)) .. "\r\n"
@@ -103,24 +119,36 @@ local function append_table(value, parts, count, depth)
             return count
         end
     end
+end
+
+local function append_table(value, parts, count, depth)
+    local plain = getmetatable(value) == nil
+    if not plain or value.err or value.ok or value.double or value.map or value.set or value.big_number
+        or value.verbatim_string then
+        local last = append_special(value, parts, count, depth)
+        if last then
+            return last
+        end
+    end
     local here, size = count, 0
-    one = rawget(value, 1)
-    while one ~= nil do
+    while true do
+        local one = plain and value[size + 1] or rawget(value, size + 1)
+        if one == nil then
+            parts[here] = ARRAYS[size]
+            return count
+        end
         size = size + 1
         count = append(one, parts, count, depth)
-        one = rawget(value, size + 1)
     end
-    parts[here] = "*" .. size .. "\r\n"
-    return count
 end
 
 function append(value, parts, count, depth)
     count = count + 1
     local kind = type(value)
     if kind == "string" then
-        parts[count] = "$" .. #value .. "\r\n" .. value .. "\r\n"
+        parts[count] = BULKS[#value] .. value .. "\r\n"
     elseif kind == "number" then
-        parts[count] = format(":%d\r\n", value)
+        parts[count] = INTEGERS[value]
     elseif kind == "boolean" then
         parts[count] = value and yes or no
     elseif kind == "table" then
