@@ -2,12 +2,13 @@
 
     python -m tests.bench.bench_lua_libraries [ROUNDS]
 
-Prints microseconds per call in the fastest round.
+Prints the medians of microseconds per call, and of their ratio in each round.
 """
 
 from __future__ import annotations
 
 import sys
+from statistics import median
 
 import orjson
 
@@ -52,8 +53,8 @@ def main() -> None:
             # os.clock is the CPU time of the process.
             script = f"{START} local t = os.clock() for i = 1, {count} do {call} end return (os.clock() - t) * 1e9"
             times = [(ours.eval(script, *DOCUMENTS), theirs.eval(script, 0, *DOCUMENTS)) for _ in range(rounds)]
-            here, there = (min(column) / count / 1000 for column in zip(*times, strict=True))
-            print(f"{call:40}{here:10.2f}{there:8.2f}{here / there:7.1f}")
+            here, there = (median(column) / count / 1000 for column in zip(*times, strict=True))
+            print(f"{call:40}{here:10.2f}{there:8.2f}{median(one / other for one, other in times):7.1f}")
 
 
 if __name__ == "__main__":

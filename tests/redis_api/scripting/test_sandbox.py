@@ -260,3 +260,11 @@ def test_a_program_that_would_take_long_to_compile_is_refused(server: DirectClie
     long = b"return 7" + b" " * 1_000_000
     assert server.eval_error(long).endswith(problem)
     assert server.error("FUNCTION", "LOAD", b"#!lua name=long\n" + long).endswith(problem)
+
+
+def test_the_caches_of_the_libraries_stay_small(server: DirectClient) -> None:
+    server.eval(
+        "for i = 1, 500 do struct.size(('b'):rep(90) .. 'c' .. i) end "
+        "for i = 1, 20000 do cjson.encode({[('k'):rep(90) .. i] = 1}) end collectgarbage()"
+    )
+    assert scripts_of(server.state).engine.used_bytes < 2 << 20

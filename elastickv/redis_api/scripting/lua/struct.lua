@@ -9,7 +9,7 @@ local integer_bytes, integer_value = numbers.integer_bytes, numbers.integer_valu
 local float_bytes, float_value = numbers.float_bytes, numbers.float_value
 
 local LARGEST_INTEGER, INT_MAX = 32, 2147483647
-local KEPT = 200 -- number of cached formats
+local KEPT = 2000 -- number of items in all cached formats
 
 -- The kinds of items. An error in the format is an item, too, because errors of earlier values come first.
 local INTEGER, FLOAT, CHARACTERS, STRING, ZERO, SETTING, UNKNOWN, WRONG = 1, 2, 3, 4, 5, 6, 7, 8
@@ -32,7 +32,7 @@ local function problem_of(option, size)
     end
 end
 
-local formats, format_count = {}, 0
+local formats, item_count = {}, 0
 
 local function parse(fmt)
     local items, at, big, align = {}, 1, false, 1
@@ -60,10 +60,10 @@ local function parse(fmt)
         }
     end
     if #fmt <= support.SHORT then
-        if format_count >= KEPT then
-            formats, format_count = {}, 0
+        if item_count >= KEPT then
+            formats, item_count = {}, 0
         end
-        formats[fmt], format_count = items, format_count + 1
+        formats[fmt], item_count = items, item_count + #items
     end
     return items
 end
