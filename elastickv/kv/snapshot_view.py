@@ -13,6 +13,8 @@ from elastickv.kv.layers import Layer
 from elastickv.kv.view import Flushed, T, View
 
 _PAIRS_BETWEEN_LOOKS: Final = 64
+_BYTES_PER_PAIR: Final = 4096
+"""A larger value counts as several pairs."""
 
 
 class FlushedSnapshot(Flushed, Protocol):
@@ -47,17 +49,20 @@ class SnapshotView(View):
         self.format_version = view.format_version
 
     def get(self, key: bytes) -> bytes | None:
-        self._reads += 1
+        value = super().get(key)
+        self._note_read(0 if value is None else len(value))
+        return value
+
+    def scan(self, start: bytes, end: bytes, *, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]:
+        for pair in self._scan(start, end, reverse=reverse):
+            yield pair
+            self._note_read(len(pair[1]))
+
+    def _note_read(self, size: int) -> None:
+        self._reads += 1 + size // _BYTES_PER_PAIR
         if self._reads >= _PAIRS_BETWEEN_LOOKS:
             self._reads = 0
             self._look()
-        return super().get(key)
-
-    def scan(self, start: bytes, end: bytes, *, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]:
-        for number, pair in enumerate(super().scan(start, end, reverse=reverse), start=1):
-            yield pair
-            if not number % _PAIRS_BETWEEN_LOOKS:
-                self._look()
 
     def pause(self) -> None:
         self._look()

@@ -8,8 +8,10 @@ from operator import itemgetter
 
 import pytest
 
+from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.commands import command_table
-from elastickv.redis_api.values import paced_sorting, streams
+from elastickv.redis_api.execution.long_reads import PIECE_BYTES, pieces
+from elastickv.redis_api.values import database, paced_sorting, streams
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.fakes.engine import DictEngine
@@ -115,3 +117,31 @@ async def test_the_reply_about_all_commands_is_made_in_steps(monkeypatch: pytest
     assert redis.send("COMMAND") == b""
     reply = await redis.later()
     assert redis.send("MULTI", "COMMAND", "EXEC") == b"+OK\r\n+QUEUED\r\n*1\r\n" + reply
+
+
+@pytest.mark.parametrize(
+    ("write", "read"),
+    [("RPUSH key", "LRANGE key 0 -1"), ("HSET key {}", "HGETALL key"), ("XADD key {} field", "XRANGE key - +")],
+)
+async def test_few_large_values_are_a_long_read(monkeypatch: pytest.MonkeyPatch, write: str, read: str) -> None:
+    monkeypatch.setattr(database, "MANY", 300)
+    redis = DirectClient(RedisNode())
+    for number in range(1, 4):
+        redis.run(*write.format(number).split(), bytes([number]) * 200_000)
+    at_once = redis.encoded(read.encode().split())
+    received = redis.send(read)
+    assert redis.router.long_reads.begun == 1
+    while len(received) < len(at_once):
+        received += await redis.later()
+    assert received == at_once
+
+
+@pytest.mark.parametrize("protocol", [2, 3])
+def test_no_piece_of_a_reply_is_large(protocol: int) -> None:
+    def reply() -> list[object]:
+        large = b"x" * 3 * PIECE_BYTES
+        return [large, {b"a": large}, [*range(2000), large, None, 1.5], [[b"id", [large[:9000]]] for _ in range(600)]]
+
+    found = list(pieces(reply(), protocol))
+    assert b"".join(found) == encode(reply(), protocol)
+    assert max(map(len, found)) <= PIECE_BYTES

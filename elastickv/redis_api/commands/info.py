@@ -15,6 +15,7 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from functools import lru_cache
+from itertools import repeat
 from typing import Final
 
 from elastickv.observability.memory import total_memory
@@ -41,8 +42,7 @@ Lines = Iterator[tuple[str, object]]
 
 def _unused(names: str, value: object = 0) -> Lines:
     """Fields about a mechanism that does not exist here."""
-    for name in names.split():
-        yield name, value
+    return zip(names.split(), repeat(value))
 
 
 def human(count: int) -> str:
@@ -251,8 +251,9 @@ def _stats(call: Call) -> Lines:
     state = call.state
     stats = state.stats
     databases = call.databases
+    used = [command for command in state.commands.values() if command.ns]
     yield "total_connections_received", stats.connections_received
-    yield "total_commands_processed", sum(command.calls for command in state.commands.values())
+    yield "total_commands_processed", sum(command.calls for command in used)
     yield "instantaneous_ops_per_sec", state.operations_per_second
     yield "total_net_input_bytes", stats.bytes_in
     yield "total_net_output_bytes", stats.bytes_out
@@ -297,7 +298,7 @@ def _stats(call: Call) -> Lines:
     yield "client_query_buffer_limit_disconnections", stats.input_limit_disconnections
     yield "client_output_buffer_limit_disconnections", stats.output_limit_disconnections
     yield from _unused("reply_buffer_shrinks reply_buffer_expands eventloop_cycles eventloop_duration_sum")
-    yield "eventloop_duration_cmd_sum", sum(command.microseconds for command in state.commands.values())
+    yield "eventloop_duration_cmd_sum", sum(command.microseconds for command in used)
     yield from _unused("instantaneous_eventloop_cycles_per_sec instantaneous_eventloop_duration_usec")
     for reason, name in (("auth", "auth"), ("command", "cmd"), ("key", "key"), ("channel", "channel")):
         yield f"acl_access_denied_{name}", state.audit.refused[reason.encode()]
@@ -366,7 +367,7 @@ def _modules(_: Call) -> Lines:
 
 
 def _used(call: Call) -> list[CommandStats]:
-    return [stats for stats in call.state.commands.values() if stats.calls or stats.rejected]
+    return [stats for stats in call.state.commands.values() if stats.ns or stats.rejected]
 
 
 def _commandstats(call: Call) -> Lines:
@@ -477,6 +478,6 @@ def info(call: Call) -> Reply:
             or ("default" in requested and default)
         )
         if wanted:
-            body = "".join(f"{name}:{value}\r\n" for name, value in lines(call))
+            body = "".join([f"{name}:{value}\r\n" for name, value in lines(call)])
             parts.append(f"# {title}\r\n{body}")
     return Verbatim(b"txt", "\r\n".join(parts).encode("utf-8", "replace"))

@@ -13,6 +13,7 @@ from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values import stream_ids as ids
+from elastickv.redis_api.values.database import BYTES_PER_ELEMENT
 from elastickv.redis_api.values.stream_backlog import Backlog
 from elastickv.redis_api.values.stream_groups import References
 from elastickv.redis_api.values.stream_producers import Producers, automatic_id, message_of
@@ -57,8 +58,12 @@ def shown(entry: Entry) -> list[object]:
 def shown_range(stream: Stream, start: int, end: int, count: int, *, reverse: bool = False) -> list[object]:
     """At most `count` entries (0: all), for a command that only reads."""
     found: list[object] = []
+    size = 0
     for entry in stream.range(start, end, reverse=reverse):
         found.append(shown(entry))
+        for word in entry[1]:
+            size += len(word)
+        stream.db.will_read(size // BYTES_PER_ELEMENT)
         if len(found) == count:
             break
         if len(found) == _SHORT_RANGE:

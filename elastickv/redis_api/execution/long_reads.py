@@ -13,8 +13,9 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
-from collections.abc import Callable, Iterator
-from itertools import islice
+from collections.abc import Callable, Collection, Iterable, Iterator
+from itertools import chain, islice, repeat
+from operator import length_hint
 from random import Random
 from time import perf_counter_ns
 from typing import Any, Final
@@ -23,7 +24,7 @@ from greenlet import GreenletExit, getcurrent, greenlet
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Ticket
-from elastickv.redis_api.codecs.replies import RESP2, RESP3, Members, Raw, encode, encoders
+from elastickv.redis_api.codecs.replies import RESP2, RESP3, Members, Raw, encode
 from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Call, Later
 from elastickv.redis_api.values.databases import Databases
@@ -34,7 +35,7 @@ MAX_LONG_READS: Final = 2
 """How many long reads may run at the same time. Each of them makes every turn of the event loop one slice longer."""
 PIECE_ITEMS: Final = 512
 """Items that are encoded together."""
-_NESTED: Final = (list, dict)
+_NESTED: Final = frozenset((list, dict))
 PIECE_BYTES: Final = 128 * 1024
 """The approximate size of the pieces in which a reply is written."""
 
@@ -197,39 +198,55 @@ class _LongRead:
 def pieces(reply: object, protocol: int) -> Iterator[bytes]:
     """Encode a reply piece by piece. A large collection is emptied at the same time, because freeing a million objects
     at once would block the event loop."""
-    table = encoders(protocol)
     if type(reply) is Pieces:
         yield from reply.parts
-        return
-    if isinstance(reply, dict) and len(reply) > PIECE_ITEMS:
+    elif type(reply) is bytes and len(reply) > PIECE_BYTES:
+        yield b"$%d\r\n" % len(reply)
+        yield from (reply[at : at + PIECE_BYTES] for at in range(0, len(reply), PIECE_BYTES))
+        yield b"\r\n"
+    elif isinstance(reply, dict) and not _is_small(reply.values()):
         yield b"%%%d\r\n" % len(reply) if protocol == 3 else b"*%d\r\n" % (2 * len(reply))
-        items: Iterator[object] = (one for pair in _emptied(reply) for one in pair)
-    elif isinstance(reply, list) and len(reply) > PIECE_ITEMS:
+        many = len(reply) > PIECE_ITEMS
+        yield from _items(chain.from_iterable(_emptied(reply) if many else reply.items()), many, protocol)
+    elif isinstance(reply, list) and not _is_small(reply):
         mark = b"~" if isinstance(reply, Members) and protocol == 3 else b"*"
         yield b"%b%d\r\n" % (mark, len(reply))
-        reply.reverse()
-        items = _drained(reply)
-    elif type(reply) is list and any(type(one) in _NESTED for one in reply):
-        yield b"*%d\r\n" % len(reply)  # for example SCAN: a cursor and a list of keys
-        for one in reply:
-            yield from pieces(one, protocol)
-        return
-    elif type(reply) is dict and any(type(one) in _NESTED for one in reply.values()):
-        yield b"%%%d\r\n" % len(reply) if protocol == 3 else b"*%d\r\n" % (2 * len(reply))
-        for pair in reply.items():
-            for one in pair:
-                yield from pieces(one, protocol)
-        return
+        many = len(reply) > PIECE_ITEMS
+        yield from _items(chain.from_iterable(_drained(reply)) if many else iter(reply), many, protocol)
     else:
         yield encode(reply, protocol)
-        return
-    while chunk := list(islice(items, PIECE_ITEMS)):
-        yield b"".join([table[type(item)](item) for item in chunk])
 
 
-def _drained(reversed_list: list[Any]) -> Iterator[object]:
-    while reversed_list:
-        yield reversed_list.pop()
+def _is_small(items: Collection[object]) -> bool:
+    return len(items) <= PIECE_ITEMS and _NESTED.isdisjoint(map(type, items)) and _bytes_of(items) <= PIECE_BYTES
+
+
+def _bytes_of(items: Iterable[object]) -> int:
+    """Without those in nested items."""
+    return sum(map(length_hint, items))
+
+
+def _items(items: Iterator[object], many: bool, protocol: int) -> Iterator[bytes]:
+    """Of few items each may be large, as the keys of SCAN are. Many are encoded together, as long as they are small."""
+    count = 1
+    while chunk := list(islice(items, count)):
+        size = 0
+        if count == 1 or _bytes_of(chunk) > PIECE_BYTES:
+            for piece in chain.from_iterable(map(pieces, chunk, repeat(protocol))):
+                size += len(piece)
+                yield piece
+        else:
+            piece = encode(chunk, protocol).partition(b"\r\n")[2]
+            size = len(piece)
+            yield piece
+        count = min(2 * count, PIECE_ITEMS) if many and 2 * size <= PIECE_BYTES else max(count // 2, 1)
+
+
+def _drained(items: list[Any]) -> Iterator[list[Any]]:
+    items.reverse()
+    while items:
+        yield items[: -PIECE_ITEMS - 1 : -1]
+        del items[-PIECE_ITEMS:]
 
 
 def _emptied(mapping: dict[Any, Any]) -> Iterator[tuple[object, object]]:

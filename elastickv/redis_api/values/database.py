@@ -50,8 +50,10 @@ _LONGEST_INTEGER: Final = 20
 
 MANY = 4096
 """A command that reads more elements than this runs in steps. Reading this many takes a few milliseconds."""
+BYTES_PER_ELEMENT: Final = 1024
+"""Large values count as one element for so many bytes."""
 MANY_ARGUMENTS = 1024
-"""The same for a command with more arguments, each of which may change several records."""
+"""A command with more arguments runs in steps, too. Each of them may change several records."""
 
 
 class OpenCollection(Unwritten, Protocol):

@@ -242,6 +242,11 @@ def _huge_list(kilobytes: int) -> Iterator[Words]:
         yield ["RPUSH", "huge", *[_text(1000)] * 1000]
 
 
+def _megabytes(template: str, kilobytes: int) -> Iterator[Words]:
+    for number in range(kilobytes // 1000):
+        yield [*template.format(number).split(), _text(1_000_000)]
+
+
 def _coded_cases() -> Iterator[Case]:
     linear = partial(_Case, growth=Growth.LINEAR, compared=True)
     for key in ("set", "hash", "zset", "list", "stream", "string"):
@@ -258,6 +263,9 @@ def _coded_cases() -> Iterator[Case]:
     for fill, kilobytes, what, calls in (
         (_huge_string, 3000, "string of 30 MB", ("GET huge", "DUMP huge", "BITCOUNT huge", "SET huge VALUE")),
         (_huge_list, 20_000, "list of 200 MB", ("DUMP huge", "LRANGE huge 0 -1", "LPOS huge x", "DEL huge")),
+        (partial(_megabytes, "RPUSH huge"), 10_000, "list of 100 times 1 MB", ("DUMP huge", "LRANGE huge 0 -1")),
+        (partial(_megabytes, "HSET huge {}"), 10_000, "hash of 100 times 1 MB", ("HGETALL huge",)),
+        (partial(_megabytes, "XADD huge * f"), 10_000, "stream of 100 times 1 MB", ("XRANGE huge - +",)),
     ):
         for call in map(str.split, calls):
             prepare = partial(_at_the_limit, fill, call)
