@@ -1,4 +1,4 @@
-# The application of sidekiq.py. `sidekiq -r` loads it to do the jobs; `ruby sidekiq.rb JOBS` adds them.
+# The application of sidekiq.py. `sidekiq -r` loads it to do the jobs; `ruby sidekiq.rb FROM TO` adds them.
 require "sidekiq"
 
 PRODUCERS = 5 # the threads of a web server
@@ -25,10 +25,10 @@ if Sidekiq.server?
     config.on(:startup) { $stdout.write("ready\n") }
   end
 else
-  jobs = Integer(ARGV.fetch(0))
+  from, to = ARGV.map { |word| Integer(word) }
   threads = Array.new(PRODUCERS) do |first|
     Thread.new do
-      first.step(jobs - 1, PRODUCERS) do |number|
+      (from + first).step(to - 1, PRODUCERS) do |number|
         arguments = [number, "user#{number}@example.com"]
         (number / PRODUCERS % SCHEDULED_ONE_IN).zero? ? Mail.perform_in(0.2, *arguments) : Mail.perform_async(*arguments)
       end
