@@ -93,6 +93,23 @@ async def test_the_reply_to_a_worker_of_a_follower_is_in_the_log(cluster: RedisC
         assert len(cluster.store("n1").engine.data) > records, "the number of keys was written"
 
 
+async def test_the_leader_reuses_the_sessions_of_served_workers(cluster: RedisCluster) -> None:
+    hub = cluster.nodes["n1"].server.hub
+    producer = DirectClient(cluster.nodes["n1"])
+    sessions = set()
+    async with cluster.client("n2") as first, cluster.client("n2") as second:
+        await second.ask("SELECT 1", "+OK")
+        for job in range(4):
+            first.send("BRPOP q 0")
+            second.send("BRPOP q 0")
+            await eventually(lambda: len(hub.blocking) == 2)
+            sessions.update(hub.clients.remote)
+            producer.send("SELECT 1", f"LPUSH q b{job}", "SELECT 0", f"LPUSH q a{job}")
+            await first.expect(f"*2 $1 q $2 a{job}")
+            await second.expect(f"*2 $1 q $2 b{job}")
+    assert len(sessions) == 2
+
+
 WAITS = [
     *["BRPOP a b 0", "BLPOP b 0", "BLPOP b a 0"] * 3,
     "BLMOVE a b LEFT LEFT 0",

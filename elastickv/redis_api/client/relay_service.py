@@ -37,6 +37,7 @@ TURN_NS = 4_000_000
 REPLY_BYTES: Final = 64 << 10
 """No further command is executed when the replies have this size, because they may become part of the log."""
 SINGLE_COMMAND_BYTES: Final = 512
+MAX_SPARE: Final = 256
 _NO_STATS: Final = ConnectionStats(0, 0, 0, 0, 0, -1, [])
 
 
@@ -49,7 +50,8 @@ class RelayService:
         self.reload = reload
         self.kept: dict[bytes, RemoteClient] = {}
         """By their cluster-wide names."""
-        self._spare: RemoteClient | None = None
+        self._spare: dict[RemoteClient, None] = {}
+        """Objects that any client's request may use, because a new session costs more than most requests."""
         self._parser = Parser(INT_MAX)
 
     def execute(self, incoming: Incoming) -> None:
@@ -58,8 +60,7 @@ class RelayService:
         incoming.body = b""
         client = self.kept.get(fields[0])
         if client is None:
-            client = self._spare or RemoteClient(self)
-            self._spare = None
+            client = self._spare.popitem()[0] if self._spare else RemoteClient(self)
         elif client.incoming is not None:
             incoming.follower.close()  # a client has one request at a time
             return
@@ -71,7 +72,7 @@ class RelayService:
         if incoming.follower.link.closed:
             client.end()
         if not client.needed:
-            self._spare = client
+            self.reuse(client)
         elif client.name not in self.kept:
             self.kept[client.name] = client
             self.hub.clients.remote[client.session.id] = client.session
@@ -86,6 +87,11 @@ class RelayService:
             self._parser = Parser(INT_MAX)  # the rest must not become a part of another client's request
             raise ValueError("a forwarded request does not consist of whole commands")
         return commands
+
+    def reuse(self, client: RemoteClient) -> None:
+        """Keep an object that is not needed, and of whose commands none is still running."""
+        if len(self._spare) < MAX_SPARE:
+            self._spare[client] = None
 
     def forget(self, client: RemoteClient) -> None:
         if self.kept and self.kept.get(client.name) is client:
@@ -276,9 +282,12 @@ class RemoteClient:
             self._recorded = self.incoming.record(self._count, self._with(reply))
 
     def unblocked(self, argv: Words, reply: object, ticket: Ticket | None) -> None:
-        if self.incoming is not None and not self._recorded:
+        served = self._recorded
+        if self.incoming is not None and not served:
             self.incoming.send_after(ticket, self._count, self._with(reply))
         self._answered()
+        if served and not self.needed:
+            self._service.reuse(self)
 
     def leader_lost(self, blocked: Blocked) -> None:
         self.end()
