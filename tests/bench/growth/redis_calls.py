@@ -324,7 +324,14 @@ XACK stream group ... => XPENDING stream group
 XACK stream group ... => XAUTOCLAIM stream group two 0 0 COUNT 1
 XACK stream group ... => XREADGROUP GROUP group one COUNT 1 STREAMS stream 0
 """
-"""Here "..." stands for all elements but the last 50, and their deletions are not in the storage engine yet."""
+"""Here "..." stands for all elements but the last 50, and their deletions are not in the storage engine yet.
+The first read is not measured."""
+
+FIRST_BEHIND_DELETIONS = """
+DEL ... => SCAN 0 COUNT 1
+XACK stream group ... => XPENDING stream group - + 1
+"""
+"""The first read walks over the deletions, once for all later ones."""
 
 WITHOUT_REFERENCE = """
 SAVE

@@ -121,6 +121,8 @@ def _from_lines(
             client.send(*_commands(before, size, 0, spared=50 if unflushed else 0))
             if not unflushed:
                 target.settle()
+            elif repeats > 1:
+                client.send(*requests[0])
         return client.work(requests, errors=errors)
 
     for line in lines.strip().splitlines():
@@ -280,6 +282,7 @@ def cases() -> list[Case]:
         *_from_lines(redis_calls.SMALL + "\n".join(helps)),
         *_from_lines(redis_calls.ONCE, repeats=1),
         *_from_lines(redis_calls.BEHIND_DELETIONS, unflushed=True),
+        *_from_lines(redis_calls.FIRST_BEHIND_DELETIONS, Growth.LINEAR, repeats=1, unflushed=True, compared=False),
         *_from_lines(redis_calls.WITHOUT_REFERENCE, compared=False),
         *_from_lines(redis_calls.IN_BACKGROUND, compared=False, errors=True),
         *_from_lines(redis_calls.ERRORS, errors=True),
