@@ -20,6 +20,7 @@ from elastickv.kv.merging import Pair, merged
 
 _FREED_AT_ONCE: Final = 4
 _KEYS_PER_STEP: Final = 1024
+_SAMPLES: Final = 64
 
 
 class Flushed(Protocol):
@@ -45,25 +46,32 @@ class Block(Layer):
         self.shared = False
         """A copy of the buffer has or had the same `puts`."""
 
-    def add(self, puts: Puts, since: int) -> None:
-        own = self.puts
-        if not own:
-            self.since = since
-        size = deleted = 0
-        for key, value in puts.items():
-            if value is None:
-                deleted += 1
-            else:
-                size += len(value)
-            if key not in own:
-                size += len(key) + ENTRY_OVERHEAD
-            elif (old := own[key]) is None:
-                deleted -= 1
-            else:
-                size -= len(old)
-        self.size_bytes += size
-        self.deleted += deleted
-        self.merge_parts(puts, [])
+    def put(self, key: bytes, value: bytes | None) -> None:
+        puts = self.puts
+        if key not in puts:
+            self.size_bytes += len(key) + ENTRY_OVERHEAD
+        elif (old := puts[key]) is None:
+            self.deleted -= 1
+        else:
+            self.size_bytes -= len(old)
+        if value is None:
+            self.deleted += 1
+        else:
+            self.size_bytes += len(value)
+        if self.gaps:
+            self.merge_parts({key: value}, [])
+        else:
+            puts[key] = value
+
+    def halves(self) -> list[Block]:
+        keys = list(self.puts)
+        sample = sorted(keys[:: len(keys) // _SAMPLES + 1])
+        middle = sample[len(sample) // 2]
+        lower, upper = Block(self.start), Block(middle)
+        lower.since = upper.since = self.since
+        for key, value in self.puts.items():
+            (lower if key < middle else upper).put(key, value)
+        return [lower, upper]
 
 
 class WriteBuffer:
@@ -134,34 +142,37 @@ class WriteBuffer:
 
     # writing
 
-    def add(self, chunk: Puts, since: int, most_keys: int) -> Iterator[None]:
-        """Add changes, which are in the order of their keys and from log entries after `since`. Blocks with more than
-        `most_keys` are split. Yields when it has worked for a millisecond or two."""
+    def add(self, puts: Puts, since: int, most_keys: int) -> Iterator[None]:
+        """Add changes from log entries after `since`. Blocks with more than `most_keys` are split. Yields when it has
+        worked for a millisecond or two."""
         if not self.blocks:
             self._use([Block(b"")])
-        keys = list(chunk)
-        at = rested_at = 0
-        while at < len(keys):
-            starts = self._starts
-            following = bisect_right(starts, keys[at])
-            stop = bisect_left(keys, starts[following], at) if following < len(starts) else len(keys)
-            stop = min(stop, at + _KEYS_PER_STEP)
-            block = self.blocks[following - 1]
-            copied = block.shared and bool(self._copies)
-            if copied:
-                block.puts = block.puts.copy()
+        work = 0
+        for key, value in puts.items():
+            work += self._put(key, value, since, most_keys)
+            if work >= _KEYS_PER_STEP:
+                work = 0
+                yield
+
+    def _put(self, key: bytes, value: bytes | None, since: int, most_keys: int) -> int:
+        """Return how many keys this has touched."""
+        work = 1
+        block = self.blocks[bisect_right(self._starts, key) - 1]
+        count, size = len(block.puts), block.size_bytes
+        if not count:
+            block.since = since
+        if block.shared:
             block.shared = False
-            self._count(block, -1)
-            block.add({key: chunk[key] for key in keys[at:stop]}, since)
-            self._count(block, 1)
-            at = stop
-            if len(block.puts) > most_keys:
-                yield
-                self._replace(block, _split(block, most_keys))
-                yield
-            elif copied or at - rested_at >= _KEYS_PER_STEP or at == len(keys):
-                rested_at = at
-                yield
+            if self._copies:
+                block.puts = block.puts.copy()
+                work += count // 4
+        block.put(key, value)
+        self.size_bytes += block.size_bytes - size
+        self.key_count += len(block.puts) - count
+        if len(block.puts) > most_keys:
+            self._replace(block, block.halves())
+            work += count
+        return work
 
     def join_empty(self) -> None:
         """Join neighboring blocks without changes."""
@@ -171,12 +182,9 @@ class WriteBuffer:
 
     def remove(self, block: Block) -> None:
         """Forget the changes of a block, because the engine has them. Its bounds stay, for the next changes."""
-        self._count(block, -1)
+        self.size_bytes -= block.size_bytes
+        self.key_count -= len(block.puts)
         self._replace(block, [Block(block.start)])
-
-    def _count(self, block: Block, sign: int) -> None:
-        self.size_bytes += sign * block.size_bytes
-        self.key_count += sign * len(block.puts)
 
     def _replace(self, block: Block, others: list[Block]) -> None:
         at = bisect_left(self._starts, block.start)
@@ -221,19 +229,6 @@ class WriteBuffer:
 
 def _ignore(_: int) -> None:
     """Replies never wait for a block."""
-
-
-def _split(block: Block, most_keys: int) -> list[Block]:
-    puts = block.puts
-    keys = sorted(puts)
-    count = -(-len(keys) // most_keys)
-    parts = []
-    for number in range(count):
-        own = keys[len(keys) * number // count : len(keys) * (number + 1) // count]
-        part = Block(own[0] if number else block.start)
-        part.add({key: puts[key] for key in own}, block.since)
-        parts.append(part)
-    return parts
 
 
 def _over(blocks: list[Block], flushed: Iterator[Pair]) -> Iterator[Pair]:

@@ -92,8 +92,7 @@ class Buffering:
             for block in blocks:
                 buffer.remove(block)
         since = self.begin_layer(replica.clock.monotonic())
-        puts = layer.puts
-        for _ in buffer.add({key: puts[key] for key in sorted(puts)}, since, replica.settings.flush_chunk_keys):
+        for _ in buffer.add(layer.puts, since, replica.settings.flush_chunk_keys):
             pass
         view.applied = Layer()
         self.end = end

@@ -223,20 +223,17 @@ class Flushing:
         replica = self._replica
         engine, buffer = replica.engine, replica.view.buffer
         before = engine.applied()
-        size = replica.settings.flush_chunk_keys
         if frozen.ranges:
             await self._write_blocks(buffer.overlapping(frozen.ranges))
             await self._commit(WriteBatch(before, ranges=frozen.ranges))
         since = self.buffering.begin_layer(began_at)
-        chunks = await self._thread.run(lambda: list(chunks_of(frozen.puts, size)))
         steps = 0
-        while chunks:
-            for _ in buffer.add(chunks.pop(0), since, size):
-                steps += 1
-                # When the clients write more in a turn of the event loop than a step adds, take several steps.
-                if steps >= min(2 * replica.view.applied.size_bytes // self.buffering.layer_bytes, _MOST_STEPS):
-                    steps = 0
-                    await asyncio.sleep(0)
+        for _ in buffer.add(frozen.puts, since, replica.settings.flush_chunk_keys):
+            steps += 1
+            # When the clients write more in a turn of the event loop than a step adds, take several steps.
+            if steps >= min(2 * replica.view.applied.size_bytes // self.buffering.layer_bytes, _MOST_STEPS):
+                steps = 0
+                await asyncio.sleep(0)
         buffer.join_empty()
         due, mark = self.buffering.due(end)
         await self._write_blocks(due)

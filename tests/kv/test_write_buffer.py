@@ -12,7 +12,7 @@ KEYS = [b"%03d" % number for number in range(400)]
 
 
 def add(buffer: WriteBuffer, puts: Puts, since: int = 0, most_keys: int = 50) -> None:
-    for _ in buffer.add(dict(sorted(puts.items())), since, most_keys):
+    for _ in buffer.add(puts, since, most_keys):
         pass
 
 
@@ -87,8 +87,6 @@ def test_blocks_are_copied_only_while_a_copy_is_open_and_then_freed_in_steps() -
     copy = buffer.copy(DictEngine())
     add(buffer, dict.fromkeys(KEYS, b"3"))
     copy.close()
-    left = []
-    for _ in range(3):
-        left.append(len(buffer._released))
-        buffer.free_some()
-    assert left == [8, 4, 0]
+    assert len(buffer._released) == len(buffer.blocks) > 8
+    buffer.free_some()
+    assert len(buffer._released) == len(buffer.blocks) - 4
