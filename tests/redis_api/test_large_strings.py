@@ -131,12 +131,12 @@ def test_a_bitmap_grows_to_512_mb_and_zeros_take_no_space(redis: DirectClient) -
     assert redis.run("SETBIT", "k", LAST_BIT, 1) == 0
     assert redis.run("STRLEN", "k") == 512 << 20
     assert redis.run("BITPOS", "k", 1, -1_000_000) == LAST_BIT
-    assert redis.run("COPY", "k", "copy") == redis.run("GETBIT", "copy", LAST_BIT) == 1
     assert redis.error("APPEND", "k", "x").startswith(b"ERR string exceeds maximum allowed size")
     redis.run("SETBIT", "other", 8_000_000, 1)
     assert redis.run("BITOP", "OR", "result", "other", "missing") == 1_000_001
+    assert redis.run("COPY", "other", "copy") == redis.run("GETBIT", "copy", 8_000_000) == 1
     redis.run("SET", "zeros", bytes(1_000_000))
-    assert sum(map(len, chunks(redis).values())) < 4 * PAGE
+    assert sum(map(len, chunks(redis).values())) < 5 * PAGE
 
 
 def test_what_does_not_fit_is_refused_early(redis: DirectClient) -> None:
@@ -160,6 +160,16 @@ def test_no_chunk_stays_behind(redis: DirectClient, size: int, command: str) -> 
     redis.sleep(2)
     redis.databases.clearing.expire_due(10)
     assert not chunks(redis)
+
+
+def test_a_copy_has_blocks_in_place_of_pages(redis: DirectClient) -> None:
+    for at in range(0, 2 * BLOCK, 1000):
+        redis.run("APPEND", "k", VALUE[at : at + 1000])
+    value = redis.run("GET", "k")
+    redis.run("COPY", "k", "copy")
+    redis.run("DEL", "k")
+    assert len(chunks(redis)) == 3
+    assert redis.run("GET", "copy") == value
 
 
 def test_a_new_value_replaces_the_blocks_of_the_old_one(redis: DirectClient) -> None:

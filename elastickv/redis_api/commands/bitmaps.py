@@ -181,7 +181,9 @@ def bitop(call: Call) -> Reply:
         return 0
     parts = _combined(call, operation, records, length)
     if length > call.databases.limits.string_bytes and call.view.format_version >= string_chunks.FORMAT_VERSION:
-        _store_chunks(call, destination, parts, length)
+        chunks = call.db.new_chunks(b"")
+        chunks.fill(parts, call.databases.limits)
+        strings.save(call.db, destination, None, chunks)
     else:
         strings.check_whole(call.view, length)
         call.db.store(destination, RecordType.STRING, b"".join(parts), edited=True)
@@ -207,23 +209,6 @@ def _part_of_each(call: Call, records: list[Record | None], start: int, end: int
             yield string_chunks.opened(view, record).read(start, end)
         else:
             yield strings.part_of(view, record, start, end)
-
-
-def _store_chunks(call: Call, name: bytes, parts: Iterator[bytes], length: int) -> None:
-    """Nothing is written before it is known that everything fits into a log entry."""
-    writes: list[tuple[int, bytes]] = []
-    at = size = 0
-    for part in parts:
-        for offset, chunk in string_chunks.without_zeros(part, call.databases.limits):
-            writes.append((at + offset, chunk))
-            size += len(chunk)
-        call.view.check_size(size)
-        at += len(part)
-    chunks = call.db.new_chunks(b"")
-    for offset, chunk in writes:
-        chunks.write(offset, chunk)
-    chunks.length = length
-    strings.save(call.db, name, None, chunks)
 
 
 _BAD_TYPE: Final = RedisError(

@@ -6,7 +6,7 @@ from collections import deque
 from typing import Final
 
 from elastickv.kv.snapshot_view import SnapshotView
-from elastickv.redis_api.codecs.replies import encode
+from elastickv.redis_api.codecs.replies import Raw, encode
 from elastickv.redis_api.execution.long_reads import Pieces
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import Reply
@@ -36,7 +36,7 @@ def cost_of(call: Call, record: Record, size: int) -> int:
     """The size for `will_take` if this many bytes of the string are read."""
     if not record.chunked:
         return size
-    return size + min(2 * size, _PAGE_COST * opened(call.view, record).pages)
+    return size + min(4 * size, _PAGE_COST * opened(call.view, record).pages)
 
 
 def part_reply(call: Call, record: Record, start: int, end: int) -> Reply:
@@ -44,7 +44,9 @@ def part_reply(call: Call, record: Record, start: int, end: int) -> Reply:
     size = min(end, length_of(record)) - start
     if will_take(call, cost_of(call, record, size)):
         return Pieces(deque(_encoded(call, record, start, size)))
-    return part_of(call.view, record, start, end)
+    if size <= 0 or call.session.in_exec:
+        return part_of(call.view, record, start, end)
+    return Raw(b"".join(_encoded(call, record, start, size)))  # this copies the chunks only once
 
 
 def whole_reply(call: Call, record: Record) -> Reply:

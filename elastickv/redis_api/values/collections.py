@@ -75,9 +75,9 @@ class EncodingLimits:
     """Nor are the following. A longer string is stored in chunks (`string_chunks`)."""
     edited_string_bytes: int = 8192
     """The same for a string of which a part is changed."""
-    page_bytes: int = 992
-    """Four pages with their keys fill a page of LMDB."""
-    block_pages: int = 66
+    page_bytes: int = 480
+    """Eight pages with their keys fill a page of LMDB."""
+    block_pages: int = 136
     """A block fills 16 pages of LMDB."""
 
     @property

@@ -256,9 +256,12 @@ class Database(Lookups):
             self.store_record(key, record)
             return
         chunks = self._chunks_in(record.raw)
-        if chunks is not None:
-            self.view.check_size(chunks.stored)
-        payload = copy_elements(self.view, record, self.databases.new_incarnation)
+        if chunks is None:
+            payload = copy_elements(self.view, record, self.databases.new_incarnation)
+        else:
+            copy = self.new_chunks(b"")
+            copy.fill(chunks.parts(0, chunks.length), self.databases.limits)
+            payload = copy.header()
         self.store(key, record.type, payload, record.deadline, flags=record.raw[0] & _KEPT_FLAGS)
 
     def rewrite(self, record: Record, *payload: Data, edited: bool = False) -> bytes:

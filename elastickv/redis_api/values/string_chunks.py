@@ -234,6 +234,21 @@ class Chunks:
             if not self._put_block(at, source[start + at : start + at + size]) and at < old_end:
                 self._view.delete(self._block_key(at))
 
+    def fill(self, parts: Iterator[bytes], limits: EncodingLimits) -> None:
+        """Write these parts to an empty string. Raises KvError(TOO_LARGE), without a change, as soon as it is clear
+        that they do not fit into a log entry."""
+        writes: list[tuple[int, bytes]] = []
+        length = size = 0
+        for part in parts:
+            for offset, chunk in without_zeros(part, limits):
+                writes.append((length + offset, chunk))
+                size += _KEY_BYTES + len(chunk)
+            self._view.check_size(size)
+            length += len(part)
+        for offset, chunk in writes:
+            self.write(offset, chunk)
+        self.length = length
+
     def delete_if_few(self) -> bool:
         """Delete all chunks, unless they are many. Returns whether it did."""
         few = self.can_become(0)
