@@ -176,7 +176,7 @@ def _count(call: Call, bounds: Range) -> Reply:
 
 @command("zremrangebyrank", arity=4, flags=Flag.WRITE | Flag.SLICED, key_access=("RW DELETE",))
 def zremrangebyrank(call: Call) -> Reply:
-    first, last = map(read_integer, call.argv[2:])
+    first, last = read_integer(call.argv[2]), read_integer(call.argv[3])
     return _remove(call, RankRange(first, last), b"zremrangebyrank")
 
 
