@@ -145,3 +145,10 @@ def test_no_piece_of_a_reply_is_large(protocol: int) -> None:
     found = list(pieces(reply(), protocol))
     assert b"".join(found) == encode(reply(), protocol)
     assert max(map(len, found)) <= PIECE_BYTES
+
+
+async def test_smismember_with_many_members_is_a_long_read() -> None:
+    redis = DirectClient(RedisNode())
+    assert redis.ask("SMISMEMBER", "none", *range(database.MANY)) == b""
+    assert redis.router.long_reads.begun == 1
+    assert (await redis.later()).startswith(b"*%d\r\n:0\r\n" % database.MANY)

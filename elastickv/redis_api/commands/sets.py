@@ -74,6 +74,7 @@ def sismember(call: Call) -> Reply:
 
 @command("smismember", arity=-3, flags=_READ | Flag.LONG_READ, key_access=("RO ACCESS",))
 def smismember(call: Call) -> Reply:
+    call.db.will_read(len(call.argv))
     found = sets.read(call.db, call.argv[1])
     return [int(found is not None and member in found) for member in call.argv[2:]]
 

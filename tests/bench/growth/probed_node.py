@@ -27,12 +27,15 @@ class Pauses:
         self._loop = asyncio.get_running_loop()
         self._seen = thread_time()
         self._following = False
-        self._loop.add_signal_handler(signal.SIGPROF, self._tick)
+        # The loop's own handler for signals would run only several turns later.
+        signal.signal(signal.SIGPROF, self._tick)
+        signal.siginterrupt(signal.SIGPROF, False)
         signal.setitimer(signal.ITIMER_PROF, 0.001, 0.001)
 
-    def _tick(self) -> None:
+    def _tick(self, *_: object) -> None:
         if not self._following:
-            self._follow()
+            self._following = True
+            self._loop.call_soon_threadsafe(self._follow)
 
     def _follow(self) -> None:
         self._following = self.look() > _BUSY_TURN_SECONDS
@@ -53,7 +56,8 @@ class ProbedNode(app.Node):
 
     def _end(self, answering: asyncio.Task[None]) -> None:
         self.request_stop()
-        answering.result()
+        if not answering.cancelled():
+            answering.result()
 
     async def _answer(self) -> None:
         reader, writer = await asyncio.open_connection(sock=socket.socket(fileno=int(sys.argv[1])))

@@ -149,7 +149,7 @@ def _large_cases() -> Iterator[Case]:
         for number, call in enumerate(calls):
             if name in own or _name_of(call) != name or call.count("PERSIST") > 1:
                 continue
-            linear = "O(" in _CONSTANT_TERMS.sub("", complexity) or len(call) >= 1000 or name in _LINEAR_IN_THE_REPLY
+            linear = "O(" in _CONSTANT_TERMS.sub("", complexity) or len(call) > 100 or name in _LINEAR_IN_THE_REPLY
             title = " ".join(str(word)[:20] for word in call[:9]) + (" ..." if len(call) > 9 else "")
             growth = Growth.LINEAR if linear else Growth.CONSTANT
             yield _Case(name, title, growth, partial(prepare, name, number), compared=True)
@@ -280,6 +280,7 @@ def cases() -> list[Case]:
     helps = [line for line in helps if not line.startswith(("CLUSTER", "SENTINEL", "MODULE"))]
     return [
         *_from_lines(redis_calls.SMALL + "\n".join(helps)),
+        *_from_lines(redis_calls.LINEAR, Growth.LINEAR, repeats=1),
         *_from_lines(redis_calls.ONCE, repeats=1),
         *_from_lines(redis_calls.BEHIND_DELETIONS, unflushed=True),
         *_from_lines(redis_calls.FIRST_BEHIND_DELETIONS, Growth.LINEAR, repeats=1, unflushed=True, compared=False),
