@@ -124,6 +124,11 @@ def main() -> None:
         began = time.monotonic()
         node.stop(600)
         show(f"{node.id} stops", f"{time.monotonic() - began:.2f} s")
+        node.own_flags = ["--storageMemtableBytes=32mb"]
+        node.start()
+        cluster.wait_until_ready()
+        overwrite(node, keys, arguments.sets // 10, "without a write buffer, at first")
+        overwrite(node, keys, arguments.sets // 5, "then")
 
 
 if __name__ == "__main__":
