@@ -63,6 +63,7 @@ def measure_stage(rows: Sequence[Row], start: Start, seconds: float, results: Re
         wanted[row.series()] = SECURED if row.load.secured else PLAIN, row
         for reference in filter(None, (row.reference, REDIS if row.beside_redis else None)):
             wanted.setdefault(row.series(reference), (reference, row))
+    print(f"{time.strftime('%X')} Preparing {len(rows)} rows with {rows[0].nodes} nodes", flush=True)
     with ExitStack() as stack:
         servers: dict[str, Server] = {}
         for name in dict.fromkeys(name for name, _ in wanted.values()):
@@ -76,7 +77,9 @@ def measure_stage(rows: Sequence[Row], start: Start, seconds: float, results: Re
                 with noting_failure(results, series):
                     meters[series] = Meter(servers[name], row.load, seconds, at_follower=row.at_follower)
         for number in range(results.rounds):
-            print(f"Round {number + 1} of {results.rounds}, with {len(meters)} measurements", flush=True)
+            print(
+                f"{time.strftime('%X')} Round {number + 1} of {results.rounds}: {len(meters)} measurements", flush=True
+            )
             for series, meter in meters.items():
                 with noting_failure(results, f"{series}, round {number + 1}"):
                     results.samples.setdefault(series, {})[number] = meter.sample()

@@ -6,7 +6,6 @@ The requests have the headers of an SDK and a valid signature, whether or not th
 from __future__ import annotations
 
 import asyncio
-import math
 import random
 import re
 import ssl
@@ -81,7 +80,7 @@ class _Client(asyncio.Protocol):
     servers. The other ones are parsed.
     """
 
-    def __init__(self, load: _Running) -> None:
+    def __init__(self, load: _Sending) -> None:
         self.load = load
         self.transport: Any = None
         self.started = 0.0
@@ -92,11 +91,12 @@ class _Client(asyncio.Protocol):
         self.send()
 
     def send(self) -> None:
-        self.started = time.perf_counter()
-        if self.started >= self.load.end:
+        request = self.load.take()
+        if request is None:
             self.transport.close()
-            return
-        self.transport.write(self.load.request())
+        else:
+            self.started = time.perf_counter()
+            self.transport.write(request)
 
     def data_received(self, data: bytes) -> None:
         if self.parser is None:
@@ -116,6 +116,7 @@ class _Client(asyncio.Protocol):
 
     def answered(self, fine: bool, keep_alive: bool) -> None:
         self.load.latencies.append(time.perf_counter() - self.started)
+        self.started = 0.0
         if not fine:
             self.load.failed += 1
         if keep_alive:
@@ -124,40 +125,32 @@ class _Client(asyncio.Protocol):
             self.transport.close()
 
     def connection_lost(self, error: Exception | None) -> None:
-        if self.load.over():
+        if self.started:  # its request was not answered
+            self.load.failed += 1
+        if self.load.following is None:
             self.load.gone()
         else:
             self.load.connect()
 
 
-class _Running:
+class _Sending:
     def __init__(
-        self,
-        address: tuple[str, int],
-        requests: list[bytes],
-        clients: int,
-        seconds: float,
-        tls: ssl.SSLContext | None = None,
+        self, address: tuple[str, int], requests: Iterator[bytes], clients: int, tls: ssl.SSLContext | None
     ) -> None:
         self.tls = tls
         self.loop = asyncio.get_running_loop()
         self.address = address
-        self.requests = requests
-        self.clients = clients
         self.latencies: list[float] = []
         self.failed = 0
-        self._next = 0
-        self.end = time.perf_counter() + seconds
+        self._rest = requests
+        self.following: bytes | None = next(requests, None)
         self._tasks: set[asyncio.Task[Any]] = set()
         self._left = clients
         self.finished = asyncio.Event()
 
-    def request(self) -> bytes:
-        self._next = (self._next + 1) % len(self.requests)
-        return self.requests[self._next]
-
-    def over(self) -> bool:
-        return time.perf_counter() >= self.end
+    def take(self) -> bytes | None:
+        request, self.following = self.following, next(self._rest, None)
+        return request
 
     def connect(self) -> None:
         task = self.loop.create_task(self._connect())
@@ -205,46 +198,6 @@ def credentials_flag(directory: Path) -> str:
     return f"--dynamoCredentialsFile={file}"
 
 
-def measure(
-    address: tuple[str, int], load: Load, clients: int, seconds: float, tls: ssl.SSLContext | None = None
-) -> tuple[list[float], float]:
-    """Send requests over `clients` connections, with one request in flight each. Return the sorted latencies and how
-    long all took, in seconds."""
-    rng = random.Random(1)
-    requests = [http(load.operation, load.request(rng)) for _ in range(5000)]
-
-    async def run() -> tuple[list[float], float]:
-        running = _Running(address, requests, clients, seconds, tls)
-        started = time.perf_counter()
-        for _ in range(clients):
-            running.connect()
-        await running.finished.wait()
-        if running.failed:
-            raise RuntimeError(f"{running.failed} of {len(running.latencies)} {load.operation} requests failed")
-        return sorted(running.latencies), time.perf_counter() - started
-
-    return uvloop.run(run())
-
-
-class _Sending(_Running):
-    """Sends each request once."""
-
-    def __init__(
-        self, address: tuple[str, int], requests: Iterator[bytes], clients: int, tls: ssl.SSLContext | None
-    ) -> None:
-        super().__init__(address, [], clients, math.inf, tls)
-        self._rest = requests
-        self._following = next(requests)
-
-    def request(self) -> bytes:
-        request = self._following
-        try:
-            self._following = next(self._rest)
-        except StopIteration:
-            self.end = 0.0
-        return request
-
-
 def send_all(
     address: tuple[str, int], requests: Iterator[bytes], clients: int, tls: ssl.SSLContext | None = None
 ) -> list[float]:
@@ -273,11 +226,12 @@ def create_table(address: tuple[str, int], authority: Path | None = None) -> Any
 
 def prepare(address: tuple[str, int], authority: Path | None = None) -> None:
     """Create the table, and all items."""
-    dynamodb = create_table(address, authority)
-    keys = [(p, s) for p in range(PARTITIONS) for s in range(SORTED)]
-    for start in range(0, len(keys), 25):
-        puts = [
-            {"PutRequest": {"Item": {"p": {"S": f"p{p}"}, "s": {"N": str(s)}, "v": {"S": FILLER}}}}
-            for p, s in keys[start : start + 25]
-        ]
-        dynamodb.batch_write_item(RequestItems={TABLE: puts})
+    create_table(address, authority)
+    puts = [
+        {"PutRequest": {"Item": {"p": {"S": f"p{p}"}, "s": {"N": str(s)}, "v": {"S": FILLER}}}}
+        for p in range(PARTITIONS)
+        for s in range(SORTED)
+    ]
+    batches = ({"RequestItems": {TABLE: puts[start : start + 25]}} for start in range(0, len(puts), 25))
+    tls = ssl.create_default_context(cafile=authority) if authority else None
+    send_all(address, (http("BatchWriteItem", batch) for batch in batches), 4, tls)
