@@ -92,6 +92,11 @@ def test_white_space_is_left_to_the_general_code(value: str) -> None:
     assert not is_fast(verifier, signed({"x-100%": value}))
 
 
+@pytest.mark.parametrize("character", "\x0b\x0c\x1c\x1f")
+def test_the_parser_refuses_other_white_space(character: str) -> None:
+    assert parsed(signed({"other": f"a{character}b"})).problem == 400
+
+
 def test_only_a_limited_number_of_valid_signers_is_kept() -> None:
     verifier = after(signed({}))
     with suppress(ApiError):

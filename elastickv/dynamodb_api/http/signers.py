@@ -23,7 +23,6 @@ MAX_SIGNERS: Final = 4096
 _LONGEST_HEADER: Final = 1024
 _SIGNATURE_BYTES: Final = 64
 _TIME: Final = re.compile(rb"T([01]\d|2[0-3])([0-5]\d)([0-5]\d)Z").fullmatch
-_PRINTABLE: Final = bytes(range(0x20, 0x7F)) + b"\n"
 
 
 def _escaped(text: bytes) -> bytes:
@@ -46,6 +45,8 @@ class Signer:
         """X-Amz-Date of the latest request."""
         self._date_ms = self._midnight_ms
         self._names = set(names)
+        self._present: list[bytes] = []
+        """The names of all headers of a recent request. None of them lacks a required signature."""
         self._values: Callable[[dict[bytes, bytes]], Any] = itemgetter(*names)
         lines = b"".join([_escaped(name) + b":%b\n" for name in names])
         self._canonical = b"POST\n/\n\n%b\n%b\n" % (lines, _escaped(signed))
@@ -62,22 +63,26 @@ class Signer:
         date = headers.get(b"x-amz-date", b"")
         if (date != self._date and not self._use_date(date)) or abs(now_ms - self._date_ms) >= SKEW_SECONDS * 1000:
             return False
-        for name in headers:
-            if name not in self._names and name.startswith(b"x-amz-"):
+        names = list(headers)
+        if names != self._present:
+            if any(name not in self._names and name.startswith(b"x-amz-") for name in names):
                 return False
+            if sum(map(len, names)) <= _LONGEST_HEADER:
+                self._present = names
         try:
             canonical: bytes = self._canonical % self._values(headers)
         except KeyError:
             return False
-        if canonical.find(b"  ") >= 0 or canonical.translate(None, _PRINTABLE):
-            return False  # white space would have to be shortened
+        if canonical.find(b"  ") >= 0 or canonical.find(b"\t") >= 0 or not canonical.isascii():
+            return False  # white space may have to be shortened; the parser refuses other control characters
         digest = sha256(canonical + sha256(request.encoded_body).hexdigest().encode()).hexdigest()
         inner, outer = self._inner.copy(), self._outer.copy()
         inner.update(self._to_sign % (date, digest.encode()))
         outer.update(inner.digest())
-        return compare_digest(outer.hexdigest().encode(), signature) and compare_digest(
-            self._token, headers.get(b"x-amz-security-token", b"")
-        )
+        if not compare_digest(outer.hexdigest().encode(), signature):
+            return False
+        token = headers.get(b"x-amz-security-token")
+        return not self._token if token is None else compare_digest(self._token, token)
 
     def _use_date(self, date: bytes) -> bool:
         """Return False unless the date is valid, and on the day of the scope."""
