@@ -16,7 +16,7 @@ def keeps_its_leadership(cluster: LocalCluster) -> bool:
     with socket.create_connection((leader.ip, cluster.ports.redis)) as client:
 
         def send() -> None:
-            value = bytes(VALUE_BYTES)
+            value = b"x" * VALUE_BYTES  # zeros would not be stored
             for number in range(VALUES):
                 client.sendall(b"*3\r\n$3\r\nSET\r\n$2\r\nb%d\r\n$%d\r\n%b\r\n" % (number, VALUE_BYTES, value))
 
