@@ -112,10 +112,11 @@ async def test_replies_are_the_same_as_without_steps(
 
 
 def test_only_reads_are_long_reads() -> None:
-    """Redis does not mark the two commands about slots as reads."""
+    """Redis does not mark these as reads, but they write nothing."""
     assert {one.name for one in all_commands() if Flag.LONG_READ in one.flags and Flag.READONLY not in one.flags} == {
         "cluster|countkeysinslot",
         "cluster|getkeysinslot",
+        "pfselftest",
     }
 
 
