@@ -57,7 +57,9 @@ def defragment(
 
     chosen = [report for report in reports if report["id"] in (node_ids or members)]
     for report in chosen:
-        if report["reachable"] and not report["state_bytes"]:
+        if not report["reachable"]:
+            raise AdminError(f"{report['id']} does not answer; name the other nodes with --only")
+        if not report["state_bytes"]:
             raise AdminError(f"{report['id']} runs release {report['version']}, which is too old: upgrade it")
     chosen.sort(key=lambda report: report["id"] == facts["leader"])
     for expected in [call(report["id"], dry_run=True) for report in chosen]:

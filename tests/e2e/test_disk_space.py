@@ -103,6 +103,7 @@ def test_defrag_returns_space_while_clients_write(
     assert "n9 is not a member" in refused(secret, "--only=n9")
     victim.kill()
     assert "the cluster is not healthy" in refused(secret)
+    assert "name the other nodes with --only" in refused(secret, "--force")
     start_with_hanging_syncs(cluster, victim, "compact.draft")
     assert run(capsys, leader, "status", "--wait=90s")[0] == 0
     assert "no answer in time" in refused(secret, f"--only={victim.id}", "--timeout=2s")
