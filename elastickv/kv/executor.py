@@ -370,6 +370,8 @@ class Executor:
         assert first.term == term
         if self.view.pinned is popped:
             self.view.pinned = None
+        if self.view.dependency is popped:  # of a command that was interrupted; the next reply would wait for ever
+            self.view.dependency = None
         self._count_inflight(-first.data_bytes)
         return first.batch, first.data_bytes
 

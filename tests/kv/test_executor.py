@@ -574,3 +574,12 @@ def test_an_expiry_is_shown_only_after_the_writes_from_before_the_deadline() -> 
     leader.executor.end()
     with pytest.raises(NotServing):
         leader.view.confirm_expiry()
+
+
+def test_an_interrupted_read_does_not_let_the_next_reply_wait_for_a_committed_batch(leader: Leader) -> None:
+    """A command that turns out to be a long read is started again, perhaps in a later turn."""
+    leader.write()
+    leader.end_turn()
+    leader.view.get(b"k")
+    leader.commit(1)
+    assert leader.read().results == ["at once"]
