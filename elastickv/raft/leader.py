@@ -69,7 +69,7 @@ def _check_may_append(core: Core, size: int) -> None:
 # -- timers -------------------------------------------------------------------------------------------------------
 
 
-def tick(core: Core) -> None:
+def tick(core: Core, *, proposing: bool = False) -> None:
     ticks = core.config.election_ticks
     core.election_elapsed += 1
     if core.election_elapsed >= ticks:
@@ -88,7 +88,7 @@ def tick(core: Core) -> None:
     if core.heartbeat_elapsed >= core.config.heartbeat_ticks:
         core.heartbeat_elapsed = 0
         replication.periodic_heartbeat(core)
-    if not core.delayed_from:  # otherwise the next append follows soon, with the commit index
+    if not proposing:
         replication.send_commits(core)
     if core.tracker.sole_voter:
         replication.renew_lease_alone(core)

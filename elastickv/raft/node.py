@@ -51,12 +51,12 @@ class RawNode:
 
     # -- events ---------------------------------------------------------------------------------------------------
 
-    def tick(self, now: float) -> None:
-        """Advance the timers by one tick."""
+    def tick(self, now: float, *, proposing: bool = False) -> None:
+        """Advance the timers by one tick. While a leader is `proposing`, its next append carries the commit index."""
         core = self._core
         core.now = max(core.now, now)
         if core.role is Role.LEADER:
-            leader.tick(core)
+            leader.tick(core, proposing=proposing)
         else:
             candidate.tick(core)
 

@@ -3,7 +3,7 @@
 The leader sends entries before it has written them itself (thesis 10.2.1). Like any other voter, it only counts after
 its disk has them.
 
-A new commit index is sent with the next append, or at the next tick (`send_commits`).
+A new commit index is sent with the next append, or at a tick when no more entries follow (`send_commits`).
 """
 
 from __future__ import annotations

@@ -191,7 +191,7 @@ class Group:
         # The rest of the time counts for the next tick, unless there was a long pause.
         self._ticked_at = now if now - self._ticked_at > 2 * interval else self._ticked_at + missed * interval
         for _ in range(missed):
-            replica.node.tick(now)
+            replica.node.tick(now, proposing=self._pacing.proposing(now))
             if replica.node.role is not Role.LEADER:
                 break
         self._serve_if_leader()

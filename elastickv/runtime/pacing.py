@@ -48,6 +48,10 @@ class Pacing:
             self._all_at = now + BATCH_SECONDS
         return index
 
+    def proposing(self, now: float) -> bool:
+        """Whether the last entry is so new that another one will probably follow."""
+        return now - self._proposed_at < BATCH_SECONDS
+
     def hurry(self) -> None:
         """Delay nothing for a while, because a request waits for a certain follower, or for all: a read there, WAIT."""
         self._hurry_until = self._replica.clock.monotonic() + HURRY_SECONDS

@@ -1,5 +1,6 @@
 """Entries that are sent at once only to the followers that the last commit needed."""
 
+from elastickv.raft.types import Kind
 from tests.kit.clusters.raft_cluster import Cluster
 
 
@@ -60,3 +61,13 @@ def test_a_committed_entry_survives_the_loss_of_two_of_its_three_nodes():
     cluster.crash("4")
     cluster.run(60)
     assert [cluster.machines[id].data for id in "235"] == [[b"first", b"acknowledged"]] * 3
+
+
+def test_the_commit_index_is_sent_alone_only_when_no_more_entries_follow():
+    cluster = five_nodes(slow="")
+    cluster["1"].tick(cluster.now, proposing=True)
+    cluster.drain("1")
+    assert Kind.APPEND not in [message.kind for message in cluster.wire]
+    cluster["1"].tick(cluster.now)
+    cluster.settle()
+    assert {cluster[id].commit for id in "12345"} == {cluster["1"].last_index}

@@ -554,7 +554,7 @@ def test_without_the_bug_the_same_seeds_pass(name: str) -> None:
 
 
 if __name__ == "__main__":
-    for name, (function, _, changes) in BUGS.items():
+    for name, (function, seed, changes) in BUGS.items():
         with pytest.MonkeyPatch.context() as patch:
             function(patch)
-            sys.stdout.write(f"{first_failure(SEEDS, changes)} {name}\n")
+            sys.stdout.write(f"{first_failure([seed, *SEEDS], changes)} {name}\n")

@@ -43,8 +43,10 @@ def string_to_integer(word: bytes) -> int | None:
 
 def integer(word: bytes, error: RedisError = NOT_AN_INTEGER) -> int:
     """`string_to_integer` that raises an error: blanks, a plus sign and leading zeros are not allowed."""
-    if word.isdigit() and word[0] != _ZERO and len(word) < _SHORT:
+    if word.isdigit() and (word[0] != _ZERO or len(word) == 1) and len(word) < _SHORT:
         return int(word)  # the fast path
+    if word == b"-1":
+        return -1
     if _INTEGER(word) is not None:
         number = int(word)
         if INT64_MIN <= number <= INT64_MAX:
