@@ -111,7 +111,7 @@ alerts: $(READY) ## test the alert rules for Prometheus
 
 .PHONY: unit
 unit: $(READY) ## run the tests that start no processes, on all cores
-	@pytest -q -n auto
+	@pytest -q -n $$(($$(nproc) + 1)) # one more, because many tests wait
 
 .PHONY: test
 test: $(READY) ## run check, compiled, e2e, simulate and deployment, and show how long each took

@@ -156,7 +156,7 @@ def missed_ticks_are_executed_after_a_pause(monkeypatch: pytest.MonkeyPatch) -> 
     monkeypatch.setattr(Group, "_tick", tick)
 
 
-@inject(9, "crash", "repeated_leader_loss", redis=True, keys=1, think_seconds=0.03, delay_seconds=0.04)
+@inject(2, "crash", "repeated_leader_loss", redis=True, keys=1, think_seconds=0.03, delay_seconds=0.04)
 def the_leader_serves_before_its_no_op_is_applied(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Lease, "granted", property(lambda lease: lease.until, lambda lease, value: None))
     original = Group._role_changed
@@ -169,7 +169,7 @@ def the_leader_serves_before_its_no_op_is_applied(monkeypatch: pytest.MonkeyPatc
     monkeypatch.setattr(Group, "_role_changed", role_changed)
 
 
-@inject(7, "lose_disk", "partition", "crash")
+@inject(35, "lose_disk", "partition", "crash")
 def a_member_with_a_new_disk_is_accepted(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Peers._reason_to_refuse
 
@@ -192,7 +192,7 @@ def a_lost_log_is_not_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(replica_module, "lost_part", lambda *_: "")
 
 
-@inject(0, "wall_clock", redis=True)
+@inject(6, "wall_clock", redis=True)
 def keys_expire_by_the_wall_clock_of_the_leader(monkeypatch: pytest.MonkeyPatch) -> None:
     original = ClusterClock._set
 
@@ -252,7 +252,7 @@ def a_lease_is_used_although_clocks_may_stop(monkeypatch: pytest.MonkeyPatch) ->
     monkeypatch.setattr(GroupSettings, "raft_config", lambda settings: original(replace(settings, lease_reads=True)))
 
 
-@inject(1, "hanging_sync", reads=0.5)
+@inject(5, "hanging_sync", reads=0.5)
 def a_leader_whose_syncs_hang_stays_the_leader(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(DiskFaults, "_yield_leadership", lambda faults, now: None)
 
@@ -303,7 +303,7 @@ def a_former_leader_reports_logged_writes_as_not_executed(monkeypatch: pytest.Mo
 # -- missing rules of Raft --------------------------------------------------------------------------------------------
 
 
-@inject(10)
+@inject(2)
 def entries_of_older_terms_are_committed_by_counting(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thesis 3.6.2, figure 3.7."""
 
@@ -316,7 +316,7 @@ def entries_of_older_terms_are_committed_by_counting(monkeypatch: pytest.MonkeyP
     monkeypatch.setattr(RaftLog, "maybe_commit", maybe_commit)
 
 
-@inject(2)
+@inject(7)
 def conflicting_entries_are_not_removed(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thesis 3.5: existing entries stay, whatever their term."""
 
@@ -326,7 +326,7 @@ def conflicting_entries_are_not_removed(monkeypatch: pytest.MonkeyPatch) -> None
     monkeypatch.setattr(RaftLog, "find_conflict", find_conflict)
 
 
-@inject(60)
+@inject(121)
 def the_previous_entry_is_not_compared(monkeypatch: pytest.MonkeyPatch) -> None:
     original = RaftLog.maybe_append
 
@@ -340,13 +340,13 @@ def the_previous_entry_is_not_compared(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(RaftLog, "maybe_append", maybe_append)
 
 
-@inject(7)
+@inject(29)
 def a_voter_does_not_compare_logs(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thesis 3.6.1."""
     monkeypatch.setattr(RaftLog, "is_up_to_date", lambda log, index, term: True)
 
 
-@inject(5, "isolate_leader", "repeated_leader_loss", reads=0.3, fault_seconds=0.6)
+@inject(29, "isolate_leader", "repeated_leader_loss", reads=0.3, fault_seconds=0.6)
 def a_heartbeat_commits_entries_that_may_differ(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Core.send
 
@@ -370,12 +370,12 @@ def the_leader_counts_itself_before_its_write_is_durable(monkeypatch: pytest.Mon
     monkeypatch.setattr(Core, "append", append)
 
 
-@inject(33, "lease_expiry")
+@inject(3, "lease_expiry")
 def the_lease_is_used_after_a_leadership_transfer(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Lease, "void", lambda lease: None)
 
 
-@inject(6, "lease_expiry")
+@inject(44, "lease_expiry")
 def voters_do_not_respect_the_lease(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thesis 4.2.3 and 6.4.1."""
     monkeypatch.setattr(voter, "must_ignore", lambda core, message: False)
@@ -471,7 +471,7 @@ def a_snapshot_does_not_change_the_configuration(monkeypatch: pytest.MonkeyPatch
     monkeypatch.setattr(follower, "_restore", restore)
 
 
-@inject(17)
+@inject(19)
 def a_change_of_membership_is_applied_twice(monkeypatch: pytest.MonkeyPatch) -> None:
     """The second time, this leaves a joint configuration too early."""
     original = membership.apply
@@ -503,7 +503,7 @@ def some_entries_are_applied_twice(monkeypatch: pytest.MonkeyPatch) -> None:
 # -- upgrades ---------------------------------------------------------------------------------------------------------
 
 
-@inject(3, upgrades=True)
+@inject(9, upgrades=True)
 def an_upgrade_is_finalised_while_members_run_the_old_release(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(status, "next_upgrade", lambda *facts: replace(next_upgrade(*facts), obstacle=""))
 
@@ -514,7 +514,7 @@ def a_digest_lacks_the_first_entry_after_the_flushed_state(monkeypatch: pytest.M
     monkeypatch.setattr(past_state, "_changes", lambda log, first, *rest: original(log, first + 1, *rest))
 
 
-@inject(55, upgrades=True)
+@inject(3, upgrades=True)
 def a_digest_does_not_consider_a_flush_in_progress(monkeypatch: pytest.MonkeyPatch) -> None:
     original = copies.digest_at
 
