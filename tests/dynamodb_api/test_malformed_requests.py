@@ -10,7 +10,7 @@ from typing import Any
 import orjson
 import pytest
 
-from elastickv.dynamodb_api.http.dispatch import Exchange, Router
+from elastickv.dynamodb_api.http.dispatch import Exchange, Router, set_result
 from elastickv.dynamodb_api.model.request import Request
 from elastickv.dynamodb_api.operations import OPERATIONS
 from elastickv.kv.view import View
@@ -165,7 +165,10 @@ def send(view: View, operation: str, body: object) -> tuple[int, Any]:
     exchange = Exchange(request)
     parsed = ROUTER.find(exchange)
     if parsed is not None:
-        ROUTER.run(exchange, parsed, view)
+        try:
+            set_result(exchange, ROUTER.execute(exchange, parsed, view))
+        except Exception as error:
+            set_result(exchange, error)
     head, _, answer = exchange.response.partition(b"\r\n\r\n")
     return int(head.split()[1]), orjson.loads(answer or b"{}")
 
