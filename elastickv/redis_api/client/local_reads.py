@@ -50,8 +50,10 @@ class ClientReads:
         session = self._session
         return session.ordinary and session.tracking is None and not session.no_touch
 
-    def _is_permitted(self, argv: Words) -> bool:
-        return self._session.call.denial(self._hub.router.find(argv).command, argv) is None
+    def _is_denied(self, argv: Words) -> bool:
+        """After a change of the leader, the backlog may begin with something else than a read, such as a marker."""
+        route = self._hub.router.readable.get(argv[0]) if type(argv) is list else None
+        return route is not None and self._session.call.denial(route.command, argv) is not None
 
     def _read(self, question: int, arrived_at: int, confirmed: bool) -> None:
         """Execute the reads that have waited for this question. If it is not confirmed, have them forwarded."""
@@ -69,7 +71,7 @@ class ClientReads:
                 log.exception("client %d was disconnected because its reads failed", self._session.id)
                 self._owner.abort()
                 return
-            denied = not done and bool(backlog) and not self._is_permitted(backlog[0])
+            denied = not done and bool(backlog) and self._is_denied(backlog[0])
             for _ in range(done):
                 backlog.popleft()
         self.must_forward = not (done or denied)
