@@ -1,8 +1,8 @@
 """Executes long requests one after the other, in slices of a few milliseconds (see `model.pacing`).
 
-A greenlet keeps the stack of a request that is suspended. One that only reads has a snapshot, and delays nobody else.
-One that may write keeps its writes in layers that nobody else sees. Other DynamoDB writes wait for it, so what it has
-read is still true when it ends, and it takes effect at that moment. Reads, the other APIs and Raft continue meanwhile.
+A greenlet keeps the stack of a request that is suspended. One that only reads has a snapshot, and delays no other.
+One that may write keeps its writes in layers that other requests do not see. Other DynamoDB writes wait for it, so what
+it has read is still true when it ends, and it takes effect at that moment. Reads, the other APIs and Raft continue.
 
 Decision: docs/decisions/0083-costly-dynamodb-requests.md
 """
