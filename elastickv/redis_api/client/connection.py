@@ -220,11 +220,14 @@ class Connection(asyncio.Protocol):
         if output.has_pushes:
             output.release_pushes()
         backlog = self.backlog
-        turn_end = perf_counter_ns() + TURN_NS
+        turn_end = 0
         while not (self.input.closed or output.paused or self.session.blocked) and (backlog or self.input.parse_rest()):
             if self._state.paused_until and not passes_pause(self.hub, self):
                 break
-            if perf_counter_ns() > turn_end:
+            # The first step is always taken: the relay counts the losses of a request only if it is repeated at once.
+            if not turn_end:
+                turn_end = perf_counter_ns() + TURN_NS
+            elif perf_counter_ns() > turn_end:
                 self.wake()
                 break
             if not self._store.serving:
