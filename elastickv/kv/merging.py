@@ -5,8 +5,8 @@ values replace older ones. This costs less for each key than to compare the sour
 a scan, because most scans read few pairs and the others many.
 
 A deleted key stays in its layer until it is flushed, so the reads at the head of a queue would walk over the same
-deleted keys again and again. Therefore a window without values is noted as a gap (`Layer.gaps`), and later scans jump
-over it.
+deleted keys again and again. Therefore the ranges between the values of a window that has few are noted as gaps
+(`Layer.gaps`), and later scans jump over them.
 """
 
 from __future__ import annotations
@@ -22,6 +22,8 @@ Pair = tuple[bytes, bytes]
 
 _FIRST_WINDOW: Final = 16
 _LARGEST_WINDOW: Final = 512
+_KEYS_PER_JUMP: Final = 16
+"""A jump over a gap costs as much as walking over this many deleted keys."""
 
 
 class Scan(Protocol):
@@ -38,6 +40,7 @@ def merged(
     reverse: bool,
     scan_flushed: Scan | None = None,
     speculative: int = 0,
+    pause: Callable[[], None] | None = None,
 ) -> Iterator[Pair]:
     """Yield the pairs with start <= key < end (end b"": no upper bound), in descending order if `reverse`.
 
@@ -45,7 +48,8 @@ def merged(
     the order of the scan. `on_layer` is called with the index of each layer that had keys in a window.
 
     With `scan_flushed`, which begins `flushed` again at another key, the scan uses and extends the gaps of the newest
-    committed layer. That is the one after the first `speculative` layers.
+    committed layer. That is the one after the first `speculative` layers. `pause` is called after each large window,
+    because that may have no pairs to yield.
     """
     oldest_first = [(index, layers[index]) for index in reversed(range(len(layers)))]
     flushed_pairs: list[Pair] = []
@@ -79,8 +83,14 @@ def merged(
                 on_layer(index)
                 sources += 1
                 found.update(zip(run, map(layer.puts.__getitem__, run), strict=True))
-            if index == with_gaps and len(found) >= _FIRST_WINDOW and _all_deleted(found):
-                layer.note_gap(min(found) if reverse else low, high if reverse else max(found) + b"\0")
+            if index == with_gaps and len(found) >= _KEYS_PER_JUMP:
+                live = [key for key, value in found.items() if value is not None]
+                if len(live) * _KEYS_PER_JUMP <= len(found):
+                    if reverse:
+                        _note_gaps(layer, min(found) if stop is None else stop, live, high)
+                    else:
+                        _note_gaps(layer, low, live, (max(found) if stop is None else stop) + b"\0")
+                    found = {key: found[key] for key in live}
         for key in sorted(found, reverse=reverse) if sources > 1 or reverse else found:
             value = found[key]
             if value is not None:
@@ -91,6 +101,8 @@ def merged(
             high = stop
         else:
             low = stop + b"\0"
+        if size == _LARGEST_WINDOW and pause is not None:
+            pause()
         size = min(size * 2, _LARGEST_WINDOW)
         if scan_flushed is None:
             continue
@@ -104,15 +116,22 @@ def merged(
             else:
                 gap_start, gap_end = low, min(gaps[at], high) if high else gaps[at]
                 low = gap_end
+            beyond = gaps[at + 1] if not reverse and at + 1 < len(gaps) else b""
             if any(layer.puts for layer in layers[:speculative]):
                 yield from merged(layers[:speculative], iter(()), gap_start, gap_end, on_layer, reverse=reverse)
             if low == high:
                 return
             flushed, flushed_pairs, size = scan_flushed(low, high, reverse=reverse), [], _FIRST_WINDOW
+            if beyond == low + b"\0":
+                size = 2  # the only key before the next gap, and the first one in it
 
 
-def _all_deleted(puts: Puts) -> bool:
-    return all(value is None for value in puts.values())
+def _note_gaps(layer: Layer, start: bytes, live: list[bytes], end: bytes) -> None:
+    """Note that from `start` up to `end`, only the `live` keys have values."""
+    for key in [*sorted(live), end]:
+        if start < key:
+            layer.note_gap(start, key)
+        start = key + b"\0"
 
 
 def _run(keys: list[bytes], low: bytes, high: bytes, size: int, reverse: bool) -> list[bytes]:

@@ -54,7 +54,7 @@ class SnapshotView(View):
         return value
 
     def scan(self, start: bytes, end: bytes, *, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]:
-        for pair in self._scan(start, end, reverse=reverse):
+        for pair in self._scan(start, end, reverse, self._look):
             yield pair
             self._note_read(len(pair[1]))
 

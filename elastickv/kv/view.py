@@ -204,20 +204,21 @@ class View:
         self.write_out()
         forming = self.forming
         if forming.pause is not None:
-            for pair in self._scan(start, end, reverse=reverse):
+            for pair in self._scan(start, end, reverse, self.pause):
                 yield pair
                 forming.step()
         else:
-            yield from self._scan(start, end, reverse=reverse)
+            yield from self._scan(start, end, reverse, None)
 
-    def _scan(self, start: bytes, end: bytes, *, reverse: bool) -> Iterator[tuple[bytes, bytes]]:
+    def _scan(
+        self, start: bytes, end: bytes, reverse: bool, pause: Callable[[], None] | None
+    ) -> Iterator[tuple[bytes, bytes]]:
         layers: list[Layer] = [self.forming, *reversed(self.inflight), self.applied]
         if self.frozen is not None:
             layers.append(self.frozen)
         speculative = 1 + len(self.inflight)
         if not any(layer.puts or layer.ranges for layer in layers):
-            yield from self.buffer.scan(start, end, reverse=reverse)
-            return
+            return self.buffer.scan(start, end, reverse=reverse)
         for layer in layers[:speculative]:
             if any(_overlaps(one, other, start, end) for one, other in layer.ranges):
                 assert isinstance(layer, Batch)
@@ -231,8 +232,16 @@ class View:
 
         scan = self.buffer.scan
         flushed = scan(start, end, reverse=reverse)
-        yield from merged(
-            layers, flushed, start, end, on_layer, reverse=reverse, scan_flushed=scan, speculative=speculative
+        return merged(
+            layers,
+            flushed,
+            start,
+            end,
+            on_layer,
+            reverse=reverse,
+            scan_flushed=scan,
+            speculative=speculative,
+            pause=pause,
         )
 
     def scan_flushed(self, start: bytes, end: bytes) -> Iterator[tuple[bytes, bytes]]:

@@ -9,6 +9,7 @@ import pytest
 from elastickv.kv.layers import Layer
 from elastickv.kv.merging import merged
 from tests.kit.fakes.engine import DictEngine
+from tests.kit.fakes.store import FakeStore
 
 Pairs = list[tuple[bytes, bytes]]
 
@@ -101,6 +102,27 @@ def test_the_head_of_a_queue_is_read_without_the_deleted_keys_before_it(reverse:
     assert engine.read < 100 * 100
 
 
+@pytest.mark.parametrize(("reverse", "reads_per_key"), [(False, 3), (True, 20)])
+def test_scattered_keys_are_read_without_the_deleted_ones_between_them(reverse: bool, reads_per_key: int) -> None:
+    keys = [b"%05d" % number for number in range(4000)]
+    live = sorted(keys[50::100], reverse=reverse)
+    engine, applied = Counting(), Layer()
+    engine.data = dict.fromkeys(keys, b"")
+    applied.merge_parts(dict.fromkeys(set(keys) - set(live)), [])
+    for _ in range(2):
+        engine.read = 0
+        assert [key for key, _ in scan([Layer(), applied], engine, b"", b"", reverse)] == live
+    assert engine.read < reads_per_key * len(live)
+
+
+def test_a_walk_over_deleted_keys_offers_pauses() -> None:
+    view, pauses = FakeStore().view, []
+    view.applied.merge_parts(dict.fromkeys(b"z%05d" % number for number in range(4000)), [])
+    view.begin(lambda: pauses.append(None))
+    assert not list(view.scan(b"z", b""))
+    assert len(pauses) >= 6
+
+
 @pytest.mark.parametrize("seed", range(10))
 def test_scans_that_jump_over_gaps_miss_no_key(seed: int) -> None:
     rng = Random(seed)
@@ -114,7 +136,7 @@ def test_scans_that_jump_over_gaps_miss_no_key(seed: int) -> None:
         run = keys[max(first, 0) : max(first + rng.randrange(200), 2)]
         match rng.randrange(8):
             case 0:
-                forming.puts.update(dict.fromkeys(run))
+                forming.puts.update(dict.fromkeys(key for key in run if seed < 5 or rng.random() < 0.97))
             case 1 | 2:
                 forming.puts.update(dict.fromkeys(rng.sample(keys, 2), b"%d" % step))
             case 3 | 4 | 5:
