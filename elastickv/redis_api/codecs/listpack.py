@@ -18,9 +18,13 @@ _MANY: Final = 0xFFFF
 """The count of a listpack with at least this many entries means: unknown."""
 _INTEGER_SIZES: Final = {0xF1: 2, 0xF2: 3, 0xF3: 4, 0xF4: 8}
 _LONGEST_INTEGER: Final = 20
+_NINE: Final = 0x39
+_BYTES: Final = [bytes((byte,)) for byte in range(256)]
+_SMALL_INTEGERS: Final = [bytes((number, 1)) for number in range(128)]
 
 
-def encode(items: Iterable[bytes]) -> bytes:
+def encode(items: Iterable[bytes | int]) -> bytes:
+    """Integers must have at most 64 bits, with their sign."""
     entries = [_entry(item) for item in items]
     body = b"".join(entries)
     return b"%b%b%b\xff" % (
@@ -34,30 +38,35 @@ def entry_size(item: bytes) -> int:
     return len(_entry(item))
 
 
-def _entry(item: bytes) -> bytes:
-    number = string_to_integer(item) if len(item) <= _LONGEST_INTEGER else None
-    data = _string(item) if number is None else _integer(number)
+def _entry(item: bytes | int) -> bytes:
+    if isinstance(item, bytes):
+        number = string_to_integer(item) if 0 < len(item) <= _LONGEST_INTEGER and item[0] <= _NINE else None
+        if number is not None:
+            return _entry(number)
+        data = _string(item)
+    elif 0 <= item < 1 << 7:
+        return _SMALL_INTEGERS[item]
+    else:
+        data = _integer(item)
     return data + _backwards(len(data))
 
 
 def _string(item: bytes) -> bytes:
     size = len(item)
     if size < 1 << 6:
-        return bytes((0x80 | size,)) + item
+        return _BYTES[0x80 | size] + item
     if size < 1 << 12:
         return bytes((0xE0 | size >> 8, size & 0xFF)) + item
     return b"\xf0" + size.to_bytes(4, "little") + item
 
 
 def _integer(number: int) -> bytes:
-    if 0 <= number < 1 << 7:
-        return bytes((number,))
     if -(1 << 12) <= number < 1 << 12:
         folded = number & 0x1FFF
-        return bytes((0xC0 | folded >> 8, folded & 0xFF))
+        return _BYTES[0xC0 | folded >> 8] + _BYTES[folded & 0xFF]
     for mark, size in _INTEGER_SIZES.items():
         if -(1 << 8 * size - 1) <= number < 1 << 8 * size - 1:
-            return bytes((mark,)) + number.to_bytes(size, "little", signed=True)
+            return _BYTES[mark] + number.to_bytes(size, "little", signed=True)
     raise AssertionError("string_to_integer gives 64 bits")
 
 
@@ -65,7 +74,7 @@ def _backwards(size: int) -> bytes:
     """Encode the size of an entry, to be read backwards: seven bits per byte, the lowest last. All bytes except the
     first have the high bit set."""
     if size <= 127:
-        return bytes((size,))
+        return _BYTES[size]
     digits = [size & 127]
     while size := size >> 7:
         digits.append(size & 127)
@@ -88,7 +97,7 @@ def items_of(data: bytes) -> Iterator[bytes]:
         while data[at] != _END:
             item, end = _read(data, at)
             back = _backwards(end - at)
-            if data[end : end + len(back)] != back:
+            if data[end] != back[0] or (len(back) > 1 and data[end : end + len(back)] != back):
                 raise ValueError("an entry does not end where it should")
             yield item
             found += 1

@@ -15,6 +15,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
+from mypy_extensions import mypyc_attr
+
 from elastickv.redis_api.codecs.crc64 import crc64
 from elastickv.redis_api.codecs.listpack import items_of
 from elastickv.redis_api.codecs.lzf import MOST_GROWTH, compress, decompress
@@ -34,6 +36,7 @@ _LENGTH_14: Final = 1
 _LENGTH_32: Final = 0x80
 _LENGTH_64: Final = 0x81
 _SPECIAL: Final = 3
+_SHORT_LENGTHS: Final = [bytes((size,)) for size in range(1 << 6)]
 _INT8, _INT16, _INT32, _LZF = range(4)
 _INT_SIZES: Final = {_INT8: 1, _INT16: 2, _INT32: 4}
 
@@ -48,14 +51,17 @@ _BYTES_PER_ITEM: Final = 8
 """Counted in addition to its length, because short items take memory, too."""
 
 
+@mypyc_attr(native_class=False)
 class WrongFooter(ValueError):
     """The version or checksum is wrong: the payload is damaged, or from a newer version of Redis."""
 
 
+@mypyc_attr(native_class=False)
 class BadFormat(ValueError):
     """The value is invalid."""
 
 
+@mypyc_attr(native_class=False)
 class TooLarge(BadFormat):
     """The decoded value would take more memory than the reader may use."""
 
@@ -109,7 +115,7 @@ def _small_integer(value: bytes) -> int | None:
 
 def length(size: int) -> bytes:
     if size < 1 << 6:
-        return bytes((size,))
+        return _SHORT_LENGTHS[size]
     if size < 1 << 14:
         return bytes((_LENGTH_14 << 6 | size >> 8, size & 0xFF))
     if size < 1 << 32:
@@ -117,6 +123,7 @@ def length(size: int) -> bytes:
     return bytes((_LENGTH_64,)) + size.to_bytes(8)
 
 
+@mypyc_attr(allow_interpreted_subclasses=True)
 class Reader:
     """Reads a payload from the byte after its type to its footer. Raises BadFormat."""
 

@@ -17,7 +17,7 @@ they are recognised when they are read again.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import Final
+from typing import Final, TypeVar
 
 from elastickv.redis_api.codecs import listpack, rdb
 from elastickv.redis_api.codecs.arguments import INT64_MAX
@@ -32,8 +32,9 @@ from elastickv.redis_api.values.stream_values import (
     ProducersValue,
     StreamValue,
 )
-from elastickv.redis_api.values.streams import Entry, Stream
+from elastickv.redis_api.values.streams import Entry, Stream, words_of
 
+T = TypeVar("T")
 Parts = list[bytes | memoryview]
 
 WRITTEN: Final = 19
@@ -51,6 +52,7 @@ _NODE_BYTES: Final = 4096
 _DELETED: Final = 1
 _SAME_FIELDS: Final = 2
 _64_BITS: Final = (1 << 64) - 1
+_IDS_PER_MS: Final = 1 << 64
 
 
 # writing
@@ -60,7 +62,7 @@ _BETWEEN_PAUSES: Final = 256
 
 def write(stream: StreamValue, pause: Callable[[], None] = lambda: None, kind: int = WRITTEN) -> Parts:
     """Encode a stream as type WRITTEN, or as NEWEST, which can hold everything."""
-    nodes = list(_nodes(stream.entries))
+    nodes = list(_nodes(stream.entries, lambda words: sum(map(len, words))))
     parts: Parts = [rdb.length(len(nodes))]
     for node in nodes:
         parts += [*rdb.string(ids.key_of(node[0][0])), *rdb.string(_listpack(node))]
@@ -90,9 +92,11 @@ def _producers(value: ProducersValue) -> Parts:
 
 def stored_parts(stream: Stream) -> Iterator[bytes]:
     """Like `write`, for a stream of any size: it is read while the parts are taken, and nothing is compressed."""
-    yield rdb.length(sum(1 for _ in _nodes(stream.range(0, ids.LAST))))
+    stream.db.will_read(stream.count)
+    yield rdb.length(sum(1 for _ in _stored_nodes(stream)))
     first = 0
-    for node in _nodes(stream.range(0, ids.LAST)):
+    for stored in _stored_nodes(stream):
+        node = [(id, words_of(entry)) for id, entry in stored]
         first = first or node[0][0]
         packed = _listpack(node)
         yield b"".join((*rdb.string(ids.key_of(node[0][0])), rdb.length(len(packed)), packed))
@@ -115,11 +119,11 @@ def stored_parts(stream: Stream) -> Iterator[bytes]:
                 yield from map(ids.key_of, group.pending_ids(owner, 0, ids.LAST))
 
 
-def _nodes(entries: Iterable[Entry]) -> Iterator[list[Entry]]:
-    node: list[Entry] = []
+def _nodes(entries: Iterable[tuple[int, T]], size_of: Callable[[T], int]) -> Iterator[list[tuple[int, T]]]:
+    node: list[tuple[int, T]] = []
     size = 0
     for entry in entries:
-        more = sum(map(len, entry[1]))
+        more = size_of(entry[1])
         if node and (len(node) >= _NODE_ENTRIES or size + more > _NODE_BYTES):
             yield node
             node, size = [], 0
@@ -129,20 +133,29 @@ def _nodes(entries: Iterable[Entry]) -> Iterator[list[Entry]]:
         yield node
 
 
+def _stored_nodes(stream: Stream) -> Iterator[list[tuple[int, bytes]]]:
+    return _nodes(stream.stored(0, ids.LAST), len)
+
+
 def _listpack(node: Sequence[Entry]) -> bytes:
     master, words = node[0]
     fields = words[::2]
-    items: list[bytes] = [b"%d" % len(node), b"0", b"%d" % len(fields), *fields, b"0"]
+    first_ms, first_sequence = divmod(master, _IDS_PER_MS)
+    items: list[bytes | int] = [len(node), 0, len(fields), *fields, 0]
     for id, words in node:
         same = words[::2] == fields
-        body = words[1::2] if same else [b"%d" % (len(words) // 2), *words]
-        relative = [b"%d" % ((id >> 64) - (master >> 64)), b"%d" % _signed((id & _64_BITS) - (master & _64_BITS))]
-        items += [b"%d" % (_SAME_FIELDS if same else 0), *relative, *body, b"%d" % (len(body) + 3)]
+        body: Sequence[bytes | int] = words[1::2] if same else [len(words) // 2, *words]
+        ms, sequence = divmod(id, _IDS_PER_MS)
+        items += [_SAME_FIELDS if same else 0, _signed(ms - first_ms), _signed(sequence - first_sequence)]
+        items += body
+        items.append(len(body) + 3)
     return listpack.encode(items)
 
 
 def _signed(number: int) -> int:
     """Convert an unsigned 64-bit integer to a signed one."""
+    if 0 <= number < 1 << 31:
+        return number
     number &= _64_BITS
     return number - (1 << 64) if number >= 1 << 63 else number
 

@@ -13,7 +13,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
-from itertools import chain
 from struct import Struct
 from typing import Any, Final
 
@@ -130,7 +129,7 @@ def _write_hash(encoding: bytes, pairs: Sequence[Any], pause: Pause) -> tuple[in
 def _write_zset(encoding: bytes, ranked: Sequence[tuple[bytes, float]], pause: Pause) -> tuple[int, Parts]:
     if encoding == b"listpack":
         return 17, rdb.string(
-            listpack.encode(word for member, score in ranked for word in (member, format_double(score)))
+            listpack.encode([word for member, score in ranked for word in (member, format_double(score))])
         )
     parts: Parts = [rdb.length(len(ranked))]
     for number, (member, score) in enumerate(reversed(ranked)):
@@ -194,11 +193,12 @@ def _whole_stream(kind: int, reader: Reader, most_bytes: int) -> Any:
 
 
 def _read_strings(reader: Reader, each: int = 1) -> Iterator[bytes]:
-    return (reader.string() for _ in range(each * reader.length()))
+    for _ in range(each * reader.length()):
+        yield reader.string()
 
 
 def _read_intset(reader: Reader) -> Iterator[bytes]:
-    return reader.packed(lambda data: (b"%d" % number for number in ziplist.intset_items(data)))
+    return reader.packed(lambda data: map(b"%d".__mod__, ziplist.intset_items(data)))
 
 
 def _read_ziplist(reader: Reader) -> Iterator[bytes]:
@@ -206,7 +206,8 @@ def _read_ziplist(reader: Reader) -> Iterator[bytes]:
 
 
 def _read_quicklist(reader: Reader) -> Iterator[bytes]:
-    return chain.from_iterable(_read_ziplist(reader) for _ in range(reader.length()))
+    for _ in range(reader.length()):
+        yield from _read_ziplist(reader)
 
 
 def _read_quicklist_2(reader: Reader) -> Iterator[bytes]:
@@ -221,7 +222,8 @@ def _read_quicklist_2(reader: Reader) -> Iterator[bytes]:
 
 
 def _read_zset(score: Callable[[Reader], float], reader: Reader) -> Iterator[tuple[bytes, float]]:
-    return ((reader.string(), _number(score(reader))) for _ in range(reader.length()))
+    for _ in range(reader.length()):
+        yield reader.string(), _number(score(reader))
 
 
 def _binary_score(reader: Reader) -> float:
@@ -250,7 +252,8 @@ def _pairs(words: Iterator[bytes]) -> Iterator[tuple[bytes, bytes]]:
 
 
 def _scored(words: Iterator[bytes]) -> Iterator[tuple[bytes, float]]:
-    return ((member, _number(string_to_float(score))) for member, score in _pairs(words))
+    for member, score in _pairs(words):
+        yield member, _number(string_to_float(score))
 
 
 _ELEMENTS: Final[dict[int, tuple[RecordType, Callable[[Reader], Iterator[Any]]]]] = {

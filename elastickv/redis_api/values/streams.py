@@ -292,14 +292,14 @@ class Stream:
 
     def get(self, id: int) -> list[bytes] | None:
         stored = self.db.view.get(self._key(id))
-        return None if stored is None else _words(stored)
+        return None if stored is None else words_of(stored)
 
     def range(self, start: int, end: int, *, reverse: bool = False) -> Iterator[Entry]:
         """Entries with start <= ID <= end."""
         for number, (id, stored) in enumerate(self.stored(start, end, reverse=reverse)):
             if number == MANY:
                 self.db.will_read(number + 1)
-            yield id, _words(stored)
+            yield id, words_of(stored)
 
     def stored(self, start: int, end: int, *, reverse: bool = False) -> Iterator[tuple[int, bytes]]:
         """`range` without decoding the entries."""
@@ -370,11 +370,15 @@ class Stream:
             return 0
         view = self.db.view
         end = self._key(min_id) if most is None else prefix_end(self.prefix + _ENTRY)
-        going = islice(view.scan(self._key(self.first), end), self.count - (most or 0))
-        keys = [key for key, _ in islice(going, _TRIMMED_SINGLY + 1)]
-        removed, last = len(keys), keys[-1]
-        for key, _ in going:
-            removed, last = removed + 1, key
+        if most is not None and self.count - most > max(most, _TRIMMED_SINGLY):  # fewer entries stay than go
+            keys, removed = [self._key(self.first)], self.count - most
+            last = next(islice(view.scan(keys[0], end, reverse=True), most, None))[0]
+        else:
+            going = islice(view.scan(self._key(self.first), end), self.count - (most or 0))
+            keys = [key for key, _ in islice(going, _TRIMMED_SINGLY + 1)]
+            removed, last = len(keys), keys[-1]
+            for key, _ in going:
+                removed, last = removed + 1, key
         if removed > _TRIMMED_SINGLY:
             view.delete_range(keys[0], last + b"\0")
         else:
@@ -485,7 +489,7 @@ def _entry(node: int, words: Sequence[bytes]) -> bytes:
     return b"".join((_ENTRY_HEAD.pack(node, count), lengths.pack(*map(len, words)), *words))
 
 
-def _words(stored: bytes) -> list[bytes]:
+def words_of(stored: bytes) -> list[bytes]:
     count = int.from_bytes(stored[4:8])
     lengths = (_LENGTHS[count] if count < len(_LENGTHS) else Struct(f">{count}I")).unpack_from(stored, 8)
     at = 8 + 4 * count

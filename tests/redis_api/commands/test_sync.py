@@ -6,6 +6,7 @@ import asyncio
 import signal
 import subprocess
 import tracemalloc
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 from unittest import mock
@@ -210,11 +211,12 @@ async def test_a_download_that_is_ended_has_no_mark(
 async def test_the_program_fails_if_the_file_is_not_complete(
     node: RedisNode, client: DirectClient, monkeypatch: pytest.MonkeyPatch, tmp_path: Path, cli: str
 ) -> None:
-    def replaced(*_: object) -> None:
+    def replaced(*_: object) -> Iterator[bytes]:
+        yield b"REDIS0010"
         raise KvError(Fault.OVERLOAD, "the database was replaced")
 
     client.run("SET", "a", 1)
-    monkeypatch.setattr(rdb_saving, "value_parts", replaced)
+    monkeypatch.setattr(rdb_saving, "file_parts", replaced)
     assert (await download(node.port, tmp_path / "dump.rdb", cli=cli)).returncode == 1
 
 
