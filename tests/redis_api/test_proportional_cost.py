@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import random
+import threading
 from collections.abc import Iterator
 from operator import itemgetter
 
 import pytest
 
+from elastickv.process import allocator
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.commands import command_table
 from elastickv.redis_api.execution.long_reads import PIECE_BYTES, pieces
@@ -78,6 +80,54 @@ def test_a_long_trim_logs_one_range(monkeypatch: pytest.MonkeyPatch, limit: str)
     assert None not in forming.puts.values()
     assert [id for id, _ in redis.run("XRANGE", "stream", "-", "+")] == [b"%d-0" % one for one in range(91, 101)]
     assert sum(value.endswith(b"fieldvalue") for _, value in redis.store.view.scan(b"", b"")) == 10
+
+
+def _with_stream(engine: CountingEngine) -> DirectClient:
+    """1,000 entries, which are all pending."""
+    redis = DirectClient.alone(batch=10_000)
+    for number in range(1, 1001):
+        redis.run("XADD", "stream", number, "field", "v" * (number % 50))
+    redis.run("XGROUP", "CREATE", "stream", "group", 0)
+    redis.run("XREADGROUP", "GROUP", "group", "one", "STREAMS", "stream", ">")
+    engine.data = dict(redis.store.view.scan(b"", b""))
+    return DirectClient.alone(store=FakeStore(engine=engine))
+
+
+@pytest.mark.parametrize("most", [0, 3])
+def test_a_trim_that_leaves_few_entries_reads_only_these(monkeypatch: pytest.MonkeyPatch, most: int) -> None:
+    monkeypatch.setattr(streams, "_TRIMMED_SINGLY", 20)
+    redis = _with_stream(engine := CountingEngine())
+    assert redis.run("XTRIM", "stream", "MAXLEN", most) == 1000 - most
+    assert engine.reads < 100
+    assert [id for id, _ in redis.run("XRANGE", "stream", "-", "+")] == [b"998-0", b"999-0", b"1000-0"][:most]
+    assert sum(b"field" in value for _, value in redis.store.view.scan(b"", b"")) == most
+
+
+@pytest.mark.parametrize(("key", "most_reads"), [("stream", 1100), ("zset", 200)])
+def test_memory_usage_of_all_elements_skips_records_whose_size_is_known(key: str, most_reads: int) -> None:
+    engine = CountingEngine()
+    if key == "stream":
+        redis = _with_stream(engine)
+    else:
+        redis = DirectClient.alone()
+        redis.run(
+            "ZADD", key, *(word for number in range(1000) for word in (number, "m" * (number % 90) + str(number)))
+        )
+        engine.data = dict(redis.store.view.scan(b"", b""))
+        redis = DirectClient.alone(store=FakeStore(engine=engine))
+    exact = sum(len(where) + len(value) + 96 for where, value in engine.data.items())
+    assert redis.run("MEMORY", "USAGE", key, "SAMPLES", 0) == pytest.approx(exact, rel=0.05)
+    assert engine.reads < most_reads
+
+
+async def test_memory_purge_returns_memory_on_another_thread(monkeypatch: pytest.MonkeyPatch) -> None:
+    threads = []
+    monkeypatch.setattr(allocator, "trim", lambda: threads.append(threading.get_ident()))
+    redis = DirectClient(RedisNode())
+    assert redis.send("MEMORY PURGE") == b""
+    assert await redis.later() == b"+OK\r\n"
+    assert redis.send("MULTI", "MEMORY PURGE", "EXEC") == b"+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n"
+    assert threads[0] != threads[1] == threading.get_ident()
 
 
 def test_a_large_zadd_orders_new_and_repeated_members() -> None:

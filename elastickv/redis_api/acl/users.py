@@ -38,6 +38,8 @@ class Users:
         """The hashes that each node has sent last, by node ID. So a node that still has an old file changes nothing.
 
         The empty ID stands for nodes that have sent none yet, and has the hashes that were replaced last."""
+        self._lines: dict[bytes, tuple[User, bytes]] = {}
+        """The recorded users with their lines, so that a change formats only the line of the changed user."""
         self._permits: dict[bytes, Permits] = {}
         self._on_change: Callable[[], None] = lambda: None
         self.acting: object = None
@@ -107,9 +109,13 @@ class Users:
     def _write(self, users: dict[bytes, User]) -> None:
         flags = [b"%b=%b" % pair for pair in self._flags.items()]
         flag = [b" ".join([b"flag", self._applied_flag, *flags])] if self._applied_flag else []
-        raw = b"\n".join([*flag, *map(_written, users.values())])
+        raw = b"\n".join([*flag, *map(self._line_of, users.values())])
         if raw != self._record.raw:
             self._record.write(raw)
+
+    def _line_of(self, user: User) -> bytes:
+        known = self._lines.get(user.name)
+        return known[1] if known is not None and known[0] is user else _written(user)
 
     # on every node
 
@@ -145,7 +151,7 @@ class Users:
                 continue
             name, _, rules = rest.partition(b" ")
             known = self.all.get(name)
-            if known is not None and _written(known) == line:
+            if known is not None and self._line_of(known) == line:
                 users[name] = known
                 continue
             try:
@@ -155,6 +161,7 @@ class Users:
                 log.error("the rule %r of user %r is unknown to this version; the user is disabled", error.word, name)
                 users[name] = User(name)
         self._recorded = users
+        self._lines = {name: (user, self._line_of(user)) for name, user in users.items()}
         self._permits.clear()
         users = self._with_pending_passwords(users)
         self.all = {name: users[name] for name in sorted(users)}

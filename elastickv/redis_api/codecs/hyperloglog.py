@@ -25,6 +25,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from functools import cache
 from itertools import accumulate
+from operator import and_, or_
 from typing import Final
 
 from mypy_extensions import mypyc_attr
@@ -359,17 +360,18 @@ def _pack(registers: bytes) -> bytes:
 
 def merged(sketches: Iterable[HyperLogLog]) -> bytes:
     """The largest value of each register."""
+    # Compiled, the operators & and | take four times as long for such large numbers as `and_` and `or_`.
     largest = _HIGHEST_BITS
     high = b""
     for sketch in sketches:
         other = sketch.number()
-        if other & _HIGHEST_BITS:  # one element in two billion has a value above 31
+        if and_(other, _HIGHEST_BITS):  # one element in two billion has a value above 31
             high = bytes(map(max, high or bytes(REGISTERS), sketch.registers()))
             continue
         # Subtract all registers at once. The highest bit of each stays set where the difference is not negative.
         differences = largest - other
-        kept = differences & _HIGHEST_BITS
-        largest = other + (differences & kept - (kept >> 5)) | _HIGHEST_BITS
+        kept = and_(differences, _HIGHEST_BITS)
+        largest = or_(other + and_(differences, kept - (kept >> 5)), _HIGHEST_BITS)
     low = _unpack((largest ^ _HIGHEST_BITS).to_bytes(_DENSE_BYTES, "little"))
     return bytes(map(max, low, high)) if high else low
 

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import asyncio
-import gc
 from functools import partial
-from itertools import islice
 from typing import Final
 
 from elastickv.kv.keyspace import prefix_end
+from elastickv.process import allocator
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.arguments import string_to_float
 from elastickv.redis_api.codecs.errors import NO_SUCH_KEY, NOT_A_FLOAT, SYNTAX, RedisError, unknown_subcommand
@@ -19,9 +18,11 @@ from elastickv.redis_api.commands.info import counted, peak_bytes, resident_byte
 from elastickv.redis_api.execution.session import Call, Later
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
 from elastickv.redis_api.values import string_chunks
-from elastickv.redis_api.values.collections import elements, incarnation_of, read_split
+from elastickv.redis_api.values.collections import elements, incarnation_of, read_split, size_between
 from elastickv.redis_api.values.kinds import KINDS
 from elastickv.redis_api.values.records import Record, RecordType, summary_of
+from elastickv.redis_api.values.stream_groups import all_groups
+from elastickv.redis_api.values.streams import Stream
 
 command = partial(COMMANDS.command, group="server")
 
@@ -32,6 +33,10 @@ _DEADLINE_BYTES: Final = 160
 """The approximate size of the deadline of a field in a large hash."""
 _RECORD_OVERHEAD: Final = 96
 """The approximate overhead of a memtable entry in bytes: two bytes objects and a dict entry."""
+_MEMBER_BYTES: Final = 18 + _RECORD_OVERHEAD
+"""The record of a member of a sorted set, without the member and its score."""
+_PENDING_BYTES: Final = 92 + 2 * _RECORD_OVERHEAD
+"""Both records of a pending entry of a stream."""
 _SAMPLES: Final = 5
 """The default of MEMORY USAGE, as in Redis."""
 
@@ -134,9 +139,6 @@ def _elements_size(call: Call, record: Record, samples: int) -> int:
         chunks = string_chunks.opened(call.view, record)
         return chunks.stored + chunks.pages * _RECORD_OVERHEAD
     prefix = elements(incarnation)
-    sizes = (
-        len(where) + len(stored) + _RECORD_OVERHEAD for where, stored in call.view.scan(prefix, prefix_end(prefix))
-    )
     if record.field_deadlines:
         # Expired fields need space until they are removed.
         count, deadlines = read_split(record.payload)[1], summary_of(record.raw)[0] * _DEADLINE_BYTES
@@ -145,10 +147,27 @@ def _elements_size(call: Call, record: Record, samples: int) -> int:
     if not samples or record.type is RecordType.LIST:
         # A list has few records, each with many elements.
         call.db.will_read(count)
-        return sum(sizes) + deadlines
-    sampled = list(islice(sizes, samples))
+        return _whole_size(call, record, prefix, count) + deadlines
+    sampled, size = size_between(call.view, prefix, prefix_end(prefix), samples)
     each = 2 if record.type is RecordType.ZSET else 1
-    return sum(sampled) * count * each // max(len(sampled), 1) + deadlines
+    return (size + sampled * _RECORD_OVERHEAD) * count * each // max(sampled, 1) + deadlines
+
+
+def _whole_size(call: Call, record: Record, prefix: bytes, count: int) -> int:
+    """The size of all records of `count` elements. Those whose size follows from others are not read."""
+
+    def size_of(start: bytes, end: bytes) -> int:
+        records, size = size_between(call.view, prefix + start, prefix + end if end else prefix_end(prefix))
+        return size + records * _RECORD_OVERHEAD
+
+    if record.type is RecordType.ZSET:
+        # Each member is in the tree, and in its own record "m".
+        return 2 * (size_of(b"", b"m") + size_of(b"n", b"")) + count * _MEMBER_BYTES
+    if record.type is RecordType.STREAM:
+        # The records "p" and "q" of pending entries are all alike.
+        pending = sum(group.pending for group in all_groups(Stream(call.db, b"", record)))
+        return size_of(b"", b"p") + size_of(b"r", b"") + pending * _PENDING_BYTES
+    return size_of(b"", b"")
 
 
 @command("memory|stats", arity=2, flags=_MEMORY)
@@ -194,9 +213,17 @@ def memory_malloc_stats(_: Call) -> Reply:
     return b"Stats not supported for the current allocator"
 
 
-@command("memory|purge", arity=2, flags=_MEMORY | Flag.LOADING)
-def memory_purge(_: Call) -> Reply:
-    gc.collect()
+@command("memory|purge", arity=2, flags=_MEMORY | Flag.LOADING | Flag.SESSION)
+def memory_purge(call: Call) -> Reply:
+    """Returns free memory to the operating system, on a thread unless the reply cannot wait."""
+    if not call.session.in_exec:
+        return Later(_trim_on_thread())
+    allocator.trim()
+    return OK
+
+
+async def _trim_on_thread() -> Reply:
+    await asyncio.to_thread(allocator.trim)
     return OK
 
 

@@ -176,8 +176,7 @@ def keys(call: Call) -> Reply:
     only = glob.literal(pattern)
     if only is not None:
         return [only] if call.db.exists(only) else []
-    matches = glob.matcher(pattern)
-    return [name for name, _ in key_scans.records(call.db) if matches(name)]
+    return [name for name, _ in key_scans.records(call.db, matches=glob.matcher(pattern))]
 
 
 @command("scan", arity=-2, flags=Flag.READONLY | Flag.LONG_READ, keys=NO_KEYS)
@@ -195,13 +194,10 @@ def scan(call: Call) -> Reply:
 def scan_keys(call: Call, at: int, options: scan_options.ScanOptions) -> tuple[int, list[bytes]]:
     """Return the next position, and the keys from the position `at` on that fit the options."""
     call.db.will_read(min(options.count, call.db.size))
-    following, found = key_scans.scan_step(call.db, at, options.count)
+    following, found = key_scans.scan_step(call.db, at, options.count, options.matches)
     if options.type is not None:
         found = [(name, record) for name, record in found if TYPE_NAMES[record.type] == options.type]
-    names = [name for name, _ in found]
-    if options.matches is not None:
-        names = [name for name in names if options.matches(name)]
-    return following, names
+    return following, [name for name, _ in found]
 
 
 @command("randomkey", arity=1, flags=Flag.READONLY | Flag.LONG_READ, keys=NO_KEYS)

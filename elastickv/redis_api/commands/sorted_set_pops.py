@@ -125,7 +125,11 @@ def zrandmember(call: Call) -> Reply:
         entries = found.slice(0, size)
     else:
         ranks = rng.sample(range(size), count) if count > 0 else rng.choices(range(size), k=-count)
-        entries = [found.slice(rank, rank + 1)[0] for rank in call.view.paced(ranks)]
+        if 2 * len(ranks) >= size:  # reading all members costs less
+            every = found.slice(0, size)
+            entries = [every[rank] for rank in ranks]
+        else:
+            entries = [found.slice(rank, rank + 1)[0] for rank in call.view.paced(ranks)]
     return scored(call, entries) if with_scores else list(map(member_of, entries))
 
 

@@ -137,6 +137,17 @@ def copy_elements(view: View, record: Record, new_incarnation: Callable[[], byte
     return payload
 
 
+def size_between(view: View, start: bytes, end: bytes, most: int = 0) -> tuple[int, int]:
+    """Count the records in a range, or the first `most`, and the bytes of their keys and values."""
+    count = size = 0
+    for physical, value in view.scan(start, end):
+        count += 1
+        size += len(physical) + len(value)
+        if count == most:
+            break
+    return count, size
+
+
 # members in hash order
 
 

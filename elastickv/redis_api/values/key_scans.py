@@ -7,6 +7,7 @@ from itertools import islice
 from typing import Final
 
 from elastickv.kv.keyspace import prefix_end, u64
+from elastickv.redis_api.codecs.glob import Matcher
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.records import HASH_END, PREFIX_LENGTH, Record, has_expired, key_of, parse
 
@@ -14,18 +15,22 @@ _RANDOM_SAMPLE: Final = 16
 _TTL_SAMPLE: Final = 64
 
 
-def records(db: Database, start_hash: bytes = b"") -> Iterator[tuple[bytes, Record]]:
-    """(key, record) of all keys that have not expired, in hash order, beginning at `start_hash`."""
+def records(db: Database, start_hash: bytes = b"", matches: Matcher | None = None) -> Iterator[tuple[bytes, Record]]:
+    """(key, record) of all keys that match and have not expired, in hash order, beginning at `start_hash`."""
     now = db.view.now_ms
     for physical, raw in db.view.scan(db.prefix + start_hash, prefix_end(db.prefix)):
         if has_expired(raw, now):
             db.view.depend_on_all()  # not `confirm_expiry`: followers take samples for INFO
             continue
-        yield key_of(physical, raw), parse(physical, raw)
+        key = key_of(physical, raw)
+        if matches is None or matches(key):
+            yield key, parse(physical, raw)
 
 
-def scan_step(db: Database, cursor: int, count: int) -> tuple[int, list[tuple[bytes, Record]]]:
-    """One step of SCAN: about `count` keys from `cursor` on. Returns the next cursor, 0 at the end, and the keys.
+def scan_step(
+    db: Database, cursor: int, count: int, matches: Matcher | None = None
+) -> tuple[int, list[tuple[bytes, Record]]]:
+    """One step of SCAN: about `count` keys from `cursor` on. Returns the next cursor, 0 at the end, and the matches.
 
     The cursor is a position in the hash order, which is the same on all nodes. A key that exists during the whole
     iteration is therefore always returned. Keys with the same hash are returned by the same step.
@@ -35,14 +40,17 @@ def scan_step(db: Database, cursor: int, count: int) -> tuple[int, list[tuple[by
     last_hash = b""
     stored = db.view.scan(db.prefix + u64(cursor), prefix_end(db.prefix))
     for visited, (physical, raw) in enumerate(stored):
-        here = physical[PREFIX_LENGTH:HASH_END]
-        if visited >= count and here != last_hash:
-            return int.from_bytes(here), found
-        last_hash = here
+        if visited + 1 >= count:
+            here = physical[PREFIX_LENGTH:HASH_END]
+            if visited >= count and here != last_hash:
+                return int.from_bytes(here), found
+            last_hash = here
         if has_expired(raw, now):
             db.view.confirm_expiry()
-        else:
-            found.append((key_of(physical, raw), parse(physical, raw)))
+            continue
+        key = key_of(physical, raw)
+        if matches is None or matches(key):
+            found.append((key, parse(physical, raw)))
     return 0, found
 
 
