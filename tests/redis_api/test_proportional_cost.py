@@ -6,10 +6,12 @@ import random
 import threading
 from collections.abc import Iterator
 from operator import itemgetter
+from unittest import mock
 
 import pytest
 
 from elastickv.process import allocator
+from elastickv.redis_api.acl import users
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.commands import command_table
 from elastickv.redis_api.execution.long_reads import PIECE_BYTES, pieces
@@ -128,6 +130,16 @@ async def test_memory_purge_returns_memory_on_another_thread(monkeypatch: pytest
     assert await redis.later() == b"+OK\r\n"
     assert redis.send("MULTI", "MEMORY PURGE", "EXEC") == b"+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n"
     assert threads[0] != threads[1] == threading.get_ident()
+
+
+def test_a_change_of_one_user_does_not_format_the_others(monkeypatch: pytest.MonkeyPatch) -> None:
+    redis = DirectClient.alone()
+    for number in range(10):
+        redis.run("ACL", "SETUSER", number, "on")
+    monkeypatch.setattr(users, "_written", written := mock.Mock(wraps=users._written))
+    redis.run("ACL", "SETUSER", 3, "off")
+    assert {call.args[0].name for call in written.call_args_list} == {b"3"}
+    assert sum(b" off " in line for line in redis.run("ACL", "LIST")) == 1
 
 
 def test_a_large_zadd_orders_new_and_repeated_members() -> None:
