@@ -17,6 +17,7 @@ import logging
 from collections import deque
 from dataclasses import replace
 from pathlib import Path
+from typing import Final
 
 from mypy_extensions import mypyc_attr
 
@@ -56,10 +57,10 @@ from elastickv.transport.base import WRONG_CLUSTER, Hello, PeerTransport, Refusa
 
 _log = logging.getLogger(__name__)
 
-_WITH_OWN_CLOCK = frozenset((Kind.VOTE_REPLY, Kind.PRE_VOTE_REPLY, Kind.HEARTBEAT_REPLY))
-_MEMTABLES = 8
+_WITH_OWN_CLOCK: Final = frozenset((Kind.VOTE_REPLY, Kind.PRE_VOTE_REPLY, Kind.HEARTBEAT_REPLY))
+_MEMTABLES: Final = 8
 """When changes of this many times `memtable_bytes` wait for the disk, further writes must wait, too."""
-_CHECK_SECONDS = 0.5
+_CHECK_SECONDS: Final = 0.5
 
 
 @mypyc_attr(allow_interpreted_subclasses=True)
@@ -116,6 +117,7 @@ class Group:
         self._tick_handle: asyncio.TimerHandle | None = None
         self._ticked_at = 0.0
         self._checked_at = 0.0
+        self._forming_at_tick = -1
 
     # start and stop
 
@@ -209,8 +211,11 @@ class Group:
             if self.executor.serving:
                 replica.clock.follow_majority(replica.peers.voters)
             replica.clock.check()
-        if replica.view.forming:
+        # The executor proposes a batch when most clients have joined it. This is for one that it had to keep.
+        forming = replica.view.forming
+        if forming and forming.sequence == self._forming_at_tick:
             self.executor.seal()
+        self._forming_at_tick = forming.sequence if forming else -1
         self.disk_faults.tick(now, serving=self.executor.serving)
 
     # identity (transport.Inbox)

@@ -1,4 +1,4 @@
-"""Which entries go only to a majority, and when the other followers receive them."""
+"""When entries are proposed, which go only to a majority, and when the other followers receive them."""
 
 import asyncio
 
@@ -81,3 +81,19 @@ async def test_the_timer_sends_an_entry_that_the_majority_does_not_commit(tmp_pa
         assert await followers_with_write(nodes) == 1
         fast.group.replica.paused = False
         await eventually(lambda: slow.group.replica.node.last_index == leader.group.replica.node.last_index)
+
+
+async def test_a_tick_proposes_only_a_batch_that_has_waited_since_the_tick_before(tmp_path):
+    async with cluster(tmp_path) as nodes:
+        await nodes.start("n1", "n2", "n3")
+        group = (await nodes.leader()).group
+        view = group.replica.view
+        await nodes.put(b"k", b"first")
+        group._tick_handle.cancel()
+        await eventually(lambda: not view.forming and not view.inflight)
+        view.put(b"k", b"second")
+        for waits in (True, False):
+            group._ticked_at -= 1.5 * group.replica.settings.tick_interval
+            group._tick()
+            group._tick_handle.cancel()
+            assert (b"k" in view.forming.puts) == waits
