@@ -39,8 +39,8 @@ USERS_KEY: Final = META + b"redis-users"
 MAX_ENGINE_KEY: Final = 511
 """LMDB stores no longer keys."""
 
-_U32 = Struct(">I")
-_U64 = Struct(">Q")
+_U32: Final = Struct(">I")
+_U64: Final = Struct(">Q")
 
 LONG_KEY: Final = 400
 """Longer Redis keys are stored under their first bytes and a 128-bit digest of the key; the record contains the key."""

@@ -16,14 +16,14 @@ Puts = dict[bytes, bytes | None]
 
 ENTRY_OVERHEAD: Final = 160
 """Approximate memory that a new key needs besides the bytes of the key and its value."""
-_MAX_INSERTS = 8
+_MAX_INSERTS: Final = 8
 """Up to this many new keys are inserted into the sorted list one by one."""
-_MERGE_SHARE = 16
+_MERGE_SHARE: Final = 16
 """New keys are merged into the sorted list if it has more than this many times as many keys. Otherwise it is faster to
 sort everything again."""
-_LABEL_BYTES = 2
+_LABEL_BYTES: Final = 2
 """The first bytes of a key that select its list. They distinguish the kinds of records (see `kv.keyspace`)."""
-_MAX_GAPS = 4096
+_MAX_GAPS: Final = 4096
 
 
 class Layer:

@@ -8,10 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
 from enum import Enum
+from typing import Final
 
 from elastickv.raft.types import NodeId
 
-UNBOUNDED = 1 << 63
+UNBOUNDED: Final = 1 << 63
 """The result for an empty set of voters. It is higher than any index."""
 
 

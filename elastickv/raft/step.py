@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from typing import Final
 
 from elastickv.raft import candidate, follower, leader, voter
 from elastickv.raft.core import Core
@@ -13,9 +14,9 @@ from elastickv.raft.types import NO_NODE, Kind, Message, Role
 
 Handler = Callable[[Core, Message], None]
 
-_VOTES = (Kind.VOTE, Kind.PRE_VOTE)
-_VOTE_REPLIES = (Kind.VOTE_REPLY, Kind.PRE_VOTE_REPLY)
-_FROM_LEADER = (Kind.APPEND, Kind.HEARTBEAT, Kind.SNAPSHOT)
+_VOTES: Final = (Kind.VOTE, Kind.PRE_VOTE)
+_VOTE_REPLIES: Final = (Kind.VOTE_REPLY, Kind.PRE_VOTE_REPLY)
+_FROM_LEADER: Final = (Kind.APPEND, Kind.HEARTBEAT, Kind.SNAPSHOT)
 
 
 def step(core: Core, message: Message) -> None:

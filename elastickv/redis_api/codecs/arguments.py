@@ -6,6 +6,8 @@ import math
 import re
 from typing import Final
 
+from mypy_extensions import i64
+
 from elastickv.redis_api.codecs import long_double
 from elastickv.redis_api.codecs.errors import (
     MUST_BE_POSITIVE,
@@ -19,11 +21,12 @@ from elastickv.redis_api.codecs.errors import (
 INT64_MIN: Final = -(1 << 63)
 INT64_MAX: Final = (1 << 63) - 1
 
-_EXACT_DIGITS: Final = 16
-_ZERO: Final = ord("0")
+_ZERO: Final = 48
+_MINUS: Final = 45
+"""The codes of these characters."""
 _SHORT: Final = 19
 """Numbers with fewer digits always fit into 64 bits."""
-_INTEGER = re.compile(rb"(?:0|-?[1-9][0-9]{0,18})\Z").match
+_INTEGER: Final = re.compile(rb"(?:0|-?[1-9][0-9]{0,18})\Z").match
 _FLOAT = re.compile(rb"[+-]?(?:(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:e[+-]?[0-9]+)?|inf(?:inity)?|nan)\Z", re.IGNORECASE).match
 _HEX_FLOAT = re.compile(rb"[+-]?0x(?:[0-9a-f]+\.?[0-9a-f]*|\.[0-9a-f]+)(?:p[+-]?[0-9]+)?\Z", re.IGNORECASE).match
 
@@ -31,6 +34,21 @@ _HEX_FLOAT = re.compile(rb"[+-]?0x(?:[0-9a-f]+\.?[0-9a-f]*|\.[0-9a-f]+)(?:p[+-]?
 def wrapped(number: int) -> int:
     """Convert to a signed 64-bit integer; larger numbers wrap around."""
     return (number - INT64_MIN) % (1 << 64) + INT64_MIN
+
+
+def _digits(word: bytes, start: i64) -> i64:
+    """The value of the digits from `start` on, if they are few and have no leading zero; else -1. Compiled, this loop
+    takes a fraction of the time of int()."""
+    end: i64 = len(word)
+    if not 0 < end - start < _SHORT or (word[start] == _ZERO and end - start > 1):
+        return -1
+    number: i64 = 0
+    for at in range(start, end):
+        digit: i64 = word[at] - _ZERO
+        if not 0 <= digit <= 9:
+            return -1
+        number = 10 * number + digit
+    return number
 
 
 def string_to_integer(word: bytes) -> int | None:
@@ -43,10 +61,10 @@ def string_to_integer(word: bytes) -> int | None:
 
 def integer(word: bytes, error: RedisError = NOT_AN_INTEGER) -> int:
     """`string_to_integer` that raises an error: blanks, a plus sign and leading zeros are not allowed."""
-    if word.isdigit() and (word[0] != _ZERO or len(word) == 1) and len(word) < _SHORT:
-        return int(word)  # the fast path
-    if word == b"-1":
-        return -1
+    if (short := _digits(word, 0)) >= 0:
+        return short
+    if (short := _digits(word, 1)) > 0 and word[0] == _MINUS:
+        return -short
     if _INTEGER(word) is not None:
         number = int(word)
         if INT64_MIN <= number <= INT64_MAX:
@@ -94,8 +112,8 @@ def draw_options(argv: list[bytes], option: bytes) -> tuple[int, bool]:
 
 def string_to_float(word: bytes) -> float | None:
     """Parse a number as strtod does. None for blanks, NaN, overflow, underflow and anything else."""
-    if word.isdigit() and len(word) < _EXACT_DIGITS:
-        return float(word)  # the fast path
+    if (short := _digits(word, 0)) >= 0:
+        return float(short)  # rounds as strtod does
     if _FLOAT(word) is not None:
         number = float(word)
         if number != number or (math.isinf(number) and b"n" not in word.lower()):
@@ -116,6 +134,8 @@ def lenient_float(word: bytes) -> float | None:
 
     Leading blanks are skipped, a number that is too large is infinite, and an empty argument is zero.
     """
+    if (short := _digits(word, 0)) >= 0:
+        return float(short)
     word = word.partition(b"\0")[0]
     if not word:
         return 0.0

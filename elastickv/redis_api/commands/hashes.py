@@ -77,7 +77,7 @@ def hmget(call: Call) -> Reply:
     call.db.will_read(len(call.argv))
     fields = call.argv[2:]
     found = hashes.read(call.db, call.argv[1])
-    return [None] * len(fields) if found is None else list(map(found.get, fields))
+    return [None] * len(fields) if found is None else [found.get(field) for field in fields]
 
 
 @command("hgetall", arity=2, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))

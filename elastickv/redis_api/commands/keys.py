@@ -35,8 +35,6 @@ _NO_TYPE: Final = Simple(b"none")
 @command("unlink", arity=-2, flags=Flag.WRITE | Flag.FAST, keys=ALL_KEYS, key_access=("RM DELETE",))
 def delete(call: Call) -> Reply:
     db = call.db
-    if call.databases.listener is None:
-        return sum(map(db.delete, call.argv[1:]))
     deleted = 0
     for name in call.argv[1:]:
         if db.delete(name):

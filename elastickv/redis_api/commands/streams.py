@@ -205,7 +205,7 @@ def xadd(call: Call) -> Reply:
         added = add_next(call.db, argv[1], argv[6:], read_integer(argv[4]))
     if added is not None:
         call.db.notify(events.STREAM, b"xadd", argv[1])
-        return b"%d-%d" % added
+        return b"%d-%d" % (added[0], added[1])
     options = _options(argv, adding=True)
     words = argv[options.next + 1 :]
     if len(words) < 2 or len(words) % 2:

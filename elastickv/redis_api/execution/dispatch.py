@@ -39,6 +39,8 @@ from elastickv.redis_api.values.database import MANY_ARGUMENTS, TooMany
 
 log = logging.getLogger(__name__)
 
+_now_ns: Final = perf_counter_ns
+"""Compiled code looks an imported name up each time, but not a Final one."""
 _WHEN_OUT_OF_MEMORY: Final = frozenset(("discard", "quit", "reset"))
 """Commands that are accepted after MULTI when memory is used up; the queue must not grow."""
 _NOT_ONLY_DATA: Final = Flag.LONG_READ | Flag.BLOCKING | Flag.SCRIPT | Flag.SESSION
@@ -196,7 +198,7 @@ class Router(Routes):
             show(call, route, argv, policy.shown_as)
         suspended = state.suspended_ns
         handler = route.handler if len(argv) <= MANY_ARGUMENTS or route.blocking else route.in_slices
-        started = perf_counter_ns()
+        started = _now_ns()
         try:
             if session.no_touch and route.name != "touch":
                 with call.db.unrecorded():
@@ -207,7 +209,7 @@ class Router(Routes):
             reply = self._restart(call, route, argv)
         except Exception as error:
             reply = failure(state, session, route, argv, error)
-        spent = perf_counter_ns() - started - (state.suspended_ns - suspended)
+        spent = _now_ns() - started - (state.suspended_ns - suspended)
         if state.monitors and not route.shown_first:
             show(call, route, argv, policy.shown_as)
         if session.tracking is not None:

@@ -33,7 +33,11 @@ LuaError: Final[type[Exception]] = lupa.lua51.LuaError
 Function = Any
 """A Lua function, callable from Python."""
 
-STATUS, ERROR, ARRAY, RAW, FAILED = range(1, 6)
+STATUS: Final = 1
+ERROR: Final = 2
+ARRAY: Final = 3
+RAW: Final = 4
+FAILED: Final = 5
 """The kind of a text, passed with it as a second value: see `lua/replies.lua` and `lua/sandbox.lua`."""
 
 _PIECE: Final = 1000

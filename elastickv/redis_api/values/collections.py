@@ -39,7 +39,7 @@ from elastickv.redis_api.values.records import (
 INLINE: Final = 0
 SPLIT: Final = 1
 
-_HEADER = Struct(">B8sQ")
+_HEADER: Final = Struct(">B8sQ")
 _INCARNATION_END: Final = 9
 SECOND_INCARNATION_AT: Final = 26
 """The position of a second incarnation in the payload of a split hash with FIELD_DEADLINES."""
@@ -188,13 +188,15 @@ ENCODINGS: Final = {LISTPACK: b"listpack", HASHTABLE: b"hashtable", INTSET: b"in
 
 LONGEST_ITEM: Final = (1 << 16) - 1
 """In bytes. A collection with a longer element is split whatever `EncodingLimits.inline_bytes` says."""
-_LENGTH = Struct("<H")
+_LENGTH: Final = Struct("<H")
+_SHORT_LENGTHS: Final = [_LENGTH.pack(length) for length in range(256)]
 _HEADS: Final = {encoding: bytes((INLINE, encoding)) for encoding in ENCODINGS}
 
 
 def packed_item(item: bytes) -> bytes:
     """An item as an inline payload stores it: its length, then the item. struct.error when it is too long."""
-    return _LENGTH.pack(len(item)) + item
+    length = len(item)
+    return (_SHORT_LENGTHS[length] if length < 256 else _LENGTH.pack(length)) + item
 
 
 def pack(encoding: int, packed: Iterable[bytes]) -> bytes:

@@ -52,7 +52,7 @@ MANY = 4096
 """A command that reads more elements than this runs in steps. Reading this many takes a few milliseconds."""
 BYTES_PER_ELEMENT: Final = 1024
 """Large values count as one element for so many bytes."""
-MANY_ARGUMENTS = 1024
+MANY_ARGUMENTS: Final = 1024
 """A command with more arguments runs in steps, too. Each of them may change several records."""
 
 
@@ -268,10 +268,10 @@ class Database(Lookups):
         """Replace the payload of an existing key by these parts. Returns the new record, for `decoded`."""
         raw = record.raw
         head = raw[0] & ~(EDITED | CHUNKED) | (EDITED if edited else 0)
-        new = b"".join((bytes((head,)), memoryview(raw)[1 : record.start], *payload))
+        start = record.start
+        new = b"".join((raw[:start] if head == raw[0] else bytes((head,)) + raw[1:start], *payload))
         if len(new) > self.view.most_bytes:
             self.view.check_size(len(new))
-        start = record.start
         if raw[0] & CHUNKED or (
             record.type is not RecordType.STRING
             and raw[start] == SPLIT

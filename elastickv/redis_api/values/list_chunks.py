@@ -10,6 +10,7 @@ removed at both ends without decoding the chunk.
 
 from __future__ import annotations
 
+import struct
 from collections.abc import Sequence
 from struct import Struct
 from typing import Final
@@ -25,14 +26,28 @@ _TABLES: Final = {
     4: tuple(Struct(f"<{count}I") for count in range(256)),
 }
 _HEADS: Final = tuple(bytes((_NARROW, count)) for count in range(256))
-_ONE = Struct("<H")
 
 
 def make(elements: Sequence[bytes]) -> bytes:
     """Build a chunk from at most 255 elements, whatever their size."""
-    sizes = list(map(len, elements))
-    width = _NARROW if not sizes or max(sizes) < _NARROW_LIMIT else 4
-    return b"".join((bytes((width, len(sizes))), _TABLES[width][len(sizes)].pack(*sizes), *elements))
+    table = _narrow_table(elements)
+    if table is not None:
+        return _HEADS[len(elements)] + table + b"".join(elements)
+    return b"".join((bytes((4, len(elements))), _TABLES[4][len(elements)].pack(*map(len, elements)), *elements))
+
+
+def _narrow_table(elements: Sequence[bytes]) -> bytes | None:
+    """The lengths, with two bytes each; None if one needs more."""
+    count = len(elements)
+    if not count:
+        return b""
+    if count == 1:
+        size = len(elements[0])
+        return size.to_bytes(2, "little") if size < _NARROW_LIMIT else None
+    try:
+        return _TABLES[_NARROW][count].pack(*[len(element) for element in elements])
+    except struct.error:
+        return None
 
 
 def lengths(chunk: bytes) -> tuple[int, ...]:
@@ -73,22 +88,15 @@ def size_of(chunk: bytes) -> int:
 
 def joined(first: Sequence[bytes], chunk: bytes, last: Sequence[bytes]) -> bytes:
     """Add elements before and after those of the chunk; at most 255 in total."""
-    sizes_first, sizes_last = list(map(len, first)), list(map(len, last))
-    if chunk[0] != _NARROW or max((*sizes_first, *sizes_last), default=0) >= _NARROW_LIMIT:
+    table_first, table_last = _narrow_table(first), _narrow_table(last)
+    if chunk[0] != _NARROW or table_first is None or table_last is None:
         return make([*first, *split(chunk), *last])
     table_end = _HEAD + 2 * chunk[1]
-    tables = _TABLES[_NARROW]
-    return b"".join(
-        (
-            _HEADS[len(first) + chunk[1] + len(last)],
-            tables[len(first)].pack(*sizes_first),
-            chunk[_HEAD:table_end],
-            tables[len(last)].pack(*sizes_last),
-            *first,
-            chunk[table_end:],
-            *last,
-        )
-    )
+    parts = [_HEADS[len(first) + chunk[1] + len(last)], table_first, chunk[_HEAD:table_end], table_last]
+    parts.extend(first)
+    parts.append(chunk[table_end:])
+    parts.extend(last)
+    return b"".join(parts)
 
 
 def take_first(chunk: bytes, count: int) -> tuple[list[bytes], bytes]:
@@ -98,7 +106,7 @@ def take_first(chunk: bytes, count: int) -> tuple[list[bytes], bytes]:
     if chunk[0] != _NARROW:
         return taken, make(part(chunk, count, chunk[1]))
     table_end = _HEAD + 2 * chunk[1]
-    data_start = table_end + sum(map(len, taken))
+    data_start = table_end + sum(len(element) for element in taken)
     return taken, b"".join((_HEADS[left], chunk[_HEAD + 2 * count : table_end], chunk[data_start:]))
 
 
@@ -109,10 +117,10 @@ def take_last(chunk: bytes, count: int) -> tuple[list[bytes], bytes]:
         return part(chunk, left, chunk[1]), make(part(chunk, 0, left))
     table_end = _HEAD + 2 * chunk[1]
     if count == 1:
-        taken = [chunk[len(chunk) - _ONE.unpack_from(chunk, table_end - 2)[0] :]]
+        taken = [chunk[len(chunk) - chunk[table_end - 2] - (chunk[table_end - 1] << 8) :]]
     else:
         taken = part(chunk, left, chunk[1])
-    data_end = len(chunk) - sum(map(len, taken))
+    data_end = len(chunk) - sum(len(element) for element in taken)
     return taken, b"".join((_HEADS[left], chunk[_HEAD : _HEAD + 2 * left], chunk[table_end:data_end]))
 
 

@@ -22,8 +22,8 @@ from elastickv.redis_api.values.decoded import DecodedCache
 PAGE_CHUNKS: Final = 256
 _ROOT: Final = b"r"
 _PAGE: Final = b"p"
-_ROOT_ENTRY = Struct(">IQ")
-_PAGE_ENTRY = Struct(">QH")
+_ROOT_ENTRY: Final = Struct(">IQ")
+_PAGE_ENTRY: Final = Struct(">QH")
 _DECODED: Final = 3
 """Decoded, a page needs this many times as much memory in addition."""
 _PAGES_ENTRIES: Final = tuple(Struct(">" + "QH" * count) for count in range(PAGE_CHUNKS + 1))

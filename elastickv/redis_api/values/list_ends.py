@@ -17,7 +17,7 @@ from elastickv.redis_api.values.collections import INLINE, elements
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.records import Record, RecordType
 
-LAYOUT = Struct(">B8sQQQHQH")
+LAYOUT: Final = Struct(">B8sQQQHQH")
 """The complete payload of a split list's header: layout, incarnation, count, next ID, head and tail with counts."""
 INLINE_HEAD: Final = bytes((INLINE,))
 CHUNK: Final = b"c"

@@ -23,7 +23,7 @@ from elastickv.redis_api.values.list_directory import Directory
 from elastickv.redis_api.values.list_ends import CHUNK, INLINE_HEAD
 from elastickv.redis_api.values.records import Record, RecordType
 
-_REST = Struct(">QQHQH")
+_REST: Final = Struct(">QQHQH")
 
 _HEAD: Final = (-1, 0)
 _TAIL: Final = (-2, 0)

@@ -18,10 +18,10 @@ SCORE_BYTES: Final = 8
 
 ZERO: Final = b"\x80" + bytes(7)
 
-_DOUBLE = Struct(">d")
+_DOUBLE: Final = Struct(">d")
 _ALL_BITS: Final = (1 << 64) - 1
-_NUMBER = _DOUBLE.unpack_from
-_BYTES = _DOUBLE.pack
+_NUMBER: Final = _DOUBLE.unpack_from
+_BYTES: Final = _DOUBLE.pack
 
 
 def score_key(score: float) -> bytes:

@@ -37,9 +37,9 @@ UNKNOWN: Final = -1
 NEVER: Final = -1
 """The value of `active_ms` for a consumer that has never read an entry."""
 _LONG_NAME: Final = 384
-_GROUP = Struct(">I16sqQ16sI")
-_CONSUMER = Struct(">IQqQ")
-_PENDING = Struct(">IQQ")
+_GROUP: Final = Struct(">I16sqQ16sI")
+_CONSUMER: Final = Struct(">IQqQ")
+_PENDING: Final = Struct(">IQQ")
 _ORDERED: Final = Struct(">IQQQ")
 _FURTHER: Final = Struct(">Q16s16s")
 _HAS_FURTHER: Final = 1 << 31

@@ -29,20 +29,20 @@ from elastickv.redis_api.values.collections import SPLIT, EncodingLimits, elemen
 from elastickv.redis_api.values.database import MANY, Database
 from elastickv.redis_api.values.records import Record, RecordType
 
-_REST = Struct(">16s16s16sQIIQII16sII")
-_YOUNG = Struct(">B8sQQQQQI")
+_REST: Final = Struct(">16s16s16sQIIQII16sII")
+_YOUNG: Final = Struct(">B8sQQQQQI")
 """The payload of a young stream: layout, incarnation, count, both halves of the last and of the first ID, bytes."""
-_YOUNG_REST = Struct(">16s16sI")
-_HALVES = Struct(">QQ")
-_OLD = Struct(">8sQQQ32sQIIQII16s8s")
-"""The long payload after its layout byte, for `_add_to_old`: the last ID in halves, unchanged fields as one piece."""
+_YOUNG_REST: Final = Struct(">16s16sI")
+_HALVES: Final = Struct(">QQ")
+_OLD: Final = Struct(">2s8sQQQ32sQIIQII16s8s")
+"""The record with a long payload, for `_add_to_old`: the last ID in halves, unchanged fields as one piece."""
+_OldFields = tuple[bytes, bytes, int, int, int, bytes, int, int, int, int, int, int, bytes, bytes]
 _TYPE: Final = int(RecordType.STREAM)
 _HEAD: Final = bytes((_TYPE,))
 _YOUNG_LENGTH: Final = 1 + _YOUNG.size
-_OLD_LENGTH: Final = 2 + _OLD.size
-_ENTRY_HEAD = Struct(">II")
-_PAIR_HEAD = Struct(">IIII")
-"""The header of an entry with one field."""
+_OLD_LENGTH: Final = _OLD.size
+_ENTRY_HEADS: Final = [Struct(f">{2 + count}I").pack for count in range(64)]
+"""Pack the header of an entry with this number of words."""
 _LENGTHS: Final = tuple(Struct(f">{count}I") for count in range(64))
 _ENTRY: Final = b"e"
 _UNLIMITED: Final = 1 << 61
@@ -90,7 +90,7 @@ def add_next(db: Database, key: bytes, words: list[bytes], most: int = _UNLIMITE
     view = db.view
     limits = db.databases.limits
     old = view.get(physical)
-    size = sum(map(len, words))
+    size = sum(len(word) for word in words)
     if old is None:
         count = last_ms = last_sequence = 0
         if _is_full(limits, 0, size):
@@ -118,15 +118,15 @@ def _add_to_old(
     db: Database, physical: bytes, key: bytes, old: bytes, words: list[bytes], size: int, most: int
 ) -> tuple[int, int] | None:
     """`add_next` for a stream with a long header. `size` is that of the words."""
-    fields = _OLD.unpack_from(old, 2)
-    incarnation, count, last_ms, last_sequence, start, added = fields[:6]
-    number, entries, node_bytes, first_number, first_entries, first_last, end = fields[6:]
+    fields: _OldFields = _OLD.unpack(old)
+    head, incarnation, count, last_ms, last_sequence, start, added = fields[:7]
+    number, entries, node_bytes, first_number, first_entries, first_last, end = fields[7:]
     if not count or last_sequence == ids.SEQUENCE:
         return None
     view = db.view
     limits = db.databases.limits
     ms, sequence = (view.now_ms, 0) if view.now_ms > last_ms else (last_ms, last_sequence + 1)
-    id = _HALVES.pack(ms, sequence)
+    id: bytes = _HALVES.pack(ms, sequence)
     if _is_full(limits, entries, node_bytes + size):
         number += 1
         entries = node_bytes = 0
@@ -136,8 +136,10 @@ def _add_to_old(
     if count + 1 - first_entries >= most:
         return None
     view.put(b"%b%b%b%b" % (ELEMENT, incarnation, _ENTRY, id), _entry(number, words))
-    node = (number, entries + 1, node_bytes + size, first_number, first_entries, first_last)
-    raw = old[:2] + _OLD.pack(incarnation, count + 1, ms, sequence, start, added + 1, *node, end)
+    raw = _OLD.pack(
+        head, incarnation, count + 1, ms, sequence, start, added + 1,
+        number, entries + 1, node_bytes + size, first_number, first_entries, first_last, end,
+    )  # fmt: skip
     db.put_plain(physical, key, old, raw)
     return ms, sequence
 
@@ -482,11 +484,11 @@ class Stream:
 
 def _entry(node: int, words: Sequence[bytes]) -> bytes:
     count = len(words)
-    if count == 2:
-        field, value = words
-        return b"%b%b%b" % (_PAIR_HEAD.pack(node, 2, len(field), len(value)), field, value)
-    lengths = _LENGTHS[count] if count < len(_LENGTHS) else Struct(f">{count}I")
-    return b"".join((_ENTRY_HEAD.pack(node, count), lengths.pack(*map(len, words)), *words))
+    head = [node, count]
+    for word in words:
+        head.append(len(word))
+    pack = _ENTRY_HEADS[count] if count < len(_ENTRY_HEADS) else Struct(f">{2 + count}I").pack
+    return pack(*head) + b"".join(words)
 
 
 def words_of(stored: bytes) -> list[bytes]:

@@ -38,10 +38,10 @@ NODE: Final = b"n"
 COUNTS: Final = b"c"
 SLOT: Final = b"s"
 
-_LEAF = Struct(">IBBB")
-_INNER = Struct(">BH")
-_COUNTS = Struct(">IB")
-_TEXTS = Struct(">BH")
+_LEAF: Final = Struct(">IBBB")
+_INNER: Final = Struct(">BH")
+_COUNTS: Final = Struct(">IB")
+_TEXTS: Final = Struct(">BH")
 _NARROW: Final = 1
 _WIDE: Final = 4
 """The size of a length in bytes."""
