@@ -6,12 +6,22 @@ arrive at the same state. When a batch writes a key several times, the entry has
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections import deque
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
+from itertools import islice
+from typing import Final
 
-from elastickv.kv.batch import Receipts
+from elastickv.kv.batch import Batch, Receipts
 from elastickv.kv.layers import Layer, Puts
 from elastickv.pb.log_pb2 import Effects as _Effects
+from elastickv.process.buffers import Builder
+
+STEP_BYTES: Final = 1 << 20
+STEP_WRITES: Final = 4096
+"""Encoding so much takes a few milliseconds."""
+_PUT_VALUE_TAG: Final = 0x2A
+"""Field 5, with a length."""
 
 
 @dataclass(slots=True)
@@ -49,6 +59,73 @@ def encode(layer: Layer, timestamp: int = 0, receipts: Iterable[Receipts] = ()) 
 
 _BARRIER = _Effects(range_starts=[b"\0"], range_ends=[b"\0"]).SerializeToString()
 """An entry without effect that differs from the no-op: it deletes an empty range."""
+
+
+class Encoding:
+    """Encodes a batch that no longer changes, in steps.
+
+    Protobuf messages that follow each other are one message, in which their repeated fields are joined. So each step
+    encodes a part of the writes. Large values are copied only once, into the entry; the library would copy them three
+    times.
+    """
+
+    def __init__(self, batch: Batch, step_bytes: int) -> None:
+        self.batch = batch
+        self._step_bytes = step_bytes
+        rest = Layer()
+        rest.ranges = batch.ranges
+        self._end = encode(rest, batch.timestamp, () if batch.receipts is None else batch.receipts.values())
+        self._steps = self._run()
+
+    def step(self) -> bytes:
+        """Return the data of the entry, or b"" while more steps are needed. A small batch needs only one."""
+        return next(self._steps)
+
+    def _run(self) -> Iterator[bytes]:
+        pieces: deque[bytes] = deque()
+        writes = iter(self.batch.puts.items())
+        size = len(self._end)
+        while puts := dict(islice(writes, STEP_WRITES)):
+            encoded = self._pieces_of(puts)
+            pieces += encoded
+            size += sum(map(len, encoded))
+            if len(puts) == STEP_WRITES or size > self._step_bytes:
+                yield b""
+        pieces.append(self._end)
+        builder = Builder(size)
+        room = self._step_bytes
+        while pieces:
+            piece = memoryview(pieces.popleft())
+            while len(piece) > room:
+                builder.add(piece[:room])
+                piece, room = piece[room:], self._step_bytes
+                yield b""
+            builder.add(piece)
+            room -= len(piece)
+        yield builder.finish()
+
+    def _pieces_of(self, puts: Puts) -> list[bytes]:
+        message = _Effects()
+        message.deletes.extend([key for key, value in puts.items() if value is None])
+        message.put_keys.extend([key for key, value in puts.items() if value is not None])
+        values = [value for value in puts.values() if value is not None]
+        if sum(map(len, values)) <= self._step_bytes:
+            message.put_values.extend(values)
+            return [message.SerializeToString()]
+        pieces: list[bytes] = [message.SerializeToString()]
+        for value in values:
+            pieces.append(_value_header(len(value)))
+            pieces.append(value)
+        return pieces
+
+
+def _value_header(size: int) -> bytes:
+    header = [_PUT_VALUE_TAG]
+    while size >= 0x80:
+        header.append(size & 0x7F | 0x80)
+        size >>= 7
+    header.append(size)
+    return bytes(header)
 
 
 def decode(data: bytes) -> Effects:

@@ -4,6 +4,9 @@ The writes of all requests that arrive in one turn of the event loop form one ba
 end of the turn (group commit). `window` entries may be in flight at once; meanwhile the next batch grows, so that the
 leader replicates few large entries instead of many small ones. A batch with many changes is proposed at once.
 
+A large batch is encoded in several turns. Meanwhile it is *sealed*: it is in flight for the view, but not in the log
+yet, and later batches wait behind it. If it cannot be proposed, it is dropped together with them, as a forming one is.
+
 What a reply waits for:
 
 - Writes, and reads that saw a write of the forming batch, wait until that batch is committed. The commit also proves
@@ -24,15 +27,20 @@ outcome is reported as unknown.
 from __future__ import annotations
 
 import math
-from collections.abc import Callable
-from dataclasses import dataclass, field
-from typing import Protocol
+from collections import deque
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from functools import partial
 
 from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError
 from elastickv.kv.batch import Batch
-from elastickv.kv.effects import encode
+from elastickv.kv.effects import STEP_BYTES, STEP_WRITES, Encoding, encode
 from elastickv.kv.hooks import Hooks
+from elastickv.kv.replicator import Lease as Lease  # noqa: PLC0414  # released under this name
+from elastickv.kv.replicator import ReadRound as ReadRound  # noqa: PLC0414
+from elastickv.kv.replicator import Replicator as Replicator  # noqa: PLC0414
+from elastickv.kv.replicator import Waiter as Waiter  # noqa: PLC0414
 from elastickv.kv.view import View
 
 SHARED = 8
@@ -46,59 +54,7 @@ GATHER_ROUNDS = 8
 GATHER_SHARE = 8
 GATHER_WRITES = 256
 """See `Executor.committed`."""
-
-
-class Lease(Protocol):
-    @property
-    def granted(self) -> float:
-        """The monotonic time until which no other node can become the leader; -inf without a lease."""
-        ...
-
-
-class Replicator(Protocol):
-    """What the executor needs from the Raft group. `runtime.group` implements it."""
-
-    def propose(self, data: bytes) -> int:
-        """Append an entry to the log and return its index. Raises KvError: NOT_LEADER, OVERLOAD, DISK_FULL.
-
-        `replicate` writes it to disk and sends it to the followers."""
-        ...
-
-    def replicate(self) -> None:
-        """Write and send the proposed entries, at once if possible."""
-        ...
-
-    def proposals_paused(self) -> bool:
-        """Whether leadership is being transferred. The forming batch is kept until this ends."""
-        ...
-
-    @property
-    def lease(self) -> Lease:
-        """The lease of the present term. The executor asks for it when it begins to serve."""
-        ...
-
-    def begin_read(self, round: ReadRound) -> bool:
-        """Start a ReadIndex round, and call `Executor.read_confirmed` when it has succeeded. Returns False if no round
-        can start now."""
-        ...
-
-
-class Waiter(Protocol):
-    def release(self, ticket: Batch | ReadRound) -> None: ...
-
-    def fail(self, ticket: Batch | ReadRound, fault: Exception) -> None: ...
-
-
-@dataclass(eq=False, slots=True)
-class ReadRound:
-    """A ReadIndex round, which confirms that this node is the leader. All reads that need one share it."""
-
-    started_at: float
-    waiters: list[Waiter] = field(default_factory=list)
-
-    def wait(self, waiter: Waiter) -> None:
-        if not self.waiters or self.waiters[-1] is not waiter:
-            self.waiters.append(waiter)
+_PAUSED_SECONDS = 0.01
 
 
 class _FixedLease:
@@ -166,6 +122,8 @@ class Executor:
         self._seal_scheduled = False
         self._logged: list[_Logged] = []
         """The batches in flight of the present term, oldest first, as in `view.inflight`."""
+        self._sealed: deque[Encoding] = deque()
+        """The batches that follow these in `view.inflight`, and are not in the log yet."""
         self._orphans: dict[int, _Logged] = {}
         """By log index, the batches that were in flight when this node lost leadership and may still be committed."""
         self._round: ReadRound | None = None
@@ -296,7 +254,7 @@ class Executor:
             self._replicator.replicate()
 
     def _propose(self, batch: Batch) -> None:
-        """Append the forming batch to the log and start a new one. If this raises KvError, the batch is kept."""
+        """Log or seal the forming batch and start a new one. If this raises KvError, the batch is kept."""
         view = self.view
         for hook in self.hooks.before_proposal:
             hook()
@@ -309,13 +267,42 @@ class Executor:
         # The timestamp of an entry is not older than any of its requests. So the clock of the next leader does not
         # start at an earlier time, and followers do not show keys that had expired for one of these requests.
         batch.timestamp = view.hybrid_clock.next()
-        data = encode(batch, batch.timestamp, () if batch.receipts is None else batch.receipts.values())
+        step_bytes = min(STEP_BYTES, view.most_bytes // SHARED)
+        if self._sealed or batch.size_bytes > step_bytes or len(batch.puts) > STEP_WRITES:
+            self._sealed.append(Encoding(batch, step_bytes))
+            if len(self._sealed) == 1:
+                self._schedule(partial(self._log_sealed, self._sealed))
+        else:
+            self._log(batch, encode(batch, batch.timestamp, () if batch.receipts is None else batch.receipts.values()))
+        view.inflight.append(batch)
+        self._fresh_batch()
+        self.check_load()
+
+    def _log(self, batch: Batch, data: bytes) -> None:
         batch.index = self._replicator.propose(data)
         self.batches += 1
         self._logged.append(_Logged(batch, self._term, self._clock.monotonic(), len(data)))
-        view.inflight.append(batch)
-        self._fresh_batch()
-        self._count_inflight(len(data))
+        self._inflight_bytes += len(data)
+
+    def _log_sealed(self, sealed: deque[Encoding]) -> None:
+        """Continue to encode the sealed batches, and append the complete ones to the log."""
+        if sealed is not self._sealed:
+            return  # they were dropped
+        if self._replicator.proposals_paused():
+            self._later(_PAUSED_SECONDS, partial(self._log_sealed, sealed))
+            return
+        try:
+            while sealed and (data := sealed[0].step()):
+                self._log(sealed[0].batch, data)
+                sealed.popleft()
+            if sealed:
+                self._schedule(partial(self._log_sealed, sealed))
+        except KvError as fault:
+            self._drop_unlogged(fault)
+        except MemoryError:
+            self._drop_unlogged(KvError(Fault.OVERLOAD, "the leader has no memory for the log entry; nothing was done"))
+        self.check_load()
+        self._replicator.replicate()
 
     def _count_inflight(self, change: int) -> None:
         """Update the size of the uncommitted entries."""
@@ -328,7 +315,10 @@ class Executor:
         They do not wait for an entry that has timed out, nor for a full disk, so that their clients receive an error.
         """
         view = self.view
-        overloaded = (self._inflight_bytes >= self._max_inflight_bytes and not self._logged[0].timed_out) or (
+        uncommitted = self._inflight_bytes
+        if self._sealed:
+            uncommitted += sum([one.batch.size_bytes for one in self._sealed])
+        overloaded = (uncommitted >= self._max_inflight_bytes and not (self._logged and self._logged[0].timed_out)) or (
             self.serving and not view.full and view.unflushed_bytes >= self._max_unflushed_bytes
         )
         if overloaded or view.overloaded:
@@ -341,7 +331,18 @@ class Executor:
         self.view.forming = Batch(self._sequence)
         self.view.dependency = None
 
-    def _drop_forming(self, fault: KvError) -> None:
+    def _drop_unlogged(self, fault: KvError) -> None:
+        """Undo the sealed batches and the forming one, which may depend on them, and fail their requests."""
+        batches = [one.batch for one in self._sealed]
+        self._sealed = deque()
+        self.failed_batches += len(batches)
+        view = self.view
+        view.inflight[:] = [batch for batch in view.inflight if batch not in batches]
+        if view.pinned in batches:
+            view.pinned = None
+        self._drop_forming(fault, batches)
+
+    def _drop_forming(self, fault: KvError, earlier: Sequence[Batch] = ()) -> None:
         """Undo the forming batch, which is not in the log, and fail its requests."""
         batch = self.view.forming
         if batch:
@@ -352,8 +353,9 @@ class Executor:
         for hook in self.hooks.on_serving if self.serving else ():
             hook()
         self.view.dependency = None
-        for waiter in batch.waiters:
-            waiter.fail(batch, fault)
+        for dropped in [*earlier, batch]:
+            for waiter in dropped.waiters:
+                waiter.fail(dropped, fault)
 
     # committed entries
 
@@ -463,7 +465,8 @@ class Executor:
         self._count_inflight(-self._inflight_bytes)
         self.view.inflight.clear()
         self.view.pinned = None
-        self._drop_forming(KvError(Fault.NOT_LEADER))
+        self._drop_unlogged(KvError(Fault.NOT_LEADER))
+        self.check_load()
         round, self._round = self._round, None
         if round is not None:
             self.read_failed(round, KvError(Fault.NOT_LEADER))

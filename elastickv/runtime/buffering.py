@@ -6,14 +6,16 @@ changes as the average one when its turn comes.
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections import deque
 from collections.abc import Iterator
 from dataclasses import dataclass
+from itertools import chain, islice
 from operator import attrgetter
 from typing import Final
 
 from elastickv.errors import KvError
-from elastickv.kv.layers import Layer
+from elastickv.kv.layers import Layer, Puts
 from elastickv.kv.write_buffer import Block
 from elastickv.runtime.disk_space import DiskSpace
 from elastickv.runtime.replica import Replica
@@ -27,6 +29,8 @@ _COMMIT_BYTES: Final = 4 << 20
 """A block of this size has large values, which share no pages."""
 _OVERDUE_SHARE: Final = 8
 """When the log is too long, one flush writes this part of the blocks for it, so that new changes need not pile up."""
+_SAMPLES: Final = 64
+"""How many keys of a sorted piece are examined to find the boundaries of the chunks."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,6 +129,12 @@ class Buffering:
             excess -= block.size_bytes
         return due, newest.mark
 
+    def complete_mark(self) -> Applied:
+        """Return the last entry that the state has completely, without the blocks that are in the buffer now."""
+        marks = {point.mark.index: point.mark for point, _ in self._layers}
+        waiting = [block.since for block in self._replica.view.buffer.blocks if block.puts]
+        return marks[min(waiting)] if waiting else self.end.mark
+
     def reached(self, end: Point, flushed_index: int) -> None:
         """Note that a flush has ended, or that a snapshot has replaced the state."""
         self.end = end
@@ -145,3 +155,28 @@ def commits_of(blocks: list[Block], keys: int) -> Iterator[list[Block]]:
             group, count, size = [], 0, 0
     if group:
         yield group
+
+
+def chunks_of(puts: Puts, size: int) -> Iterator[Puts]:
+    """Split a layer into chunks of about `size` neighboring keys, in key order.
+
+    This runs on a worker thread. Sorting all keys at once would hold the interpreter lock and so block the event loop.
+    Therefore small pieces are sorted, and a chunk consists of the keys of all pieces between two boundaries.
+    """
+    rest = iter(puts)
+    pieces: list[list[bytes]] = []
+    while piece := list(islice(rest, size)):
+        piece.sort()
+        pieces.append(piece)
+    distance = max(1, size // _SAMPLES)
+    sample = sorted(chain.from_iterable(piece[::distance] for piece in pieces))
+    begins = [0] * len(pieces)
+    for stop in (*sample[size // distance :: size // distance], None):
+        keys: list[bytes] = []
+        for number, piece in enumerate(pieces):
+            begin = begins[number]
+            end = begins[number] = len(piece) if stop is None else bisect_left(piece, stop, begin)
+            keys += piece[begin:end]
+        keys.sort()
+        if keys:
+            yield dict(zip(keys, map(puts.__getitem__, keys), strict=True))

@@ -12,6 +12,7 @@ When the state is large, a flush adds the frozen layer to the write buffer inste
 
 A change is written to the state only after the local log has it on disk, and the log is truncated only up to the
 applied index of the state. So after a crash at any time, the node applies the rest of the log again.
+For the same reason, a node that stops may leave its last flush unfinished.
 
 When the free space (`disk_space`) falls below the reserve, the node reports a problem. A leader then refuses requests
 that add data, and transfers its leadership (`disk_faults`). Reads, requests that remove data and flushes continue. A
@@ -23,19 +24,19 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from bisect import bisect_left
 from collections import deque
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
-from itertools import chain, islice
+from math import inf
+from operator import attrgetter
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.executor import Executor
-from elastickv.kv.layers import Layer, Puts
+from elastickv.kv.layers import Layer
 from elastickv.kv.write_buffer import Block
 from elastickv.observability.durations import Durations
 from elastickv.process import allocator
-from elastickv.runtime.buffering import Buffering, Point, commits_of
+from elastickv.runtime.buffering import Buffering, Point, chunks_of, commits_of
 from elastickv.runtime.disk_space import measure
 from elastickv.runtime.replica import Replica
 from elastickv.storage.engine import Applied, WriteBatch
@@ -60,33 +61,10 @@ _MOST_STEPS = 4
 _MARK_BYTES = 1 << 20
 _TRIM_BYTES = 1 << 20
 """After a flush of more than this, free memory is returned to the system."""
-_SAMPLES = 64
-"""How many keys of a sorted piece are examined to find the boundaries of the chunks."""
 
 
-def chunks_of(puts: Puts, size: int) -> Iterator[Puts]:
-    """Split a layer into chunks of about `size` neighboring keys, in key order.
-
-    This runs on a worker thread. Sorting all keys at once would hold the interpreter lock and so block the event loop.
-    Therefore small pieces are sorted, and a chunk consists of the keys of all pieces between two boundaries.
-    """
-    rest = iter(puts)
-    pieces: list[list[bytes]] = []
-    while piece := list(islice(rest, size)):
-        piece.sort()
-        pieces.append(piece)
-    distance = max(1, size // _SAMPLES)
-    sample = sorted(chain.from_iterable(piece[::distance] for piece in pieces))
-    begins = [0] * len(pieces)
-    for stop in (*sample[size // distance :: size // distance], None):
-        keys: list[bytes] = []
-        for number, piece in enumerate(pieces):
-            begin = begins[number]
-            end = begins[number] = len(piece) if stop is None else bisect_left(piece, stop, begin)
-            keys += piece[begin:end]
-        keys.sort()
-        if keys:
-            yield dict(zip(keys, map(puts.__getitem__, keys), strict=True))
+class _TimeToStop(Exception):
+    """The node stops, and has written to its state for `stop_flush_seconds`."""
 
 
 class Flushing:
@@ -125,6 +103,7 @@ class Flushing:
         """How many calls of `flush` wait for a state that has no newer changes than its index."""
         self._starting = True
         self._stopped = False
+        self._stop_at = inf
         self._holding = asyncio.Lock()
         self._task: asyncio.Task[None] | None = None
         self._logged_bytes = 0
@@ -139,7 +118,7 @@ class Flushing:
         return self.durations.count
 
     async def stop(self) -> None:
-        """Flush everything that is applied, unless the disk is full, and end the thread."""
+        """Flush what is applied, unless the disk is full or that takes too long, and end the thread."""
         async with self.held():
             pass
         if not self.disk_full and self._begin():
@@ -208,9 +187,16 @@ class Flushing:
         error: Exception | None = None
         large = buffered_since is None and frozen.size_bytes + self._replica.view.buffer.size_bytes > _TRIM_BYTES
         try:
-            await (
-                self._write(frozen, end.mark) if buffered_since is None else self._buffer(frozen, end, buffered_since)
-            )
+            try:
+                await (
+                    self._write(frozen, end.mark)
+                    if buffered_since is None
+                    else self._buffer(frozen, end, buffered_since)
+                )
+            except _TimeToStop as reason:
+                error, self._stopped, self._stop_at = reason, True, inf
+                if (mark := self.buffering.complete_mark()).index > self._replica.engine.applied().index:
+                    await self._commit(WriteBatch(mark))
         except Exception as caught:
             error = caught
         self._done(end, error)
@@ -256,7 +242,12 @@ class Flushing:
     async def _commit(self, batch: WriteBatch, *, pause: bool = True) -> None:
         replica = self._replica
         engine = replica.engine  # Installing a snapshot replaces the engine, but only after this flush has ended.
-        began = self.writing_since = replica.clock.monotonic()
+        began = replica.clock.monotonic()
+        if replica.stopping:
+            if began > self._stop_at:
+                raise _TimeToStop
+            self._stop_at = min(self._stop_at, began + replica.settings.stop_flush_seconds)
+        self.writing_since = began
         await self._thread.run(lambda: engine.write(batch))
         self.writing_since = None
         # Readers switch to the new commit, so that the next one can reuse the old pages.
@@ -268,7 +259,8 @@ class Flushing:
         """Write the whole buffer and a layer."""
         replica = self._replica
         engine, buffer = replica.engine, replica.view.buffer
-        await self._write_blocks(buffer.overlapping([(b"", b"")]))
+        # The oldest first, so that the next start reads less of the log if a stop ends this.
+        await self._write_blocks(sorted(buffer.overlapping([(b"", b"")]), key=attrgetter("since")))
         buffer.join_empty()
         before = engine.applied()
         size = replica.settings.flush_chunk_keys
@@ -316,6 +308,10 @@ class Flushing:
             self.buffering.reached(end, self.flushed_index)
             self.durations.observe(int((replica.clock.monotonic() - self._began_at) * 1e9))
             self._truncate_log()
+        elif isinstance(error, _TimeToStop):
+            _log.info(
+                "the state is not written completely, to stop in time; the next start reads the rest from the log"
+            )
         elif isinstance(error, KvError) and error.fault is Fault.DISK_FULL:
             self._retry_at = replica.clock.monotonic() + _RETRY_SECONDS
             self._set_disk_full(str(error))

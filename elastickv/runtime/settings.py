@@ -61,6 +61,8 @@ class GroupSettings:
     """For how long a change may stay in the write buffer."""
     buffer_entries: int = 100_000
     """For how many log entries a change may stay there."""
+    stop_flush_seconds: float = 10.0
+    """For how long a stopping node writes changes to its state. The next start reads the others from the log."""
     flush_chunk_keys: int = 4096
     """How many keys, approximately, one commit of a flush writes."""
     log_cache_bytes: int = 16 << 20

@@ -45,6 +45,8 @@ _FIXED_BYTES = _START.size + _HEAD.size
 _ENTRY = struct.Struct("<QQB")
 _pack_entry = _ENTRY.pack
 _checksum = xxhash.xxh3_64_intdigest
+_JOINED_BYTES = 1 << 20
+"""A larger entry is written from where it is, because a copy would cost more than a further system call."""
 _KINDS = {int(kind): kind for kind in EntryKind}
 
 
@@ -58,17 +60,30 @@ class Record:
 
 
 def encode(marker: bytes, record: Record) -> bytearray:
+    return bytearray().join(_pieces(marker, record)[0])
+
+
+def _pieces(marker: bytes, record: Record) -> tuple[list[bytes | bytearray], int]:
+    """Return the encoded record in pieces, usually in one, and its size."""
     hard_state = record.hard_state
     vote = hard_state.vote.encode()
     parts = [bytes(_FIXED_BYTES), vote]
+    pieces: list[bytes | bytearray] = []
     for entry in record.entries:
         data = entry.data
-        parts += _pack_entry(entry.term, len(data), entry.kind), data
-    encoded = bytearray().join(parts)
+        if len(data) <= _JOINED_BYTES:
+            parts += _pack_entry(entry.term, len(data), entry.kind), data
+        else:
+            pieces += bytearray().join([*parts, _pack_entry(entry.term, len(data), entry.kind)]), data
+            parts = []
+    if parts:
+        pieces.append(bytearray().join(parts))
+    first = pieces[0]
+    size = sum(map(len, pieces))
     _HEAD.pack_into(
-        encoded,
+        first,
         _START.size,
-        len(encoded),
+        size,
         record.number,
         hard_state.term,
         hard_state.commit,
@@ -77,8 +92,15 @@ def encode(marker: bytes, record: Record) -> bytearray:
         len(vote),
         len(record.entries),
     )
-    _START.pack_into(encoded, 0, marker, _checksum(memoryview(encoded)[_START.size :]))
-    return encoded
+    if len(pieces) == 1:
+        checksum = _checksum(memoryview(first)[_START.size :])
+    else:
+        state = xxhash.xxh3_64(memoryview(first)[_START.size :])
+        for piece in pieces[1:]:
+            state.update(piece)
+        checksum = state.intdigest()
+    _START.pack_into(first, 0, marker, checksum)
+    return pieces, size
 
 
 def decode(marker: bytes, data: bytes, offset: int = 0) -> tuple[Record, int] | None:
@@ -129,16 +151,21 @@ class Segment:
 
     def write(self, offset: int, record: Record) -> int:
         """Write a record durably, and return the offset of its end."""
-        data = encode(self._marker, record)
-        end = offset + len(data)
+        pieces, size = _pieces(self._marker, record)
+        end = offset + size
         if end > self.size:
-            data += bytes(-end % self._step_bytes)
-        rest = memoryview(data)
-        while rest:
-            written = os.pwrite(self._descriptor, rest, offset)
-            rest = rest[written:]
-            offset += written
-            self.size = max(self.size, offset)
+            zeros = bytes(-end % self._step_bytes)
+            if size > _JOINED_BYTES:
+                pieces.append(zeros)
+            else:
+                pieces[0] += zeros
+        for piece in pieces:
+            rest = memoryview(piece)
+            while rest:
+                written = os.pwrite(self._descriptor, rest, offset)
+                rest = rest[written:]
+                offset += written
+                self.size = max(self.size, offset)
         os.fdatasync(self._descriptor)
         return end
 

@@ -27,7 +27,7 @@ from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Puts
 from elastickv.kv.view import View
 from elastickv.redis_api.values.databases import Databases
-from elastickv.runtime.flushing import chunks_of
+from elastickv.runtime.buffering import chunks_of
 from elastickv.storage.engine import WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
 from tests.bench.bench_large_data import MEBIBYTE, VALUE, first_answer, show, sizes

@@ -1,11 +1,14 @@
 """The encoding of log entries."""
 
+from types import SimpleNamespace
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from elastickv.kv.effects import decode, encode
-from elastickv.kv.layers import Layer
+from elastickv.kv.batch import Batch
+from elastickv.kv.effects import Effects, Encoding, decode, encode
+from elastickv.kv.layers import Layer, Puts
 
 KEYS = st.binary(min_size=1, max_size=8)
 
@@ -27,6 +30,22 @@ def test_a_decoded_entry_equals_the_batch(
     assert effects.puts == puts
     assert effects.timestamp == timestamp
     assert effects.ranges == [(start, end) for start, end in ranges if not end or start < end]
+
+
+@given(
+    st.dictionaries(KEYS, st.one_of(st.none(), st.binary(max_size=8), st.sampled_from([127, 128, 16384]).map(bytes))),
+    st.lists(st.tuples(KEYS, st.just(b""))),
+    st.integers(100, 1000),
+)
+def test_steps_encode_the_same_effects(puts: Puts, ranges: list[tuple[bytes, bytes]], step_bytes: int) -> None:
+    batch = Batch()
+    batch.puts, batch.ranges, batch.timestamp = puts, ranges, 7
+    batch.receipts = {"follower": SimpleNamespace(origin=b"origin", encode=lambda: b"receipt")}
+    encoding, steps = Encoding(batch, step_bytes), 1
+    while not (data := encoding.step()):
+        steps += 1
+    assert decode(data) == Effects(puts, ranges, 7, {b"origin": b"receipt"})
+    assert steps >= len(data) / step_bytes
 
 
 def test_an_empty_batch_is_not_the_no_op_and_changes_nothing() -> None:

@@ -7,7 +7,7 @@ import pytest
 
 from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.batch import Batch
-from elastickv.kv.effects import decode
+from elastickv.kv.effects import STEP_WRITES, decode
 from elastickv.kv.executor import GATHER_ROUNDS, GATHER_WRITES, Executor, ReadRound
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Layer
@@ -88,6 +88,14 @@ class Leader:
         turn, self.turn[:] = list(self.turn), []
         for callback in turn:
             callback()
+
+    def end_turns(self) -> int:
+        """End turns until nothing is scheduled, and return how many."""
+        turns = 0
+        while self.turn:
+            self.end_turn()
+            turns += 1
+        return turns
 
     def pass_time(self) -> None:
         """Run the timers, as after a millisecond."""
@@ -280,7 +288,7 @@ def test_a_full_batch_is_proposed_while_another_is_in_flight(leader: Leader) -> 
     leader.end_turn()
     leader.view.put(b"b", bytes(2 << 20))
     leader.settle()
-    leader.end_turn()
+    leader.end_turns()
     assert len(leader.log.entries) == 2
 
 
@@ -453,7 +461,7 @@ def test_time_during_which_the_event_loop_was_blocked_does_not_count(leader: Lea
 def test_a_large_entry_has_more_time(leader: Leader) -> None:
     leader.view.put(b"large", bytes(20 << 20))
     client = leader.settle()
-    leader.end_turn()
+    leader.end_turns()
     leader.wait(9)
     assert client.results == []
     leader.wait(2)
@@ -472,6 +480,69 @@ def test_an_entry_with_many_changes_is_proposed_and_sent_before_the_end_of_the_t
     assert len(leader.log.entries) == 1  # the second entry is small and waits for the first one
 
 
+def write_much(leader: Leader, name: bytes, size: int = 5 << 20) -> Client:
+    leader.view.put(name, name * (size // len(name)))
+    return leader.settle()
+
+
+def write_many(leader: Leader, name: bytes, count: int = 512) -> Client:
+    for number in range(count):
+        leader.view.put(b"%b%d" % (name, number), b"v")
+    return leader.settle()
+
+
+def test_large_batches_are_encoded_in_several_turns_and_keep_their_order(leader: Leader) -> None:
+    clients = [write_much(leader, b"a"), write_many(leader, b"b"), write_many(leader, b"c", 3 * STEP_WRITES)]
+    reader = leader.read(b"a")
+    assert leader.view.overloaded
+    assert leader.end_turns() >= 5 + 3
+    assert leader.log.sent == 3
+    effects = [decode(data) for data in leader.log.entries]
+    assert [one.puts for one in effects] == [batch.puts for batch in leader.view.inflight]
+    assert effects[0].timestamp < effects[1].timestamp < effects[2].timestamp
+    assert reader.results == []
+    for index in (1, 2, 3):
+        leader.commit(index)
+    assert [client.results for client in (*clients, reader)] == [["released"]] * 4
+    assert not leader.view.overloaded
+
+
+@pytest.mark.parametrize("fault", [Fault.OVERLOAD, Fault.NOT_LEADER], ids=lambda fault: fault.name)
+def test_a_sealed_batch_that_cannot_be_logged_is_dropped_with_the_later_ones(leader: Leader, fault: Fault) -> None:
+    logged = leader.write(b"logged")
+    leader.end_turn()
+    leader.view.pin()
+    clients = [write_much(leader, b"a"), leader.read(b"a"), write_many(leader, b"b"), leader.write(b"forming")]
+    leader.end_turn()
+    if fault is Fault.NOT_LEADER:
+        leader.executor.end()
+        leader.executor.begin(term=4)
+    else:
+        leader.log.fault = KvError(fault)
+    leader.end_turns()
+    assert [client.results for client in clients] == [[fault.name]] * 4
+    assert [leader.view.get(key) for key in (b"a", b"b0", b"forming")] == [None] * 3
+    assert (len(leader.log.entries), logged.results, leader.view.pinned) == (1, [], None)
+    assert not leader.view.overloaded
+    leader.log.fault = None
+    write_much(leader, b"c")
+    leader.end_turns()
+    assert list(decode(leader.log.entries[1]).puts) == [b"c"]
+
+
+def test_a_sealed_batch_waits_while_the_leadership_is_transferred(leader: Leader) -> None:
+    client = write_much(leader, b"a")
+    leader.log.paused = True
+    leader.end_turns()
+    leader.pass_time()
+    assert leader.log.entries == []
+    leader.log.paused = False
+    leader.pass_time()
+    leader.end_turns()
+    leader.commit(1)
+    assert client.results == ["released"]
+
+
 def test_large_requests_do_not_share_an_entry(leader: Leader) -> None:
     """Together they would exceed the size of an entry."""
     clients = []
@@ -479,7 +550,7 @@ def test_large_requests_do_not_share_an_entry(leader: Leader) -> None:
         leader.view.put(b"%d" % number, bytes(20 << 20))
         clients.append(leader.settle())
     leader.write(b"small")
-    leader.end_turn()
+    leader.end_turns()
     assert [len(data) >> 20 for data in leader.log.entries] == [20] * 5
     for index in range(1, 6):
         leader.commit(index)

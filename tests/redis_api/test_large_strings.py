@@ -172,6 +172,16 @@ def test_a_copy_has_blocks_in_place_of_pages(redis: DirectClient) -> None:
     assert redis.run("GET", "copy") == value
 
 
+def test_a_copy_of_blocks_reads_and_writes_each_of_them_once(redis: DirectClient) -> None:
+    value = VALUE[: 3 * BLOCK] + bytes(2 * BLOCK) + b"x" + bytes(2 * BLOCK)
+    redis.run("SET", "k", value)
+    assert all(4 * BLOCK <= size < 4 * BLOCK + 1000 for size in cost(redis, "COPY k copy"))
+    redis.run("DEL", "k")
+    assert redis.run("GET", "copy") == value
+    redis.run("DEL", "copy")
+    assert not chunks(redis)
+
+
 def test_a_new_value_replaces_the_blocks_of_the_old_one(redis: DirectClient) -> None:
     redis.run("SET", "k", VALUE[:500_000])
     keys = chunks(redis).keys()
@@ -263,6 +273,18 @@ async def test_long_reads_and_writes_with_long_replies(cluster: RedisCluster, na
         assert await client.call("SET", "k", value[::-1], "GET", "IFEQ", value) == value
         assert await client.call("GETDEL", "k") == value[::-1]
         assert await client.call("EXISTS", "k") == 0
+
+
+@pytest.mark.usefixtures("small_steps")
+@pytest.mark.parametrize(
+    "command",
+    ["SET k", "SETNX k", "SETEX k 99", "PSETEX k 99000", "GETSET k", "APPEND k", "SETRANGE k 0", "MSET k", "MSETNX k"],
+)
+async def test_a_long_value_is_written_in_slices(node: RedisNode, command: str) -> None:
+    writer, value = DirectClient(node), VALUE[:300_000]
+    assert writer.ask(*command.split(), value) == b""
+    assert not (await writer.later()).startswith(b"-")
+    assert writer.run("GETRANGE", "k", -1000, -1) == value[-1000:]
 
 
 @pytest.mark.usefixtures("small_steps")

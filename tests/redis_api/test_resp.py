@@ -40,6 +40,19 @@ def parse(chunks: list[bytes], *, limited: bool = False) -> tuple[list[Words], b
     return found, parser.error
 
 
+@pytest.mark.parametrize("last_cuts", [(), (-1,), (0,), (1,), (2,), (-1, 0, 1, 2)])
+def test_a_long_value_is_copied_while_it_arrives(last_cuts: tuple[int, ...]) -> None:
+    value = bytes(range(251)) * 12_000
+    data = encode_command([b"SET", b"k", value, b"GET"])
+    end = data.index(value) + len(value)
+    parser, found, held = Parser(), [], 0
+    for chunk in pieces(data * 2, [*range(0, 2 * len(data), 100_000), *(end + cut for cut in last_cuts)]):
+        found += parser.feed(chunk)
+        held = max(held, sum(map(len, parser._chunks)))
+    assert found == [[b"SET", b"k", value, b"GET"]] * 2
+    assert held <= 1 << 20
+
+
 @given(commands, st.lists(st.integers(0, 10_000), max_size=12))
 @settings(max_examples=300, deadline=None)
 def test_commands_can_arrive_in_any_pieces(expected: list[Words], cuts: list[int]) -> None:

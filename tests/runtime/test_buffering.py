@@ -17,6 +17,7 @@ from elastickv.runtime.copies import digest_at
 from elastickv.runtime.group import Group
 from elastickv.runtime.settings import memtable_most_bytes
 from elastickv.runtime.store import GroupStore
+from elastickv.storage.engine import WriteBatch
 from tests.kit.clusters.single_group import single_group
 from tests.kit.eventually import eventually
 
@@ -85,6 +86,29 @@ async def test_the_oldest_blocks_are_written_and_a_crash_loses_nothing(tmp_path:
     async with large_node(tmp_path) as restarted:
         assert restarted.view.buffer.key_count > 300
         assert restarted.flushing.flushes == 0, "the start itself has put the changes into the buffer"
+        restarted.model = node.model
+        restarted.check()
+
+
+async def test_a_stop_that_takes_too_long_leaves_the_rest_in_the_log(tmp_path: Path) -> None:
+    async with large_node(tmp_path, stop_flush_seconds=1000) as node:
+        for _ in range(20):
+            await node.overwrite()
+        first = node.flushing.flushed_index
+        await node.store.execute(lambda view: view.put(KEYS[0], b"not in the buffer"))
+        node.model[KEYS[0]] = b"not in the buffer"
+        last, written, commit = node.replica.machine.index, [], node.flushing._commit
+
+        async def slow_commit(batch: WriteBatch, *, pause: bool = True) -> None:
+            await commit(batch, pause=pause)
+            written.append(batch)
+            if len(written) == 3:
+                node.flushing._stop_at -= 1000
+
+        node.flushing._commit = slow_commit
+    assert len(written) == 4, "the last commit only advances the index"
+    assert first < written[-1].applied.index < last, "the oldest changes are written first"
+    async with large_node(tmp_path) as restarted:
         restarted.model = node.model
         restarted.check()
 

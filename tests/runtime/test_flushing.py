@@ -4,7 +4,7 @@ from random import Random
 
 import pytest
 
-from elastickv.runtime.flushing import chunks_of
+from elastickv.runtime.buffering import chunks_of
 
 CHUNK = 4096
 

@@ -57,6 +57,18 @@ def test_all_data_survives_a_restart(tmp_path: Path) -> None:
     log.close()
 
 
+def test_large_entries_among_small_ones_survive_a_restart(tmp_path: Path) -> None:
+    """They are written from where they are, so their record takes several writes."""
+    log = DiskLog(tmp_path)
+    written = entries(1, 2) + entries(3, 4, size=1 << 20) + entries(5, 5) + entries(6, 6, size=1 << 20) + entries(7, 7)
+    for part in (written[:5], written[5:6], written[6:]):
+        log.persist(HardState(1), part)
+    log.close()
+    log = DiskLog(tmp_path)
+    assert read(log) == written
+    log.close()
+
+
 def test_the_commit_index_is_never_lower_than_the_applied_index(tmp_path: Path) -> None:
     log = DiskLog(tmp_path)
     log.persist(HardState(3, "n1", 4), entries(1, 9, term=3))

@@ -8,7 +8,7 @@ There are three parsers for the same format:
   piece after it, so values that contain CRLF are safe. It handles nearly all other traffic, in 0.2 to 0.4 µs per
   command.
 - The *exact path* (`Parser._exact`) handles all other input: incomplete commands, inline commands, long values, values
-  with CRLF, and malformed input. It keeps its state between chunks, and joins the chunks of a long value only once, so
+  with CRLF, and malformed input. It keeps its state between chunks, and copies the chunks of a long value only once, so
   the time is linear, however the input is divided.
 
 Rules, limits and error texts are those of Redis 7.2 (`processMultibulkBuffer`, `processInlineBuffer`, `sdssplitargs`).
@@ -22,6 +22,7 @@ import re
 from collections.abc import Callable
 from typing import Final
 
+from elastickv.process.buffers import Builder
 from elastickv.redis_api.codecs.arguments import string_to_integer
 
 INLINE_MAX_BYTES: Final = 64 * 1024
@@ -37,6 +38,8 @@ _COUNTS: Final = {b"*%d" % count: count for count in range(1, 1025)}
 _MANY_WORDS: Final = 32
 _USUAL_WORD_BYTES: Final = 128
 """Limits how much of the input after a command is copied in vain."""
+_JOINED_BYTES: Final = 1 << 20
+"""When more of a word has arrived, its chunks are copied as they arrive, because joining them would take long."""
 _FAST_ATTEMPTS: Final = 2
 """How often the fast path is tried per chunk: again after a command that began in the previous chunk."""
 
@@ -52,6 +55,7 @@ class Parser:
     __slots__ = (
         "_argv",
         "_at",
+        "_builder",
         "_bulk",
         "_chunks",
         "_discarding",
@@ -99,7 +103,8 @@ class Parser:
         """The length of the word that is being read; -1 between words."""
         self._chunks: list[bytes] = []
         self._have = 0
-        """How many bytes of this word have arrived. They are in `_chunks`, unless they are discarded."""
+        """How many bytes of this word have arrived. They are in `_builder` and `_chunks`, unless they are discarded."""
+        self._builder: Builder | None = None
 
     @property
     def idle(self) -> bool:
@@ -111,6 +116,7 @@ class Parser:
         self.rest = b""
         self._argv = []
         self._chunks = []
+        self._builder = None
 
     def parse_single(self, data: bytes) -> Words | None:
         """Parse a chunk that is exactly one command of two or three short words. For other chunks, None: use `feed`."""
@@ -157,6 +163,8 @@ class Parser:
             self._have += len(data)
             beyond = self._have - self._bulk - 2
             if beyond < 0:
+                if self._have > _JOINED_BYTES and self._have <= self._bulk and not self._discarding:
+                    self._copy_chunks()
                 return commands
             if self._discarding:
                 self.missing -= 1
@@ -207,6 +215,15 @@ class Parser:
         self.waiting = commands[-1][0].lower() in _MAY_AUTHENTICATE or len(commands) >= UNAUTHENTICATED_COMMANDS
         return self.waiting
 
+    def _copy_chunks(self) -> Builder:
+        builder = self._builder
+        if builder is None:
+            builder = self._builder = Builder(self._bulk)
+        for chunk in self._chunks:
+            builder.add(chunk)
+        self._chunks.clear()
+        return builder
+
     def _finish_word(self, beyond: int) -> bytes:
         """A word that came in several chunks is complete: join them without the CRLF, and return the input after it."""
         chunks = self._chunks
@@ -216,7 +233,8 @@ class Parser:
             chunks.append(last[:keep])
         else:
             chunks[-1] = chunks[-1][:keep]  # the last chunk began between CR and LF
-        self._argv.append(b"".join(chunks))
+        self._argv.append(b"".join(chunks) if self._builder is None else self._copy_chunks().finish())
+        self._builder = None
         self.missing -= 1
         self._bulk = -1
         self._chunks = []

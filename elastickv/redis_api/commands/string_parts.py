@@ -31,8 +31,7 @@ def _write(call: Call, record: Record | None, offset: int, value: bytes) -> None
     if end > call.state.max_bulk_bytes:
         raise STRING_TOO_LONG
     call.view.check_size(len(value))
-    if record is not None and record.chunked:
-        will_take(call, cost_of(call, record, len(value)))
+    will_take(call, len(value) if record is None else cost_of(call, record, len(value)))
     chunks = strings.chunks_to_edit(db, record, end)
     if chunks is not None:
         chunks.write(offset, value)
@@ -50,6 +49,7 @@ def append(call: Call) -> Reply:
     record = call.db.typed(name, RecordType.STRING)
     length = 0 if record is None else strings.length_of(record)
     if record is None:
+        will_take(call, len(tail))
         call.db.set_string(name, tail)
     elif tail or not record.edited:
         _write(call, record, length, tail)

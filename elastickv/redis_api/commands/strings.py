@@ -18,7 +18,7 @@ from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import NOT_A_FLOAT, SYNTAX, RedisError, wrong_arity
 from elastickv.redis_api.codecs.replies import OK
 from elastickv.redis_api.commands.string_conditions import CONDITIONS, holds
-from elastickv.redis_api.commands.string_replies import list_reply, whole_reply
+from elastickv.redis_api.commands.string_replies import list_reply, whole_reply, will_take
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import ALL_KEYS, COMMANDS, Flag, KeySpan, KeySpec, Reply, counted_keys
 from elastickv.redis_api.values import events
@@ -29,6 +29,9 @@ from elastickv.redis_api.values.strings import number_in
 command = partial(COMMANDS.command, group="string")
 
 _PAIRS: Final = KeySpan(1, -1, 2)
+_LONG_WRITE: Final = Flag.WRITE | Flag.DENYOOM | Flag.LONG_STRING
+_SHORT_BYTES: Final = 1 << 16
+"""Shorter values save the call of `will_take`."""
 _PERSIST: Final = b"PERSIST"
 _KEEPTTL: Final = b"KEEPTTL"
 EXPIRY_WORDS: Final = {b"EX": (1000, False), b"PX": (1, False), b"EXAT": (1000, True), b"PXAT": (1, True)}
@@ -128,11 +131,11 @@ def get(call: Call) -> Reply:
     return whole_reply(call, found) if type(found) is Record else found
 
 
-@command(
-    "set", arity=-3, flags=Flag.WRITE | Flag.DENYOOM | Flag.LONG_STRING, key_access=("RW ACCESS UPDATE VARIABLE_FLAGS",)
-)
+@command("set", arity=-3, flags=_LONG_WRITE, key_access=("RW ACCESS UPDATE VARIABLE_FLAGS",))
 def set_(call: Call) -> Reply:
     argv = call.argv
+    if len(argv[2]) > _SHORT_BYTES:
+        will_take(call, len(argv[2]))
     if len(argv) == 3:
         _set(call, argv[1], argv[2])
         return OK
@@ -163,34 +166,36 @@ def set_(call: Call) -> Reply:
     return previous if b"GET" in flags else OK
 
 
-@command("setnx", arity=3, flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST, key_access=("OW INSERT",))
+@command("setnx", arity=3, flags=_LONG_WRITE | Flag.FAST, key_access=("OW INSERT",))
 def setnx(call: Call) -> Reply:
     _, name, value = call.argv
+    will_take(call, len(value))
     if call.db.exists(name):
         return 0
     _set(call, name, value)
     return 1
 
 
-@command("setex", arity=4, flags=Flag.WRITE | Flag.DENYOOM, key_access=("OW UPDATE",))
+@command("setex", arity=4, flags=_LONG_WRITE, key_access=("OW UPDATE",))
 def setex(call: Call) -> Reply:
     _, name, seconds, value = call.argv
+    will_take(call, len(value))
     _put(call, name, value, deadline_of(b"EX", seconds, call.view.now_ms, "setex"))
     return OK
 
 
-@command("psetex", arity=4, flags=Flag.WRITE | Flag.DENYOOM, key_access=("OW UPDATE",))
+@command("psetex", arity=4, flags=_LONG_WRITE, key_access=("OW UPDATE",))
 def psetex(call: Call) -> Reply:
     _, name, milliseconds, value = call.argv
+    will_take(call, len(value))
     _put(call, name, value, deadline_of(b"PX", milliseconds, call.view.now_ms, "psetex"))
     return OK
 
 
-@command(
-    "getset", arity=3, flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST | Flag.LONG_STRING, key_access=("RW ACCESS UPDATE",)
-)
+@command("getset", arity=3, flags=_LONG_WRITE | Flag.FAST, key_access=("RW ACCESS UPDATE",))
 def getset(call: Call) -> Reply:
     _, name, value = call.argv
+    will_take(call, len(value))
     previous = get(call)
     _set(call, name, value)
     return previous
@@ -239,21 +244,30 @@ def _string_or_none(db: Database, name: bytes) -> Record | None:
     return record if record is not None and record.type is RecordType.STRING else None
 
 
-@command("mset", arity=-3, flags=Flag.WRITE | Flag.DENYOOM | Flag.MANY_VALUES, keys=_PAIRS, key_access=("OW UPDATE",))
+def _will_store(call: Call) -> None:
+    size = 0
+    for word in call.argv:
+        size += len(word)
+    will_take(call, size)
+
+
+@command("mset", arity=-3, flags=_LONG_WRITE | Flag.MANY_VALUES, keys=_PAIRS, key_access=("OW UPDATE",))
 def mset(call: Call) -> Reply:
     argv = call.argv
     if len(argv) % 2 == 0:
         raise wrong_arity("mset")
+    _will_store(call)
     for at in range(1, len(argv), 2):
         _set(call, argv[at], argv[at + 1])
     return OK
 
 
-@command("msetnx", arity=-3, flags=Flag.WRITE | Flag.DENYOOM | Flag.MANY_VALUES, keys=_PAIRS, key_access=("OW INSERT",))
+@command("msetnx", arity=-3, flags=_LONG_WRITE | Flag.MANY_VALUES, keys=_PAIRS, key_access=("OW INSERT",))
 def msetnx(call: Call) -> Reply:
     argv = call.argv
     if len(argv) % 2 == 0:
         raise wrong_arity("msetnx")
+    _will_store(call)
     if any(call.db.exists(name) for name in argv[1::2]):
         return 0
     for at in range(1, len(argv), 2):
@@ -264,7 +278,7 @@ def msetnx(call: Call) -> Reply:
 @command(
     "msetex",
     arity=-4,
-    flags=Flag.WRITE | Flag.DENYOOM | Flag.MANY_VALUES,
+    flags=_LONG_WRITE | Flag.MANY_VALUES,
     find_keys=counted_keys(1, step=2),
     key_specs=(KeySpec("OW UPDATE", index=1, counted=(0, 1, 2)),),
 )
@@ -275,6 +289,7 @@ def msetex(call: Call) -> Reply:
         raise SYNTAX
     options = _Options(argv, end, _MSETEX_WORDS)
     deadline = options.deadline(call.view.now_ms, "msetex")
+    _will_store(call)
     must_exist = b"XX" in options.flags
     if must_exist or b"NX" in options.flags:
         for name in call.view.paced(argv[2:end:2]):

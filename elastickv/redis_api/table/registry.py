@@ -56,7 +56,7 @@ class Flag(BitFlag):
     LONG_READ = auto()
     """Ours: may read any number of elements, and then runs in steps (`long_reads`)."""
     LONG_STRING = auto()
-    """Ours: runs in steps if it reads much of a large string (`string_replies`). This costs other calls nothing."""
+    """Ours: runs in steps if it reads or writes much of a string (`string_replies`). This costs other calls nothing."""
     SLICED_IF_LONG = auto()
     """Ours: usually changes few elements, but runs in slices when it is about to change many (`database.TooMany`)."""
     SLICED = auto()

@@ -260,7 +260,7 @@ class Database(Lookups):
             payload = copy_elements(self.view, record, self.databases.new_incarnation)
         else:
             copy = self.new_chunks(b"")
-            copy.fill(chunks.parts(0, chunks.length), self.databases.limits)
+            copy.copy_from(chunks, self.databases.limits)
             payload = copy.header()
         self.store(key, record.type, payload, record.deadline, flags=record.raw[0] & _KEPT_FLAGS)
 

@@ -58,7 +58,7 @@ class SplitMembers:
         if count:
             self._db.keep_open(self._record, self)
         else:
-            self._db.remove(self._record)
+            self._db.remove(self._record, keep_elements=True)  # they are deleted, so the purge need not look for them
 
     def written(self) -> bytes:
         """The header record, for the view."""

@@ -174,6 +174,7 @@ class Chunks:
             stop = min(end, (at // self._block_bytes + 1) * self._block_bytes)
             if _DENSE * (stop - at) > self._block_bytes:
                 self._write_block(at, data[at - offset : stop - offset])
+                self._view.pause()
             else:
                 stop = min(end, (at // self._page_bytes + 1) * self._page_bytes)
                 self._write_page(at, data[at - offset : stop - offset])
@@ -233,6 +234,18 @@ class Chunks:
         for at in range(0, max(self.length, old_end), size):
             if not self._put_block(at, source[start + at : start + at + size]) and at < old_end:
                 self._view.delete(self._block_key(at))
+            self._view.pause()
+
+    def copy_from(self, source: Chunks, limits: EncodingLimits) -> None:
+        """Make an empty string equal to `source`. Raises KvError(TOO_LARGE) as `fill` does."""
+        size = self._block_bytes
+        if source.pages or source._block_bytes != size or source.stored + size > self._view.most_bytes:
+            self.fill(source.parts(0, source.length), limits)
+            return
+        for at in range(0, source._blocks_end, size):
+            self._put_block(at, source._block(at))
+            self._view.pause()
+        self.length = source.length
 
     def fill(self, parts: Iterator[bytes], limits: EncodingLimits) -> None:
         """Write these parts to an empty string. Raises KvError(TOO_LARGE), without a change, as soon as it is clear
@@ -247,6 +260,7 @@ class Chunks:
             length += len(part)
         for offset, chunk in writes:
             self.write(offset, chunk)
+            self._view.pause()
         self.length = length
 
     def delete_if_few(self) -> bool:

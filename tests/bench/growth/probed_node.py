@@ -68,6 +68,7 @@ class ProbedNode(app.Node):
                 while await self.store.execute(lambda _: self.databases.clearing.purge(1000)):
                     await turns(1)
                 await flushing.flush()
+                await flushing._thread.run(lambda: None)  # after a flush, this thread returns memory to the system
             pauses.look()
             writer.write(json.dumps([flushing._logged_bytes, pauses.longest]).encode() + b"\n")
             pauses.longest = 0.0

@@ -4,6 +4,7 @@ from random import Random
 
 import pytest
 
+from elastickv.kv.keyspace import ELEMENT, prefix_end
 from tests.kit.clients.direct_client import DirectClient
 
 
@@ -45,3 +46,13 @@ def test_replies_are_never_outdated(redis: DirectClient, seed: int) -> None:
                     listed = redis.reply([b"SMEMBERS", b"s"])
                     assert isinstance(listed, list)
                     assert sorted(listed) == sorted(members)
+
+
+@pytest.mark.parametrize(("add", "remove"), [("SADD", "SREM"), ("HSET", "HDEL")])
+def test_a_collection_that_was_emptied_leaves_nothing_to_purge(redis: DirectClient, add: str, remove: str) -> None:
+    names = [b"m%d" % number for number in range(100)]
+    redis.run(add, "k", *names)
+    redis.run(remove, "k", *names)
+    assert redis.run("EXISTS", "k") == 0
+    assert redis.databases.clearing.waiting_for_purge(1) == 0
+    assert not list(redis.store.view.scan(ELEMENT, prefix_end(ELEMENT)))
