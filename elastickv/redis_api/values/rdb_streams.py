@@ -23,6 +23,7 @@ from elastickv.redis_api.codecs import listpack, rdb
 from elastickv.redis_api.codecs.arguments import INT64_MAX
 from elastickv.redis_api.codecs.rdb import BadFormat, Reader
 from elastickv.redis_api.values import stream_ids as ids
+from elastickv.redis_api.values.stream_entries import size_of_words, words_of
 from elastickv.redis_api.values.stream_groups import NEVER, UNKNOWN, Consumer, all_groups
 from elastickv.redis_api.values.stream_producers import LARGEST_SIZE, LONGEST_DURATION
 from elastickv.redis_api.values.stream_values import (
@@ -32,7 +33,7 @@ from elastickv.redis_api.values.stream_values import (
     ProducersValue,
     StreamValue,
 )
-from elastickv.redis_api.values.streams import Entry, Stream, words_of
+from elastickv.redis_api.values.streams import Entry, Stream
 
 T = TypeVar("T")
 Parts = list[bytes | memoryview]
@@ -134,7 +135,7 @@ def _nodes(entries: Iterable[tuple[int, T]], size_of: Callable[[T], int]) -> Ite
 
 
 def _stored_nodes(stream: Stream) -> Iterator[list[tuple[int, bytes]]]:
-    return _nodes(stream.stored(0, ids.LAST), len)
+    return _nodes(stream.stored(0, ids.LAST), size_of_words)
 
 
 def _listpack(node: Sequence[Entry]) -> bytes:

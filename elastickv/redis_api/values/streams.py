@@ -4,7 +4,7 @@
               node:4 node entries:4 node bytes:8  first node:4 its entries:4 its last ID:16  groups:4 next number:4
     or        SPLIT incarnation:8 count:8  last ID:16 first ID:16 node bytes:4
               for a young stream: no entry was ever deleted, all fit into the first node, and there are no groups
-    entries   e <ID:16>  ->  node:4 number of words:4 their lengths:4 each, words
+    entries   e <ID:16>  ->  see `stream_entries`
 
 Redis stores about a hundred entries in a node, and `XTRIM ~` removes only complete nodes. To remove the same entries
 here, each entry has the number of the node in which it would be in Redis. The header has the size of the first node, so
@@ -28,6 +28,7 @@ from elastickv.redis_api.values import stream_ids as ids
 from elastickv.redis_api.values.collections import SPLIT, EncodingLimits, elements, read_split, split_header
 from elastickv.redis_api.values.database import MANY, Database
 from elastickv.redis_api.values.records import Record, RecordType
+from elastickv.redis_api.values.stream_entries import packed_entry, words_of
 
 _REST: Final = Struct(">16s16s16sQIIQII16sII")
 _YOUNG: Final = Struct(">B8sQQQQQI")
@@ -41,9 +42,6 @@ _TYPE: Final = int(RecordType.STREAM)
 _HEAD: Final = bytes((_TYPE,))
 _YOUNG_LENGTH: Final = 1 + _YOUNG.size
 _OLD_LENGTH: Final = _OLD.size
-_ENTRY_HEADS: Final = [Struct(f">{2 + count}I").pack for count in range(64)]
-"""Pack the header of an entry with this number of words."""
-_LENGTHS: Final = tuple(Struct(f">{count}I") for count in range(64))
 _ENTRY: Final = b"e"
 _UNLIMITED: Final = 1 << 61
 _FEW: Final = 1000
@@ -108,7 +106,7 @@ def add_next(db: Database, key: bytes, words: list[bytes], most: int = _UNLIMITE
     ms, sequence = (view.now_ms, 0) if view.now_ms > last_ms else (last_ms, last_sequence + 1)
     if old is None:
         first_ms, first_sequence = ms, sequence
-    view.put(b"%b%b%b%b" % (ELEMENT, incarnation, _ENTRY, _HALVES.pack(ms, sequence)), _entry(0, words))
+    view.put(b"%b%b%b%b" % (ELEMENT, incarnation, _ENTRY, _HALVES.pack(ms, sequence)), packed_entry(0, words))
     raw = _HEAD + _YOUNG.pack(SPLIT, incarnation, count + 1, ms, sequence, first_ms, first_sequence, size)
     db.put_plain(physical, key, old, raw)
     return ms, sequence
@@ -135,7 +133,7 @@ def _add_to_old(
         first_last = id
     if count + 1 - first_entries >= most:
         return None
-    view.put(b"%b%b%b%b" % (ELEMENT, incarnation, _ENTRY, id), _entry(number, words))
+    view.put(b"%b%b%b%b" % (ELEMENT, incarnation, _ENTRY, id), packed_entry(number, words))
     raw = _OLD.pack(
         head, incarnation, count + 1, ms, sequence, start, added + 1,
         number, entries + 1, node_bytes + size, first_number, first_entries, first_last, end,
@@ -275,7 +273,7 @@ class Stream:
             self._node_entries = self._node_bytes = 0
         self._node_entries += 1
         self._node_bytes += size
-        self.db.view.put(self._key(id), _entry(self._node, words))
+        self.db.view.put(self._key(id), packed_entry(self._node, words))
         if not self.count:
             self.first = id
             self._first_node = self._node
@@ -480,23 +478,3 @@ class Stream:
             if id == self.first:
                 return self.added - self.count + 1
         return -1
-
-
-def _entry(node: int, words: Sequence[bytes]) -> bytes:
-    count = len(words)
-    head = [node, count]
-    for word in words:
-        head.append(len(word))
-    pack = _ENTRY_HEADS[count] if count < len(_ENTRY_HEADS) else Struct(f">{2 + count}I").pack
-    return pack(*head) + b"".join(words)
-
-
-def words_of(stored: bytes) -> list[bytes]:
-    count = int.from_bytes(stored[4:8])
-    lengths = (_LENGTHS[count] if count < len(_LENGTHS) else Struct(f">{count}I")).unpack_from(stored, 8)
-    at = 8 + 4 * count
-    words = []
-    for length in lengths:
-        words.append(stored[at : at + length])
-        at += length
-    return words
