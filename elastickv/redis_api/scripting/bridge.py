@@ -24,7 +24,7 @@ _ENDED: Final = (b"ERR the script was ended", ERROR)
 _NOT_NOW: Final = (b"ERR redis.call can only be called inside a script invocation", ERROR)
 _BAD_ACL_COMMAND: Final = (b"ERR Invalid command passed to redis.acl_check_cmd()", ERROR)
 
-_EXACT: Final = 1 << 62
+_EXACT: Final = 1 << 61
 """Smaller integers look the same with "%d" and with `format_double`."""
 
 _IN_SCRIPT: Final = Policy(

@@ -6,10 +6,12 @@ local select, type, floor, format, upper = select, type, math.floor, string.form
 local WORD, HALF = 2 ^ 32, 2 ^ 31
 local ROUNDING = 6755399441055744 -- 2^52 + 2^51: adding it rounds to an integer, half to even
 
--- and_of[a * 256 + b] is a AND b of two bytes.
-local and_of = {}
-do
-    local nibble = {}
+-- and_of[a * 256 + b] is a AND b of two bytes. The table is built when it is first needed. It has three times the size of
+-- the rest of the sandbox, and Lua lets garbage grow to the size of its data, which pushes more out of the CPU's caches.
+local and_of
+
+local function table_of_ands()
+    local nibble, built = {}, {}
     for a = 0, 15 do
         for b = 0, 15 do
             local result, place, x, y = 0, 1, a, b
@@ -25,9 +27,10 @@ do
     for a = 0, 255 do
         local high, low = floor(a / 16), a % 16
         for b = 0, 255 do
-            and_of[a * 256 + b] = nibble[high * 16 + floor(b / 16)] * 16 + nibble[low * 16 + b % 16]
+            built[a * 256 + b] = nibble[high * 16 + floor(b / 16)] * 16 + nibble[low * 16 + b % 16]
         end
     end
+    return built
 end
 
 -- 0 <= result < 2^32
@@ -51,6 +54,7 @@ local function folding(name, sums, ands)
     return function(...)
         local given = select("#", ...)
         local first, second, third = ...
+        and_of = and_of or table_of_ands()
         local result = type(first) == "number" and (first + ROUNDING - ROUNDING) % WORD
         if not (result and result == result) then
             result = word(1, name, first, given)

@@ -517,7 +517,7 @@ local function module()
         if select("#", ...) ~= 1 then
             bad_argument(1, "encode", "expected 1 argument")
         end
-        local parts = {}
+        local parts = support.new_parts()
         local count = append(config, (...), 0, parts, 0, "")
         return concat(parts, "", 1, count)
     end

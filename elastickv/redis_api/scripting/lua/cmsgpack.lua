@@ -151,8 +151,13 @@ end
 local function map(data, at, size, level)
     local result = {}
     for _ = 1, size do
-        local key, value
-        key, at = decode(data, at, level)
+        local key, value = byte(data, at), nil
+        local last = key and key >= 0xa0 and key < 0xc0 and at + key - 0xa0
+        if last and last < #data then -- a short string, as most keys are
+            key, at = sub(data, at + 1, last), last + 1
+        else
+            key, at = decode(data, at, level)
+        end
         value, at = decode(data, at, level)
         if key == nil then
             error("table index is nil", 0)
@@ -242,6 +247,13 @@ local function integer_argument(position, name, value, given)
 end
 
 function cmsgpack.unpack(...)
+    local data = ...
+    if type(data) == "string" and data ~= "" then
+        local value, at = decode(data, 1, 0)
+        if at > #data then
+            return value
+        end
+    end
     return unpack_some(string_of(1, "unpack", (...), select("#", ...)), 0, 0, false)
 end
 

@@ -27,9 +27,11 @@ local function is_text(value)
     return type(value) == "string"
 end
 
+-- A reply is collected as a list of its lines, without their ends. So strings are not copied before they are joined.
+
 -- The lines that consist of `mark` and a number. Those of small numbers are kept, because formatting them is slow.
 local function lines_of(mark)
-    local form = mark .. "%d\r\n"
+    local form = mark .. "%d"
     return setmetatable({}, {
         __index = function(lines, number)
             local text = format(form, number)
@@ -43,7 +45,7 @@ end
 local ARRAYS, BULKS, INTEGERS = lines_of("*"), lines_of("$"), lines_of(":")
 
 local function bulk(text)
-    return BULKS[#text] .. text .. "\r\n"
+    return BULKS[#text] .. "\r\n" .. text
 end
 
 local double_text -- a host function that formats a double
@@ -57,7 +59,7 @@ local function append_map(map, parts, count, depth)
     for _ in next, map do
         size = size + 1
     end
-    parts[count] = resp3 and "%" .. size .. "\r\n" or "*" .. 2 * size .. "\r\n"
+    parts[count] = resp3 and "%" .. size or "*" .. 2 * size
     for key, value in next, map do
         count = append(key, parts, count, depth)
         count = append(value, parts, count, depth)
@@ -70,7 +72,7 @@ local function append_set(set, parts, count, depth)
     for _ in next, set do
         size = size + 1
     end
-    parts[count] = (resp3 and "~" or "*") .. size .. "\r\n"
+    parts[count] = (resp3 and "~" or "*") .. size
     for member in next, set do
         count = append(member, parts, count, depth)
     end
@@ -81,19 +83,19 @@ end
 local function append_special(value, parts, count, depth)
     local one = rawget(value, "err")
     if is_text(one) then
-        parts[count] = "-" .. line(cut(one)) .. "\r\n"
+        parts[count] = "-" .. line(cut(one))
         return count
     end
     one = rawget(value, "ok")
     if is_text(one) then
-        parts[count] = "+" .. line(cut(one)) .. "\r\n"
+        parts[count] = "+" .. line(cut(one))
         return count
     end
     one = rawget(value, "double")
     if type(one) == "number" then
         support.room()
         local text = double_text(one)
-        parts[count] = resp3 and "," .. text .. "\r\n" or bulk(text)
+        parts[count] = resp3 and "," .. text or bulk(text)
         return count
     end
     one = rawget(value, "map")
@@ -107,7 +109,7 @@ local function append_special(value, parts, count, depth)
     one = rawget(value, "big_number")
     if is_text(one) then
         one = line(one)
-        parts[count] = resp3 and "(" .. one .. "\r\n" or bulk(one)
+        parts[count] = resp3 and "(" .. one or bulk(one)
         return count
     end
     one = rawget(value, "verbatim_string")
@@ -115,7 +117,7 @@ local function append_special(value, parts, count, depth)
         local text, kind = rawget(one, "string"), rawget(one, "format")
         if is_text(text) and is_text(kind) then
             kind = sub(kind .. "   ", 1, 3)
-            parts[count] = resp3 and "=" .. #text + 4 .. "\r\n" .. kind .. ":" .. text .. "\r\n" or bulk(text)
+            parts[count] = resp3 and "=" .. #text + 4 .. "\r\n" .. kind .. ":" .. text or bulk(text)
             return count
         end
     end
@@ -138,7 +140,13 @@ local function append_table(value, parts, count, depth)
             return count
         end
         size = size + 1
-        count = append(one, parts, count, depth)
+        if type(one) == "string" then -- the most frequent case, without a call
+            parts[count + 1] = BULKS[#one]
+            count = count + 2
+            parts[count] = one
+        else
+            count = append(one, parts, count, depth)
+        end
     end
 end
 
@@ -146,14 +154,16 @@ function append(value, parts, count, depth)
     count = count + 1
     local kind = type(value)
     if kind == "string" then
-        parts[count] = BULKS[#value] .. value .. "\r\n"
+        parts[count] = BULKS[#value]
+        count = count + 1
+        parts[count] = value
     elseif kind == "number" then
         parts[count] = INTEGERS[value]
     elseif kind == "boolean" then
         parts[count] = value and yes or no
     elseif kind == "table" then
         if depth > DEEPEST then
-            parts[count] = "-ERR reached lua stack limit\r\n"
+            parts[count] = "-ERR reached lua stack limit"
             return count
         end
         parts[count] = ""
@@ -189,15 +199,16 @@ local function answer(value, client, script)
         return line(cut(one)), STATUS
     end
     resp3 = client == 3
-    null = resp3 and "_\r\n" or "$-1\r\n"
+    null = resp3 and "_" or "$-1"
     if script == 3 then
-        yes, no = resp3 and "#t\r\n" or ":1\r\n", resp3 and "#f\r\n" or ":0\r\n"
+        yes, no = resp3 and "#t" or ":1", resp3 and "#f" or ":0"
     else
-        yes, no = ":1\r\n", null
+        yes, no = ":1", null
     end
-    local parts = {}
-    local count = append(value, parts, 0, 0)
-    return concat(parts, "", 1, count), RAW
+    local parts = support.new_parts()
+    local count = append(value, parts, 0, 0) + 1
+    parts[count] = ""
+    return concat(parts, "\r\n", 1, count), RAW
 end
 
 return answer, function(text)

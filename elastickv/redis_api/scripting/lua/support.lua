@@ -109,6 +109,14 @@ function support.raised_at()
     end
 end
 
+-- An empty table with space for 32 elements. Growing step by step would take longer than filling it.
+function support.new_parts()
+    return {
+        nil, nil, nil, nil, nil, nil, nil, nil, nil, nil, nil, nil, nil, nil, nil, nil,
+        nil, nil, nil, nil, nil, nil, nil, nil, nil, nil, nil, nil, nil, nil, nil, nil,
+    }
+end
+
 local HEADROOM = 1024 -- kilobytes
 support.MOST_KILOBYTES = limit_kilobytes - HEADROOM -- `room()` has nothing to do while gcinfo() is not greater
 
