@@ -97,6 +97,7 @@ class Trim:
         while self._left:
             source = self._left[-1]
             timestamps, horizon = backups.needed(view, source)
+            backups.correct_newest(view, source, timestamps)
             prefix = data_prefix(source.versions_id)
             for key, record in view.scan(prefix + self._reached + b"\0", prefix_end(prefix)):
                 seen += 1

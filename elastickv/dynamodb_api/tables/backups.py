@@ -122,12 +122,26 @@ def remove(view: View, backup: Backup) -> None:
     source = source_of(backup)
     table = tables.find(view, source.name)
     if table is not None and table.id == source.table_id:
-        if backup.timestamp >= table.raw["Versions"]["Newest"]:
-            left, _ = needed(view, source)
-            _save_versions(view, table, {**table.raw["Versions"], "Newest": max(left, default=0)})
+        if not exist(view, table):  # otherwise `correct_newest` follows in the background
+            _save_versions(view, table, {**table.raw["Versions"], "Newest": 0})
     elif not any(one.table["Id"] == source.table_id for one in backups_of(view, source.name)):
         tables.drop(view, source.table_id)
         tables.drop(view, source.versions_id)
+
+
+def correct_newest(view: View, source: Source, timestamps: list[int]) -> None:
+    """Note in the table which of its backups is the newest. `timestamps` comes from `needed`. While the table names a
+    deleted one, its writes only keep more versions than necessary."""
+    table = tables.find(view, source.name)
+    versions = table.raw.get("Versions") if table is not None else None
+    newest = max(timestamps, default=0)
+    if (
+        table is not None
+        and versions is not None
+        and versions["Id"] == source.versions_id
+        and versions["Newest"] > newest
+    ):
+        _save_versions(view, table, {**versions, "Newest": newest})
 
 
 def delete_expired(view: View) -> None:

@@ -89,7 +89,7 @@ class Versions:
     prefix: bytes
     """The prefix of all versions in the engine."""
     newest: int
-    """The timestamp of the newest backup; 0 if there is none."""
+    """The timestamp of the newest backup, which may have just been deleted; 0 if there is none."""
     all: bool
     """Every version is kept, because point-in-time recovery is enabled."""
 

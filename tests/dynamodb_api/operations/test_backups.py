@@ -138,6 +138,24 @@ def test_deleted_backups_need_no_space(store: DynamoStore) -> None:
     assert "Versions" not in store.view.run(lambda view: tables.table(view, "abc")).raw
 
 
+def test_deleting_the_newest_backup_reads_one_other(store: DynamoStore, monkeypatch: pytest.MonkeyPatch) -> None:
+    put(store, "a", "1")
+    arns = [back_up(store) for _ in range(20)]
+    put(store, "a", "2")
+    newest = back_up(store)
+    read: list[str] = []
+    backup = backups.Backup
+    with monkeypatch.context() as patch:
+        patch.setattr(backups, "Backup", lambda **members: (read.append(members["id"]), backup(**members))[1])
+        store.call("DeleteBackup", BackupArn=newest)
+    assert len(read) == 2
+    put(store, "a", "3")
+    finish(store)
+    put(store, "a", "4")
+    assert records(store) == 2, "no version is kept for the deleted backup"
+    assert restored(store, arns[-1]) == {"a": "1"}
+
+
 def test_a_table_is_restored_to_any_moment() -> None:
     """With random changes, backups and restores, every restored table has the items of its time."""
     rng = random.Random(5)
