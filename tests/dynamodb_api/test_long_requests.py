@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import zlib
 from collections.abc import AsyncIterator
 from typing import Any
 
@@ -238,3 +239,38 @@ async def test_a_large_write_is_parsed_once(node: Node, monkeypatch: pytest.Monk
     client = Client(node.server)
     client.connection.data_received(post(orjson.dumps(put)[:-1], target="DynamoDB_20120810.PutItem"))
     assert (await client.response())["__type"].endswith("#SerializationException")
+
+
+async def test_wide_items_are_parsed_in_pieces(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
+    sizes: list[int] = []
+    loads = orjson.loads
+    item = KEYS[0] | {f"a{number}": N(number) for number in range(20_000)}
+    with monkeypatch.context() as patch:
+        patch.setattr(orjson, "loads", lambda text: (sizes.append(len(text)), loads(text))[1])
+        assert await node.send("PutItem", {"TableName": "abc", "Item": item}).response() == {}
+        assert await node.send("UpdateItem", FIRST | ADD).response() == {}
+    assert 0 < max(sizes) < 100_000
+    assert (await node.send("GetItem", FIRST).response())["Item"] == item | {"n": N(1)}
+
+
+async def test_large_bodies_take_many_turns(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
+    items = [key | {"text": S(f"{number:05}" * 60_000)} for number, key in enumerate(KEYS[:10])]
+    puts = {"RequestItems": {"abc": [{"PutRequest": {"Item": item}} for item in items]}}
+    request = post(orjson.dumps(puts), target="DynamoDB_20120810.BatchWriteItem")
+    client = Client(node.server)
+    reading = [True]
+    monkeypatch.setattr(client, "pause_reading", lambda: reading.append(False))
+    monkeypatch.setattr(client, "resume_reading", lambda: reading.append(True))
+    for start in range(0, len(request), 256_000):
+        await eventually(lambda: reading[-1], pause=0)
+        client.connection.data_received(request[start : start + 256_000])
+    assert reading.count(False) == 7
+    assert await client.response() == {"UnprocessedItems": {}}
+
+    monkeypatch.setattr(pacing, "AT_ONCE_SECONDS", 60.0)
+    client = node.send("BatchGetItem", {"RequestItems": {"abc": {"Keys": KEYS[:10]}}})
+    await turns(20)
+    assert not client.data
+    assert (await client.response())["Responses"] == {"abc": items}
+    head, _, body = client.data.partition(b"\r\n\r\n")
+    assert b"Content-Length: %d\r\nx-amz-crc32: %d\r\n" % (len(body), zlib.crc32(body)) in head

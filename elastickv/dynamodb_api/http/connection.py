@@ -13,10 +13,11 @@ from functools import partial
 from typing import Any, Final, cast
 
 from elastickv.dynamodb_api.http.context import Context, LongRequest
-from elastickv.dynamodb_api.http.dispatch import Exchange, Verify, set_error, set_result
+from elastickv.dynamodb_api.http.dispatch import Exchange, Verify, set_error
 from elastickv.dynamodb_api.http.forwarding import misdirected_response
-from elastickv.dynamodb_api.http.http1 import CONTINUE, MAX_BODY_BYTES, RequestReader
+from elastickv.dynamodb_api.http.http1 import CONTINUE, MAX_BODY_BYTES, PIECE_BYTES, RequestReader
 from elastickv.dynamodb_api.http.relaying import Relayed
+from elastickv.dynamodb_api.model.pacing import STEP_BYTES
 from elastickv.dynamodb_api.model.request import Request
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Ticket
@@ -57,6 +58,8 @@ class Connection(asyncio.Protocol):
         """What the client has sent while it did not read. It may read only after it has written everything."""
         self._holding = False
         """New input goes to `held`."""
+        self._resting = False
+        """Nothing is read until the next turn, because the event loop would read up to 8 MB in one."""
         self._parsing_held = False
         """`_parse_held` will be called in the next turn."""
         self._ended = False
@@ -134,7 +137,7 @@ class Connection(asyncio.Protocol):
                 self._context.loop.call_soon(self._parse_held)
             wanted = False
         self._holding = self._congested or self.held.size > 0
-        wanted = (wanted or self._congested) and not self._ended
+        wanted = (wanted or self._congested) and not (self._ended or self._resting)
         if wanted != self._reading:
             self._reading = wanted
             if wanted:
@@ -229,6 +232,13 @@ class Connection(asyncio.Protocol):
             self._serve(requests)
         if reader.buffered_bytes or self._buffered_bytes:
             self._count_bytes(len(data), new_request=bool(requests))
+            if reader.buffered_bytes > STEP_BYTES and len(data) > PIECE_BYTES:
+                self._rest(resting=True)
+                context.loop.call_soon(partial(self._rest, resting=False))
+
+    def _rest(self, *, resting: bool) -> None:
+        self._resting = resting
+        self._adjust_reading()
 
     def _serve(self, requests: list[Request]) -> None:
         """Execute the requests together, but postpone the rest when they take long, so that other clients need not
@@ -350,13 +360,16 @@ class Connection(asyncio.Protocol):
         return False
 
     def long_request_ended(self, exchange: Exchange, result: bytes | Exception | None, on_follower: bool) -> None:
-        """`result` is None if the request was not executed."""
+        """`result` is the HTTP response, an error, or None if the request was not executed."""
         self._long -= 1
         exchange.ticket = None
         if result is None:
             self._send_to_new_leader(exchange)
         else:
-            set_result(exchange, result)
+            if isinstance(result, bytes):
+                exchange.response = result
+            else:
+                set_error(exchange, result)
             if not on_follower:
                 self._settle([exchange])
         self._flush()

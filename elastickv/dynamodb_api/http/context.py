@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from elastickv.clock import Clock
 from elastickv.dynamodb_api.http.dispatch import Exchange, Router, set_error, set_result
 from elastickv.dynamodb_api.http.forwarding import Forwarder, misdirected_response
-from elastickv.dynamodb_api.http.http1 import RequestReader
+from elastickv.dynamodb_api.http.http1 import RequestReader, ok_response
 from elastickv.dynamodb_api.http.long_requests import LongRequests
 from elastickv.errors import Fault, KvError
 from elastickv.kv.local_reads import LocalReads
@@ -152,6 +152,9 @@ class _Carried:
     def is_waiting(self) -> bool:
         return not self.future.done()
 
+    def wrap(self, encoded: bytes) -> bytes:
+        return encoded
+
     def executed(self, result: bytes | Exception) -> None:
         set_result(self._exchange, result)
         self.settle()
@@ -185,6 +188,9 @@ class LongRequest:
 
     def is_waiting(self) -> bool:
         return self._connection.is_open
+
+    def wrap(self, encoded: bytes) -> bytes:
+        return ok_response(encoded, self._exchange.request, self._exchange.content_type)
 
     def executed(self, result: bytes | Exception) -> None:
         self._connection.long_request_ended(self._exchange, result, self._on_follower)

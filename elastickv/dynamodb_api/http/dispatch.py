@@ -26,7 +26,7 @@ from elastickv.dynamodb_api.http.http1 import (
     ok_response,
     preflight_response,
 )
-from elastickv.dynamodb_api.model import pacing
+from elastickv.dynamodb_api.model import pacing, sliced_json
 from elastickv.dynamodb_api.model.errors import (
     ApiError,
     InternalServerError,
@@ -168,7 +168,9 @@ class Router:
             if request.encoding or len(body) > MAX_TOKENS:
                 body = _decompress_and_check(body, request.encoding)
                 pacing.pause()
-            parsed: Any = orjson.loads(body) if body else None
+            parsed: Any = None
+            if body:
+                parsed = sliced_json.loads(body) if len(body) > LARGE_BODY else orjson.loads(body)
         except ValueError:  # including JSONDecodeError
             raise SerializationException() from None
         if route is None:
@@ -197,8 +199,7 @@ class Router:
                 if access_key is not None:
                     route.operation.authorize(call, route.operation)
                 result = route.body(call)
-                pacing.pause()
-                encoded = orjson.dumps(result) if result is not None else b""
+                encoded = sliced_json.dumps(result) if result is not None else b""
             if undo_on_error:
                 view.check_size()
         except Exception:

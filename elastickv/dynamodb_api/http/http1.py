@@ -17,6 +17,7 @@ import httptools
 
 from elastickv.dynamodb_api.model import pacing
 from elastickv.dynamodb_api.model.request import Request
+from elastickv.process.buffers import Builder
 
 MAX_BODY_BYTES: Final = 16 << 20
 MAX_HEAD_BYTES: Final = 64 << 10
@@ -67,7 +68,9 @@ class RequestReader:
         self._parser: Any = httptools.HttpRequestParser(self)
         self._request = Request()
         self._header_list: list[tuple[bytes, bytes]] = []
-        self._body: bytes | bytearray = b""
+        self._body: bytes | bytearray | Builder = b""
+        self._body_bytes = 0
+        self._announced_bytes = 0
         self._in_headers = True
 
     def feed(self, data: bytes) -> list[Request]:
@@ -136,26 +139,35 @@ class RequestReader:
         if len(self._header_list) > MAX_HEADERS:
             self._refuse(431)
         length = headers.get(b"content-length")
-        if length is not None and len(length) < 20 and int(length) > MAX_BODY_BYTES:
+        self._body_bytes = 0
+        self._announced_bytes = int(length) if length is not None and len(length) < 20 else 0
+        if self._announced_bytes > MAX_BODY_BYTES:
             self._refuse(413)
         if b"expect" in headers and headers[b"expect"].lower() == b"100-continue":
             self.wants_continue = True
 
     def on_body(self, data: bytes) -> None:
         body = self._body
-        if not body:
+        if not self._body_bytes:
             self._body = data
-        elif body.__class__ is bytearray:
+        elif isinstance(body, Builder):
+            body.add(data)
+        elif len(body) > pacing.STEP_BYTES:  # only now, so that a header alone reserves no memory
+            self._body = builder = Builder(self._announced_bytes)
+            builder.add(bytes(body) + data)
+        elif isinstance(body, bytearray):
             body += data
         else:
             self._body = bytearray().join((body, data))
-        if len(self._body) > MAX_BODY_BYTES:
+        self._body_bytes += len(data)
+        if self._body_bytes > MAX_BODY_BYTES:
             self._refuse(413)
 
     def on_message_complete(self) -> None:
         request = self._request
         self._request = Request()  # an idle connection must not keep the body in memory
-        request.encoded_body = bytes(self._body)
+        body = self._body
+        request.encoded_body = body.finish() if isinstance(body, Builder) else bytes(body)
         self._body = b""
         self.buffered_bytes = 0
         self.wants_continue = False
@@ -243,6 +255,7 @@ _OK: Final = {
     for keep_alive in (True, False)
 }
 """The beginning of successful responses, by Content-Type and whether the connection stays open."""
+_OK_RESPONSE: Final = b"%b%d\r\nx-amz-crc32: %d\r\nx-amzn-RequestId: %b%012X\r\n\r\n%b"
 EMPTY_JSON: Final = b"{}"
 _OK_EMPTY: Final = {key: head + _CRC32 % (len(EMPTY_JSON), zlib.crc32(EMPTY_JSON)) for key, head in _OK.items()}
 
@@ -254,14 +267,14 @@ def ok_response(body: bytes, request: Request, content_type: bytes) -> bytes:
         return http_response(200, body, content_type=content_type, keep_alive=keep_alive, headers=cors_headers(request))
     if body == EMPTY_JSON:
         return b"%b%012X\r\n\r\n{}" % (_OK_EMPTY[content_type, request.keep_alive], next(_numbers))
-    return b"%b%d\r\nx-amz-crc32: %d\r\nx-amzn-RequestId: %b%012X\r\n\r\n%b" % (
-        _OK[content_type, request.keep_alive],
-        len(body),
-        zlib.crc32(body),
-        _PREFIX,
-        next(_numbers),
-        body,
-    )
+    head = _OK[content_type, request.keep_alive]
+    if len(body) <= pacing.STEP_BYTES:
+        return _OK_RESPONSE % (head, len(body), zlib.crc32(body), _PREFIX, next(_numbers), body)
+    checksum = 0
+    for start in range(0, len(body), pacing.STEP_BYTES):
+        checksum = zlib.crc32(memoryview(body)[start : start + pacing.STEP_BYTES], checksum)
+        pacing.pause()
+    return pacing.join([_OK_RESPONSE % (head, len(body), checksum, _PREFIX, next(_numbers), b""), body])
 
 
 _EXPOSED: Final = (

@@ -32,8 +32,11 @@ class Caller(Protocol):
     def is_waiting(self) -> bool:
         """If not, the request is dropped."""
 
+    def wrap(self, encoded: bytes) -> bytes:
+        """Create the result from the JSON of the response. This is a part of the request, and may pause."""
+
     def executed(self, result: bytes | Exception) -> None:
-        """Receive the JSON of the response. On the leader, call `Store.settle`."""
+        """Receive the result. On the leader, call `Store.settle`."""
 
     def not_executed(self) -> None:
         """This node is not the leader any more."""
@@ -47,6 +50,7 @@ class _Job(Pace):
     def __init__(self, exchange: Exchange, caller: Caller, *, leading: bool) -> None:
         super().__init__()
         assert exchange.route is not None
+        self.in_slices = True
         self.exchange = exchange
         self.caller = caller
         self.write = exchange.route.write
@@ -192,9 +196,11 @@ class LongRequests:
         def execute(view: View) -> bytes:
             parsed = self._router.parse(job.exchange, also_large=True)
             job.pause()
-            encoded = self._router.execute(job.exchange, parsed, view)
+            result = job.caller.wrap(self._router.execute(job.exchange, parsed, view))
             job.pause()
-            return encoded
+            del parsed  # this takes milliseconds if it is large
+            job.pause()
+            return result
 
         try:
             if job.write:

@@ -126,6 +126,9 @@ class _Long:
     def is_waiting(self) -> bool:
         return not self._incoming.follower.link.closed
 
+    def wrap(self, encoded: bytes) -> bytes:
+        return encoded
+
     def executed(self, result: bytes | Exception) -> None:
         _answer(self._incoming, self._exchange, result)
 

@@ -69,6 +69,7 @@ class Consumed:
         self.writes += units
         for index in table.indexes.values():
             units = index_write_units(table, index.name, old, new)
+            pacing.pause()
             if units:
                 self.index(index.name, index.local, units)
                 self.writes += units

@@ -125,7 +125,9 @@ def store(
         _reindex(view, table, engine_key, old, records.size(before) if before is not None else 0, new, size)
     if table.stream_view and (old is None or not same(old, new)):
         kind = streams.INSERT if old is None else streams.MODIFY
+        pacing.pause()
         streams.record(view, table, kind, key_of(table, new), old, new, identity=identity)
+    pacing.pause()  # freeing a large item takes milliseconds, too
 
 
 def remove(
@@ -188,7 +190,8 @@ def _reindex(
 
 def entry_size(table: Table, index: Index, item: Item, size: int) -> int:
     """The size of an item in an index, after the projection. `size` is that of the complete item."""
-    return size if index.projection == "ALL" else item_size(projected(table, index, item))
+    names = projected_names(table, index)
+    return size if names is None else item_size({name: item[name] for name in names if name in item})
 
 
 def fill(view: View, table: Table, index: Index, after: bytes, limit: int) -> bytes:

@@ -12,7 +12,7 @@ from typing import Any, Final
 
 from elastickv.dynamodb_api.expressions.reserved import is_reserved
 from elastickv.dynamodb_api.items.item_keys import partition, sort
-from elastickv.dynamodb_api.model import decimals
+from elastickv.dynamodb_api.model import decimals, pacing
 from elastickv.dynamodb_api.model.attributes import MAX_DEPTH, Item, Value
 from elastickv.dynamodb_api.model.shapes import TABLE_NAME
 from elastickv.dynamodb_api.tables import tables
@@ -31,8 +31,10 @@ def plain_size(item: Any, depth: int = 0) -> int:
     it."""
     if item.__class__ is not dict:
         return -1
-    size = 0
+    size, due = 0, pacing.LARGE_BYTES
     for name, value in item.items():
+        if size > due:
+            due = pacing.pause_at(size)
         if value.__class__ is not dict or len(value) != 1 or not 0 < len(name) <= _LONGEST_NAME:
             return -1
         size += len(name) if name.isascii() else len(name.encode())
@@ -67,8 +69,10 @@ def _plain_document(value: dict[str, Any], depth: int) -> int:
         size = plain_size(data, depth + 1)
         return 3 + len(data) + size if size >= 0 else -1
     if kind == "L" and data.__class__ is list:
-        total = 3 + len(data)
+        total, due = 3 + len(data), pacing.LARGE_BYTES
         for one in data:
+            if total > due:
+                due = pacing.pause_at(total)
             size = plain_size({"-": one}, depth + 1)
             if size < 0:
                 return -1

@@ -12,7 +12,7 @@ from typing import Final
 import orjson
 from orjson import Fragment
 
-from elastickv.dynamodb_api.model import pacing
+from elastickv.dynamodb_api.model import pacing, sliced_json
 from elastickv.dynamodb_api.model.attributes import Item
 
 _HEAD: Final = Struct(">I")
@@ -30,17 +30,24 @@ def encode(item: Item, size: int) -> bytes:
 
 
 def decode(record: bytes) -> Item:
-    item: Item = orjson.loads(record[BODY:])
-    if len(record) > pacing.LARGE_BYTES:
+    item: Item
+    if len(record) <= pacing.LARGE_BYTES:
+        item = orjson.loads(record[BODY:])
+    else:
+        item = sliced_json.loads(record[BODY:]) if _has_many_values(record) else orjson.loads(record[BODY:])
         pacing.pause()
     return item
+
+
+def _has_many_values(record: bytes) -> bool:
+    return len(record) - size(record) > _MUCH_SYNTAX
 
 
 def decode_first(record: bytes) -> Item:
     """Like `decode`, where the request may still be postponed (`pacing.checkpoint`)."""
     if len(record) <= pacing.LARGE_BYTES:
         return decode(record)
-    pacing.checkpoint(long=len(record) - size(record) > _MUCH_SYNTAX)
+    pacing.checkpoint(long=_has_many_values(record))
     item = decode(record)
     pacing.checkpoint()
     return item

@@ -101,8 +101,10 @@ def check(value: Value, depth: int = 0) -> int:
     if kind == "M":
         if depth >= MAX_DEPTH:
             raise ValidationException(TOO_DEEP)
-        size = 3 + len(data)
+        size, due = 3 + len(data), pacing.LARGE_BYTES
         for name, one in data.items():
+            if size > due:
+                due = pacing.pause_at(size)
             if not name:
                 raise _EmptyName(EMPTY_NAME)
             if one is None:
@@ -112,8 +114,10 @@ def check(value: Value, depth: int = 0) -> int:
     if kind == "L":
         if depth >= MAX_DEPTH:
             raise ValidationException(TOO_DEEP)
-        size = 3 + len(data)
+        size, due = 3 + len(data), pacing.LARGE_BYTES
         for one in data:
+            if size > due:
+                due = pacing.pause_at(size)
             size += check(one, depth + 1)
         return size
     return _check_set(kind, value)
@@ -185,8 +189,10 @@ def check_item(item: Item) -> int:
     """Validate an item or key, normalise its values, and return its size in bytes."""
     if "" in item:
         raise ValidationException(EMPTY_NAME)
-    size = 0
+    size, due = 0, pacing.LARGE_BYTES
     for name, value in item.items():
+        if size > due:
+            due = pacing.pause_at(size)
         size += len(name) if name.isascii() and len(name) < 256 else check_name(name)
         if "S" in value and len(value) == 1:
             text = value["S"]
@@ -218,7 +224,12 @@ def value_size(value: Value) -> int:
     if kind == "M":
         return 3 + len(data) + item_size(data)
     if kind == "L":
-        return 3 + len(data) + sum(map(value_size, data))
+        size, due = 3 + len(data), pacing.LARGE_BYTES
+        for one in data:
+            if size > due:
+                due = pacing.pause_at(size)
+            size += value_size(one)
+        return size
     if kind == "SS":
         return sum(map(text_bytes, data))
     if kind == "NS":
@@ -229,7 +240,12 @@ def value_size(value: Value) -> int:
 
 
 def item_size(item: Mapping[str, Value]) -> int:
-    return sum([text_bytes(name) + value_size(value) for name, value in item.items()])
+    size, due = 0, pacing.LARGE_BYTES
+    for name, value in item.items():
+        if size > due:
+            due = pacing.pause_at(size)
+        size += text_bytes(name) + value_size(value)
+    return size
 
 
 def depth_of(value: Value) -> int:
@@ -257,7 +273,7 @@ def equal(left: Value, right: Value) -> bool:
     if kind == "L":
         return len(one) == len(other) and all(map(equal, one, other))
     if kind == "M":
-        return one.keys() == other.keys() and all(equal(value, other[name]) for name, value in one.items())
+        return len(one) == len(other) and all(name in other and equal(one[name], other[name]) for name in one)
     return False
 
 

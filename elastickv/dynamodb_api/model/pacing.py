@@ -11,6 +11,10 @@ from contextvars import ContextVar
 from time import thread_time
 from typing import Final, TypeVar
 
+from mypy_extensions import mypyc_attr
+
+from elastickv.process.buffers import Builder
+
 T = TypeVar("T")
 
 AT_ONCE_SECONDS = 0.005
@@ -19,6 +23,8 @@ LARGE_BYTES: Final = 16 << 10
 """Smaller items need no checkpoints of their own."""
 MANY: Final = 32
 """The same for the number of elements of a list or map."""
+STEP_BYTES: Final = 1 << 20
+"""So many bytes are copied in one step."""
 _BETWEEN_CHECKPOINTS: Final = 256
 
 
@@ -26,6 +32,7 @@ class Postponed(Exception):
     """The request must be executed in slices. It has changed nothing."""
 
 
+@mypyc_attr(allow_interpreted_subclasses=True)
 class Pace:
     """The pace of requests that are executed at once."""
 
@@ -34,6 +41,7 @@ class Pace:
         """When the present request becomes long; 0 before its first checkpoint."""
         self.others_cpu = 0.0
         """The CPU time that has passed while it was suspended."""
+        self.in_slices = False
 
     def checkpoint(self, *, long: bool = False) -> None:
         now = thread_time()
@@ -65,12 +73,34 @@ def pause() -> None:
         pace.pause()
 
 
+def is_in_slices() -> bool:
+    """Whether `pause` can suspend the present request."""
+    pace = PACE.get()
+    return pace is not None and pace.in_slices
+
+
 def paced(elements: Iterable[T]) -> Iterator[T]:
     """Iterate with checkpoints."""
     for number, element in enumerate(elements):
         if not number % _BETWEEN_CHECKPOINTS:
             checkpoint()
         yield element
+
+
+def pause_at(size: int) -> int:
+    """Pause in a loop that has added up this size of an item. Return the size at which it should do so again."""
+    pause()
+    return size + LARGE_BYTES
+
+
+def join(pieces: list[bytes]) -> bytes:
+    """Like `b"".join`, with pauses."""
+    builder = Builder(sum([len(piece) for piece in pieces]))
+    for piece in pieces:
+        for start in range(0, len(piece), STEP_BYTES):
+            builder.add(memoryview(piece)[start : start + STEP_BYTES])
+            pause()
+    return builder.finish()
 
 
 def cpu_seconds() -> float:

@@ -32,6 +32,8 @@ from elastickv.dynamodb_api.tables.tables import Table
 
 MAX_KEYS: Final = 100
 MAX_ANSWER_BYTES: Final = 16 << 20
+LONG_ANSWER_BYTES: Final = 2 << 20
+"""A larger response takes too long to be encoded in one step."""
 MAX_SECONDS: Final = 0.25
 """The limit of CPU time. The remaining keys are returned as UnprocessedKeys, like those after 16 MB."""
 DUPLICATES: Final = "Provided list of item keys contains duplicates"
@@ -86,7 +88,7 @@ def batch_get_item(call: Call) -> dict[str, Any]:
         cost = Consumed(table.name)
         consistent = bool(block.get("ConsistentRead"))
         for number, key in enumerate(block["Keys"]):
-            pacing.checkpoint()
+            pacing.checkpoint(long=total > LONG_ANSWER_BYTES)
             record = call.view.get(item_key(table, key))
             size = records.size(record) if record is not None else 0
             if total + size > MAX_ANSWER_BYTES or time_limit.is_exceeded():

@@ -169,10 +169,12 @@ def transact_write_items(call: Call) -> dict[str, Any]:
 
     execute(call.view, actions)
     consumed: dict[str, Consumed] = {}
-    if token or capacity_mode(request):
-        for action in actions:
-            pacing.checkpoint()
-            table, change = action.table, action.change
+    is_counted = token or capacity_mode(request)
+    for action in actions:
+        pacing.checkpoint()
+        table, change = action.table, action.change
+        action.change = None  # freeing all large items at once would block the event loop
+        if is_counted:
             assert change is not None
             cost = consumed.setdefault(table.name, Consumed(table.name, transaction=True))
             old = change.old if table.indexes else None

@@ -17,7 +17,7 @@ from typing import Any, Final
 
 import orjson
 
-from elastickv.dynamodb_api.model import pacing
+from elastickv.dynamodb_api.model import pacing, sliced_json
 from elastickv.dynamodb_api.tables import steps
 from elastickv.dynamodb_api.tables.tables import Table, fresh_id
 from elastickv.kv.hybrid_clock import earliest
@@ -32,6 +32,8 @@ MODIFY: Final = "MODIFY"
 REMOVE: Final = "REMOVE"
 
 RETENTION_MS: Final = 24 * 3600 * 1000
+_LONG_RECORD_BYTES: Final = 256 << 10
+"""A larger record may take milliseconds to decode."""
 
 Item = Mapping[str, Any]
 """Attribute names and their values in DynamoDB JSON."""
@@ -185,9 +187,9 @@ def read(
     for key, raw in view.scan(prefix + u64(position), prefix_end(prefix)):
         if len(found) >= limit or (found and size + len(raw) > max_bytes):
             return found, False
-        pacing.checkpoint()
+        pacing.checkpoint(long=len(raw) > _LONG_RECORD_BYTES)
         size += len(raw)
-        found.append((read_u64(key, len(prefix)), orjson.loads(raw)))
+        found.append((read_u64(key, len(prefix)), sliced_json.loads(raw)))
     return found, True
 
 
