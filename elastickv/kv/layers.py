@@ -24,6 +24,8 @@ sort everything again."""
 _LABEL_BYTES: Final = 2
 """The first bytes of a key that select its list. They distinguish the kinds of records (see `kv.keyspace`)."""
 _MAX_GAPS: Final = 4096
+_SORTED_AT_ONCE: Final = 4096
+"""Sorting this many keys, and merging them into the others, takes a few milliseconds."""
 
 
 class Layer:
@@ -61,6 +63,21 @@ class Layer:
         if len(labels) == 1:
             return self._sort(labels[0])
         return list(chain.from_iterable(map(self._sort, sorted(labels))))
+
+    def sort_some(self, start: bytes) -> bool:
+        """If `keys(start, ...)` would take long, do a part of its work and return True."""
+        if len(self.puts) <= _SORTED_AT_ONCE:
+            return False
+        self._distribute()
+        label = start[:_LABEL_BYTES]
+        new = self._unsorted.get(label)
+        if new is None or len(new) <= _SORTED_AT_ONCE:
+            return False
+        self._unsorted[label] = new[-_SORTED_AT_ONCE:]
+        del new[-_SORTED_AT_ONCE:]
+        self._sort(label)
+        self._unsorted[label] = new
+        return True
 
     def _distribute(self) -> None:
         """Append the keys that were written since the last call to the unsorted lists."""

@@ -22,6 +22,8 @@ Pair = tuple[bytes, bytes]
 
 _FIRST_WINDOW: Final = 16
 _LARGEST_WINDOW: Final = 512
+_WINDOW_BYTES: Final = 1 << 20
+"""A window also ends with so many bytes from the engine, because each value is copied."""
 _KEYS_PER_JUMP: Final = 16
 """A jump over a gap costs as much as walking over this many deleted keys."""
 
@@ -58,11 +60,16 @@ def merged(
     # Most scans end in their first window, which therefore ignores the gaps.
     with_gaps = -1
     while True:
-        flushed_pairs += islice(flushed, size - len(flushed_pairs))
+        room = _WINDOW_BYTES
+        for pair in islice(flushed, size - len(flushed_pairs)):
+            flushed_pairs.append(pair)
+            room -= len(pair[1])
+            if room <= 0:
+                break
         runs = [_run(layer.keys(low, high), low, high, size, reverse) for _, layer in oldest_first]
         # The window ends at the first of the sources' last keys. A source with fewer than `size` keys has no more.
         reached = [run[0] if reverse else run[-1] for run in runs if len(run) == size]
-        if len(flushed_pairs) >= size:
+        if len(flushed_pairs) >= size or room <= 0:
             reached.append(flushed_pairs[-1][0])
         if not reached:
             stop = None
@@ -101,7 +108,7 @@ def merged(
             high = stop
         else:
             low = stop + b"\0"
-        if size == _LARGEST_WINDOW and pause is not None:
+        if (size == _LARGEST_WINDOW or room <= 0) and pause is not None:
             pause()
         size = min(size * 2, _LARGEST_WINDOW)
         if scan_flushed is None:

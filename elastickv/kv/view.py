@@ -23,7 +23,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from itertools import islice
-from typing import TypeVar
+from typing import Final, TypeVar
 
 from mypy_extensions import mypyc_attr
 
@@ -39,6 +39,7 @@ T = TypeVar("T")
 
 _MAX_BENEATH = 4096
 """The size of the cache of `View.get_often`."""
+_LARGE_VALUE_BYTES: Final = 16 << 10
 MOST_BYTES = 32 << 20
 MOST_BUFFERED = 1 << 40
 _USUAL_KEY_BYTES = 64
@@ -207,6 +208,8 @@ class View:
             for pair in self._scan(start, end, reverse, self.pause):
                 yield pair
                 forming.step()
+                if len(pair[1]) > _LARGE_VALUE_BYTES:
+                    self.pause()
         else:
             yield from self._scan(start, end, reverse, None)
 
@@ -216,6 +219,13 @@ class View:
         layers: list[Layer] = [self.forming, *reversed(self.inflight), self.applied]
         if self.frozen is not None:
             layers.append(self.frozen)
+        if pause is not None:
+            for layer in layers:
+                if layer.sort_some(start):
+                    pause()
+                    while layer.sort_some(start):
+                        pause()
+                    return self._scan(start, end, reverse, pause)  # the layers may have changed meanwhile
         speculative = 1 + len(self.inflight)
         if not any(layer.puts or layer.ranges for layer in layers):
             return self.buffer.scan(start, end, reverse=reverse)

@@ -1,5 +1,7 @@
 """The view returns the same data as a dict, whatever layers the data is in."""
 
+from collections.abc import Iterator
+
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -335,3 +337,43 @@ def test_growth_is_the_difference_in_size(before: dict[bytes, bytes], steps: lis
     assert grown == sum(len(key) + len(value) for key, value in after.items()) - sum(
         len(key) + len(value) for key, value in before.items()
     )
+
+
+def test_a_scan_that_can_pause_sorts_many_new_keys_in_steps() -> None:
+    view, _ = new_view()
+    keys = [b"k:%05d" % (number * 7919 % 20_000) for number in range(20_000)]
+    view.applied.puts.update(dict.fromkeys(keys, b"v"))
+    pauses = []
+
+    def pause() -> None:
+        pauses.append(len(pauses))
+        if len(pauses) == 1:  # a flush begins, and an entry is applied
+            view.frozen, view.applied = view.applied, Layer()
+            view.applied.puts[b"k:"] = b"new"
+
+    view.begin(pause)
+    scan = view.scan(b"k:", b"k;")
+    assert next(scan) == (b"k:", b"new")
+    assert len(pauses) >= 4
+    assert [key for key, _ in scan] == sorted(keys)
+
+
+@pytest.mark.parametrize("reverse", [False, True])
+def test_a_scan_reads_few_large_values_ahead(reverse: bool) -> None:
+    read = []
+
+    class Engine(DictEngine):
+        def scan(self, start: bytes, end: bytes, *, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]:
+            for pair in super().scan(start, end, reverse=reverse):
+                read.append(pair[0])
+                yield pair
+
+    engine = Engine()
+    engine.data.update(dict.fromkeys([b"%02d" % number for number in range(0, 100, 2)], bytes(600_000)))
+    view = View(engine, HybridClock(ManualClock()))
+    view.put(b"51", b"small")
+    found = []
+    for key, _ in view.scan(b"", b"", reverse=reverse):
+        found.append(key)
+        assert len(read) <= len(found) + 2
+    assert found == sorted([*engine.data, b"51"], reverse=reverse)

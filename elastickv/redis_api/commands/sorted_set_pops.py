@@ -12,7 +12,7 @@ from elastickv.redis_api.commands.sorted_set_ranges import scored
 from elastickv.redis_api.commands.sorted_sets import close_set
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
-from elastickv.redis_api.values import sorted_sets
+from elastickv.redis_api.values import paced_draws, sorted_sets
 from elastickv.redis_api.values.records import RecordType
 from elastickv.redis_api.values.score_keys import SCORE_BYTES, member_of, score_of
 from elastickv.redis_api.values.sorted_sets import SKIPLIST, SortedSet
@@ -124,13 +124,16 @@ def zrandmember(call: Call) -> Reply:
     if count >= size:
         entries = found.slice(0, size)
     else:
-        ranks = rng.sample(range(size), count) if count > 0 else rng.choices(range(size), k=-count)
+        if count > 0:
+            ranks = paced_draws.sample(call.view, range(size), count, rng)
+        else:
+            ranks = paced_draws.choices(call.view, range(size), -count, rng)
         if 2 * len(ranks) >= size:  # reading all members costs less
             every = found.slice(0, size)
-            entries = [every[rank] for rank in ranks]
+            entries = [every[rank] for rank in call.view.paced(ranks)]
         else:
             entries = [found.slice(rank, rank + 1)[0] for rank in call.view.paced(ranks)]
-    return scored(call, entries) if with_scores else list(map(member_of, entries))
+    return scored(call, entries) if with_scores else list(map(member_of, call.view.paced(entries)))
 
 
 @command("zscan", arity=-3, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))

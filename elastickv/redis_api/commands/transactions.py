@@ -27,6 +27,7 @@ from elastickv.redis_api.table.registry import ALL_KEYS, COMMANDS, Flag, Reply
 
 command = partial(COMMANDS.command, group="transactions")
 
+_LONG_WORD_BYTES: Final = 256 << 10
 _A_FEW: Final = 100
 """Transactions with at most this many commands, with at most this many arguments each, need no slices."""
 
@@ -82,6 +83,9 @@ def run_queue(call: Call, queue: list[list[bytes]]) -> Reply:
 
 
 def _may_take_long(call: Call, argv: list[bytes]) -> bool:
+    for word in argv:
+        if len(word) > _LONG_WORD_BYTES:
+            return True
     try:
         return call.state.routes.find(argv).may_take_long
     except RedisError:

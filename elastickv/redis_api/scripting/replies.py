@@ -135,9 +135,13 @@ def _value(reply: object, protocol: int) -> tuple[Any, int]:
 
 
 def _list(items: Iterable[object], protocol: int) -> tuple[list[Any], int]:
-    values = []
+    values: list[Any] = []
     total = 100
     for item in items:
+        if isinstance(item, bytes):  # nearly all items of long lists
+            values.append(item)
+            total += len(item) + 40
+            continue
         value, size = _value(item, protocol)
         values.append(value)
         total += size

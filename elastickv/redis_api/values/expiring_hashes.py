@@ -25,7 +25,7 @@ from typing import Final
 from elastickv.kv.keyspace import prefix_end, read_u64, u64
 from elastickv.kv.view import View
 from elastickv.redis_api.codecs.errors import RedisError
-from elastickv.redis_api.values import events, members
+from elastickv.redis_api.values import events, members, paced_draws
 from elastickv.redis_api.values.collections import (
     HASHTABLE,
     INLINE,
@@ -164,10 +164,12 @@ class ExpiringHash(ABC):
 
     def draw_distinct(self, wanted: int) -> list[Pair]:
         pairs = list(self.items())
-        return pairs if wanted >= len(pairs) else self._db.databases.rng.sample(pairs, wanted)
+        if wanted >= len(pairs):
+            return pairs
+        return paced_draws.sample(self._db.view, pairs, wanted, self._db.databases.rng)
 
     def draw_many(self, wanted: int) -> list[Pair]:
-        return self._db.databases.rng.choices(list(self.items()), k=wanted)
+        return paced_draws.choices(self._db.view, list(self.items()), wanted, self._db.databases.rng)
 
     # changing
 

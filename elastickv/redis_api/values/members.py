@@ -12,6 +12,7 @@ from typing import Final
 
 from elastickv.kv.keyspace import LONG_KEY, prefix_end, u64
 from elastickv.kv.view import View
+from elastickv.redis_api.values import paced_draws
 from elastickv.redis_api.values.collections import member_key, member_of, member_value
 
 Pair = tuple[bytes, bytes]
@@ -97,10 +98,15 @@ def window(view: View, prefix: bytes, count: int, mean: int, crowded: int, rng: 
             return [member_of(*one) for one in found]
 
 
+def reads_all(count: int, wanted: int) -> bool:
+    """Whether it is cheaper to read all `count` members than to draw `wanted` one by one."""
+    return wanted * _LOAD_ALL >= count
+
+
 def draw_distinct(view: View, prefix: bytes, count: int, wanted: int, rng: random.Random) -> list[Pair]:
     """`wanted` different random members; `wanted` must be less than `count`."""
-    if wanted * _LOAD_ALL >= count:
-        return rng.sample(list(items(view, prefix)), wanted)
+    if reads_all(count, wanted):
+        return paced_draws.sample(view, list(items(view, prefix)), wanted, rng)
     chosen: dict[bytes, bytes] = {}
     while len(chosen) < wanted:
         member, value = draw(view, prefix, count, rng)
@@ -110,6 +116,6 @@ def draw_distinct(view: View, prefix: bytes, count: int, wanted: int, rng: rando
 
 def draw_many(view: View, prefix: bytes, count: int, wanted: int, rng: random.Random) -> list[Pair]:
     """`wanted` random members, which may repeat."""
-    if wanted * _LOAD_ALL >= count:
-        return rng.choices(list(items(view, prefix)), k=wanted)
+    if reads_all(count, wanted):
+        return paced_draws.choices(view, list(items(view, prefix)), wanted, rng)
     return [draw(view, prefix, count, rng) for _ in range(wanted)]

@@ -250,7 +250,9 @@ def _read_group(reader: Reader, kind: int) -> GroupValue:
     if kind != OLD:
         group.entries_read = _signed(reader.length())
     pending: dict[int, PendingValue] = {}
-    for _ in range(reader.length()):
+    for number in range(reader.length()):
+        if not number % _BETWEEN_PAUSES:
+            reader.pause()
         id = ids.id_of(reader.take(16))
         pending[id] = PendingValue(id, None, max(_read_time(reader), 0), reader.length())
     group.pending = [pending[id] for id in sorted(pending)]
@@ -273,7 +275,9 @@ def _read_group(reader: Reader, kind: int) -> GroupValue:
 
 def _read_owned(reader: Reader, pending: dict[int, PendingValue]) -> Iterator[PendingValue]:
     """Read a list of IDs, and take their entries out of `pending`, so that each has one owner."""
-    for _ in range(reader.length()):
+    for number in range(reader.length()):
+        if not number % _BETWEEN_PAUSES:
+            reader.pause()
         one = pending.pop(ids.id_of(reader.take(16)), None)
         if one is None:
             raise BadFormat

@@ -13,7 +13,7 @@ from typing import Final, cast
 
 from elastickv.redis_api.codecs.arguments import string_to_integer
 from elastickv.redis_api.codecs.replies import Members
-from elastickv.redis_api.values import members
+from elastickv.redis_api.values import members, paced_draws
 from elastickv.redis_api.values.collections import (
     ENCODINGS,
     HASHTABLE,
@@ -224,10 +224,14 @@ class SplitSet(SplitMembers):
     def draw_distinct(self, wanted: int) -> list[bytes]:
         if wanted >= self._count:
             return list(self.members())
+        if members.reads_all(self._count, wanted):  # without pairs, which the garbage collector would have to visit
+            return paced_draws.sample(self._db.view, list(self.members()), wanted, self._db.databases.rng)
         found = members.draw_distinct(self._db.view, self._prefix, self._count, wanted, self._db.databases.rng)
         return [member for member, _ in found]
 
     def draw_many(self, wanted: int) -> list[bytes]:
+        if members.reads_all(self._count, wanted):
+            return paced_draws.choices(self._db.view, list(self.members()), wanted, self._db.databases.rng)
         found = members.draw_many(self._db.view, self._prefix, self._count, wanted, self._db.databases.rng)
         return [member for member, _ in found]
 

@@ -173,7 +173,7 @@ class Chunks:
         while at < end:
             stop = min(end, (at // self._block_bytes + 1) * self._block_bytes)
             if _DENSE * (stop - at) > self._block_bytes:
-                self._write_block(at, data[at - offset : stop - offset])
+                self._write_block(at, _cut(data, at - offset, stop - offset))
                 self._view.pause()
             else:
                 stop = min(end, (at // self._page_bytes + 1) * self._page_bytes)
@@ -202,7 +202,8 @@ class Chunks:
     def _write_block(self, at: int, part: bytes) -> None:
         first = at // self._block_bytes * self._block_bytes
         end = first + self._block_bytes
-        block = b"".join((_padded(self.read(first, at), at - first), part, self.read(at + len(part), end)))
+        before, after = _padded(self.read(first, at), at - first), self.read(at + len(part), end)
+        block = b"".join((before, part, after)) if before or after else part
         for number, page in self._pages_between(first, end):
             self._view.delete(self._page_key(number))
             self.stored -= _KEY_BYTES + len(page)
@@ -293,7 +294,7 @@ def without_zeros(data: bytes, limits: EncodingLimits) -> Iterator[tuple[int, by
     """Yield the parts of `data` that must be written, with their offsets: blocks, or pages where zeros prevail."""
     size = limits.page_bytes
     for first in range(0, len(data), limits.block_bytes):
-        block = data[first : first + limits.block_bytes]
+        block = _cut(data, first, first + limits.block_bytes)
         if _ZEROS.startswith(block):
             continue
         pages: list[tuple[int, bytes]] = []
