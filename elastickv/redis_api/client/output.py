@@ -47,8 +47,8 @@ class Sender:
         `perf_counter_ns()`.
 
         Replies that are sent one right after the other cost less CPU, because the clients do not fall asleep in
-        between: 9.7 instead of 10.7 µs on this node for a GET (docs/decisions/0041). After GATHER_NS they are sent in
-        any case, so that none waits for slow commands of other clients.
+        between (docs/decisions/0041). After GATHER_NS they are sent in any case, so that none waits for slow commands
+        of other clients.
         """
         sending = self._sending
         if not sending:
