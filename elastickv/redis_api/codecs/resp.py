@@ -122,7 +122,9 @@ class Parser:
         """Parse a chunk that is exactly one command of two or three short words. For other chunks, None: use `feed`."""
         if self.rest or self.missing or self.limited or self.error is not None:
             return None
-        pieces = data.split(b"\r\n")
+        if len(data) < 3 or data[1] > _THREE or data[2] != _CR:
+            return None  # it has more words, and `feed` splits it
+        pieces = data.split(b"\r\n", 8)
         count = len(pieces)
         try:
             if count == 6:
@@ -418,6 +420,7 @@ def _fast(data: bytes, position: int, commands: list[Words]) -> int:
 _STAR: Final = ord("*")
 _DOLLAR: Final = ord("$")
 _CR: Final = ord("\r")
+_THREE: Final = ord("3")
 
 _blank_lines: Final = re.compile(rb"\s*\n").match
 # `)?+` is wrong in Python 3.11.2 (tests/test_regular_expressions.py).
