@@ -88,7 +88,10 @@ class _Client(asyncio.Protocol):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self.transport = transport
-        self.send()
+        if self.load.waiting is None:
+            self.send()
+        else:
+            self.load.waiting.append(self)
 
     def send(self) -> None:
         request = self.load.take()
@@ -134,30 +137,40 @@ class _Client(asyncio.Protocol):
 
 
 class _Sending:
-    def __init__(
-        self, address: tuple[str, int], requests: Iterator[bytes], clients: int, tls: ssl.SSLContext | None
-    ) -> None:
+    def __init__(self, address: tuple[str, int], clients: int, tls: ssl.SSLContext | None) -> None:
         self.tls = tls
         self.loop = asyncio.get_running_loop()
         self.address = address
         self.latencies: list[float] = []
         self.failed = 0
-        self._rest = requests
-        self.following: bytes | None = next(requests, None)
+        self._rest: Iterator[bytes] = iter(())
+        self.following: bytes | None = None
+        self.waiting: list[_Client] | None = []
+        """The connected clients, until the requests begin."""
         self._tasks: set[asyncio.Task[Any]] = set()
         self._left = clients
         self.finished = asyncio.Event()
+
+    async def run(self, requests: Iterator[bytes]) -> list[float]:
+        self._rest, self.following = requests, next(requests, None)
+        waiting, self.waiting = self.waiting or [], None
+        for one in waiting:
+            one.send()
+        await self.finished.wait()
+        if self.failed:
+            raise RuntimeError(f"{self.failed} of {len(self.latencies)} requests failed")
+        return self.latencies
 
     def take(self) -> bytes | None:
         request, self.following = self.following, next(self._rest, None)
         return request
 
     def connect(self) -> None:
-        task = self.loop.create_task(self._connect())
+        task = self.loop.create_task(self.open())
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
 
-    async def _connect(self) -> None:
+    async def open(self) -> None:
         try:
             await self.loop.create_connection(lambda: _Client(self), *self.address, ssl=self.tls)
         except OSError:
@@ -198,21 +211,31 @@ def credentials_flag(directory: Path) -> str:
     return f"--dynamoCredentialsFile={file}"
 
 
+def connect(
+    address: tuple[str, int], clients: int, tls: ssl.SSLContext | None = None
+) -> Callable[[Iterator[bytes]], list[float]]:
+    """Open connections. The result must be called once, and is like `send_all` without the handshakes."""
+    runner = asyncio.Runner(loop_factory=uvloop.new_event_loop)
+
+    async def open_all() -> _Sending:
+        sending = _Sending(address, clients, tls)
+        await asyncio.gather(*(sending.open() for _ in range(clients)))
+        return sending
+
+    sending = runner.run(open_all())
+
+    def send(requests: Iterator[bytes]) -> list[float]:
+        with runner:
+            return runner.run(sending.run(requests))
+
+    return send
+
+
 def send_all(
     address: tuple[str, int], requests: Iterator[bytes], clients: int, tls: ssl.SSLContext | None = None
 ) -> list[float]:
     """Send each request once, over `clients` connections with one request in flight each. Return the latencies."""
-
-    async def run() -> list[float]:
-        sending = _Sending(address, requests, clients, tls)
-        for _ in range(clients):
-            sending.connect()
-        await sending.finished.wait()
-        if sending.failed:
-            raise RuntimeError(f"{sending.failed} of {len(sending.latencies)} requests failed")
-        return sending.latencies
-
-    return uvloop.run(run())
+    return connect(address, clients, tls)(requests)
 
 
 def create_table(address: tuple[str, int], authority: Path | None = None) -> Any:

@@ -151,9 +151,9 @@ def operation(name: str, *, secured: bool = False) -> Load:
     def client(endpoint: Endpoint) -> Client:
         signed = _signed_requests(name, time.time() // 600)  # signatures expire after 15 minutes
         tls = ssl.create_default_context(cafile=endpoint.authority) if endpoint.authority else None
-        return lambda requests: (
-            median(dynamodb_load.send_all(endpoint.address, islice(cycle(signed), requests), CLIENTS, tls)) * 1000
-        )
+        # The handshakes may cost as much as thousands of requests, and vary too much to be subtracted.
+        send = dynamodb_load.connect(endpoint.address, CLIENTS, tls)
+        return lambda requests: median(send(islice(cycle(signed), requests))) * 1000
 
     title = name + " with TLS and signatures" * secured
     return Load(title, CLIENTS, CLIENTS, client, _write_items, secured=secured, dynamodb=True)
