@@ -25,7 +25,7 @@ from elastickv.raft.types import Kind, Member, Message, NodeId
 from elastickv.transport.base import Hello, Inbox, Refusal
 from elastickv.transport.packets import STREAM_ERRORS, PacketStream
 from elastickv.transport.settings import TransportSettings
-from elastickv.transport.wire import message_bytes, read_messages, write_messages
+from elastickv.transport.wire import message_bytes, pieces_of, read_messages
 
 logger = logging.getLogger(__name__)
 
@@ -203,7 +203,7 @@ class Links:
         """Send the queued messages as far as the links are writable."""
         for queue in (peer.control, peer.log):
             while queue.messages and queue.link is not None and queue.link.stream.is_writable:
-                queue.link.stream.send(write_messages(queue.take(self._settings.max_packet_bytes)))
+                queue.link.stream.send_pieces(pieces_of(queue.take(self._settings.max_packet_bytes)))
 
     def _deliver(self, link: Link, packet: bytes) -> None:
         if link.closed.done():

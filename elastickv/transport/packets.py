@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import socket
+from collections import deque
 from collections.abc import Callable
 from typing import Any, Final, cast
 
@@ -15,6 +16,7 @@ from mypy_extensions import mypyc_attr
 
 from elastickv.config import parse_address
 from elastickv.network.tls import options_for_nodes
+from elastickv.process.buffers import Builder
 from elastickv.transport.settings import TransportSettings
 from elastickv.transport.wire import HANDSHAKE_BYTES, WireError
 
@@ -26,6 +28,8 @@ HEADER_BYTES: Final = 4
 MAX_PACKET_BYTES: Final = (1 << 32) - 1
 _JOINED_BYTES: Final = (16 << 10) - HEADER_BYTES
 """With TLS, each piece that is written becomes a record, which costs both nodes more than a copy of this size."""
+_STEP_BYTES: Final = 2 << 20
+"""A larger packet is sent and put together in steps, because copying or encrypting it would block the event loop."""
 
 
 _lookups: dict[str, asyncio.Task[Any]] = {}
@@ -54,6 +58,14 @@ class PacketStream(asyncio.Protocol):
         self._start = 0
         self._size = 0
         self._needed = HEADER_BYTES
+        self._large: Builder | None = None
+        """The large packet that is arriving. Then `_pieces` is empty."""
+        self._lacking = 0
+        """How many of its bytes have not arrived."""
+        self._unsent: deque[bytes | memoryview] = deque()
+        """The rest of a large packet, and the packets after it."""
+        self._paused = False
+        self._step_scheduled = False
 
     # --- asyncio.Protocol ---
 
@@ -68,6 +80,9 @@ class PacketStream(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         if self._on_packet is _ignore:
+            return
+        if self._large is not None:
+            self._continue_large(self._large, data)
             return
         if self._start:
             self._pieces = [self._pieces[0][self._start :]]
@@ -91,13 +106,22 @@ class PacketStream(asyncio.Protocol):
             self.closed_by_peer = True
         if not self.closed.done():
             self.closed.set_result(self._error or error)
+        self._unsent.clear()
+        self._large = None
         _wake(self._readable)
         _wake(self._writable)
 
     def pause_writing(self) -> None:
-        self.is_writable = False
+        self.is_writable, self._paused = False, True
 
     def resume_writing(self) -> None:
+        self._paused = False
+        if self._unsent:
+            self._schedule_step()
+        else:
+            self._became_writable()
+
+    def _became_writable(self) -> None:
         self.is_writable = True
         _wake(self._writable)
         if self._on_writable is not None:
@@ -130,10 +154,55 @@ class PacketStream(asyncio.Protocol):
         if transport is None or transport.is_closing():
             return
         header = len(packet).to_bytes(HEADER_BYTES, "little")
-        if len(packet) <= _JOINED_BYTES:
+        if self._unsent:
+            self._unsent.extend((header, packet))
+        elif len(packet) <= _JOINED_BYTES:
             transport.write(header + packet)
         else:
             transport.writelines((header, packet))
+
+    def send_pieces(self, pieces: list[bytes]) -> None:
+        """Like `send` for the joined pieces. The connection is not writable until a large packet is sent."""
+        size = 0
+        for piece in pieces:
+            size += len(piece)
+        if size <= _STEP_BYTES or self._unsent:
+            self.send(b"".join(pieces))
+            return
+        self._unsent.append(size.to_bytes(HEADER_BYTES, "little"))
+        self._unsent.extend(pieces)
+        self.is_writable = False
+        self._schedule_step()
+
+    def _schedule_step(self) -> None:
+        if not self._step_scheduled:
+            self._step_scheduled = True
+            self.closed.get_loop().call_soon(self._send_step)
+
+    def _send_step(self) -> None:
+        self._step_scheduled = False
+        if self._paused or not self._unsent:
+            return
+        self._write_unsent(_STEP_BYTES // 2)
+        if self._unsent:
+            self._schedule_step()
+        elif not self._paused:
+            self._became_writable()
+
+    def _write_unsent(self, room: int) -> None:
+        unsent, transport = self._unsent, self._transport
+        parts: list[bytes | memoryview] = []
+        while unsent and room:
+            piece = memoryview(unsent.popleft())
+            if len(piece) > room:
+                unsent.appendleft(piece[room:])
+                piece = piece[:room]
+            parts.append(piece)
+            room -= len(piece)
+        if transport is None or transport.is_closing():
+            unsent.clear()
+        elif parts:
+            transport.writelines(parts)
 
     def receive(self, on_packet: Callable[[bytes], None], on_writable: Callable[[], None]) -> None:
         """From now on, call `on_packet` with each packet, and `on_writable` when the connection is writable again.
@@ -160,6 +229,7 @@ class PacketStream(asyncio.Protocol):
     def close(self) -> None:
         """Close the connection after everything has been sent."""
         self._on_packet = _ignore
+        self._write_unsent(MAX_PACKET_BYTES)
         if self._transport is not None:
             self._transport.close()
 
@@ -180,14 +250,37 @@ class PacketStream(asyncio.Protocol):
         If this node closed it while bytes arrive, TCP would reset it, and the other node could lose the last packet.
         """
         self.receive(_ignore, lambda: None)
+        self._write_unsent(MAX_PACKET_BYTES)
         if self._transport is not None and not self._transport.is_closing() and self._transport.can_write_eof():
             self._transport.write_eof()
         await asyncio.wait((self.closed,), timeout=self._settings.connect_seconds)
 
-    def _deliver(self) -> None:
+    def _continue_large(self, large: Builder, data: bytes) -> None:
+        lacking = self._lacking
+        large.add(memoryview(data)[:lacking])
+        if len(data) < lacking:
+            self._lacking -= len(data)
+            return
+        self._large = None
+        if len(data) > lacking:
+            self._pieces, self._size = [data[lacking:]], len(data) - lacking
+        self._deliver(large.finish())
+
+    def _begin_large(self) -> None:
+        """The first piece begins a large packet, and its other bytes will be copied when they arrive."""
+        large = self._large = Builder(self._needed - HEADER_BYTES)
+        large.add(memoryview(b"".join(self._pieces))[self._start + HEADER_BYTES :])
+        self._lacking = self._needed - self._size
+        self._pieces, self._start, self._size, self._needed = [], 0, 0, HEADER_BYTES
+
+    def _deliver(self, first: bytes | None = None) -> None:
         try:
+            if first is not None and self._on_packet is not None:
+                self._on_packet(first)
             while self._on_packet is not None and (packet := self._next()) is not None:
                 self._on_packet(packet)
+            if self._needed > _STEP_BYTES + self._size:
+                self._begin_large()
         except Exception as error:  # the function of another module; `closed` reports the error
             self._error = error
             self._on_packet = _ignore

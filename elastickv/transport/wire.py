@@ -131,11 +131,16 @@ def message_bytes(message: Message) -> int:
 
 
 def write_messages(messages: Sequence[Message]) -> bytes:
+    return b"".join(pieces_of(messages))
+
+
+def pieces_of(messages: Sequence[Message]) -> list[bytes]:
+    """Return a packet in pieces, without a copy of the entries."""
     packet = peer_pb2.Packet()
     pieces: list[bytes] = []
     for message in messages:
         _message_to_pb(message, packet.messages.add(), pieces)
-    return _join(packet.SerializeToString(), _PACKET_DATA_TAG, pieces)
+    return _framed(packet.SerializeToString(), _PACKET_DATA_TAG, pieces)
 
 
 def read_messages(packet: bytes, sender: NodeId, to: NodeId) -> list[Message] | Refusal:
@@ -256,14 +261,14 @@ def _entry_kind(value: int) -> EntryKind:
 # --- packets with data ----------------------------------------------------------------------------------------------
 
 
-def _join(head: bytes, tag: bytes, pieces: list[bytes]) -> bytes:
+def _framed(head: bytes, tag: bytes, pieces: list[bytes]) -> list[bytes]:
     size = sum(map(len, pieces))
     if size == 0:
-        return head
+        return [head]
     if size > _MAX_DATA_BYTES:
         raise ValueError(f"{size} bytes of data do not fit in one packet")
     front = b"\x0d" + size.to_bytes(4, "little")
-    return b"".join((front, head, tag, _varint(size), *pieces))
+    return [front, head, tag, _varint(size), *pieces]
 
 
 def _split(packet: bytes, data_tag: bytes) -> tuple[int, int]:
@@ -444,7 +449,7 @@ def write_snapshot_resume(resume: SnapshotResume) -> bytes:
 
 def write_snapshot_chunk(file: int, offset: int, checksum: int, data: bytes) -> bytes:
     chunk = peer_pb2.SnapshotChunk(file=file, offset=offset, checksum=checksum)
-    return _join(peer_pb2.SnapshotPacket(chunk=chunk).SerializeToString(), _SNAPSHOT_DATA_TAG, [data])
+    return b"".join(_framed(peer_pb2.SnapshotPacket(chunk=chunk).SerializeToString(), _SNAPSHOT_DATA_TAG, [data]))
 
 
 def write_snapshot_end(end: SnapshotEnd) -> bytes:

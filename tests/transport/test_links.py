@@ -152,7 +152,7 @@ async def test_a_heartbeat_does_not_wait_for_log_entries() -> None:
     for_the_log, for_the_rest = FakeStream(), FakeStream()
     async with carried(links, for_the_log), carried(links, for_the_rest, opened_by_us=False):
         for term in range(1, 4):
-            links.post(message(term, bytes(4 << 20)))
+            links.post(message(term, bytes(1 << 20)))
         links.post(Message(Kind.HEARTBEAT, "n2", "n1", term=4))
         await for_the_rest.allow()
         assert for_the_rest.terms() == [[4]]

@@ -13,6 +13,7 @@ from collections import deque
 from time import perf_counter_ns
 from typing import Final
 
+from elastickv.process import allocator
 from elastickv.redis_api.client.owner import Owner
 from elastickv.redis_api.codecs.errors import INTERNAL
 from elastickv.redis_api.codecs.replies import NO_REPLY, QUEUED, Raw, encode
@@ -31,6 +32,8 @@ MAX_UNSENT_BYTES: Final = 64 * 1024
 """A larger write does not wait."""
 PAUSE_SECONDS: Final = 0.002
 """How long a long reply pauses while the client does not read."""
+_TRIM_BYTES: Final = 48 << 20
+"""The memory of a longer reply is returned in steps. Otherwise the allocator would return all of it at the end."""
 
 
 class Sender:
@@ -264,6 +267,7 @@ class Output:
     async def write_in_pieces(self, reply: Pieces) -> None:
         """Write a long reply as fast as the client reads it, with turns for other clients in between."""
         left = reply.parts
+        freed = 0
         if self._state.output_limited:
             self.check_output(sum(map(len, left)))
         while left and self.transport is not None:
@@ -278,6 +282,10 @@ class Output:
                 size += len(left[0])
                 piece.append(left.popleft())
             self.pass_through(b"".join(piece))
+            freed += size
+            if freed >= _TRIM_BYTES:
+                freed = 0
+                await asyncio.to_thread(allocator.trim)
             await asyncio.sleep(0)
         self._mid_reply = False
         self.write_pushes()
