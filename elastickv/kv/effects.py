@@ -17,7 +17,7 @@ from elastickv.kv.layers import Layer, Puts
 from elastickv.pb.log_pb2 import Effects as _Effects
 from elastickv.process.buffers import Builder
 
-STEP_BYTES: Final = 1 << 20
+STEP_BYTES = 1 << 20
 STEP_WRITES: Final = 4096
 """Encoding so much takes a few milliseconds."""
 _PUT_VALUE_TAG: Final = 0x2A

@@ -40,6 +40,8 @@ _USUAL_WORD_BYTES: Final = 128
 """Limits how much of the input after a command is copied in vain."""
 _JOINED_BYTES: Final = 1 << 20
 """When more of a word has arrived, its chunks are copied as they arrive, because joining them would take long."""
+_SPLIT_BYTES: Final = 4 << 20
+"""A larger chunk is a forwarded command with a long word, which the fast path would copy in vain."""
 _FAST_ATTEMPTS: Final = 2
 """How often the fast path is tried per chunk: again after a command that began in the previous chunk."""
 
@@ -198,7 +200,7 @@ class Parser:
 
     def _read(self, data: bytes, position: int, commands: list[Words]) -> None:
         end = len(data)
-        fast_attempts = 0 if self.limited else _FAST_ATTEMPTS
+        fast_attempts = 0 if self.limited or end > _SPLIT_BYTES else _FAST_ATTEMPTS
         while position < end:
             if fast_attempts and not self.missing and data[position] == _STAR:
                 fast_attempts -= 1
@@ -457,4 +459,10 @@ def _unescaped(found: re.Match[bytes]) -> bytes:
 
 def encode_command(argv: Words) -> bytes:
     """Encode a command as clients send it."""
-    return b"*%d\r\n%b" % (len(argv), b"".join([b"$%d\r\n%b\r\n" % (len(word), word) for word in argv]))
+    parts = [b"*%d\r\n" % len(argv)]
+    for word in argv:
+        if len(word) <= _JOINED_BYTES:
+            parts.append(b"$%d\r\n%b\r\n" % (len(word), word))
+        else:
+            parts += [b"$%d\r\n" % len(word), word, b"\r\n"]  # so that it is copied only once
+    return b"".join(parts)
