@@ -41,6 +41,8 @@ CLUSTER_ID ?=
 # V=1 shows the whole output of Ansible.
 V ?=
 
+API_TESTS := tests/redis_api tests/dynamodb_api tests/conformance
+
 # If Docker cannot run on this machine, the nodes of inventories/local run as processes. This applies as long as the directory
 # with their data exists.
 AS_PROCESSES := -e @inventories/processes.yml --tags all,processes --skip-tags containers
@@ -113,8 +115,14 @@ alerts: $(READY) ## test the alert rules for Prometheus
 unit: $(READY) ## run the tests that start no processes, on all cores
 	@pytest -q -n $$(($$(nproc) + 1)) # one more, because many tests wait
 
+# `make test` runs the tests of the APIs only with compiled modules, except one that needs Python source.
+.PHONY: core
+core: $(READY)
+	@pytest -q -n $$(($$(nproc) + 1)) $(API_TESTS:%=--ignore=%)
+	@pytest -q tests/redis_api/test_local_reads.py
+
 .PHONY: test
-test: $(READY) ## run check, compiled, e2e, simulate and deployment, and show how long each took
+test: $(READY) ## run all checks and tests but the long Molecule scenarios, and show how long each phase took
 	@.ci/test
 
 .PHONY: e2e
@@ -127,8 +135,7 @@ simulate: $(READY) ## run the simulation with SEEDS=600 seeds
 
 .PHONY: compiled
 compiled: $(READY) ## compile the hot modules, and run their tests and 200 seeds of the simulation
-	@.ci/compiled pytest -q -n 3 tests/test_compiled.py tests/{runtime,transport,contract,raft,kv,redis_api,dynamodb_api,conformance} \
-		tests/storage/*engine*.py
+	@.ci/compiled pytest -q -n 3 tests/test_compiled.py tests/{runtime,transport,contract,raft,kv} tests/storage/*engine*.py $(API_TESTS)
 	@.ci/compiled python -m tests.kit.sim --seeds 100
 	@.ci/compiled python -m tests.kit.sim --seeds 100 --forwarding
 
