@@ -53,7 +53,11 @@ def merged(
     committed layer. That is the one after the first `speculative` layers. `pause` is called after each large window,
     because that may have no pairs to yield.
     """
-    oldest_first = [(index, layers[index]) for index in reversed(range(len(layers)))]
+    oldest_first = [
+        (index, layers[index])
+        for index in reversed(range(len(layers)))
+        if layers[index].puts or layers[index].ranges or index == speculative
+    ]
     flushed_pairs: list[Pair] = []
     low, high = start, end
     size = _FIRST_WINDOW
@@ -116,7 +120,9 @@ def merged(
         with_gaps = speculative
         gaps = layers[speculative].gaps
         at = bisect_left(gaps, high) if reverse else bisect_right(gaps, low)
-        if at % 2:
+        if not at % 2:
+            continue
+        while at % 2:
             if reverse:
                 gap_start, gap_end = max(gaps[at - 1], low), high
                 high = gap_start
@@ -128,9 +134,27 @@ def merged(
                 yield from merged(layers[:speculative], iter(()), gap_start, gap_end, on_layer, reverse=reverse)
             if low == high:
                 return
-            flushed, flushed_pairs, size = scan_flushed(low, high, reverse=reverse), [], _FIRST_WINDOW
-            if beyond == low + b"\0":
-                size = 2  # the only key before the next gap, and the first one in it
+            if beyond != low + b"\0":
+                break
+            # Only one key lies before the next gap, and a look-up costs less than a window.
+            value = _value_of(low, layers, scan_flushed, on_layer)
+            if value is not None:
+                yield low, value
+            low = beyond
+            at = bisect_right(gaps, low)
+        flushed, flushed_pairs, size = scan_flushed(low, high, reverse=reverse), [], _FIRST_WINDOW
+
+
+def _value_of(key: bytes, layers: Sequence[Layer], scan_flushed: Scan, on_layer: Callable[[int], None]) -> bytes | None:
+    for index, layer in enumerate(layers):
+        if key in layer.puts:
+            on_layer(index)
+            return layer.puts[key]
+        if layer.ranges and layer.masks(key):
+            return None
+    for _, value in scan_flushed(key, key + b"\0"):
+        return value
+    return None
 
 
 def _note_gaps(layer: Layer, start: bytes, live: list[bytes], end: bytes) -> None:

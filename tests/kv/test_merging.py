@@ -102,7 +102,7 @@ def test_the_head_of_a_queue_is_read_without_the_deleted_keys_before_it(reverse:
     assert engine.read < 100 * 100
 
 
-@pytest.mark.parametrize(("reverse", "reads_per_key"), [(False, 3), (True, 20)])
+@pytest.mark.parametrize(("reverse", "reads_per_key"), [(False, 2), (True, 20)])
 def test_scattered_keys_are_read_without_the_deleted_ones_between_them(reverse: bool, reads_per_key: int) -> None:
     keys = [b"%05d" % number for number in range(4000)]
     live = sorted(keys[50::100], reverse=reverse)
@@ -113,6 +113,32 @@ def test_scattered_keys_are_read_without_the_deleted_ones_between_them(reverse: 
         engine.read = 0
         assert [key for key, _ in scan([Layer(), applied], engine, b"", b"", reverse)] == live
     assert engine.read < reads_per_key * len(live)
+
+
+def test_a_key_between_two_gaps_has_its_newest_value() -> None:
+    keys = [b"%05d" % number for number in range(1000)]
+    engine, forming, applied = DictEngine(), Layer(), Layer()
+    engine.data = dict.fromkeys(keys, b"old")
+    applied.merge_parts(dict.fromkeys(set(keys) - set(keys[100::200])), [])
+    list(scan([forming, applied], engine, b"", b"", False))
+    forming.puts.update({keys[100]: b"new", keys[200]: b"in a gap", keys[300]: None})
+    forming.delete_range(keys[450], keys[550])
+    applied.merge_parts({keys[700]: b"committed"}, [])
+    found = list(scan([forming, applied], engine, b"", keys[900] + b"\0", False))
+    assert found == [(keys[100], b"new"), (keys[200], b"in a gap"), (keys[700], b"committed"), (keys[900], b"old")]
+
+
+def test_a_key_between_two_gaps_reports_its_layer() -> None:
+    engine, forming, applied = DictEngine(), Layer(), Layer()
+    applied.merge_parts(dict.fromkeys(b"%05d" % number for number in range(100)), [])
+    applied.gaps = [b"0", b"1", b"1\0", b"2"]
+    forming.puts[b"1"] = None
+    met: list[int] = []
+    layers = [forming, applied]
+    assert not list(
+        merged(layers, iter(()), b"", b"", met.append, reverse=False, scan_flushed=engine.scan, speculative=1)
+    )
+    assert 0 in met
 
 
 def test_a_walk_over_deleted_keys_offers_pauses() -> None:
