@@ -254,6 +254,11 @@ class View:
             pause=pause,
         )
 
+    def scan_with(self, start: bytes, end: bytes, look: Callable[[], None]) -> Iterator[tuple[bytes, bytes]]:
+        """`scan` for a request that cannot pause. Calls `look` after each few hundred keys, even deleted ones."""
+        self.write_out()
+        return self._scan(start, end, False, look)
+
     def scan_flushed(self, start: bytes, end: bytes) -> Iterator[tuple[bytes, bytes]]:
         """Scan the engine and its buffer. This is faster than `scan`, but lacks the latest writes (`unflushed`)."""
         return self.buffer.scan(start, end)
@@ -272,8 +277,7 @@ class View:
         """By how many bytes the forming batch makes the keys and values larger; negative when they become smaller. Of
         each deleted range, at most `most` records are counted."""
         self.write_out()
-        forming, dependency = self.forming, self.dependency
-        self.forming = Batch()
+        forming, dependency, self.forming = self.forming, self.dependency, Batch()
         try:
             grown = 0
             for key, value in forming.puts.items():

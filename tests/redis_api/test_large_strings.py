@@ -288,6 +288,14 @@ async def test_a_long_value_is_written_in_slices(node: RedisNode, command: str) 
 
 
 @pytest.mark.usefixtures("small_steps")
+async def test_a_transaction_with_a_long_value_runs_in_slices(node: RedisNode) -> None:
+    writer = DirectClient(node)
+    assert writer.ask("MULTI") + writer.ask("SET", "k", VALUE[:300_000]) == b"+OK\r\n+QUEUED\r\n"
+    assert writer.ask("EXEC") == b""
+    assert await writer.later() == b"*1\r\n+OK\r\n"
+
+
+@pytest.mark.usefixtures("small_steps")
 async def test_a_long_read_sees_one_moment(node: RedisNode) -> None:
     other = DirectClient(node)
     other.run("SET", "k", VALUE)

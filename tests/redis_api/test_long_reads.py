@@ -17,6 +17,7 @@ from elastickv.redis_api.execution import long_reads
 from elastickv.redis_api.execution.long_reads import pieces
 from elastickv.redis_api.table.registry import Flag
 from elastickv.redis_api.values import database, streams
+from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.socket_client import SocketClient, connected
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
@@ -268,3 +269,14 @@ async def test_a_long_read_is_counted_once(node: RedisNode, client: SocketClient
     figures = node.server.router.stats
     assert (figures["smembers"].calls, figures["smembers"].failed) == (1, 0)
     assert (figures["sunion"].calls, figures["sunion"].failed) == (1, 1)
+
+
+async def test_randomkey_gives_way_behind_many_keys_that_have_just_expired(node: RedisNode) -> None:
+    client, view = DirectClient(node), node.store.view
+    client.run("SET", "stays", "x")
+    prefix = node.databases.numbered[0].prefix
+    # What expiry leaves until the next flush, on both sides of any key.
+    view.applied.puts.update({prefix + (number << 50).to_bytes(8): None for number in range(1 << 14)})
+    node.databases.clearing.reset()
+    assert client.send("RANDOMKEY") == b""
+    assert await client.later() == b"$5\r\nstays\r\n"

@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from functools import partial
 from itertools import islice
 from typing import Final
 
 from elastickv.kv.keyspace import prefix_end, u64
 from elastickv.redis_api.codecs.glob import Matcher
-from elastickv.redis_api.values.database import Database
+from elastickv.redis_api.values.database import MANY, Database
 from elastickv.redis_api.values.records import HASH_END, PREFIX_LENGTH, Record, has_expired, key_of, parse
 
+_EXPIRED_COST: Final = 8
+"""RANDOMKEY shares its turn with the removal of the expired keys, so it gives way early."""
 _RANDOM_SAMPLE: Final = 16
 _TTL_SAMPLE: Final = 64
 
@@ -72,11 +75,17 @@ def random_key(db: Database) -> bytes | None:
     """
     sample: list[bytes] = []
     expired = 0
-    for physical, raw in _from_anywhere(db):
+    look = None
+    if db.databases.interruptible:
+        if not db.sizes()[0]:
+            return None
+        if db.databases.clearing.overdue:  # the keys that have just expired may be many, and are not flushed yet
+            look = partial(db.will_read, MANY + 1)
+    for physical, raw in _from_anywhere(db, look):
         if has_expired(raw, db.view.now_ms):
             # Many keys may have had the same deadline.
             expired += 1
-            db.will_read(expired)
+            db.will_read(_EXPIRED_COST * expired)
             db.view.depend_on_all()
         else:
             sample.append(key_of(physical, raw))
@@ -85,8 +94,8 @@ def random_key(db: Database) -> bytes | None:
     return db.databases.rng.choice(sample) if sample else None
 
 
-def _from_anywhere(db: Database) -> Iterator[tuple[bytes, bytes]]:
+def _from_anywhere(db: Database, look: Callable[[], None] | None = None) -> Iterator[tuple[bytes, bytes]]:
     """All records, including expired ones, from a random position on."""
     start = db.prefix + u64(db.databases.rng.getrandbits(64))
-    yield from db.view.scan(start, prefix_end(db.prefix))
-    yield from db.view.scan(db.prefix, start)
+    for low, high in ((start, prefix_end(db.prefix)), (db.prefix, start)):
+        yield from db.view.scan(low, high) if look is None else db.view.scan_with(low, high, look)
