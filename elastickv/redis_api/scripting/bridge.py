@@ -73,7 +73,6 @@ class Bridge:
         if self._announced:
             self._announced.clear()
         self._lua = lua
-        self._state.databases.in_script = True
         self.read_only = read_only
         self.allow_oom = allow_oom
         self.wrote = False
@@ -81,7 +80,6 @@ class Bridge:
 
     def close(self) -> None:
         self._lua = None
-        self._state.databases.in_script = False
 
     def set_protocol(self, version: int) -> None:
         """redis.setresp: the protocol version of replies to the script."""
@@ -112,7 +110,7 @@ class Bridge:
             elif isinstance(word, float):
                 argv.append(format_double(word))
             elif isinstance(word, int) and not isinstance(word, bool):
-                argv.append(b"%d" % word if abs(word) < _EXACT else format_double(float(word)))
+                argv.append(b"%d" % word if -_EXACT < word < _EXACT else format_double(float(word)))
             else:
                 return _BAD_WORDS
         if not argv:

@@ -110,7 +110,6 @@ class Database(Lookups):
         self.prefix = redis_prefix(generation)
         self.seed = self.view.hash_seed
         self._asked_for = None
-        self._of_scripts.clear()
         self.size, self.expiring, self.with_field_deadlines = read_sizes(self.view.get(SIZE_PREFIX + u32(generation)))
 
     def count(self, keys: int, deadlines: int = 0) -> None:

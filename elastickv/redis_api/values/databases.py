@@ -57,8 +57,6 @@ class Databases:
         """Number of keys removed because they expired."""
         self.expired_fields = 0
         """The same for fields of hashes."""
-        self.in_script = False
-        """A script has begun and not ended."""
         self.script_suspended = False
         """An unfinished script is suspended (`scripting.slices`): nothing else may change the data that it reads."""
         self.interruptible = False

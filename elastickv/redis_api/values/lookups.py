@@ -9,7 +9,7 @@ from abc import abstractmethod
 from collections.abc import Iterator
 from contextlib import contextmanager
 from hashlib import blake2b
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from xxhash import xxh3_64_digest
 
@@ -23,13 +23,11 @@ from elastickv.redis_api.values.string_chunks import opened
 if TYPE_CHECKING:
     from elastickv.redis_api.values.databases import Databases
 
-_MOST_OF_SCRIPTS: Final = 256
-
 
 class Lookups:
     """The methods of `Database` that find keys and change nothing."""
 
-    __slots__ = ("_get", "_of_scripts", "databases", "prefix", "seed", "view")
+    __slots__ = ("_get", "databases", "prefix", "seed", "view")
 
     def __init__(self, databases: Databases, generation: int) -> None:
         self.databases = databases
@@ -37,8 +35,6 @@ class Lookups:
         self._get: Get = databases.view.get
         self.prefix = redis_prefix(generation)
         self.seed = databases.view.hash_seed
-        self._of_scripts: dict[bytes, bytes] = {}
-        """Physical keys. Scripts use a few keys again and again, and the view finds the same object faster."""
 
     @abstractmethod
     def notify(self, event_class: int, event: bytes, key: bytes) -> None:
@@ -71,17 +67,11 @@ class Lookups:
         A long key is shortened to its beginning and a digest. The result is one byte longer than the longest complete
         key, so the two never collide. The digest is cryptographic, so that nobody can construct keys that collide.
         """
-        if len(key) > LONG_KEY:
-            digest = blake2b(key, digest_size=16).digest()
-            return self.prefix + xxh3_64_digest(key, self.seed) + key[: LONG_KEY - 15] + digest
-        if not self.databases.in_script:
+        if len(key) <= LONG_KEY:
             return self.prefix + xxh3_64_digest(key, self.seed) + key
-        physical = self._of_scripts.get(key)
-        if physical is None:
-            if len(self._of_scripts) >= _MOST_OF_SCRIPTS:
-                self._of_scripts.clear()
-            physical = self._of_scripts[key] = self.prefix + xxh3_64_digest(key, self.seed) + key
-        return physical
+        return (
+            self.prefix + xxh3_64_digest(key, self.seed) + key[: LONG_KEY - 15] + blake2b(key, digest_size=16).digest()
+        )
 
     def lookup(self, key: bytes) -> Record | None:
         """The key's record; None when the key does not exist or has expired."""

@@ -122,16 +122,3 @@ def test_scripts_have_the_permissions_of_their_user() -> None:
     asked = "return {tostring(redis.acl_check_cmd('get','k')), tostring(redis.acl_check_cmd('set','k','v'))}"
     assert server.eval(asked) == [b"false", b"true"]
     assert server.eval("return redis.call('set','k','v')") == b"OK"
-
-
-def test_a_script_finds_its_keys_where_other_commands_do() -> None:
-    """Scripts remember the physical keys, which change with FLUSHDB and SWAPDB."""
-    server = DirectClient.alone()
-    count = "for i = 1, ARGV[1] do redis.call('HINCRBY', 'k' .. i, 'f', 1) end return redis.call('HGET', 'k1', 'f')"
-    assert server.eval(count, 600) == b"1"
-    assert server.eval(count, 1) == b"2"
-    assert server.run("HGET", "k600", "f") == b"1"
-    for change in (["FLUSHDB"], ["SWAPDB", 0, 1]):
-        server.run(*change)
-        assert server.eval(count, 1) == server.run("HGET", "k1", "f") == b"1"
-    assert server.eval("redis.call('FLUSHDB') " + count, 1) == server.run("HGET", "k1", "f") == b"1"
