@@ -366,6 +366,8 @@ class Database(Lookups):
     def _remove(self, physical: bytes, raw: bytes) -> None:
         self.view.delete(physical)
         head = raw[0]
+        if head not in PLAIN:
+            self.databases.decoded.forget(physical)
         if head & HAS_DEADLINE:
             self.view.delete(expiry_key(read_u64(raw, 1), physical))
         if head & FIELD_DEADLINES:

@@ -59,6 +59,12 @@ class DecodedCache:
                 size -= entries.pop(oldest)[2]
         self._size = size
 
+    def forget(self, physical: bytes) -> None:
+        """The key is deleted. Queues delete a hash for each job, and would fill the cache with them."""
+        entry = self._entries.pop(physical, None)
+        if entry is not None:
+            self._size -= entry[2]
+
     def clear(self) -> None:
         self._entries.clear()
         self._size = 0

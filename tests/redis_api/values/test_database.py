@@ -433,6 +433,13 @@ def test_decoded_values_are_only_used_while_the_stored_bytes_are_the_same(world:
     assert value() is value()
 
 
+def test_the_decoded_value_of_a_deleted_key_is_freed(world: World) -> None:
+    physical, raw = world[0].store(b"h", RecordType.HASH, b"\0a")
+    world.databases.decoded.put(physical, raw, ["a"])
+    assert world[0].delete(b"h")
+    assert world.databases.decoded.known(physical, raw) is None
+
+
 def test_the_cache_of_decoded_values_is_bounded() -> None:
     cache = DecodedCache(limit_bytes=100)
     for number in range(50):
