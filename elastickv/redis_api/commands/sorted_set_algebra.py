@@ -73,14 +73,10 @@ class _Source:
         key = self._sorted.key_of(member)
         return None if key is None else 1.0 if self.counts else score_of(key)
 
-    def items(self, as_stored: bool = False) -> Iterator[tuple[bytes, float]]:
-        """All sources store their members in the same order. Looking them up in this order is faster."""
+    def items(self) -> Iterator[tuple[bytes, float]]:
         if self._set is not None:
             for member in self._set.members():
                 yield member, 1.0
-        elif self._sorted is not None and as_stored:
-            for entry in self._sorted.entries():
-                yield member_of(entry), 1.0 if self.counts else score_of(entry)
         elif self._sorted is not None:
             for start in range(0, self.size, _ENTRIES_PER_STEP):
                 for entry in self._sorted.slice(start, min(start + _ENTRIES_PER_STEP, self.size)):
@@ -158,14 +154,14 @@ def _union(call: Call, request: _Request) -> Scores:
     return result
 
 
-def _intersection(call: Call, request: _Request, as_stored: bool = False) -> Scores:
+def _intersection(call: Call, request: _Request) -> Scores:
     ordered = _by_size(request)
     (first, first_weight), others = ordered[0], ordered[1:]
     aggregate = request.aggregate
     result: dict[bytes, float] = {}
     if not request.limit:
         call.db.will_read(first.size * len(ordered))
-    for number, (member, score) in enumerate(call.view.paced(first.items(as_stored))):
+    for number, (member, score) in enumerate(call.view.paced(first.items())):
         call.db.will_read(number * len(ordered))
         total = _weighted(score, first_weight)
         for source, weight in others:
@@ -231,4 +227,6 @@ for _name, _combine, _is_weighted in (
 @_reads("zintercard")
 def zintercard(call: Call) -> Reply:
     request = _request(call, "zintercard", 1, weighted=False, store=False, card=True)
-    return len(_intersection(call, request, as_stored=not request.limit))
+    for source in request.sources:
+        source.counts = True  # this saves decoding the scores
+    return len(_intersection(call, request))
