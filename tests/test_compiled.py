@@ -72,6 +72,22 @@ def test_no_type_is_outdated(path: str) -> None:
     assert outdated_types(ast.parse((ROOT / path).read_text(encoding="utf-8"))) == []
 
 
+@pytest.mark.parametrize("path", MODULES)
+def test_no_generator_is_defined_in_a_function(path: str) -> None:
+    """Compiled, it raises AttributeError instead of StopIteration when it is asked again after its end."""
+    source = (ROOT / path).read_text(encoding="utf-8")
+    nested = [
+        inner.name
+        for outer in (ast.walk(ast.parse(source)) if "yield" in source else ())
+        if isinstance(outer, ast.FunctionDef | ast.AsyncFunctionDef)
+        for inner in ast.walk(outer)
+        if inner is not outer
+        and isinstance(inner, ast.FunctionDef)
+        and any(isinstance(node, ast.Yield | ast.YieldFrom) for node in ast.walk(inner))
+    ]
+    assert nested == []
+
+
 def test_outdated_types_are_found() -> None:
     source = """
 while queue and queue[0].ticket is None:

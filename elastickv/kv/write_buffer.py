@@ -233,12 +233,13 @@ def _ignore(_: int) -> None:
 
 def _over(blocks: list[Block], flushed: Iterator[Pair]) -> Iterator[Pair]:
     ahead = [next(flushed, None)]
-
-    def before(end: bytes) -> Iterator[Pair]:
-        while (pair := ahead[0]) is not None and (not end or pair[0] < end):
-            ahead[0] = next(flushed, None)
-            yield pair
-
     for number, block in enumerate(blocks, start=1):
         end = blocks[number].start if number < len(blocks) else b""
-        yield from merged([block], before(end), block.start, end, _ignore, reverse=False)
+        yield from merged([block], _before(end, ahead, flushed), block.start, end, _ignore, reverse=False)
+
+
+def _before(end: bytes, ahead: list[Pair | None], flushed: Iterator[Pair]) -> Iterator[Pair]:
+    """Yield the pairs before `end`. `ahead` holds the one that was taken from `flushed` last."""
+    while (pair := ahead[0]) is not None and (not end or pair[0] < end):
+        ahead[0] = next(flushed, None)
+        yield pair

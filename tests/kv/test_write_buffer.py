@@ -60,6 +60,14 @@ def test_the_buffer_and_its_copies_have_the_data_of_their_moment(most_keys: int)
         assert all(len(block.puts) <= most_keys for block in buffer.blocks)
 
 
+def test_a_backup_reads_a_block_that_has_many_more_keys_than_the_engine() -> None:
+    engine = DictEngine()
+    engine.data = {KEYS[0]: b"v"}
+    buffer = WriteBuffer(engine)
+    add(buffer, dict.fromkeys(KEYS[1:], b"v"), most_keys=len(KEYS))
+    assert list(buffer.over(engine.scan(b"", b""))) == [(key, b"v") for key in KEYS]
+
+
 def test_a_scan_continues_while_its_blocks_are_written_and_split() -> None:
     engine = DictEngine()
     buffer = WriteBuffer(engine)
