@@ -139,7 +139,7 @@ def restore(call: Call) -> Reply:
     if ttl < 0:
         raise RedisError(b"ERR Invalid TTL value, must be >= 0")
     try:
-        type, value = rdb_values.restore(payload, call.view.pause, call.view.most_bytes)
+        type, value = rdb_values.restore(payload, call.view.pause, call.view.most_bytes, by_rank=False)
     except rdb.WrongFooter:
         raise RedisError(b"ERR DUMP payload version or checksum are wrong") from None
     except rdb.TooLarge:

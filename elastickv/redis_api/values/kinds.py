@@ -28,7 +28,8 @@ class Kind:
     load: Callable[[Database, Record], Any]
     """The complete value."""
     save: Callable[[Database, bytes, Any, int], None]
-    """Store (database, key, complete value, deadline or 0). An empty value deletes the key."""
+    """Store (database, key, complete value, deadline or 0). An empty value deletes the key. The members of a sorted set
+    may have any order."""
 
 
 KINDS: Final[dict[RecordType, Kind]] = {}

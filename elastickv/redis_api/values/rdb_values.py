@@ -46,9 +46,11 @@ def dump(type: RecordType, encoding: bytes, value: Any, pause: Callable[[], None
 
 
 def restore(
-    payload: bytes, pause: Callable[[], None] = lambda: None, most_bytes: int = rdb.MAX_STRING
+    payload: bytes, pause: Callable[[], None] = lambda: None, most_bytes: int = rdb.MAX_STRING, *, by_rank: bool = True
 ) -> tuple[RecordType, Any]:
     """Parse a DUMP payload. Returns the type and the value, which is never empty and has no duplicates.
+
+    `by_rank` sorts the members of a sorted set, without pauses.
 
     Raises WrongFooter or BadFormat. The latter is TooLarge for a value far above `most_bytes`, and may be Unsupported.
     """
@@ -66,7 +68,10 @@ def restore(
         return type, reader.string()
     if type is RecordType.STREAM:
         return type, _whole_stream(kind, reader, most_bytes)
-    return type, _whole(type, elements(kind, reader), most_bytes)
+    value = _whole(type, elements(kind, reader), most_bytes)
+    if type is RecordType.ZSET and by_rank:
+        value.sort(key=lambda pair: (pair[1], pair[0]))
+    return type, value
 
 
 def type_of(kind: int, valkey: bool) -> RecordType:
@@ -173,8 +178,6 @@ def _whole(type: RecordType, found: Iterator[Any], most_bytes: int) -> list[Any]
                 raise rdb.TooLarge
     if not value:
         raise BadFormat("a collection is empty")
-    if type is RecordType.ZSET:
-        value.sort(key=lambda pair: (pair[1], pair[0]))
     if type is RecordType.HASH and len(value[0]) > 2 and not any(each[2] for each in value):
         return [each[:2] for each in value]
     return value
