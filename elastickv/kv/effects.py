@@ -93,15 +93,15 @@ class Encoding:
                 yield b""
         pieces.append(self._end)
         builder = Builder(size)
-        room = self._step_bytes
+        left = self._step_bytes
         while pieces:
             piece = memoryview(pieces.popleft())
-            while len(piece) > room:
-                builder.add(piece[:room])
-                piece, room = piece[room:], self._step_bytes
+            while len(piece) > left:
+                builder.add(piece[:left])
+                piece, left = piece[left:], self._step_bytes
                 yield b""
             builder.add(piece)
-            room -= len(piece)
+            left -= len(piece)
         yield builder.finish()
 
     def _pieces_of(self, puts: Puts) -> list[bytes]:

@@ -189,16 +189,16 @@ class PacketStream(asyncio.Protocol):
         elif not self._paused:
             self._became_writable()
 
-    def _write_unsent(self, room: int) -> None:
+    def _write_unsent(self, left: int) -> None:
         unsent, transport = self._unsent, self._transport
         parts: list[bytes | memoryview] = []
-        while unsent and room:
+        while unsent and left:
             piece = memoryview(unsent.popleft())
-            if len(piece) > room:
-                unsent.appendleft(piece[room:])
-                piece = piece[:room]
+            if len(piece) > left:
+                unsent.appendleft(piece[left:])
+                piece = piece[:left]
             parts.append(piece)
-            room -= len(piece)
+            left -= len(piece)
         if transport is None or transport.is_closing():
             unsent.clear()
         elif parts:

@@ -25,6 +25,8 @@ Scores = Mapping[bytes, float]
 _SPECS: Final = (KeySpec("RO ACCESS", index=1, counted=(0, 1, 1)),)
 _STORE_SPECS: Final = (KeySpec("OW UPDATE", index=1), KeySpec("RO ACCESS", index=2, counted=(0, 1, 1)))
 _ENTRIES_PER_STEP: Final = 128
+_SCANNED_PER_LOOKUP: Final = 2
+"""Reading so many members in order costs less than looking one up."""
 _NOT_A_WEIGHT: Final = RedisError(b"ERR weight value is not a float")
 _NEGATIVE_LIMIT: Final = RedisError(b"ERR LIMIT can't be negative")
 
@@ -54,6 +56,8 @@ class _Source:
         self._set: sets.Set | None = None
         self.counts = False
         """Whether all scores are taken as 1."""
+        self.loaded: Scores | None = None
+        """All scores, if they were read in order."""
         self.size = 0
         record = call.db.read(name)
         if record is None:
@@ -68,6 +72,8 @@ class _Source:
             raise WRONG_TYPE
 
     def score(self, member: bytes) -> float | None:
+        if self.loaded is not None:
+            return self.loaded.get(member)
         if self._sorted is None:
             return 1.0 if self._set is not None and member in self._set else None
         key = self._sorted.key_of(member)
@@ -161,6 +167,9 @@ def _intersection(call: Call, request: _Request) -> Scores:
     result: dict[bytes, float] = {}
     if not request.limit:
         call.db.will_read(first.size * len(ordered))
+        if others and others[0][0].size <= _SCANNED_PER_LOOKUP * first.size:
+            second = others[0][0]  # each member of the first is looked up there
+            second.loaded = dict(call.view.paced(second.items()))
     for number, (member, score) in enumerate(call.view.paced(first.items())):
         call.db.will_read(number * len(ordered))
         total = _weighted(score, first_weight)
