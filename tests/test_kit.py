@@ -27,7 +27,7 @@ def test_an_attempt_that_times_out_does_not_end_a_wait(tmp_path: Path) -> None:
 
 
 def test_the_table_of_make_test_shows_skips(tmp_path: Path) -> None:
-    """The script runs with a Makefile whose phase `unit` has two tests that are skipped."""
+    """The script runs with a Makefile whose phase `core` has two tests that are skipped."""
     (tmp_path / ".ci").mkdir()
     shutil.copy(REPOSITORY / ".ci" / "test", tmp_path / ".ci")
     (tmp_path / "test_it.py").write_text(
@@ -35,11 +35,11 @@ def test_the_table_of_make_test_shows_skips(tmp_path: Path) -> None:
     )
     (tmp_path / "Makefile").write_text(
         "static compiled e2e deployment simulate:\n\ttrue\n"
-        f"unit:\n\t{sys.executable} -m pytest -p tests.conftest -p pytest_asyncio.plugin test_it.py\n"
+        f"core:\n\t{sys.executable} -m pytest -p tests.conftest -p pytest_asyncio.plugin test_it.py\n"
     )
     environment = os.environ | {"PYTHONPATH": str(REPOSITORY), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "MAKEFLAGS": ""}
     done = subprocess.run([tmp_path / ".ci" / "test"], env=environment, capture_output=True, text=True)
-    assert re.search(r"^unit .* passed\n +2 skipped: needs root\ncompiled ", done.stdout, re.MULTILINE), done.stdout
+    assert re.search(r"^core .* passed\n +2 skipped: needs root\ncompiled ", done.stdout, re.MULTILINE), done.stdout
 
 
 def test_nothing_imports_a_test_file() -> None:
