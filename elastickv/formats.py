@@ -28,7 +28,7 @@ FORMATS: Final = {
         "Followers tell the leader the address of a Redis client. Snapshots may lie inside of state/. Archives have "
         "timelines. Data directories that were migrated from format 0. Followers forward requests over one stream, and "
         "log entries have the replies to them. Transactions of TransactionalKV. Released entries, the order of "
-        "deliveries and idempotent IDs in streams. "
+        "deliveries, idempotent IDs and the size of all entries in streams. "
         "Large strings in chunks. "
         "Followers that delete their state for a snapshot, and ask for it. "
         "Users with rules for databases and for new commands. Deadlines of hash fields. "

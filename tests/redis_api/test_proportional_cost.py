@@ -105,7 +105,7 @@ def test_a_trim_that_leaves_few_entries_reads_only_these(monkeypatch: pytest.Mon
     assert sum(b"field" in value for _, value in redis.store.view.scan(b"", b"")) == most
 
 
-@pytest.mark.parametrize(("key", "most_reads"), [("stream", 1100), ("zset", 200)])
+@pytest.mark.parametrize(("key", "most_reads"), [("stream", 50), ("zset", 200)])
 def test_memory_usage_of_all_elements_skips_records_whose_size_is_known(key: str, most_reads: int) -> None:
     engine = CountingEngine()
     if key == "stream":

@@ -165,8 +165,11 @@ def _whole_size(call: Call, record: Record, prefix: bytes, count: int) -> int:
         return 2 * (size_of(b"", b"m") + size_of(b"n", b"")) + count * _MEMBER_BYTES
     if record.type is RecordType.STREAM:
         # The records "p" and "q" of pending entries are all alike.
-        pending: int = sum(group.pending for group in all_groups(Stream(call.db, b"", record)))
-        return size_of(b"", b"p") + size_of(b"r", b"") + pending * _PENDING_BYTES
+        stream = Stream(call.db, b"", record)
+        pending: int = sum(group.pending for group in all_groups(stream))
+        entries = stream.size_of_entries()
+        entries = size_of(b"e", b"f") if entries is None else entries + count * _RECORD_OVERHEAD
+        return size_of(b"", b"e") + entries + size_of(b"f", b"p") + size_of(b"r", b"") + pending * _PENDING_BYTES
     return size_of(b"", b"")
 
 

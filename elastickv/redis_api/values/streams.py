@@ -2,6 +2,7 @@
 
     record    SPLIT incarnation:8 count:8  last ID:16 greatest deleted ID:16 first ID:16 added:8
               node:4 node entries:4 node bytes:8  first node:4 its entries:4 its last ID:16  groups:4 next number:4
+              [bytes of all fields and values:8], in format 2, unless the stream still has entries of format 1
     or        SPLIT incarnation:8 count:8  last ID:16 first ID:16 node bytes:4
               for a young stream: no entry was ever deleted, all fit into the first node, and there are no groups
     entries   e <ID:16>  ->  see `stream_entries`
@@ -22,13 +23,13 @@ from itertools import islice
 from struct import Struct
 from typing import Final
 
-from elastickv.kv.keyspace import ELEMENT, LONG_KEY, prefix_end
+from elastickv.kv.keyspace import ELEMENT, LONG_KEY, prefix_end, read_u64, u64
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.values import stream_ids as ids
 from elastickv.redis_api.values.collections import SPLIT, EncodingLimits, elements, read_split, split_header
 from elastickv.redis_api.values.database import MANY, Database
 from elastickv.redis_api.values.records import Record, RecordType
-from elastickv.redis_api.values.stream_entries import packed_entry, words_of
+from elastickv.redis_api.values.stream_entries import packed_entry, size_of_words, words_of
 
 _REST: Final = Struct(">16s16s16sQIIQII16sII")
 _YOUNG: Final = Struct(">B8sQQQQQI")
@@ -42,6 +43,7 @@ _TYPE: Final = int(RecordType.STREAM)
 _HEAD: Final = bytes((_TYPE,))
 _YOUNG_LENGTH: Final = 1 + _YOUNG.size
 _OLD_LENGTH: Final = _OLD.size
+_TOTAL_LENGTH: Final = 8
 _ENTRY: Final = b"e"
 _UNLIMITED: Final = 1 << 61
 _FEW: Final = 1000
@@ -99,7 +101,7 @@ def add_next(db: Database, key: bytes, words: list[bytes], most: int = _UNLIMITE
         size += node_bytes
         if last_sequence == ids.SEQUENCE or _is_full(limits, count, size):
             return None
-    elif len(old) == _OLD_LENGTH and old[0] == _TYPE:
+    elif len(old) in (_OLD_LENGTH + _TOTAL_LENGTH, _OLD_LENGTH) and old[0] == _TYPE:
         return _add_to_old(db, physical, key, old, words, size, most)
     else:
         return None
@@ -116,7 +118,7 @@ def _add_to_old(
     db: Database, physical: bytes, key: bytes, old: bytes, words: list[bytes], size: int, most: int
 ) -> tuple[int, int] | None:
     """`add_next` for a stream with a long header. `size` is that of the words."""
-    fields: _OldFields = _OLD.unpack(old)
+    fields: _OldFields = _OLD.unpack_from(old)
     head, incarnation, count, last_ms, last_sequence, start, added = fields[:7]
     number, entries, node_bytes, first_number, first_entries, first_last, end = fields[7:]
     if not count or last_sequence == ids.SEQUENCE:
@@ -138,6 +140,8 @@ def _add_to_old(
         head, incarnation, count + 1, ms, sequence, start, added + 1,
         number, entries + 1, node_bytes + size, first_number, first_entries, first_last, end,
     )  # fmt: skip
+    if len(old) > _OLD_LENGTH:
+        raw += u64(read_u64(old, _OLD_LENGTH) + size)
     db.put_plain(physical, key, old, raw)
     return ms, sequence
 
@@ -164,6 +168,7 @@ class Stream:
         "max_deleted",
         "next_number",
         "prefix",
+        "word_bytes",
     )
 
     def __init__(self, db: Database, key: bytes, record: Record | None) -> None:
@@ -181,6 +186,8 @@ class Stream:
             self.groups = 0
             self.next_number = 1
             """The number of the next consumer group."""
+            self.word_bytes: int | None = 0
+            """The size of the fields and values of all entries. None if the record does not have it."""
         else:
             self.incarnation, self.count, rest = read_split(record.payload)
             if len(rest) == _YOUNG_REST.size:
@@ -199,7 +206,8 @@ class Stream:
                 first_node_last,
                 self.groups,
                 self.next_number,
-            ) = _REST.unpack(rest)
+            ) = _REST.unpack_from(rest)
+            self.word_bytes = read_u64(rest, _REST.size) if len(rest) > _REST.size else None if self.count else 0
             self.last, self.max_deleted, self.first = ids.id_of(last), ids.id_of(deleted), ids.id_of(first)
             self._first_node_last = ids.id_of(first_node_last)
         self.prefix = elements(self.incarnation)
@@ -208,6 +216,7 @@ class Stream:
         last, first, self._node_bytes = _YOUNG_REST.unpack(rest)
         self.last = self._first_node_last = ids.id_of(last)
         self.first = ids.id_of(first)
+        self.word_bytes = self._node_bytes
         self.max_deleted = 0
         self.added = self._node_entries = self._first_node_entries = self.count
         self._node = self._first_node = self.groups = 0
@@ -226,8 +235,10 @@ class Stream:
     def save(self) -> None:
         if self._is_young:
             rest = _YOUNG_REST.pack(ids.key_of(self.last), ids.key_of(self.first), self._node_bytes)
-        else:
+        elif self.word_bytes is None or self.db.view.format_version < 2:
             rest = self._old()
+        else:
+            rest = self._old() + u64(self.word_bytes)
         payload = split_header(self.incarnation, self.count, rest)
         if self._record is None:
             self.db.store(self.key, RecordType.STREAM, payload)
@@ -280,9 +291,18 @@ class Stream:
         if self._first_node == self._node:
             self._first_node_entries += 1
             self._first_node_last = id
-        self.count += 1
+        self._change_size(1, size)
         self.added += 1
         self.last = id
+
+    def _change_size(self, entries: int, word_bytes: int) -> None:
+        self.count += entries
+        if self.word_bytes is not None:
+            self.word_bytes += word_bytes
+
+    def _remove(self, id: int, stored: bytes) -> None:
+        self.db.view.delete(self._key(id))
+        self._change_size(-1, -size_of_words(stored))
 
     def _key(self, id: int) -> bytes:
         return self.prefix + _ENTRY + id.to_bytes(16)
@@ -316,12 +336,10 @@ class Stream:
         return next((id for id, _ in self.stored(0, ids.LAST, reverse=True)), 0)
 
     def delete(self, id: int) -> bool:
-        key = self._key(id)
-        stored = self.db.view.get(key) if self.count else None
+        stored = self.db.view.get(self._key(id)) if self.count else None
         if stored is None:
             return False
-        self.db.view.delete(key)
-        self.count -= 1
+        self._remove(id, stored)
         self.max_deleted = max(self.max_deleted, id)
         if id == self._first_node_last:
             self._find_first_node(id + 1 if id == self.first else self.first)
@@ -334,7 +352,7 @@ class Stream:
         return True
 
     def _check_last_node(self) -> None:
-        """Entries were removed: if the last node has none left, all its room is free again, as in Redis."""
+        """Entries were removed: if the last node has none left, all its space is free again, as in Redis."""
         last = next(self.stored(0, ids.LAST, reverse=True), None)
         if last is not None and int.from_bytes(last[1][:4]) != self._node:
             self._node_entries = self._node_bytes = 0
@@ -370,21 +388,25 @@ class Stream:
             return 0
         view = self.db.view
         end = self._key(min_id) if most is None else prefix_end(self.prefix + _ENTRY)
+        start = last = self._key(self.first)
+        keys = []
         if most is not None and self.count - most > max(most, _TRIMMED_SINGLY):  # fewer entries stay than go
-            keys, removed = [self._key(self.first)], self.count - most
-            last = next(islice(view.scan(keys[0], end, reverse=True), most, None))[0]
+            removed = self.count - most
+            newest = view.scan(start, end, reverse=True)
+            self.count, self.word_bytes = most, sum(size_of_words(stored) for _, stored in islice(newest, most))
+            last = next(newest)[0]
         else:
-            going = islice(view.scan(self._key(self.first), end), self.count - (most or 0))
-            keys = [key for key, _ in islice(going, _TRIMMED_SINGLY + 1)]
-            removed, last = len(keys), keys[-1]
-            for key, _ in going:
-                removed, last = removed + 1, key
+            removed = 0
+            for last, stored in islice(view.scan(start, end), self.count - (most or 0)):
+                self._change_size(-1, -size_of_words(stored))
+                removed += 1
+                if removed <= _TRIMMED_SINGLY:
+                    keys.append(last)
         if removed > _TRIMMED_SINGLY:
-            view.delete_range(keys[0], last + b"\0")
+            view.delete_range(start, last + b"\0")
         else:
             for key in keys:
                 view.delete(key)
-        self.count -= removed
         self._find_first_node(ids.id_of(last[-16:]) + 1)
         return removed
 
@@ -414,8 +436,7 @@ class Stream:
                     break
                 kept_in_node = 0
             if may_go(id):
-                self.db.view.delete(self._key(id))
-                self.count -= 1
+                self._remove(id, stored)
                 removed += 1
             else:
                 kept_in_node += 1
@@ -443,12 +464,19 @@ class Stream:
             if stays or (limit and removed + node > limit):
                 break
             last = self._first_node_last
-            for id, _ in self.stored(0, last):
-                self.db.view.delete(self._key(id))
-            self.count -= node
+            for id, stored in self.stored(0, last):
+                self._remove(id, stored)
             removed += node
             self._find_first_node(last + 1)
         return removed
+
+    def size_of_entries(self) -> int | None:
+        """The bytes of the entries' records, if all have as many fields as the first one. None if it is not known."""
+        if self.word_bytes is None:
+            return None
+        for id, stored in self.stored(0, self.first):
+            return self.word_bytes + self.count * (len(self._key(id)) + len(stored) - size_of_words(stored))
+        return 0
 
     def nodes(self) -> int:
         """The approximate number of nodes in Redis, without reading all entries."""

@@ -4,9 +4,11 @@ from random import Random
 
 import pytest
 
+from elastickv.redis_api.values import streams
 from tests.kit.clients.direct_client import DirectClient
 
-LONG_RECORD = 1 + 17 + 104
+LONG_RECORD_OF_FORMAT_1 = 1 + 17 + 104
+LONG_RECORD = LONG_RECORD_OF_FORMAT_1 + 8
 YOUNG_RECORD = 1 + 17 + 36
 
 
@@ -73,3 +75,47 @@ def test_a_young_stream_has_a_short_record_until_it_is_more(redis: DirectClient)
     assert redis.run("XLEN", "s") == 3
     redis.run("XGROUP", "DESTROY", "s", "g")
     assert len(record(redis)) == LONG_RECORD  # the short form does not contain the number of the next group
+
+
+@pytest.mark.parametrize(
+    "removal",
+    [
+        "XDEL s 1 17 60",
+        "XTRIM s MAXLEN 55",
+        "XTRIM s MAXLEN 40",
+        "XTRIM s MAXLEN 3",
+        "XTRIM s MAXLEN 0",
+        "XTRIM s MINID 50",
+        "XTRIM s MAXLEN ~ 20",
+        "XTRIM s MAXLEN 20 ACKED",
+        "XADD s MAXLEN ~ 20 * field value",
+    ],
+)
+def test_the_record_has_the_size_of_all_entries(redis: DirectClient, monkeypatch, removal: str) -> None:
+    monkeypatch.setattr(streams, "_TRIMMED_SINGLY", 10)
+    redis.databases.limits.stream_node_entries = 7
+    for number in range(1, 61):
+        redis.run("XADD", "s", number, "field", "v" * number)
+    assert redis.run(*removal.split())
+    redis.run("XADD", "s", "*", "the", "last")
+    size = sum(len(word) for _, words in redis.run("XRANGE", "s", "-", "+") for word in words)
+    assert int.from_bytes(record(redis)[LONG_RECORD_OF_FORMAT_1:]) == size
+
+
+def test_a_stream_of_format_1_has_no_size_until_it_was_empty(redis: DirectClient) -> None:
+    def fill(key: str) -> None:
+        for number in range(150):
+            redis.run("XADD", key, "*", "field", "v" * number)
+
+    redis.store.view.format_version = 1
+    fill("s")
+    assert len(record(redis)) == LONG_RECORD_OF_FORMAT_1
+    redis.store.view.format_version = 2
+    for key in "stt":
+        fill(key)
+    assert len(record(redis)) == LONG_RECORD_OF_FORMAT_1
+    old, new = (redis.run("MEMORY", "USAGE", key, "SAMPLES", 0) for key in "st")
+    assert old + 8 == new
+    redis.run("XTRIM", "s", "MAXLEN", 0)
+    redis.run("XADD", "s", "*", "the", "last")
+    assert int.from_bytes(record(redis)[LONG_RECORD_OF_FORMAT_1:]) == len("thelast")
