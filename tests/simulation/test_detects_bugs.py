@@ -116,7 +116,7 @@ def the_term_is_not_synced(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(DiskLog, "persist", persist)
 
 
-@inject(0)
+@inject(5)
 def the_log_is_not_synced(monkeypatch: pytest.MonkeyPatch) -> None:
     class WithoutSync:
         def __getattr__(self, name: str) -> object:
@@ -169,7 +169,7 @@ def the_leader_serves_before_its_no_op_is_applied(monkeypatch: pytest.MonkeyPatc
     monkeypatch.setattr(Group, "_role_changed", role_changed)
 
 
-@inject(35, "lose_disk", "partition", "crash")
+@inject(3, "lose_disk", "partition", "crash")
 def a_member_with_a_new_disk_is_accepted(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Peers._reason_to_refuse
 
@@ -286,7 +286,7 @@ def a_lease_read_does_not_wait_for_the_write_that_it_saw(monkeypatch: pytest.Mon
     monkeypatch.setattr(Executor, "settle", settle)
 
 
-@inject(2)
+@inject(9)
 def a_former_leader_reports_logged_writes_as_not_executed(monkeypatch: pytest.MonkeyPatch) -> None:
     """The next leader may still commit these writes."""
     original = Executor.end
@@ -326,7 +326,7 @@ def conflicting_entries_are_not_removed(monkeypatch: pytest.MonkeyPatch) -> None
     monkeypatch.setattr(RaftLog, "find_conflict", find_conflict)
 
 
-@inject(121)
+@inject(150)
 def the_previous_entry_is_not_compared(monkeypatch: pytest.MonkeyPatch) -> None:
     original = RaftLog.maybe_append
 
@@ -346,7 +346,7 @@ def a_voter_does_not_compare_logs(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(RaftLog, "is_up_to_date", lambda log, index, term: True)
 
 
-@inject(29, "isolate_leader", "repeated_leader_loss", reads=0.3, fault_seconds=0.6)
+@inject(55, "isolate_leader", "repeated_leader_loss", reads=0.3, fault_seconds=0.6)
 def a_heartbeat_commits_entries_that_may_differ(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Core.send
 
@@ -370,18 +370,18 @@ def the_leader_counts_itself_before_its_write_is_durable(monkeypatch: pytest.Mon
     monkeypatch.setattr(Core, "append", append)
 
 
-@inject(3, "lease_expiry")
+@inject(33, "lease_expiry")
 def the_lease_is_used_after_a_leadership_transfer(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Lease, "void", lambda lease: None)
 
 
-@inject(44, "lease_expiry")
+@inject(95, "lease_expiry")
 def voters_do_not_respect_the_lease(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thesis 4.2.3 and 6.4.1."""
     monkeypatch.setattr(voter, "must_ignore", lambda core, message: False)
 
 
-@inject(54, "lease_expiry")
+@inject(224, "lease_expiry")
 def a_voter_ignores_the_lease_after_a_restart(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Core.__init__
 
@@ -405,7 +405,7 @@ def a_voter_ignores_the_lease_after_the_leader_has_disconnected(monkeypatch: pyt
     monkeypatch.setattr(candidate, "leader_disconnected", leader_disconnected)
 
 
-@inject(11, "paused_leader")
+@inject(1, "paused_leader")
 def the_lease_begins_when_the_reply_arrives(monkeypatch: pytest.MonkeyPatch) -> None:
     original = replication.acknowledge_round
 
@@ -428,7 +428,7 @@ def a_read_index_is_given_without_asking_a_majority(monkeypatch: pytest.MonkeyPa
     monkeypatch.setattr(leader, "add_read", add_read)
 
 
-@inject(2, "crash", "repeated_leader_loss", reads=0.5, think_seconds=0.03, delay_seconds=0.04, flush_seconds=4.0)
+@inject(3, "crash", "repeated_leader_loss", reads=0.5, think_seconds=0.03, delay_seconds=0.04, flush_seconds=4.0)
 def a_read_index_is_given_before_the_no_op_is_committed(monkeypatch: pytest.MonkeyPatch) -> None:
     def add_read(core: Core, requester: NodeId, context: bytes) -> None:
         core.reads.add(requester, context, core.log.committed)
@@ -471,7 +471,7 @@ def a_snapshot_does_not_change_the_configuration(monkeypatch: pytest.MonkeyPatch
     monkeypatch.setattr(follower, "_restore", restore)
 
 
-@inject(19)
+@inject(72)
 def a_change_of_membership_is_applied_twice(monkeypatch: pytest.MonkeyPatch) -> None:
     """The second time, this leaves a joint configuration too early."""
     original = membership.apply
@@ -514,7 +514,7 @@ def a_digest_lacks_the_first_entry_after_the_flushed_state(monkeypatch: pytest.M
     monkeypatch.setattr(past_state, "_changes", lambda log, first, *rest: original(log, first + 1, *rest))
 
 
-@inject(3, upgrades=True)
+@inject(1, upgrades=True)
 def a_digest_does_not_consider_a_flush_in_progress(monkeypatch: pytest.MonkeyPatch) -> None:
     original = copies.digest_at
 
