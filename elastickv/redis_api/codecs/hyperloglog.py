@@ -190,9 +190,10 @@ class HyperLogLog:
         return _expand(self._stored_runs()) if self._dense is None else _unpack(bytes(self._dense[:-1]))
 
     def number(self) -> int:
-        """The dense form as one integer."""
+        """The dense form as one integer, with the highest bit of each register set. 0 if a value needs this bit."""
         if self._number is None:
-            self._number = int.from_bytes(_pack(self.registers()) if self._dense is None else self._dense, "little")
+            dense = int.from_bytes(_pack(self.registers()) if self._dense is None else self._dense, "little")
+            self._number = 0 if and_(dense, _HIGHEST_BITS) else or_(dense, _HIGHEST_BITS)
         return self._number
 
     @property
@@ -361,18 +362,18 @@ def _pack(registers: bytes) -> bytes:
 def merged(sketches: Iterable[HyperLogLog]) -> bytes:
     """The largest value of each register."""
     # Compiled, the operators & and | take four times as long for such large numbers as `and_` and `or_`.
-    largest = _HIGHEST_BITS
+    largest = 0
     high = b""
     for sketch in sketches:
         other = sketch.number()
-        if and_(other, _HIGHEST_BITS):  # one element in two billion has a value above 31
+        if not other:  # one element in two billion has a value above 31
             high = bytes(map(max, high or bytes(REGISTERS), sketch.registers()))
             continue
         # Subtract all registers at once. The highest bit of each stays set where the difference is not negative.
-        differences = largest - other
+        differences = other - largest
         kept = and_(differences, _HIGHEST_BITS)
-        largest = or_(other + and_(differences, kept - (kept >> 5)), _HIGHEST_BITS)
-    low = _unpack((largest ^ _HIGHEST_BITS).to_bytes(_DENSE_BYTES, "little"))
+        largest += and_(differences, kept - (kept >> 5))
+    low = _unpack(largest.to_bytes(_DENSE_BYTES, "little"))
     return bytes(map(max, low, high)) if high else low
 
 

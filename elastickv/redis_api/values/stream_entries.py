@@ -35,4 +35,6 @@ def words_of(stored: bytes) -> list[bytes]:
 
 
 def size_of_words(stored: bytes) -> int:
-    return len(stored) - 8 - 4 * int.from_bytes(stored[4:8])
+    # Compiled, this is several times as fast as `int.from_bytes`.
+    count = ((stored[4] * 256 + stored[5]) * 256 + stored[6]) * 256 + stored[7]
+    return len(stored) - 8 - 4 * count
