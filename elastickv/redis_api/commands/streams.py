@@ -14,10 +14,11 @@ from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values import stream_ids as ids
 from elastickv.redis_api.values.database import BYTES_PER_ELEMENT
+from elastickv.redis_api.values.stream_appending import add_next
 from elastickv.redis_api.values.stream_backlog import Backlog
 from elastickv.redis_api.values.stream_groups import References
 from elastickv.redis_api.values.stream_producers import Producers, automatic_id, message_of
-from elastickv.redis_api.values.streams import Entry, Stream, add_next, open_stream, read_stream, require_format_2
+from elastickv.redis_api.values.streams import Entry, Stream, open_stream, read_stream, require_format_2
 
 command = partial(COMMANDS.command, group="stream")
 

@@ -9,6 +9,8 @@ from collections.abc import Sequence
 from struct import Struct
 from typing import Final
 
+ENTRY: Final = b"e"
+"""Precedes the ID in the key of the record."""
 _ENTRY_HEADS: Final = [Struct(f">{2 + count}I").pack for count in range(64)]
 """Pack the header of an entry with this number of words."""
 _LENGTHS: Final = tuple(Struct(f">{count}I") for count in range(64))
