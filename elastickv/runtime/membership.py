@@ -54,7 +54,9 @@ class Membership:
                 f"{replica.node.commit}; was an old copy of another member's data directory restored?",
             )
             _log.critical("this node is excluded from its cluster: %s", peers.diverged.reason, extra={"code": DIVERGED})
-        if self._excluded != (peers.exclusion is not None, peers.refused_by_peers):
+        excluded = peers.exclusion is not None
+        # A node may start as excluded, and be accepted before its first tick.
+        if self._excluded != (excluded, peers.refused_by_peers) or replica.node.dismissed != excluded:
             self._follow_exclusion()
         for node_id in replica.node.lost_peers if replica.node.role is Role.LEADER else ():
             if node_id not in self._refusing and node_id in peers.identities and self._transport.connected(node_id):

@@ -10,6 +10,7 @@ import pytest
 
 from elastickv.errors import Fault, KvError
 from elastickv.runtime import disk_faults
+from elastickv.runtime.membership import Membership
 from elastickv.storage.codec import decode_conf_change
 from elastickv.transport import handshake
 from elastickv.transport.base import Hello
@@ -354,7 +355,16 @@ async def test_a_node_whose_committed_entries_the_others_have_lost_says_so_and_a
         assert (await confirmed, node.store.leader()) == (False, None)
 
 
-async def test_members_may_be_known_by_other_names_than_their_own_addresses(tmp_path: Path) -> None:
+@pytest.mark.parametrize("called_before_the_first_tick", [False, True])
+async def test_members_may_be_known_by_other_names_than_their_own_addresses(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, called_before_the_first_tick: bool
+) -> None:
+    tick = Membership.tick
+
+    def late_tick(membership: Membership, now: float) -> None:
+        if membership._replica.peers.addresses.displaced is None:
+            tick(membership, now)
+
     async with cluster(tmp_path) as nodes:
         await nodes.start()
         for node_id, member in nodes.members.items():
@@ -363,6 +373,8 @@ async def test_members_may_be_known_by_other_names_than_their_own_addresses(tmp_
             await (await nodes.leader()).control.add_voter(node_id, member.address.replace("127.0.0.1", "localhost"), 0)
         await nodes.converged()
         await nodes.stop()
+        if called_before_the_first_tick:
+            monkeypatch.setattr(Membership, "tick", late_tick)
         await nodes.start("n2", "n3")
         await nodes.put(b"k", b"after")
         assert [node.control.status().problem for node in nodes.running.values()] == ["", ""]
