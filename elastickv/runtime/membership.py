@@ -38,11 +38,13 @@ class Membership:
         """Members for which `_refuse` is scheduled."""
         self._wrongly_blamed = ""
         """The last peer that has claimed that this intact node has lost log entries."""
-        self._excluded = (False, False)
+        self._excluded: tuple[bool, bool] | None = (False, False)
         """What `_follow_exclusion` has handled: whether the peers's `exclusion` and `refused_by_peers` were set."""
         self._set_abstaining()
         self._adopt_configuration()
         replica.node.dismissed = replica.peers.exclusion is not None
+        if replica.node.dismissed:
+            self._excluded = None  # the first tick must also notice an exclusion that has ended before it
 
     def tick(self, now: float) -> None:
         replica = self._replica
@@ -54,9 +56,7 @@ class Membership:
                 f"{replica.node.commit}; was an old copy of another member's data directory restored?",
             )
             _log.critical("this node is excluded from its cluster: %s", peers.diverged.reason, extra={"code": DIVERGED})
-        excluded = peers.exclusion is not None
-        # A node may start as excluded, and be accepted before its first tick.
-        if self._excluded != (excluded, peers.refused_by_peers) or replica.node.dismissed != excluded:
+        if self._excluded != (peers.exclusion is not None, peers.refused_by_peers):
             self._follow_exclusion()
         for node_id in replica.node.lost_peers if replica.node.role is Role.LEADER else ():
             if node_id not in self._refusing and node_id in peers.identities and self._transport.connected(node_id):
