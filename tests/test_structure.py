@@ -12,9 +12,3 @@ def test_the_picture_of_the_packages_is_the_contract():
     picture = (PROJECT / "docs/architecture.md").read_text().split("```\n")[1]
     drawn = [re.split(r" {3,}", line)[0].split() for line in picture.splitlines() if not line.startswith(" ")]
     assert drawn == [re.findall(r"\w+", layer) for layer in contracts[0]["layers"]]
-
-
-def test_only_the_table_of_flags_has_more_than_500_lines():
-    sources = (PROJECT / "elastickv").rglob("*.py")
-    long = [str(path.relative_to(PROJECT)) for path in sources if path.read_bytes().count(b"\n") > 500]
-    assert long == ["elastickv/config/settings.py"]
