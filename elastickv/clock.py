@@ -19,6 +19,10 @@ class Clock(Protocol):
         """Seconds since an arbitrary point; never runs backwards."""
         ...
 
+    def stopwatch_ns(self) -> int:
+        """Nanoseconds since an arbitrary point, greater than 0. It measures work on the event loop, and ends slices."""
+        ...
+
     def wall_ms(self) -> int:
         """Unix time in milliseconds."""
         ...
@@ -35,6 +39,7 @@ class SystemClock:
         source = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
         self.monotonic: Callable[[], float] = partial(time.clock_gettime, source)
         """Not a method: each burst of reads looks at the clock, and this way it costs nothing but the call to C."""
+        self.stopwatch_ns: Callable[[], int] = time.perf_counter_ns
 
     def wall_ms(self) -> int:
         return time.time_ns() // 1_000_000

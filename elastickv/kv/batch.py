@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Final, Protocol
+from typing import Protocol
 
 from elastickv.kv.layers import Layer
-
-STEPS_BETWEEN_PAUSES: Final = 64
+from elastickv.thresholds import THRESHOLDS
 
 
 class Unwritten(Protocol):
@@ -70,13 +69,13 @@ class Batch(Layer):
         """Records that are newer than those in `puts`. Only the forming batch has some."""
         self.pause: Callable[[], None] | None = None
         """Only in the layer of a request that may take long, such as a script: may yield to other requests."""
-        self._steps_left = STEPS_BETWEEN_PAUSES
+        self._steps_left = THRESHOLDS.steps_between_pauses
 
     def step(self) -> None:
         """Count a read or a write, and call `pause` after every few dozen."""
         self._steps_left -= 1
         if self._steps_left <= 0:
-            self._steps_left = STEPS_BETWEEN_PAUSES
+            self._steps_left = THRESHOLDS.steps_between_pauses
             if self.pause is not None:
                 self.pause()
 

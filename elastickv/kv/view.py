@@ -28,12 +28,13 @@ from typing import Final, TypeVar
 from mypy_extensions import mypyc_attr
 
 from elastickv.errors import Fault, KvError, NotServing
-from elastickv.kv.batch import STEPS_BETWEEN_PAUSES, Batch, Layered, Unwritten
+from elastickv.kv.batch import Batch, Layered, Unwritten
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Layer
 from elastickv.kv.merging import merged
 from elastickv.kv.write_buffer import Flushed as Flushed  # noqa: PLC0414  # released under this name
 from elastickv.kv.write_buffer import WriteBuffer
+from elastickv.thresholds import THRESHOLDS
 
 T = TypeVar("T")
 
@@ -308,7 +309,7 @@ class View:
     def _paced(self, items: Iterable[T]) -> Iterator[T]:
         for number, item in enumerate(items, start=1):
             yield item
-            if not number % STEPS_BETWEEN_PAUSES:
+            if not number % THRESHOLDS.steps_between_pauses:
                 self.pause()
 
     # writing

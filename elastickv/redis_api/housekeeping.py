@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from time import perf_counter_ns
 from typing import Final
 
 from elastickv.errors import KvError
@@ -57,10 +56,10 @@ class Housekeeping:
             return 0  # as in Redis, nothing changes during CLIENT PAUSE
 
         def cycle(_: View) -> tuple[int, list[Event]]:
-            started = perf_counter_ns()
+            started = state.stopwatch_ns()
             removed = databases.clearing.expire_due(limit)
             removed += field_expiry.expire_due(databases, min(limit, _HASHES_PER_STEP), _RECORDS_PER_STEP)
-            spent = perf_counter_ns() - started
+            spent = state.stopwatch_ns() - started
             state.stats.expiry_ns += spent
             state.latency_of("expire-cycle", spent)
             return removed, state.take_outgoing()
@@ -84,9 +83,9 @@ class Housekeeping:
         self._eviction_scheduled = False
 
         def step(_: View) -> list[Event]:
-            started = perf_counter_ns()
+            started = state.stopwatch_ns()
             state.memory.evict()
-            state.latency_of("eviction-cycle", perf_counter_ns() - started)
+            state.latency_of("eviction-cycle", state.stopwatch_ns() - started)
             return state.take_outgoing()
 
         try:

@@ -13,7 +13,6 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import deque
-from time import perf_counter_ns
 from typing import Final, Protocol
 
 from elastickv.clock import Clock
@@ -23,12 +22,11 @@ from elastickv.kv.view import View
 from elastickv.pb import relay_pb2 as pb
 from elastickv.relay import frames
 from elastickv.relay.frames import Frames, Link, size_of
+from elastickv.thresholds import THRESHOLDS
 from elastickv.transport.packets import PacketStream
 
 log = logging.getLogger(__name__)
 
-TURN_NS = 4_000_000
-"""How long forwarded requests may be executed before the other work of the node gets a turn."""
 CLOCK_NS: Final = 250_000
 """How long requests may share one reading of the clock."""
 OPENING_SECONDS: Final = 2.0
@@ -262,10 +260,10 @@ class RelayServer:
         """Execute requests in the order of their arrival. Each client has few of them, so none can delay the others."""
         self._scheduled = False
         queue = self.queue
-        turn_end = perf_counter_ns() + TURN_NS
+        turn_end = self._clock.stopwatch_ns() + THRESHOLDS.slice_ns
         clock_due = 0
         while queue:
-            now = perf_counter_ns()
+            now = self._clock.stopwatch_ns()
             if now > turn_end:
                 self._scheduled = True
                 self._loop.call_soon(self._work)

@@ -70,6 +70,7 @@ class ClusterClock:
         self._machine = clock
         self._tolerance = tolerance
         self.monotonic = clock.monotonic
+        self.stopwatch_ns = clock.stopwatch_ns
         self._rate = 1000.0
         """Milliseconds of cluster time per second of the monotonic clock."""
         self._start = clock.wall_ms() - clock.monotonic() * 1000

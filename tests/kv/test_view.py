@@ -6,10 +6,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from elastickv.kv.batch import STEPS_BETWEEN_PAUSES, Batch
+from elastickv.kv.batch import Batch
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Layer
 from elastickv.kv.view import View
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.engine import DictEngine
 
@@ -167,10 +168,10 @@ def test_reads_and_writes_of_a_long_request_pause() -> None:
     view, _ = new_view()
     pauses: list[None] = []
     view.begin(lambda: pauses.append(None))
-    for _ in range(2 * STEPS_BETWEEN_PAUSES):
+    for _ in range(2 * THRESHOLDS.steps_between_pauses):
         view.get(b"k")
     assert len(pauses) == 2
-    for _ in range(2 * STEPS_BETWEEN_PAUSES):
+    for _ in range(2 * THRESHOLDS.steps_between_pauses):
         view.put(b"k", b"v")
     assert len(pauses) == 4
 

@@ -5,8 +5,7 @@ from collections.abc import AsyncIterator, Iterator
 import pytest
 
 from elastickv.formats import SUPPORTED
-from elastickv.redis_api.client import connection, general_loop, hot_loop, relay_service
-from elastickv.redis_api.scripting import slices
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
@@ -48,6 +47,4 @@ async def cluster(format_version: int) -> AsyncIterator[RedisCluster]:
 @pytest.fixture
 def endless_turns(monkeypatch: pytest.MonkeyPatch) -> None:
     """Remove the time limits of a client's turn, because the result would depend on the load of the machine."""
-    for module in (connection, general_loop, hot_loop, relay_service):
-        monkeypatch.setattr(module, "TURN_NS", 60_000_000_000)
-    monkeypatch.setattr(slices, "SLICE_NS", 60_000_000_000)
+    monkeypatch.setattr(THRESHOLDS, "slice_ns", 60_000_000_000)

@@ -13,10 +13,11 @@ from elastickv.config import OutputLimits, RedisSettings
 from elastickv.config.kinds import OutputLimit
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Leader
-from elastickv.redis_api.client import connection, general_loop, hot_loop
+from elastickv.redis_api.client import hot_loop
 from elastickv.redis_api.client.input import MAX_BACKLOG
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.codecs.resp import encode_command
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually, turns
@@ -112,8 +113,7 @@ async def test_an_unexpected_exception_is_an_error_reply(
 async def test_long_pipelines_of_several_clients_take_turns(
     client: DirectClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    for module in (connection, general_loop, hot_loop):
-        monkeypatch.setattr(module, "TURN_NS", 1_000_000)
+    monkeypatch.setattr(THRESHOLDS, "slice_ns", 1_000_000)
     count = 50_000
     first = client.send(*["PING"] * count)
     assert 0 < len(first) < 7 * count

@@ -6,7 +6,7 @@ from collections.abc import AsyncIterator
 import pytest
 
 from elastickv.redis_api.codecs.resp import encode_command
-from elastickv.redis_api.scripting import slices
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import OK, QUEUED
 from tests.kit.clusters.redis_cluster import RedisCluster
@@ -84,7 +84,7 @@ def test_a_script_that_writes_too_much(client: DirectClient) -> None:
 
 async def test_a_suspended_script_that_writes_too_much(client: DirectClient, monkeypatch: pytest.MonkeyPatch) -> None:
     """Other clients have turns while the script runs."""
-    monkeypatch.setattr(slices, "SLICE_NS", 0)
+    monkeypatch.setattr(THRESHOLDS, "slice_ns", 0)
     slow = b"for n = 1, 20000 do redis.call('get', 'a') end " + WRITES.replace(b"redis.call", b"redis.pcall")
     assert client.ask("EVAL", slow, "0") == b""
     assert refused(await client.later())

@@ -15,10 +15,9 @@ from xxhash import xxh3_64_hexdigest
 from elastickv.kv.keyspace import ELEMENT
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.commands import string_replies
-from elastickv.redis_api.execution import long_reads
-from elastickv.redis_api.scripting import slices
 from elastickv.redis_api.values import string_chunks
 from elastickv.redis_api.values.collections import EncodingLimits
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.socket_client import connected
 from tests.kit.clusters.redis_cluster import RedisCluster
@@ -245,8 +244,7 @@ def test_an_edit_is_seen_by_watch_and_undone_with_its_transaction(client: Direct
 @pytest.fixture
 def small_steps(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(string_replies, "AT_ONCE", 100_000)
-    monkeypatch.setattr(long_reads, "SLICE_NS", 0)
-    monkeypatch.setattr(slices, "SLICE_NS", 0)
+    monkeypatch.setattr(THRESHOLDS, "slice_ns", 0)
 
 
 @pytest.mark.usefixtures("small_steps")

@@ -16,7 +16,7 @@ from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.redis_api.execution import long_reads
 from elastickv.redis_api.execution.long_reads import pieces
 from elastickv.redis_api.table.registry import Flag
-from elastickv.redis_api.values import database, streams
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.socket_client import SocketClient, connected
 from tests.kit.clusters.redis_node import RedisNode
@@ -28,9 +28,8 @@ MANY = 300
 @pytest.fixture(autouse=True)
 def small_steps(monkeypatch: pytest.MonkeyPatch) -> None:
     """50 elements are already many, and each slice ends at once."""
-    monkeypatch.setattr(database, "MANY", 50)
-    monkeypatch.setattr(streams, "MANY", 50)
-    monkeypatch.setattr(long_reads, "SLICE_NS", 0)
+    monkeypatch.setattr(THRESHOLDS, "many_elements", 50)
+    monkeypatch.setattr(THRESHOLDS, "slice_ns", 0)
 
 
 @pytest.fixture
@@ -107,9 +106,9 @@ async def test_replies_are_the_same_as_without_steps(
         begun = node.server.router.long_reads.begun
         stepped = await ask(client, command)
         assert node.server.router.long_reads.begun == begun + 1, command
-        monkeypatch.setattr(database, "MANY", 1 << 30)
+        monkeypatch.setattr(THRESHOLDS, "many_elements", 1 << 30)
         assert stepped == await ask(client, command), command
-        monkeypatch.setattr(database, "MANY", 50)
+        monkeypatch.setattr(THRESHOLDS, "many_elements", 50)
 
 
 def test_only_reads_are_long_reads() -> None:

@@ -19,7 +19,7 @@ from elastickv.kv.ports import Ticket
 from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.redis_api.table.registry import Flag
-from elastickv.redis_api.values import database, streams
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.large_calls import Words, all_commands, large_calls, large_keys
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.fakes.engine import DictEngine
@@ -139,8 +139,7 @@ def encoded(words: Words) -> bytes:
 @pytest.fixture(autouse=True)
 def count_few_elements_as_many(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     """With a low limit, thousands of elements are processed in steps as a million would be. There are no GC pauses."""
-    for module in (database, streams):
-        monkeypatch.setattr(module, "MANY", 200)
+    monkeypatch.setattr(THRESHOLDS, "many_elements", 200)
     gc.disable()
     yield
     gc.enable()

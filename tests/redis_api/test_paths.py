@@ -19,9 +19,8 @@ import pytest
 from elastickv.redis_api.acl.permissions import keys_with_access
 from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.redis_api.commands import COMMANDS
-from elastickv.redis_api.execution import long_reads
 from elastickv.redis_api.table.registry import Command, Flag
-from elastickv.redis_api.values import database, streams
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import ErrorLine, decode
 from tests.kit.clients.sensible_words import FILLERS, Words, filler, key_of, sensible_words
@@ -512,9 +511,8 @@ async def test_unknown_commands_are_refused_along_every_path(path: str) -> None:
 async def test_reads_in_steps_are_the_same(monkeypatch: pytest.MonkeyPatch) -> None:
     commands = [command for command in all_commands() if Flag.LONG_READ in command.flags]
     alone = await play(InProcess(RedisNode()), RUNS, ALONE, commands)
-    monkeypatch.setattr(database, "MANY", -1)
-    monkeypatch.setattr(streams, "MANY", -1)
-    monkeypatch.setattr(long_reads, "SLICE_NS", 0)
+    monkeypatch.setattr(THRESHOLDS, "many_elements", -1)
+    monkeypatch.setattr(THRESHOLDS, "slice_ns", 0)
     node = RedisNode()
     node.databases.limits.inline_bytes = 8  # a record for each element
     stepped = await play(InProcess(node), RUNS, ALONE, commands)

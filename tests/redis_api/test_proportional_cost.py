@@ -13,9 +13,9 @@ import pytest
 from elastickv.process import allocator
 from elastickv.redis_api.acl import users
 from elastickv.redis_api.codecs.replies import encode
-from elastickv.redis_api.commands import command_table
 from elastickv.redis_api.execution.long_reads import PIECE_BYTES, pieces
-from elastickv.redis_api.values import database, paced_sorting, streams
+from elastickv.redis_api.values import paced_sorting, streams
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.fakes.engine import DictEngine
@@ -174,7 +174,7 @@ def test_sorting_in_runs_keeps_the_order_of_equal_items(monkeypatch: pytest.Monk
 
 
 async def test_the_reply_about_all_commands_is_made_in_steps(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(command_table, "SLICE_NS", -1)
+    monkeypatch.setattr(THRESHOLDS, "slice_ns", -1)
     redis = DirectClient(RedisNode())
     assert redis.send("COMMAND") == b""
     reply = await redis.later()
@@ -186,7 +186,7 @@ async def test_the_reply_about_all_commands_is_made_in_steps(monkeypatch: pytest
     [("RPUSH key", "LRANGE key 0 -1"), ("HSET key {}", "HGETALL key"), ("XADD key {} field", "XRANGE key - +")],
 )
 async def test_few_large_values_are_a_long_read(monkeypatch: pytest.MonkeyPatch, write: str, read: str) -> None:
-    monkeypatch.setattr(database, "MANY", 300)
+    monkeypatch.setattr(THRESHOLDS, "many_elements", 300)
     redis = DirectClient(RedisNode())
     for number in range(1, 4):
         redis.run(*write.format(number).split(), bytes([number]) * 200_000)
@@ -211,6 +211,6 @@ def test_no_piece_of_a_reply_is_large(protocol: int) -> None:
 
 async def test_smismember_with_many_members_is_a_long_read() -> None:
     redis = DirectClient(RedisNode())
-    assert redis.ask("SMISMEMBER", "none", *range(database.MANY)) == b""
+    assert redis.ask("SMISMEMBER", "none", *range(THRESHOLDS.many_elements)) == b""
     assert redis.router.long_reads.begun == 1
-    assert (await redis.later()).startswith(b"*%d\r\n:0\r\n" % database.MANY)
+    assert (await redis.later()).startswith(b"*%d\r\n:0\r\n" % THRESHOLDS.many_elements)

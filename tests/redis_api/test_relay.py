@@ -12,6 +12,7 @@ from elastickv.kv.executor import ReadRound
 from elastickv.redis_api.client import connection
 from elastickv.redis_api.execution.long_reads import in_slices
 from elastickv.relay.client import MOST_LOSSES
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.socket_client import SocketClient
 from tests.kit.eventually import eventually
 
@@ -350,7 +351,7 @@ async def test_a_client_whose_stream_ends_while_it_begins_to_block_is_forgotten(
 @pytest.mark.parametrize("starved", [False, True])
 async def test_only_the_first_losses_of_a_stream_renew_the_timeout(cluster, peer, monkeypatch, starved):
     if starved:  # the process is interrupted for longer than a turn, again and again
-        clock = itertools.count(time.perf_counter_ns(), 2 * connection.TURN_NS)
+        clock = itertools.count(time.perf_counter_ns(), 2 * THRESHOLDS.slice_ns)
         monkeypatch.setattr(connection, "perf_counter_ns", lambda: next(clock))
     deadlines = []
     (session,) = cluster.nodes["n2"].server.hub.clients.values()

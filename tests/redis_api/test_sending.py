@@ -6,9 +6,9 @@ import pytest
 
 from elastickv.config import OutputLimits
 from elastickv.config.kinds import OutputLimit
-from elastickv.redis_api.client import output
 from elastickv.redis_api.client.output import MAX_UNSENT, MAX_UNSENT_BYTES
 from elastickv.redis_api.codecs.resp import encode_command
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.redis_node import RedisNode
 
@@ -26,7 +26,7 @@ async def client(node: RedisNode, endless_turns: None) -> DirectClient:
 
 @pytest.fixture(autouse=True)
 def patient(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(output, "GATHER_NS", 60_000_000_000)
+    monkeypatch.setattr(THRESHOLDS, "gather_ns", 60_000_000_000)
 
 
 async def test_replies_are_sent_at_the_end_of_the_turn(client: DirectClient) -> None:
@@ -52,7 +52,7 @@ async def test_clients_are_answered_in_the_order_in_which_they_asked(node: Redis
 async def test_replies_are_not_delayed_by_slow_commands(node: RedisNode, monkeypatch: pytest.MonkeyPatch) -> None:
     first, second = DirectClient(node), DirectClient(node)
     first.connection.data_received(GET)
-    monkeypatch.setattr(output, "GATHER_NS", -1)
+    monkeypatch.setattr(THRESHOLDS, "gather_ns", -1)
     second.connection.data_received(GET)
     assert first.wire.written == b"$-1\r\n"
     assert second.wire.written == b""

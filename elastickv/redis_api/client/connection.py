@@ -21,7 +21,6 @@ import asyncio
 from collections import deque
 from functools import partial
 from itertools import islice
-from time import perf_counter_ns
 from typing import Any, Final, cast
 
 from elastickv.kv.ports import Ticket
@@ -32,7 +31,7 @@ from elastickv.redis_api.client.format_1_forwarder import Format1Forwarder
 from elastickv.redis_api.client.forwarded_commands import ForwardingRules
 from elastickv.redis_api.client.forwarder import Forwarder
 from elastickv.redis_api.client.general_loop import GeneralLoop
-from elastickv.redis_api.client.hot_loop import TURN_NS, HotLoop
+from elastickv.redis_api.client.hot_loop import HotLoop
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.input import Input
 from elastickv.redis_api.client.local_reads import ClientReads
@@ -48,6 +47,7 @@ from elastickv.redis_api.execution.blocking import ROLE_CHANGED, Blocked
 from elastickv.redis_api.execution.link import ConnectionStats
 from elastickv.redis_api.execution.pending import Fixed, PendingReplies, SelectAgain
 from elastickv.redis_api.execution.session import Block, Session
+from elastickv.thresholds import THRESHOLDS
 
 TURN_COMMANDS: Final = 1000
 """Commands that the hot loop is given at a time."""
@@ -162,7 +162,7 @@ class Connection(asyncio.Protocol):
             argv = parser.parse_single(data)
             if argv is not None:
                 if not self._hot_loop.run_single(argv):
-                    self.session.arrived_at = perf_counter_ns()
+                    self.session.arrived_at = self._state.stopwatch_ns()
                     self.backlog.append(argv)
                     self._fast_path = False
                     self.advance()
@@ -182,7 +182,7 @@ class Connection(asyncio.Protocol):
                 session.arrived_at = session.last_active_at
                 self.backlog.extend(islice(commands, done, None))
                 self._fast_path = False
-                if perf_counter_ns() - session.last_active_at > TURN_NS:
+                if self._state.stopwatch_ns() - session.last_active_at > THRESHOLDS.slice_ns:
                     self.wake()
                     self.input.adjust_reading()
                 else:
@@ -202,7 +202,7 @@ class Connection(asyncio.Protocol):
         """Handle the commands that were parsed from `data` and that the hot loop has not run."""
         if self.input.closed or self.session.closing:
             return  # also after NOTLEADER, which promises that no later command was executed
-        self.session.last_active_at = self.session.arrived_at = perf_counter_ns()
+        self.session.last_active_at = self.session.arrived_at = self._state.stopwatch_ns()
         self._general_loop.refused_bytes = 0
         if self.session.peer is not None:
             self.session.peer.handle(commands)
@@ -226,8 +226,8 @@ class Connection(asyncio.Protocol):
                 break
             # The first step is always taken: the relay counts the losses of a request only if it is repeated at once.
             if not turn_end:
-                turn_end = perf_counter_ns() + TURN_NS
-            elif perf_counter_ns() > turn_end:
+                turn_end = self._state.stopwatch_ns() + THRESHOLDS.slice_ns
+            elif self._state.stopwatch_ns() > turn_end:
                 self.wake()
                 break
             if not self._store.serving:
@@ -480,7 +480,7 @@ class Connection(asyncio.Protocol):
             self.transport.abort()
 
     def stats(self) -> ConnectionStats:
-        now = perf_counter_ns()
+        now = self._state.stopwatch_ns()
         transport = self.transport
         raw_socket: Any = transport.get_extra_info("socket") if transport is not None else None
         return ConnectionStats(

@@ -19,7 +19,6 @@ from __future__ import annotations
 import asyncio
 import logging
 from functools import partial
-from time import perf_counter_ns
 from typing import Final
 
 from elastickv.errors import Fault, KvError
@@ -253,7 +252,7 @@ class Format1Forwarder(Forwarder):
         self._refused_since = 0.0
         for sent in upstream.take_answered():
             if sent.arrived_at:
-                self.output.count_replies(sent.commands, perf_counter_ns() - sent.arrived_at, sent.writes)
+                self.output.count_replies(sent.commands, self.hub.state.stopwatch_ns() - sent.arrived_at, sent.writes)
         if self._wait_ended and not upstream.unanswered and data == encode(UNBLOCKED):
             self.owner.end_without_reply()
             return

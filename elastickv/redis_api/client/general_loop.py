@@ -8,12 +8,10 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from time import perf_counter_ns
 from typing import Final
 
 from elastickv.errors import KvError
 from elastickv.redis_api.client.commits import Commits
-from elastickv.redis_api.client.hot_loop import TURN_NS
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
 from elastickv.redis_api.client.owner import Owner
@@ -29,6 +27,7 @@ from elastickv.redis_api.execution.pending import Fixed, PendingReplies, SelectA
 from elastickv.redis_api.execution.policy import CLIENT
 from elastickv.redis_api.execution.session import Block, Later
 from elastickv.redis_api.scripting.slices import LEADER_CHANGED
+from elastickv.thresholds import THRESHOLDS
 
 log = logging.getLogger(__name__)
 
@@ -93,7 +92,7 @@ class GeneralLoop:
         ready, output = self._blocking.ready, self._output
         used = False
         reply: object = None
-        turn_end = perf_counter_ns() + TURN_NS
+        turn_end = self._state.stopwatch_ns() + THRESHOLDS.slice_ns
         session.wrote = False
         while backlog:
             argv = backlog[0]
@@ -120,7 +119,7 @@ class GeneralLoop:
             if ready:
                 self._blocking.serve()
             output.take_reply(argv, reply, parts)
-            if output.transport is None or session.closing or perf_counter_ns() > turn_end:
+            if output.transport is None or session.closing or self._state.stopwatch_ns() > turn_end:
                 break
             if self._state.paused_until:
                 break  # each command must pass `passes_pause`: MULTI need not wait for a script, but EXEC must

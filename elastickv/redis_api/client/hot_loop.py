@@ -9,7 +9,6 @@ Commands with special flags, refused commands, transactions, sessions in an unus
 from __future__ import annotations
 
 from collections.abc import Callable
-from time import perf_counter_ns
 from typing import Final
 
 from elastickv.errors import NotServing
@@ -27,9 +26,8 @@ from elastickv.redis_api.execution.pending import PendingReplies
 from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Session
 from elastickv.redis_api.values.database import MANY_ARGUMENTS, TooMany
+from elastickv.thresholds import THRESHOLDS
 
-TURN_NS = 4_000_000
-"""How long the commands of one client may run before other clients get a turn."""
 MAX_OUTBOX: Final = 64
 """With more pipelines than this waiting for their commit, the socket is not read."""
 
@@ -92,7 +90,7 @@ class HotLoop:
         call.argv = argv
         call.view.now_ms = state.clock.wall_ms()
         database = call.db.number
-        self._session.last_active_at = before = perf_counter_ns()
+        self._session.last_active_at = before = state.stopwatch_ns()
         try:
             reply = 1 if route.pushes and self._hand_over() else route.handler(call)
             if type(reply) is bytes:
@@ -103,11 +101,13 @@ class HotLoop:
             return False  # `GeneralLoop` starts it again as a long read
         except Exception as error:
             part = encode(failure(state, self._session, route, argv, error))
-        spent = perf_counter_ns() - before
+        spent = state.stopwatch_ns() - before
         route.ns += spent
         route.buckets[spent.bit_length()] += 1
         if spent >= state.slow_ns:
             state.slow_command(route.name, argv, spent, self._session.address, self._session.name)
+        if state.on_executed is not None:
+            state.on_executed(self._session, argv)
         if self._ready:
             self._blocking.serve()
         self._conclude([part], [argv], database, before, before + spent, route.write)
@@ -127,12 +127,12 @@ class HotLoop:
         encoder_of = encoders(call.protocol)
         database = call.db.number
         parts: list[bytes] = []
-        clock = perf_counter_ns
+        clock = state.stopwatch_ns
         call.view.now_ms = state.clock.wall_ms()
         ready = self._ready
         before = clock()
         self._session.last_active_at = after = before
-        turn_end = before + TURN_NS
+        turn_end = before + THRESHOLDS.slice_ns
         route = None
         wrote = False
         # Successive commands with the same name and number of arguments are looked up once and counted together.
@@ -170,6 +170,8 @@ class HotLoop:
                 parts.append(encode(failure(state, self._session, route, argv, error)))
             after = clock()
             ends.append(after)
+            if state.on_executed is not None:
+                state.on_executed(self._session, argv)
             if ready:
                 self._count(route, before, ends, commands, len(parts))
                 ends.clear()

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from time import perf_counter_ns
 from typing import Final
 
 from elastickv.network.held_input import HeldInput
@@ -57,7 +56,7 @@ class Input:
         """Keep input for later if it must not be parsed now, and return whether that is so."""
         if not (self.held.size or ((self._backlog or self.parser.waiting) and self._waits_for_client())):
             return False
-        self._session.last_active_at = perf_counter_ns()
+        self._session.last_active_at = self._state.stopwatch_ns()
         self.held.add(data)
         if self._within_input_limit():
             self.adjust_reading()

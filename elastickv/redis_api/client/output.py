@@ -10,7 +10,6 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import deque
-from time import perf_counter_ns
 from typing import Final
 
 from elastickv.process import allocator
@@ -21,11 +20,10 @@ from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.large_commands import log_reply
 from elastickv.redis_api.execution.long_reads import PIECE_BYTES, Pieces
 from elastickv.redis_api.execution.pending import PendingReplies
+from elastickv.thresholds import THRESHOLDS
 
 log = logging.getLogger(__name__)
 
-GATHER_NS = 250_000
-"""How long replies may wait for those to other clients, so that they are sent together."""
 MAX_UNSENT: Final = 16
 """How many writes to one client may wait for the end of the turn."""
 MAX_UNSENT_BYTES: Final = 64 * 1024
@@ -47,17 +45,17 @@ class Sender:
 
     def send_later(self, output: Output, now: int) -> None:
         """Call `output.send_unsent` at the end of the turn, with those of other clients. `now` is in
-        `perf_counter_ns()`.
+        `stopwatch_ns()`.
 
         Replies that are sent one right after the other cost less CPU, because the clients do not fall asleep in
-        between (docs/decisions/0041). After GATHER_NS they are sent in any case, so that none waits for slow commands
+        between (docs/decisions/0041). After `gather_ns` they are sent in any case, so that none waits for slow commands
         of other clients.
         """
         sending = self._sending
         if not sending:
             self.loop.call_soon(self.send_all)
             self._sending_since = now
-        elif now - self._sending_since > GATHER_NS:
+        elif now - self._sending_since > THRESHOLDS.gather_ns:
             self.send_all()
             self._sending_since = now
         self._sending.append(output)
@@ -213,7 +211,7 @@ class Output:
             (stats.writes if wrote else stats.reads).observe(ns, number)
 
     def write(self, parts: list[bytes], now: int = 0) -> int:
-        """Send replies at once or, if `now` is given in `perf_counter_ns()`, at the end of the turn. Return their
+        """Send replies at once or, if `now` is given in `stopwatch_ns()`, at the end of the turn. Return their
         size."""
         if self._pushes:
             self.write_pushes()
@@ -294,7 +292,7 @@ class Output:
         """Send the replies at the head of the outbox that wait for nothing."""
         outbox = self.outbox
         parts: list[bytes] = []
-        now = perf_counter_ns()
+        now = self._state.stopwatch_ns()
         while outbox:
             first = outbox[0]
             if first.ticket is not None or first.retry:

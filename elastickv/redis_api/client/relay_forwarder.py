@@ -15,7 +15,6 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
-from time import perf_counter_ns
 from typing import Final
 
 from elastickv.errors import Fault, KvError
@@ -179,7 +178,7 @@ class RelayForwarder(Forwarder):
                 self.backlog.appendleft(commands.pop())
         if not self._request.patient:
             self._show(commands)
-            self.output.count_replies(done, perf_counter_ns() - self._arrived_at, self._request.write)
+            self.output.count_replies(done, self.hub.state.stopwatch_ns() - self._arrived_at, self._request.write)
         if self._plain and len(parts) == 1:
             self.output.pass_through(parts[0])
         else:

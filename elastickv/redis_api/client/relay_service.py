@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import Callable
-from time import perf_counter_ns
 from typing import Final
 
 from elastickv.errors import Fault, KvError
@@ -31,9 +30,8 @@ from elastickv.redis_api.execution.policy import CLIENT
 from elastickv.redis_api.execution.session import Block, Later, Session
 from elastickv.redis_api.scripting.scripts import scripts_of
 from elastickv.relay.server import Follower, Incoming
+from elastickv.thresholds import THRESHOLDS
 
-TURN_NS = 4_000_000
-"""How long the commands of one request may run. The follower sends the others again."""
 REPLY_BYTES: Final = 64 << 10
 """No further command is executed when the replies have this size, because they may become part of the log."""
 SINGLE_COMMAND_BYTES: Final = 512
@@ -191,7 +189,7 @@ class RemoteClient:
         parts: list[bytes] = []
         size = 0
         most = min(REPLY_BYTES, state.view.most_bytes // 4)
-        turn_end = perf_counter_ns() + TURN_NS if len(backlog) > 1 else 0
+        turn_end = state.stopwatch_ns() + THRESHOLDS.slice_ns if len(backlog) > 1 else 0
         while backlog:
             if state.paused_until and not passes_pause(hub, self):
                 if not parts:
@@ -216,7 +214,7 @@ class RemoteClient:
                 self._publish(incoming.interim(b"%d" % len(parts), parts[:], effect=bool(state.outgoing)))
             parts.append(part)
             size += len(part)
-            if backlog and (size > most or perf_counter_ns() > turn_end):
+            if backlog and (size > most or state.stopwatch_ns() > turn_end):
                 break
         self._publish(incoming.answer(b"%d" % len(parts), parts, effect=bool(state.outgoing)))
         self._answered()

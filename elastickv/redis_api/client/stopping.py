@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from time import perf_counter_ns
 from typing import Final, cast
 
 from elastickv.network.closing import IDLE_SECONDS, has_unread_input, hold_back_output, until
@@ -28,13 +27,13 @@ async def close_between_commands(clients: Clients, deadline: float) -> None:
 
 def _try_to_close(connection: Connection, began: dict[Connection, int]) -> bool:
     """Close the connection if the client waits for no reply and is not about to send a command. Return whether it is
-    closed. `began` has the time of the first attempt, in `perf_counter_ns()`."""
+    closed. `began` has the time of the first attempt, in `stopwatch_ns()`."""
     transport, session = connection.transport, connection.session
     if transport is None or transport.is_closing():
         return True
     if connection.input.closed:
         return not transport.get_write_buffer_size()
-    now = perf_counter_ns()
+    now = session.state.stopwatch_ns()
     if connection not in began:
         began[connection] = now
         hold_back_output(transport)

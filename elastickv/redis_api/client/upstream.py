@@ -47,7 +47,7 @@ class Sent:
     last: int
     """The number of the last one, counted from the first command of this connection."""
     arrived_at: int
-    """When they arrived, in `perf_counter_ns()`; 0 if their duration is not measured."""
+    """When they arrived, in `stopwatch_ns()`; 0 if their duration is not measured."""
     writes: bool
     """One of them writes."""
 

@@ -18,10 +18,10 @@ from elastickv.redis_api.codecs import glob
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
 from elastickv.redis_api.codecs.replies import Members, Raw, Simple, encode
 from elastickv.redis_api.commands.help import help_lines
-from elastickv.redis_api.execution.long_reads import SLICE_NS
 from elastickv.redis_api.execution.session import Call, Later
 from elastickv.redis_api.table.documentation import documentation_of
 from elastickv.redis_api.table.registry import COMMANDS, Command, Flag, Handler, KeySpec, Reply
+from elastickv.thresholds import THRESHOLDS
 
 _COMMON: Final = Flag.LOADING | Flag.STALE | Flag.LOCAL
 
@@ -131,7 +131,7 @@ def _encoded_docs(name: str, protocol: int) -> bytes:
 
 def _of_all(call: Call, header: bytes, encoded: Callable[[str, int], bytes]) -> Reply:
     """A reply about all commands, which many clients ask for when they connect. The first one is made in steps."""
-    parts, end = [header], perf_counter_ns() + SLICE_NS
+    parts, end = [header], perf_counter_ns() + THRESHOLDS.slice_ns
     rest = map(encoded, COMMANDS, repeat(call.protocol))
 
     async def finish() -> Reply:

@@ -34,13 +34,14 @@ from elastickv.redis_api.codecs.crc64 import crc64
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
 from elastickv.redis_api.codecs.replies import NO_REPLY, OK
 from elastickv.redis_api.commands.unsupported import NO_REPLICAS
-from elastickv.redis_api.execution.long_reads import PIECE_BYTES, SLICE_NS
+from elastickv.redis_api.execution.long_reads import PIECE_BYTES
 from elastickv.redis_api.execution.rdb_request import RdbRequest
 from elastickv.redis_api.execution.session import Call, Later, Session
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.scripting import functions
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import rdb_saving
+from elastickv.thresholds import THRESHOLDS
 
 log = logging.getLogger(__name__)
 
@@ -191,7 +192,7 @@ class _File:
         self._worker = greenlet(self._work)
         crc = 0
         while not self._worker.dead:
-            self._slice_end = perf_counter_ns() + SLICE_NS
+            self._slice_end = perf_counter_ns() + THRESHOLDS.slice_ns
             self._worker.switch()
             piece = bytes(self._piece)
             self._piece.clear()

@@ -24,12 +24,11 @@ from elastickv.redis_api.execution.policy import IN_EXEC
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.scripting.scripts import scripts_of
 from elastickv.redis_api.table.registry import ALL_KEYS, COMMANDS, Flag, Reply
+from elastickv.thresholds import THRESHOLDS
 
 command = partial(COMMANDS.command, group="transactions")
 
 _LONG_WORD_BYTES: Final = 256 << 10
-_A_FEW: Final = 100
-"""Transactions with at most this many commands, with at most this many arguments each, need no slices."""
 
 _COMMON = Flag.NOSCRIPT | Flag.LOADING | Flag.STALE | Flag.FAST | Flag.ALLOW_BUSY | Flag.SESSION
 
@@ -77,7 +76,9 @@ def run_queue(call: Call, queue: list[list[bytes]]) -> Reply:
 
     Other clients can then continue in between, but do not see its writes.
     """
-    if len(queue) > _A_FEW or any(len(argv) > _A_FEW or _may_take_long(call, argv) for argv in queue):
+    if len(queue) > THRESHOLDS.few_commands or any(
+        len(argv) > THRESHOLDS.few_commands or _may_take_long(call, argv) for argv in queue
+    ):
         return scripts_of(call.state).slices.run(lambda: _run_all(call, queue))
     return atomically(call.state, lambda: _run_all(call, queue))
 

@@ -263,6 +263,8 @@ class Blocking:
             return False
         self.remove(blocked)
         finish(session, block.route, block.original, block.spent_ns)
+        if self._state.on_executed is not None:
+            self._state.on_executed(session, block.original)
         self.served.append((blocked, [key, element]))
         return True
 

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Iterator
-from time import perf_counter_ns
 from typing import Final
 
 from elastickv.errors import KvError
@@ -39,8 +38,6 @@ from elastickv.redis_api.values.database import MANY_ARGUMENTS, TooMany
 
 log = logging.getLogger(__name__)
 
-_now_ns: Final = perf_counter_ns
-"""Compiled code looks an imported name up each time, but not a Final one."""
 _WHEN_OUT_OF_MEMORY: Final = frozenset(("discard", "quit", "reset"))
 """Commands that are accepted after MULTI when memory is used up; the queue must not grow."""
 _NOT_ONLY_DATA: Final = Flag.LONG_READ | Flag.BLOCKING | Flag.SCRIPT | Flag.SESSION
@@ -198,7 +195,7 @@ class Router(Routes):
             show(call, route, argv, policy.shown_as)
         suspended = state.suspended_ns
         handler = route.handler if len(argv) <= MANY_ARGUMENTS or route.blocking else route.in_slices
-        started = _now_ns()
+        started = state.stopwatch_ns()
         try:
             if session.no_touch and route.name != "touch":
                 with call.db.unrecorded():
@@ -209,7 +206,7 @@ class Router(Routes):
             reply = self._restart(call, route, argv)
         except Exception as error:
             reply = failure(state, session, route, argv, error)
-        spent = _now_ns() - started - (state.suspended_ns - suspended)
+        spent = state.stopwatch_ns() - started - (state.suspended_ns - suspended)
         if state.monitors and not route.shown_first:
             show(call, route, argv, policy.shown_as)
         if session.tracking is not None:
@@ -219,11 +216,14 @@ class Router(Routes):
             spent += earlier.spent_ns
             argv = earlier.original
         if isinstance(reply, Unfinished):
+            reply.session = session
             reply.route = route
             reply.original = argv
             reply.spent_ns = spent
         else:
             finish(session, route, argv, spent)
+            if state.on_executed is not None and policy.from_client:
+                state.on_executed(session, argv)
         return reply
 
     def _restart(self, call: Call, route: Route, argv: list[bytes]) -> object:

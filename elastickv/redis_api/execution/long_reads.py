@@ -17,7 +17,6 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from itertools import chain, islice, repeat
 from operator import length_hint
 from random import Random
-from time import perf_counter_ns
 from typing import Any, Final
 
 from greenlet import GreenletExit, getcurrent, greenlet
@@ -28,9 +27,8 @@ from elastickv.redis_api.codecs.replies import RESP2, RESP3, Members, Raw, encod
 from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Call, Later
 from elastickv.redis_api.values.databases import Databases
+from elastickv.thresholds import THRESHOLDS
 
-SLICE_NS: Final = 2_000_000
-"""How long a long read may run before other clients get a turn."""
 MAX_LONG_READS: Final = 2
 """How many long reads may run at the same time. Each of them makes every turn of the event loop one slice longer."""
 PIECE_ITEMS: Final = 512
@@ -118,6 +116,8 @@ class LongReads:
         """Start the command again as a long read. It sees the data as they are now."""
         self.begun += 1
         read = _LongRead(call, route, argv)
+        if call.state.on_executed is not None:
+            call.state.on_executed(call.session, argv)
         ticket = FutureTicket()
         later = Later(self._run(read, ticket), depends_on=ticket.after)
         read.later = later
@@ -166,17 +166,17 @@ class _LongRead:
 
     def step(self) -> bool:
         """Run for one slice, and return whether the command has ended."""
-        started = perf_counter_ns()
-        self._slice_end = started + SLICE_NS
+        started = self._call.state.stopwatch_ns()
+        self._slice_end = started + THRESHOLDS.slice_ns
         self._parent = getcurrent()
         try:
             self._worker.switch()
         finally:
-            self.later.spent_ns += perf_counter_ns() - started
+            self.later.spent_ns += self._call.state.stopwatch_ns() - started
         return bool(self._worker.dead)
 
     def _pause_when_due(self) -> None:
-        if perf_counter_ns() > self._slice_end and getcurrent() is self._worker:
+        if self._call.state.stopwatch_ns() > self._slice_end and getcurrent() is self._worker:
             self._parent.switch()
 
     def _work(self) -> None:

@@ -42,7 +42,7 @@ class PendingReplies:
         self.database = database
         """The number of the database that was selected before the first command."""
         self.arrived_at = arrived_at
-        """When the commands arrived, in `perf_counter_ns()`; 0 if their duration is not measured."""
+        """When the commands arrived, in `stopwatch_ns()`; 0 if their duration is not measured."""
         self.wrote = wrote
         """One of the commands writes."""
         self.retry = False

@@ -6,7 +6,6 @@ There is no I/O in this module: `client.connection` owns the socket, and `dispat
 from __future__ import annotations
 
 from collections.abc import Callable, Coroutine, Mapping, Sequence
-from time import perf_counter_ns
 from typing import Any, Protocol
 
 from elastickv.kv.ports import Ticket
@@ -88,8 +87,9 @@ class Call:
 class Unfinished:
     """Returned by a command that has no reply yet. It is counted when it ends."""
 
-    __slots__ = ("original", "route", "spent_ns")
+    __slots__ = ("original", "route", "session", "spent_ns")
 
+    session: Session
     route: Route
     original: list[bytes]
     """The command as the client sent it."""
@@ -286,10 +286,10 @@ class Session:
         self.id = clients.next_id()
         self.call = Call(self, state.databases, state.view)
         self.last_command: list[bytes] = []
-        self.last_active_at = perf_counter_ns()
-        """When the execution of the client's last commands began, in `perf_counter_ns()`."""
+        self.last_active_at = state.stopwatch_ns()
+        """When the execution of the client's last commands began, in `stopwatch_ns()`."""
         self.arrived_at = self.last_active_at
-        """When the last commands arrived that could not be executed at once, in `perf_counter_ns()`."""
+        """When the last commands arrived that could not be executed at once, in `stopwatch_ns()`."""
         self.wrote = False
         """A command that writes was executed since `GeneralLoop` has reset this."""
         self.commands = self.bytes_in = self.bytes_out = 0

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
-from typing import Final, Protocol
+from typing import Any, Final, Protocol
 
 from elastickv.clock import Clock
 from elastickv.config import OutputLimits, RedisSettings
@@ -92,6 +92,10 @@ class ServerState:
         self.control = control
         self.databases = databases
         self.clock = clock
+        self.stopwatch_ns: Callable[[], int] = clock.stopwatch_ns
+        self.on_executed: Callable[[Any, list[bytes]], None] | None = None
+        """Tells the simulation the order of requests. Called with the session and the command at the moment at which
+        the request takes effect in the view, before the `Store.settle` that covers it."""
         self.routes = routes
         self.commands = routes.stats
         self.view = store.view

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import logging
 import math
-from time import perf_counter_ns
+from collections.abc import Callable
 from typing import Any, Final
 
 from elastickv.redis_api.codecs.arguments import INT64_MAX, INT64_MIN
@@ -54,18 +54,19 @@ _LEVELS: Final = (logging.DEBUG, logging.INFO, logging.INFO, logging.WARNING)
 class Running:
     """The script or function that is being executed."""
 
-    def __init__(self, name: bytes, argv: list[bytes], is_function: bool) -> None:
+    def __init__(self, name: bytes, argv: list[bytes], is_function: bool, stopwatch_ns: Callable[[], int]) -> None:
+        self._stopwatch_ns = stopwatch_ns
         self.name = name
         """The SHA1 of a script, or the name of a function."""
         self.argv = argv
         self.is_function = is_function
-        self.started_ns = perf_counter_ns()
+        self.started_ns = stopwatch_ns()
         self.stop = 0
         """Why it must end, as a key of `_REASONS`; 0 when it may continue."""
 
     @property
     def milliseconds(self) -> int:
-        return (perf_counter_ns() - self.started_ns) // 1_000_000
+        return (self._stopwatch_ns() - self.started_ns) // 1_000_000
 
 
 class Engine:
@@ -102,7 +103,7 @@ class Engine:
     def tick(self) -> object:
         """The hook: returns why the script must end, or None. The reason is a number, which needs no memory in Lua."""
         if self._load_until:
-            return _LOAD_TIMEOUT if perf_counter_ns() > self._load_until else None
+            return _LOAD_TIMEOUT if self._state.stopwatch_ns() > self._load_until else None
         running = self.running
         if running is None:
             return None
@@ -134,7 +135,13 @@ class Engine:
         argv = call.argv
         return self.slices.run(
             lambda: self._execute(
-                call, function, Running(name, argv, is_function), key_count, words, read_only, allow_oom
+                call,
+                function,
+                Running(name, argv, is_function, self._state.stopwatch_ns),
+                key_count,
+                words,
+                read_only,
+                allow_oom,
             )
         )
 
@@ -199,13 +206,13 @@ class Engine:
     def load_library(self, code: bytes) -> tuple[list[tuple[bytes, Function, bytes, bytes | None]], bytes, bool]:
         """See `LuaState.load_library`."""
         lua = self.lua
-        self._load_until = perf_counter_ns() + LOAD_NS
+        self._load_until = self._state.stopwatch_ns() + LOAD_NS
         try:
             loaded = lua.load_library(code)
         except Exception:
             loaded = [], b"ERR FUNCTION LOAD timeout", False
         finally:
-            timed_out = perf_counter_ns() > self._load_until
+            timed_out = self._state.stopwatch_ns() > self._load_until
             self._load_until = 0
             if timed_out:
                 lua.restore()

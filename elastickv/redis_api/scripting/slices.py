@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
-from time import perf_counter_ns
 from typing import Any, Final
 
 from greenlet import GreenletExit, getcurrent, greenlet
@@ -24,8 +23,8 @@ from elastickv.redis_api.execution.atomic import begin, keep
 from elastickv.redis_api.execution.session import Later
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages.pubsub import Event
+from elastickv.thresholds import THRESHOLDS
 
-SLICE_NS = 4_000_000
 _SUSPENDED: Final = object()
 
 LEADER_CHANGED: Final = RedisError(
@@ -40,7 +39,6 @@ class Job:
     def __init__(self, work: Callable[[], object], now_ms: int) -> None:
         self.work = work
         self.now_ms = now_ms
-        self.started_ns = perf_counter_ns()
         self.layer: Layered | None = None
         self.events: list[Event] = []
         """The Pub/Sub messages that it has published so far."""
@@ -142,16 +140,16 @@ class Slices:
 
     def maybe_yield(self) -> None:
         """Yield to the event loop when the slice is over. Running jobs call this often."""
-        if self._job is None or self._parent is None or perf_counter_ns() < self._slice_end:
+        if self._job is None or self._parent is None or self._state.stopwatch_ns() < self._slice_end:
             return
         try:
             asyncio.get_running_loop()
         except RuntimeError:
             return  # there is no event loop to yield to
-        suspended_at = perf_counter_ns()
+        suspended_at = self._state.stopwatch_ns()
         try:
             self._parent.switch(_SUSPENDED)
-            self._state.suspended_ns += perf_counter_ns() - suspended_at
+            self._state.suspended_ns += self._state.stopwatch_ns() - suspended_at
         except GreenletExit:
             # This object is being garbage-collected: let the job end.
             self._abandoned = True
@@ -160,7 +158,7 @@ class Slices:
 
     def _yield_within_command(self) -> None:
         """`maybe_yield` for commands within the job; ends the command when its writes were dropped meanwhile."""
-        if perf_counter_ns() < self._slice_end or getcurrent() is not self._worker:
+        if self._state.stopwatch_ns() < self._slice_end or getcurrent() is not self._worker:
             return
         self.maybe_yield()
         if self.dropped:
@@ -183,7 +181,7 @@ class Slices:
             worker = self._worker = greenlet(self._work)
             worker.switch()
         self._job = job
-        self._slice_end = perf_counter_ns() + SLICE_NS
+        self._slice_end = self._state.stopwatch_ns() + THRESHOLDS.slice_ns
         try:
             return worker.switch(job.work if job.outcome is None else None)
         finally:
@@ -219,10 +217,10 @@ class Slices:
         if job.layer is not None:
             view.now_ms = job.now_ms
             view.take_up(job.layer)
-        started = perf_counter_ns()
+        started = self._state.stopwatch_ns()
         outcome = self._continue(job)
         assert job.later is not None
-        job.later.spent_ns += perf_counter_ns() - started
+        job.later.spent_ns += self._state.stopwatch_ns() - started
         if outcome is _SUSPENDED:
             if job.dropped is None:
                 self._suspend(job, 0)
@@ -246,6 +244,8 @@ class Slices:
             view.dependency = view.forming
             view.forming.must_log = True
             self._state.outgoing[:0] = job.events
+            if self._state.on_executed is not None:
+                self._state.on_executed(job.later.session, job.later.original)
             if job.later.before_commit is not None:
                 job.later.before_commit(job.reply)
             ticket = self._state.store.settle()

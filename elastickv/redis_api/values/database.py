@@ -41,6 +41,7 @@ from elastickv.redis_api.values.records import (
 )
 from elastickv.redis_api.values.sizes import SIZE_PREFIX, read_sizes
 from elastickv.redis_api.values.string_chunks import Chunks
+from elastickv.thresholds import THRESHOLDS
 
 if TYPE_CHECKING:
     from elastickv.redis_api.values.databases import Databases
@@ -48,8 +49,6 @@ if TYPE_CHECKING:
 _KEPT_FLAGS: Final = EDITED | CHUNKED | FIELD_DEADLINES
 _LONGEST_INTEGER: Final = 20
 
-MANY = 4096
-"""A command that reads more elements than this runs in steps. Reading this many takes a few milliseconds."""
 BYTES_PER_ELEMENT: Final = 1024
 """Large values count as one element for so many bytes."""
 MANY_ARGUMENTS: Final = 1024
@@ -66,7 +65,7 @@ Kept = TypeVar("Kept", bound=OpenCollection)
 
 
 class TooMany(Exception):
-    """Interrupts a command that is about to read more than MANY elements; it starts again in steps (`long_reads`)."""
+    """Interrupts a command that is about to read many elements; it starts again in steps (`long_reads`)."""
 
 
 def _sum(text: bytes, step: int) -> int:
@@ -408,7 +407,7 @@ class Database(Lookups):
     def will_read(self, count: int) -> None:
         """The command is about to read this many elements. Call this before it changes or counts anything: the command
         may be interrupted here and start again."""
-        if count > MANY and self.databases.interruptible:
+        if count > THRESHOLDS.many_elements and self.databases.interruptible:
             raise TooMany
 
     # notifications

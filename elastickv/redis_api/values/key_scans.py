@@ -9,8 +9,9 @@ from typing import Final
 
 from elastickv.kv.keyspace import prefix_end, u64
 from elastickv.redis_api.codecs.glob import Matcher
-from elastickv.redis_api.values.database import MANY, Database
+from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.records import HASH_END, PREFIX_LENGTH, Record, has_expired, key_of, parse
+from elastickv.thresholds import THRESHOLDS
 
 _EXPIRED_COST: Final = 8
 """RANDOMKEY shares its turn with the removal of the expired keys, so it gives way early."""
@@ -80,7 +81,7 @@ def random_key(db: Database) -> bytes | None:
         if not db.sizes()[0]:
             return None
         if db.databases.clearing.overdue:  # the keys that have just expired may be many, and are not flushed yet
-            look = partial(db.will_read, MANY + 1)
+            look = partial(db.will_read, THRESHOLDS.many_elements + 1)
     for physical, raw in _from_anywhere(db, look):
         if has_expired(raw, db.view.now_ms):
             # Many keys may have had the same deadline.

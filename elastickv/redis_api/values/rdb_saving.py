@@ -21,7 +21,7 @@ from elastickv.kv.view import View
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.codecs.crc64 import crc64
 from elastickv.redis_api.values import hashes, rdb_hashes, rdb_streams, sets, sorted_sets, strings
-from elastickv.redis_api.values.database import MANY, Database
+from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.databases import FIRST_FREE_GENERATION, Databases
 from elastickv.redis_api.values.expiring_hashes import ExpiringHash
 from elastickv.redis_api.values.key_scans import records
@@ -30,6 +30,7 @@ from elastickv.redis_api.values.records import Record, RecordType, summary_of
 from elastickv.redis_api.values.score_keys import member_of, score_of
 from elastickv.redis_api.values.sizes import SIZE_PREFIX, read_sizes
 from elastickv.redis_api.values.streams import Stream
+from elastickv.thresholds import THRESHOLDS
 
 Part = bytes | memoryview
 
@@ -71,7 +72,7 @@ def payload_pieces(db: Database, record: Record, dialect: str) -> list[bytes]:
     for part in db.view.paced(parts):
         piece += part
         if len(piece) >= _PIECE_BYTES:
-            db.will_read(MANY + 1)
+            db.will_read(THRESHOLDS.many_elements + 1)
             db.view.pause()
             crc = crc64(piece, crc)
             pieces.append(bytes(piece))

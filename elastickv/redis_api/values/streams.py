@@ -27,11 +27,12 @@ from elastickv.kv.keyspace import prefix_end, read_u64, u64
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.values import stream_ids as ids
 from elastickv.redis_api.values.collections import elements, read_split, split_header
-from elastickv.redis_api.values.database import MANY, Database
+from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.records import Record, RecordType
 from elastickv.redis_api.values.stream_appending import add_next as add_next  # noqa: PLC0414  # released here
 from elastickv.redis_api.values.stream_appending import is_full
 from elastickv.redis_api.values.stream_entries import ENTRY, packed_entry, size_of_words, words_of
+from elastickv.thresholds import THRESHOLDS
 
 _REST: Final = Struct(">16s16s16sQIIQII16sII")
 _YOUNG_REST: Final = Struct(">16s16sI")
@@ -233,7 +234,7 @@ class Stream:
     def range(self, start: int, end: int, *, reverse: bool = False) -> Iterator[Entry]:
         """Entries with start <= ID <= end."""
         for number, (id, stored) in enumerate(self.stored(start, end, reverse=reverse)):
-            if number == MANY:
+            if number == THRESHOLDS.many_elements:
                 self.db.will_read(number + 1)
             yield id, words_of(stored)
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import time
+
 
 class ManualClock:
     """A clock that only moves when the test changes it."""
@@ -9,6 +11,7 @@ class ManualClock:
     def __init__(self, *, monotonic: float = 0.0, wall_ms: int = 1_700_000_000_000) -> None:
         self._monotonic = monotonic
         self._wall_ms = wall_ms
+        self.stopwatch_ns = time.perf_counter_ns
 
     def monotonic(self) -> float:
         return self._monotonic

@@ -20,7 +20,7 @@ from elastickv.raft.types import Entry, EntryKind, HardState, Message, NodeId
 from tests.kit.fakes.in_memory_transport import Faults
 from tests.kit.sim.client import Client
 from tests.kit.sim.faults import FaultSchedule
-from tests.kit.sim.front_end import RedisClient, unhurried
+from tests.kit.sim.front_end import RedisClient
 from tests.kit.sim.invariants import Invariants, Violation
 from tests.kit.sim.loop import NodeClock, NodeLoop, World
 from tests.kit.sim.network import SimNetwork
@@ -180,7 +180,7 @@ class Cluster:
         try:
             # Setting up the Redis commands at each start would be a quarter of a run in which no client sends any.
             commands = nullcontext() if self.profile.redis else patch("elastickv.redis_api.server.COMMANDS", {})
-            with slow_disk(), unhurried(), commands:
+            with slow_disk(), commands:
                 return self._run()
         finally:
             self._clear_away()

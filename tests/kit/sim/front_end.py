@@ -7,12 +7,10 @@ requests.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from collections.abc import Callable
 from functools import partial
 from random import Random
 from typing import TYPE_CHECKING, Any
-from unittest.mock import patch
 
 import hiredis
 
@@ -33,25 +31,6 @@ SHORTEST_SHARE = 0.85
 
 def port_of(node: NodeId) -> int:
     return 7000 + int(node[1:])
-
-
-@contextmanager
-def unhurried() -> Iterator[None]:
-    """Disable time limits that use the real clock, because runs would depend on the speed of the machine."""
-    names = (
-        "client.hot_loop.TURN_NS",
-        "client.relay_service.TURN_NS",
-        "client.connection.TURN_NS",
-        "client.general_loop.TURN_NS",
-        "client.output.GATHER_NS",
-        "execution.long_reads.SLICE_NS",
-        "scripting.slices.SLICE_NS",
-    )
-    with ExitStack() as stack:
-        for name in names:
-            stack.enter_context(patch(f"elastickv.redis_api.{name}", 60_000_000_000))
-        stack.enter_context(patch("elastickv.relay.server.TURN_NS", 60_000_000_000))
-        yield
 
 
 class RedisClient(asyncio.Protocol):

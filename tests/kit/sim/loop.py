@@ -67,6 +67,12 @@ class NodeClock:
         self._pace = pace
         self.wall = wall
         self.stopped = False
+        self._worked_ns = 0
+
+    def stopwatch_ns(self) -> int:
+        """Work takes no virtual time, so each reading counts as a microsecond of it."""
+        self._worked_ns += 1000
+        return int(self._world.now * 1e9) + self._worked_ns
 
     def monotonic(self) -> float:
         return self._shown if self.stopped else self._shown + (self._world.now - self._at) * self._pace

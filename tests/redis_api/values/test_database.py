@@ -25,6 +25,7 @@ from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.databases import Databases
 from elastickv.redis_api.values.decoded import DecodedCache
 from elastickv.redis_api.values.records import HAS_DEADLINE, Record, RecordType
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.engine import DictEngine
 
@@ -835,7 +836,7 @@ def test_a_step_of_expiry_or_of_a_purge_reads_few_large_values(world: World) -> 
 
 
 def test_randomkey_becomes_a_long_read_among_many_expired_keys(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(database_module, "MANY", 50)
+    monkeypatch.setattr(THRESHOLDS, "many_elements", 50)
     for number in range(100):
         world[0].set_string(b"%d" % number, b"", START + 1)
     world.view.now_ms += 1
