@@ -28,7 +28,190 @@ class Thresholds:
     many_elements: int = _threshold(4096, least=0)
     """A command that handles more elements is a job."""
 
-    # storing and replicating data
+    # storing and replicating data: strings and collections of Redis
+
+    string_bytes: int = _threshold(65_536, least=1)
+    """A longer string is stored in chunks."""
+    edited_string_bytes: int = _threshold(8192, least=1)
+    """The same for a string of which a part is changed."""
+    page_bytes: int = _threshold(480, least=2)
+    """The size of a string's pages. Eight of them with their keys fill a page of LMDB. Each string stores its own."""
+    block_pages: int = _threshold(136, least=5)
+    """The size of a string's blocks. One fills 16 pages of LMDB. Each string stores its own."""
+    few_pages: int = _threshold(16, least=1)
+    """So many pages are read one by one, and more with a scan."""
+    few_blocks: int = _threshold(17, least=1)
+    """So many blocks are deleted at once, which costs less than to find them in the background."""
+    part_bytes: int = _threshold(128 << 10, least=8)
+    """A string without chunks is read in parts of this size, and RDB is written in them."""
+    inline_bytes: int = _threshold(8192, least=0)
+    """A collection is split when its record would be larger. This is also the size of a list's chunks."""
+    inline_sorted_set_bytes: int = _threshold(1024, least=0)
+    """A further limit for sorted sets, so that a change writes less."""
+    few_hash_words: int = _threshold(16, least=0)
+    """Up to this many fields and values are changed in the record of a hash; for more, all are packed again."""
+    chunk_elements: int = _threshold(128, least=2)
+    """The elements in a chunk of a list. The stored format allows no more than the default."""
+    page_chunks: int = _threshold(256, least=2)
+    """The chunks in a page of a list's directory. The stored format allows no more than the default."""
+    inserted_members: int = _threshold(1000, least=0)
+    """An insertion moves all later entries. So an inline sorted set with more members is sorted when it is saved."""
+    waiting_members: int = _threshold(1000, least=1)
+    """So many changes of a sorted set are applied to its tree together."""
+    waiting_deadlines: int = _threshold(256, least=1)
+    """The same for the deadlines of a hash."""
+    leaf_entries: int = _threshold(128, least=4)
+    """The entries in a leaf of a tree. The stored format allows 255."""
+    leaf_bytes: int = _threshold(8192, least=1)
+    """Their total size. A leaf with very few entries may be larger."""
+    lower_children: int = _threshold(32, least=3)
+    """The children of a node directly above leaves. The stored format allows 255."""
+    upper_children: int = _threshold(128, least=4)
+    """The children of a higher node."""
+    node_slots: int = _threshold(64, least=2)
+    """The slots in which a node stores changes before it is written again. The stored format allows 255."""
+    slot_bytes: int = _threshold(16_384, least=64)
+    """The total size of the slots of an inner node. All of them are read with the node."""
+    toggled_entries: int = _threshold(500, least=1)
+    """If a batch changes more entries below a node, they are written to the leaves at once."""
+    deleted_singly: int = _threshold(1000, least=0)
+    """Up to this many records of a stream are deleted one by one, because a deleted range slows down reads."""
+    trimmed_singly: int = _threshold(4096, least=0)
+    """The same for trimming, which is more frequent."""
+    few_pending: int = _threshold(128, least=1)
+    """A trim reads so many pending entries before it skips any. This is more than a node of Redis has by default."""
+    draw_cost: int = _threshold(16, least=1)
+    """Drawing a random member costs about as much as reading this many successive ones."""
+    expiring_draw_cost: int = _threshold(32, least=1)
+    """The same for a hash with deadlines."""
+    drawn_at_once: int = _threshold(1024, least=1)
+    """So many random elements are drawn without a pause."""
+    whole_reservoir: int = _threshold(1 << 14, least=32)
+    """SPOP keeps all members of a set in memory if it has no more than this."""
+    drained_reservoir: int = _threshold(1 << 16, least=0)
+    """The same for a set that once had far more."""
+    sorted_at_once: int = _threshold(16_384, least=2)
+    """So many elements are sorted without a pause."""
+    combined_at_once: int = _threshold(128, least=1)
+    """ZUNION and similar commands read so many entries without a pause."""
+    few_sketch_elements: int = _threshold(64, least=0)
+    """PFADD with fewer elements uses the cached sketch."""
+    hashed_together: int = _threshold(512, least=1)
+    """PFADD hashes up to this many elements together."""
+    fewest_hashed_together: int = _threshold(8, least=1)
+    """Fewer elements of the same length are hashed one by one."""
+    cleared_bytes: int = _threshold(2 << 20, least=1)
+    """A step that removes deleted data ends when it has read so much, because each value is copied."""
+
+    # DynamoDB and gRPC
+
+    large_body_bytes: int = _threshold(1 << 18, least=0)
+    """A larger request is parsed in steps, and a follower forwards a larger write without parsing it."""
+    json_piece_bytes: int = _threshold(64 << 10, least=1)
+    """So much JSON is parsed in one step."""
+    json_members: int = _threshold(100, least=1)
+    """An object or array with up to this many members is encoded member by member."""
+    much_syntax_bytes: int = _threshold(150_000, least=0)
+    """If the JSON is so much larger than its item, it has many values, and takes milliseconds to decode."""
+    kept_entries: int = _threshold(8, least=1)
+    """When long keys are sorted, so many entries of a digest are kept. If there are more, they are read again."""
+    housekeeping_records: int = _threshold(1000, least=10)
+    """The records in one step of DynamoDB's housekeeping."""
+    filled_items: int = _threshold(500, least=1)
+    """The items in one step that fills an index or restores a table."""
+    housekeeping_read_bytes: int = _threshold(1 << 20, least=1)
+    """A step that does not decode records ends when it has read so much."""
+    housekeeping_decoded_bytes: int = _threshold(1 << 17, least=1)
+    """The same for a step that decodes them."""
+    expired_bytes: int = _threshold(1 << 19, least=1)
+    """The same for a step that deletes expired items. Streams and backups write them again."""
+    inline_raw_bytes: int = _threshold(1024, least=0)
+    """A larger value of RawKV is written as a version at once. Each record says where its value is."""
+
+    # caches
+
+    decoded_cache_bytes: int = _threshold(16 << 20, least=0)
+    """The records of Redis that are kept as Python objects."""
+    tree_cache_bytes: int = _threshold(128 << 20, least=0)
+    """The loaded leaves of all trees."""
+    cached_trees: int = _threshold(4096, least=1)
+    reservoirs: int = _threshold(256, least=1)
+    """The sets of which SPOP keeps members in memory."""
+    reservoir_members: int = _threshold(1 << 18, least=0)
+    """The members in all reservoirs. Each needs about 100 bytes."""
+    cached_pattern_bytes: int = _threshold(1024, least=0)
+    """Longer patterns are not cached, so that the cache stays small."""
+    cached_tables: int = _threshold(4096, least=1)
+    cached_item_keys: int = _threshold(8192, least=1)
+    cached_expressions: int = _threshold(2048, least=2)
+
+    # layers, the log and the engine
+
+    first_window: int = _threshold(16, least=1)
+    """A scan first merges so many keys of each layer, and then twice as many each time."""
+    largest_window: int = _threshold(512, least=2)
+    window_bytes: int = _threshold(1 << 20, least=1)
+    """A window also ends with so many bytes from the engine, because each value is copied."""
+    keys_per_jump: int = _threshold(16, least=1)
+    """A jump over a gap costs as much as walking over this many deleted keys."""
+    layer_gaps: int = _threshold(4096, least=2)
+    """A layer remembers so many ranges without a value."""
+    layer_inserts: int = _threshold(8, least=1)
+    """Up to this many new keys are inserted into the sorted keys of a layer one by one."""
+    layer_merge_share: int = _threshold(16, least=1)
+    """New keys are merged into those of a layer if it has more than this many times as many. Else all are sorted."""
+    step_writes: int = _threshold(4096, least=1)
+    """So many writes are sorted or encoded in one step."""
+    step_bytes: int = _threshold(1 << 20, least=16)
+    """So much of a batch is encoded in one step."""
+    buffer_step_keys: int = _threshold(1024, least=1)
+    """So many keys move to the write buffer in one step."""
+    commit_bytes: int = _threshold(4 << 20, least=64)
+    """So much of the write buffer is committed at once. A block of this size has large values, which share no pages."""
+    engine_sorted_puts: int = _threshold(2048, least=1)
+    """The engine sorts so many puts at a time. Sorting holds the interpreter lock, and so blocks the event loop."""
+    log_mark_bytes: int = _threshold(1 << 20, least=1)
+    """The size of the log is noted at this distance, to find how many entries may be kept."""
+    log_batch_bytes: int = _threshold(16 << 20, least=1)
+    """So much is written to the log at once. The first entry waits until all of it is written."""
+    log_wait_bytes: int = _threshold(256 << 10, least=0)
+    """The event loop never waits for a larger write to the log."""
+    log_joined_bytes: int = _threshold(1 << 20, least=0)
+    """A larger entry is written from where it is, because a copy would cost more than a further system call."""
+    past_step_pairs: int = _threshold(512, least=1)
+    """Backups and digests read so many pairs in one step."""
+    past_step_bytes: int = _threshold(256 << 10, least=1)
+    paced_entry_bytes: int = _threshold(16 << 10, least=0)
+    """A larger entry is sent to all followers at once, because batches of such entries would save little."""
+
+    # connections
+
+    many_words: int = _threshold(32, least=2)
+    """If so many words of a command are missing, they are parsed together."""
+    joined_word_bytes: int = _threshold(1 << 20, least=4)
+    """When more of a word has arrived, its chunks are copied as they arrive, because joining them would take long."""
+    split_input_bytes: int = _threshold(4 << 20, least=0)
+    """More input is a forwarded command with a long word, which the parser's fast path would copy in vain."""
+    held_piece_bytes: int = _threshold(64 << 10, least=1)
+    """Input that must wait is joined up to this size, so that it takes no more memory than it counts for."""
+    http_piece_bytes: int = _threshold(16 << 10, least=16)
+    """So much HTTP is parsed at a time. It can contain several hundred requests."""
+    http_pipelined: int = _threshold(64, least=1)
+    """When this many requests wait for their responses, the server stops reading from the connection."""
+    relay_piece_bytes: int = _threshold(128 << 10, least=16)
+    """A larger frame is sent in pieces, between which other frames pass."""
+    relay_pieces: int = _threshold(4, least=1)
+    """So many pieces are sent in one turn of the event loop."""
+    joined_packet_bytes: int = _threshold(16_380, least=0)
+    """A packet of up to this size is joined with its header. With TLS, a further record would cost more than the
+    copy."""
+    packet_step_bytes: int = _threshold(2 << 20, least=64)
+    """A larger packet is sent and put together in steps, because copying or encrypting it would block the event
+    loop."""
+
+    @property
+    def block_bytes(self) -> int:
+        return self.page_bytes * self.block_pages
 
 
 THRESHOLDS: Final = Thresholds()

@@ -21,13 +21,12 @@ from elastickv.dynamodb_api.tables.tables import Purge
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Store
 from elastickv.kv.view import View
+from elastickv.thresholds import THRESHOLDS
 
 log = logging.getLogger(__name__)
 
 T = TypeVar("T")
 
-STEP: Final = 1000
-"""The largest number of records that one step processes."""
 IDLE_SECONDS: Final = 0.25
 TRIM_SECONDS: Final = 60.0
 """The time between two checks for old stream records, versions of items, and backups."""
@@ -89,12 +88,17 @@ class Housekeeping:
         more = await self._step(self._purge_and_fill) > 0
         now = asyncio.get_running_loop().time()
         if now >= self._trim_at:
-            if await self._step(lambda view: streams.trim(view, STEP)) < STEP:
+            if (
+                await self._step(lambda view: streams.trim(view, THRESHOLDS.housekeeping_records))
+                < THRESHOLDS.housekeeping_records
+            ):
                 self._trim_at = now + TRIM_SECONDS
             else:
                 more = True
         if now >= self._trim_versions_at:
-            finished, deleted = await self._step(lambda view: self._versions.step(view, STEP))
+            finished, deleted = await self._step(
+                lambda view: self._versions.step(view, THRESHOLDS.housekeeping_records)
+            )
             if finished:
                 self._trim_versions_at = now + TRIM_SECONDS
             more = more or deleted > 0
@@ -107,7 +111,7 @@ class Housekeeping:
     def _expire(self, view: View) -> float:
         """Delete expired items. Returns the seconds until the next step."""
         began = thread_time()
-        finished = self.expiry.step(view, STEP)
+        finished = self.expiry.step(view, THRESHOLDS.housekeeping_records)
         wait = max(self._idle_seconds, (thread_time() - began) / SCAN_SHARE) if self.expiry.searching else 0.0
         return max(wait, EXPIRY_SECONDS) if finished else wait
 
@@ -117,7 +121,7 @@ class Housekeeping:
         version = (tables.version(view), view.format_version)
         if version == self._finished_version:
             return 0
-        done = self._purge.step(view, STEP) + self._backfill.step(view)
+        done = self._purge.step(view, THRESHOLDS.housekeeping_records) + self._backfill.step(view)
         if not done and not view.full:
             self._finished_version = version
         return done

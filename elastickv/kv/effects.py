@@ -16,10 +16,8 @@ from elastickv.kv.batch import Batch, Receipts
 from elastickv.kv.layers import Layer, Puts
 from elastickv.pb.log_pb2 import Effects as _Effects
 from elastickv.process.buffers import Builder
+from elastickv.thresholds import THRESHOLDS
 
-STEP_BYTES = 1 << 20
-STEP_WRITES: Final = 4096
-"""Encoding so much takes a few milliseconds."""
 _PUT_VALUE_TAG: Final = 0x2A
 """Field 5, with a length."""
 
@@ -85,11 +83,11 @@ class Encoding:
         pieces: deque[bytes] = deque()
         writes = iter(self.batch.puts.items())
         size = len(self._end)
-        while puts := dict(islice(writes, STEP_WRITES)):
+        while puts := dict(islice(writes, THRESHOLDS.step_writes)):
             encoded = self._pieces_of(puts)
             pieces += encoded
             size += sum(map(len, encoded))
-            if len(puts) == STEP_WRITES or size > self._step_bytes:
+            if len(puts) == THRESHOLDS.step_writes or size > self._step_bytes:
                 yield b""
         pieces.append(self._end)
         builder = Builder(size)
@@ -146,3 +144,7 @@ def decode(data: bytes) -> Effects:
     origins = message.receipt_origins
     receipts = dict(zip(origins, message.receipts, strict=True)) if origins else None
     return Effects(puts, ranges, message.timestamp, receipts)
+
+
+STEP_BYTES = THRESHOLDS.step_bytes
+STEP_WRITES = THRESHOLDS.step_writes

@@ -12,20 +12,14 @@ from bisect import bisect_left, bisect_right, insort
 from itertools import chain, islice
 from typing import Final
 
+from elastickv.thresholds import THRESHOLDS
+
 Puts = dict[bytes, bytes | None]
 
 ENTRY_OVERHEAD: Final = 160
 """Approximate memory that a new key needs besides the bytes of the key and its value."""
-_MAX_INSERTS: Final = 8
-"""Up to this many new keys are inserted into the sorted list one by one."""
-_MERGE_SHARE: Final = 16
-"""New keys are merged into the sorted list if it has more than this many times as many keys. Otherwise it is faster to
-sort everything again."""
 _LABEL_BYTES: Final = 2
 """The first bytes of a key that select its list. They distinguish the kinds of records (see `kv.keyspace`)."""
-_MAX_GAPS: Final = 4096
-_SORTED_AT_ONCE: Final = 4096
-"""Sorting this many keys, and merging them into the others, takes a few milliseconds."""
 
 
 class Layer:
@@ -66,15 +60,15 @@ class Layer:
 
     def sort_some(self, start: bytes) -> bool:
         """If `keys(start, ...)` would take long, do a part of its work and return True."""
-        if len(self.puts) <= _SORTED_AT_ONCE:
+        if len(self.puts) <= THRESHOLDS.step_writes:
             return False
         self._distribute()
         label = start[:_LABEL_BYTES]
         new = self._unsorted.get(label)
-        if new is None or len(new) <= _SORTED_AT_ONCE:
+        if new is None or len(new) <= THRESHOLDS.step_writes:
             return False
-        self._unsorted[label] = new[-_SORTED_AT_ONCE:]
-        del new[-_SORTED_AT_ONCE:]
+        self._unsorted[label] = new[-THRESHOLDS.step_writes :]
+        del new[-THRESHOLDS.step_writes :]
         self._sort(label)
         self._unsorted[label] = new
         return True
@@ -100,10 +94,10 @@ class Layer:
         new = self._unsorted.pop(label, None)
         if not new:
             return keys
-        if len(new) * _MERGE_SHARE >= len(keys):
+        if len(new) * THRESHOLDS.layer_merge_share >= len(keys):
             keys += new
             keys.sort()
-        elif len(new) <= _MAX_INSERTS:
+        elif len(new) <= THRESHOLDS.layer_inserts:
             for key in new:
                 insort(keys, key)
         else:
@@ -165,7 +159,7 @@ class Layer:
     def note_gap(self, start: bytes, end: bytes) -> None:
         """Note that there is no value with start <= key < end. Gaps that touch each other are joined."""
         gaps = self.gaps
-        if len(gaps) >= 2 * _MAX_GAPS:
+        if len(gaps) >= 2 * THRESHOLDS.layer_gaps:
             gaps.clear()
         first, last = bisect_left(gaps, start), bisect_right(gaps, end)
         gaps[first:last] = ([] if first % 2 else [start]) + ([] if last % 2 else [end])
@@ -181,7 +175,7 @@ class Layer:
                     gaps[at - 1 : at + 1] = ([start, key] if start < key else []) + (
                         [after, end] if after < end else []
                     )
-        if len(gaps) > 2 * _MAX_GAPS:
+        if len(gaps) > 2 * THRESHOLDS.layer_gaps:
             gaps.clear()
 
 

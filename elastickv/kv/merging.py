@@ -14,18 +14,12 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterator, Sequence
 from itertools import islice
-from typing import Final, Protocol
+from typing import Protocol
 
 from elastickv.kv.layers import Layer, Puts
+from elastickv.thresholds import THRESHOLDS
 
 Pair = tuple[bytes, bytes]
-
-_FIRST_WINDOW: Final = 16
-_LARGEST_WINDOW: Final = 512
-_WINDOW_BYTES: Final = 1 << 20
-"""A window also ends with so many bytes from the engine, because each value is copied."""
-_KEYS_PER_JUMP: Final = 16
-"""A jump over a gap costs as much as walking over this many deleted keys."""
 
 
 class Scan(Protocol):
@@ -60,11 +54,11 @@ def merged(
     ]
     flushed_pairs: list[Pair] = []
     low, high = start, end
-    size = _FIRST_WINDOW
+    size = THRESHOLDS.first_window
     # Most scans end in their first window, which therefore ignores the gaps.
     with_gaps = -1
     while True:
-        room = _WINDOW_BYTES
+        room = THRESHOLDS.window_bytes
         for pair in islice(flushed, size - len(flushed_pairs)):
             flushed_pairs.append(pair)
             room -= len(pair[1])
@@ -94,9 +88,9 @@ def merged(
                 on_layer(index)
                 sources += 1
                 found.update(zip(run, map(layer.puts.__getitem__, run), strict=True))
-            if index == with_gaps and len(found) >= _KEYS_PER_JUMP:
+            if index == with_gaps and len(found) >= THRESHOLDS.keys_per_jump:
                 live = [key for key, value in found.items() if value is not None]
-                if len(live) * _KEYS_PER_JUMP <= len(found):
+                if len(live) * THRESHOLDS.keys_per_jump <= len(found):
                     if reverse:
                         _note_gaps(layer, min(found) if stop is None else stop, live, high)
                     else:
@@ -112,9 +106,10 @@ def merged(
             high = stop
         else:
             low = stop + b"\0"
-        if (size == _LARGEST_WINDOW or room <= 0) and pause is not None:
+        if (size >= THRESHOLDS.largest_window or room <= 0) and pause is not None:
             pause()
-        size = min(size * 2, _LARGEST_WINDOW)
+        if size < THRESHOLDS.largest_window:
+            size *= 2
         if scan_flushed is None:
             continue
         with_gaps = speculative
@@ -142,7 +137,7 @@ def merged(
                 yield low, value
             low = beyond
             at = bisect_right(gaps, low)
-        flushed, flushed_pairs, size = scan_flushed(low, high, reverse=reverse), [], _FIRST_WINDOW
+        flushed, flushed_pairs, size = scan_flushed(low, high, reverse=reverse), [], THRESHOLDS.first_window
 
 
 def _value_of(key: bytes, layers: Sequence[Layer], scan_flushed: Scan, on_layer: Callable[[int], None]) -> bytes | None:

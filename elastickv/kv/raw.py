@@ -35,6 +35,7 @@ from typing import TYPE_CHECKING, Final
 from elastickv.errors import Fault, KvError
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.keyspace import MAX_ENGINE_KEY, META, prefix_end, read_u64, u32, u64
+from elastickv.thresholds import THRESHOLDS
 
 if TYPE_CHECKING:
     from elastickv.kv.view import View
@@ -48,8 +49,6 @@ MAX_KEY_BYTES: Final = MAX_ENGINE_KEY - len(VERSION) - 2 - 8
 """500. Longer keys are refused: they would have to be stored under a digest, and scans would not return them in
 order."""
 
-INLINE_BYTES: Final = 1024
-"""Larger values are written as versions at once."""
 
 DEFAULT_RETENTION_MS: Final = 30 * 60 * 1000
 
@@ -129,7 +128,7 @@ def _write(view: View, key: bytes, value: bytes | None, ts: int, number: bytes =
         view.put(PURGE + u64(ts) + number, u64(before) + key)
     if value is None:
         view.put(CURRENT + key, _Current(ts, before, _DELETED, b"").encode())
-    elif len(value) <= INLINE_BYTES:
+    elif len(value) <= THRESHOLDS.inline_raw_bytes:
         view.put(CURRENT + key, _Current(ts, before, _INLINE, value).encode())
     else:
         view.put(_version_key(key, ts), bytes((_INLINE,)) + value)

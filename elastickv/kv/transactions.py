@@ -31,6 +31,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv import raw
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.keyspace import META, TRANSACTION, prefix_end, read_u64, u32, u64
+from elastickv.thresholds import THRESHOLDS
 
 if TYPE_CHECKING:
     from elastickv.kv.view import View
@@ -274,7 +275,7 @@ def _mutations(view: View, start_ts: int) -> Mutations:
 
 def _commit_bytes(key: bytes, value: bytes | None) -> int:
     """A commit writes up to six records with the key, and one of them may have the value before."""
-    return 6 * (len(key) + 64) + raw.INLINE_BYTES + len(value or b"")
+    return 6 * (len(key) + 64) + THRESHOLDS.inline_raw_bytes + len(value or b"")
 
 
 def _digest(keys: Iterable[bytes]) -> int:

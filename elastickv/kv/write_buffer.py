@@ -17,9 +17,9 @@ from typing import Final, Protocol
 
 from elastickv.kv.layers import ENTRY_OVERHEAD, Layer, Puts
 from elastickv.kv.merging import Pair, merged
+from elastickv.thresholds import THRESHOLDS
 
 _FREED_AT_ONCE: Final = 4
-_KEYS_PER_STEP: Final = 1024
 _SAMPLES: Final = 64
 
 
@@ -150,7 +150,7 @@ class WriteBuffer:
         work = 0
         for key, value in puts.items():
             work += self._put(key, value, since, most_keys)
-            if work >= _KEYS_PER_STEP:
+            if work >= THRESHOLDS.buffer_step_keys:
                 work = 0
                 yield
 

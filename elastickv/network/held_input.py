@@ -7,10 +7,7 @@ came, which take less memory than parsed requests or their replies.
 
 from __future__ import annotations
 
-from typing import Final
-
-PIECE_BYTES: Final = 64 << 10
-"""Small reads are joined up to this size, so that they take no more memory than they count for."""
+from elastickv.thresholds import THRESHOLDS
 
 
 class HeldInput:
@@ -25,7 +22,7 @@ class HeldInput:
 
     def add(self, data: bytes) -> None:
         self.size += len(data)
-        if self._newest and len(self._newest[-1]) < PIECE_BYTES:
+        if self._newest and len(self._newest[-1]) < THRESHOLDS.held_piece_bytes:
             self._newest[-1] += data
         else:
             self._newest.append(bytearray(data))

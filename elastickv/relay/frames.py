@@ -8,6 +8,7 @@ from itertools import chain
 from typing import Final
 
 from elastickv.pb import relay_pb2 as pb
+from elastickv.thresholds import THRESHOLDS
 from elastickv.transport.packets import PacketStream
 
 FORMAT_VERSION: Final = 2
@@ -39,8 +40,6 @@ REDIS: Final = 16
 DYNAMODB: Final = 32
 GRPC: Final = 48
 
-PIECE_BYTES: Final = 128 << 10
-PIECES_PER_TURN: Final = 4
 
 Frame = tuple[int, int, bytes, bytes]
 
@@ -107,7 +106,7 @@ class Link:
         """What has arrived of large frames, by ID."""
 
     def send(self, kind: int, request_id: int, head: bytes, body: bytes) -> None:
-        if len(body) > PIECE_BYTES or (self._large and request_id in self._large):
+        if len(body) > THRESHOLDS.relay_piece_bytes or (self._large and request_id in self._large):
             self._send_large(kind, request_id, head, [body])
         elif not self.closed:
             self._next.add(kind, request_id, head, body)
@@ -116,7 +115,7 @@ class Link:
 
     def send_parts(self, kind: int, request_id: int, head: bytes, parts: list[bytes]) -> None:
         """Like `send`, but a large body is never joined, because that would block the event loop."""
-        if size_of(parts) > PIECE_BYTES:
+        if size_of(parts) > THRESHOLDS.relay_piece_bytes:
             self._send_large(kind, request_id, head, parts)
         else:
             self.send(kind, request_id, head, b"".join(parts))
@@ -136,7 +135,7 @@ class Link:
     def _flush(self) -> None:
         self._scheduled = False
         frames, self._next = self._next, Frames()
-        allowed = PIECES_PER_TURN * PIECE_BYTES if self.stream.is_writable else 0
+        allowed = THRESHOLDS.relay_pieces * THRESHOLDS.relay_piece_bytes if self.stream.is_writable else 0
         while self._large and allowed > 0:
             request_id = next(iter(self._large))
             rest = self._large.pop(request_id)
@@ -170,6 +169,9 @@ class Link:
 
 def _cut(kind: int, request_id: int, head: bytes, parts: list[bytes]) -> Iterator[Frame]:
     for part in parts:
-        for start in range(0, len(part), PIECE_BYTES):
-            yield PIECE, request_id, b"", part[start : start + PIECE_BYTES]
+        for start in range(0, len(part), THRESHOLDS.relay_piece_bytes):
+            yield PIECE, request_id, b"", part[start : start + THRESHOLDS.relay_piece_bytes]
     yield kind, request_id, head, b""
+
+
+PIECE_BYTES = THRESHOLDS.relay_piece_bytes

@@ -20,13 +20,12 @@ from elastickv.kv.write_buffer import Block
 from elastickv.runtime.disk_space import DiskSpace
 from elastickv.runtime.replica import Replica
 from elastickv.storage.engine import Applied, WriteBatch
+from elastickv.thresholds import THRESHOLDS
 
 _STATE_SHARE: Final = 2
 """With half as many bytes in memory as the state has, a small change costs the state about twice its size."""
 _DISK_SHARE: Final = 4
 """The changes need space in the log, and then in the state."""
-_COMMIT_BYTES: Final = 4 << 20
-"""A block of this size has large values, which share no pages."""
 _OVERDUE_SHARE: Final = 8
 """When the log is too long, one flush writes this part of the blocks for it, so that new changes need not pile up."""
 _SAMPLES: Final = 64
@@ -109,7 +108,7 @@ class Buffering:
         excess = buffer.size_bytes + self.layer_bytes - self.limit
         for block in buffer.blocks:
             # Scans would have to skip the deleted keys.
-            if block.size_bytes > _COMMIT_BYTES or 4 * block.deleted > 3 * len(block.puts):
+            if block.size_bytes > THRESHOLDS.commit_bytes or 4 * block.deleted > 3 * len(block.puts):
                 due.append(block)
                 excess -= block.size_bytes
             elif block.puts:
@@ -150,7 +149,7 @@ def commits_of(blocks: list[Block], keys: int) -> Iterator[list[Block]]:
         group.append(block)
         count += len(block.puts)
         size += block.size_bytes
-        if count >= keys or size >= _COMMIT_BYTES:
+        if count >= keys or size >= THRESHOLDS.commit_bytes:
             yield group
             group, count, size = [], 0, 0
     if group:

@@ -42,6 +42,7 @@ from elastickv.runtime.replica import Replica
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.log_writer import LogWriter
 from elastickv.storage.threads import Threads, Worker
+from elastickv.thresholds import THRESHOLDS
 
 _log = logging.getLogger(__name__)
 
@@ -58,7 +59,6 @@ _INTERVAL_WHEN_SCARCE = 0.5
 _RETRY_SECONDS = 1.0
 _LONGEST_PAUSE_SECONDS = 0.02
 _MOST_STEPS = 4
-_MARK_BYTES = 1 << 20
 _TRIM_BYTES = 1 << 20
 """After a flush of more than this, free memory is returned to the system."""
 
@@ -362,7 +362,7 @@ class Flushing:
     def note_applied(self, index: int, size_bytes: int) -> None:
         """Note that entries of this size were applied, up to `index`."""
         self._logged_bytes += size_bytes
-        if not self._marks or self._logged_bytes - self._marks[-1][1] >= _MARK_BYTES:
+        if not self._marks or self._logged_bytes - self._marks[-1][1] >= THRESHOLDS.log_mark_bytes:
             self._marks.append((index, self._logged_bytes))
         if self._starting:
             self._take_replayed()

@@ -12,13 +12,11 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
-from typing import Final
 
 from elastickv.runtime.replica import Replica
+from elastickv.thresholds import THRESHOLDS
 
 BATCH_SECONDS = 0.02
-LARGE_BYTES: Final = 16 << 10
-"""Batches of larger entries would save little."""
 HURRY_SECONDS = 0.1
 
 
@@ -38,7 +36,7 @@ class Pacing:
         replica = self._replica
         now = replica.clock.monotonic()
         soon = now - self._proposed_at < self._delay
-        majority_only = soon and self._hurry_until <= now < self._all_at and len(data) < LARGE_BYTES
+        majority_only = soon and self._hurry_until <= now < self._all_at and len(data) < THRESHOLDS.paced_entry_bytes
         index = replica.node.propose(data, majority_only=majority_only)
         self._proposed_at = now
         self.stop()

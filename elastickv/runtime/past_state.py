@@ -25,9 +25,8 @@ from elastickv.runtime.flushing import Flushing
 from elastickv.runtime.replica import Replica
 from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.losses import AWAITS_SNAPSHOT
+from elastickv.thresholds import THRESHOLDS
 
-_PAIRS_PER_STEP: Final = 512
-_BYTES_PER_STEP: Final = 256 << 10
 _POLL_SECONDS: Final = 0.005
 
 
@@ -90,7 +89,7 @@ class PastState:
             for pair in pairs:
                 step.append(pair)
                 size += len(pair[1])
-                if len(step) == _PAIRS_PER_STEP or size >= _BYTES_PER_STEP:
+                if len(step) == THRESHOLDS.past_step_pairs or size >= THRESHOLDS.past_step_bytes:
                     break
         return step
 
@@ -106,7 +105,7 @@ def _changes(log: DiskLog, first: int, last: int, stop: threading.Event) -> Laye
     while first <= last:
         began = time.perf_counter()
         try:
-            entries = log.entries(first, last + 1, _BYTES_PER_STEP)
+            entries = log.entries(first, last + 1, THRESHOLDS.past_step_bytes)
         except StorageError as error:
             raise KvError(Fault.COMPACTED, f"{error}: repeat the request with a newer index") from error
         merge_entries(changes, entries)

@@ -32,13 +32,11 @@ from elastickv.storage.lmdb_env import (
     WriteTransaction,
 )
 from elastickv.storage.lmdb_snapshot import LmdbSnapshot
+from elastickv.thresholds import THRESHOLDS
 
 DATA = b"data"
 MARK = b"mark"
 APPLIED_KEY = b"applied"
-PUT_CHUNK = 2048
-"""How many puts are sorted at a time. Sorting holds the interpreter lock, and so blocks the event loop.
-LMDB releases the lock for every pair."""
 
 
 class LmdbEngine:
@@ -240,7 +238,7 @@ def put_sorted(transaction: WriteTransaction, database: lmdb._Database, puts: di
     """Write the puts in chunks that are sorted by key, which is the fastest order for a B+ tree."""
     with transaction.cursor(database) as cursor:
         rest = iter(puts)
-        while keys := list(islice(rest, PUT_CHUNK)):
+        while keys := list(islice(rest, THRESHOLDS.engine_sorted_puts)):
             keys.sort()
             values = list(map(puts.__getitem__, keys))
             if None in values:

@@ -33,6 +33,7 @@ from pathlib import Path
 import xxhash
 
 from elastickv.raft.types import Entry, EntryKind, HardState
+from elastickv.thresholds import THRESHOLDS
 
 SUFFIX = ".segment"
 
@@ -45,8 +46,6 @@ _FIXED_BYTES = _START.size + _HEAD.size
 _ENTRY = struct.Struct("<QQB")
 _pack_entry = _ENTRY.pack
 _checksum = xxhash.xxh3_64_intdigest
-_JOINED_BYTES = 1 << 20
-"""A larger entry is written from where it is, because a copy would cost more than a further system call."""
 _KINDS = {int(kind): kind for kind in EntryKind}
 
 
@@ -71,7 +70,7 @@ def _pieces(marker: bytes, record: Record) -> tuple[list[bytes | bytearray], int
     pieces: list[bytes | bytearray] = []
     for entry in record.entries:
         data = entry.data
-        if len(data) <= _JOINED_BYTES:
+        if len(data) <= THRESHOLDS.log_joined_bytes:
             parts += _pack_entry(entry.term, len(data), entry.kind), data
         else:
             pieces += bytearray().join([*parts, _pack_entry(entry.term, len(data), entry.kind)]), data
@@ -155,7 +154,7 @@ class Segment:
         end = offset + size
         if end > self.size:
             zeros = bytes(-end % self._step_bytes)
-            if size > _JOINED_BYTES:
+            if size > THRESHOLDS.log_joined_bytes:
                 pieces.append(zeros)
             else:
                 pieces[0] += zeros

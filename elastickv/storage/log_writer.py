@@ -21,14 +21,12 @@ from elastickv.observability.durations import Durations
 from elastickv.raft.types import Entry, HardState, SnapshotMeta
 from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.threads import SYSTEM_THREADS, Queue, Threads, post
+from elastickv.thresholds import THRESHOLDS
 
 logger = logging.getLogger(__name__)
 
-BATCH_BYTES = 16 << 20
-"""Size limit for a batch, because its first entry waits until all of it is written."""
 FIRST_PAUSE_SECONDS = 0.05
 LONGEST_PAUSE_SECONDS = 2.0
-WAIT_BYTES = 256 << 10
 WAIT_SECONDS = 0.005
 SLOW_PAUSE_SECONDS = 1.0
 """For `append_and_wait`."""
@@ -68,7 +66,7 @@ class _Batch:
 
     def takes(self, item: _Append) -> bool:
         """Report whether the item can join this batch. A snapshot can only be the first item of a batch."""
-        return self.number == 0 or (item.snapshot is None and self.size_bytes < BATCH_BYTES)
+        return self.number == 0 or (item.snapshot is None and self.size_bytes < THRESHOLDS.log_batch_bytes)
 
     def add(self, item: _Append) -> None:
         self.number = item.number
@@ -161,7 +159,7 @@ class LogWriter:
         item = _Append(number, hard_state, entries, None)
         if (
             self._unfinished
-            or sum([len(entry.data) for entry in entries]) > WAIT_BYTES
+            or sum([len(entry.data) for entry in entries]) > THRESHOLDS.log_wait_bytes
             or self._monotonic() < self._slow_until
         ):
             self._put(item)

@@ -17,6 +17,7 @@ from mypy_extensions import mypyc_attr
 from elastickv.config import parse_address
 from elastickv.network.tls import options_for_nodes
 from elastickv.process.buffers import Builder
+from elastickv.thresholds import THRESHOLDS
 from elastickv.transport.settings import TransportSettings
 from elastickv.transport.wire import HANDSHAKE_BYTES, WireError
 
@@ -26,10 +27,6 @@ STREAM_ERRORS: Final = (OSError, WireError)
 """The exceptions of a broken connection, including timeouts. Any other exception is a bug."""
 HEADER_BYTES: Final = 4
 MAX_PACKET_BYTES: Final = (1 << 32) - 1
-_JOINED_BYTES: Final = (16 << 10) - HEADER_BYTES
-"""With TLS, each piece that is written becomes a record, which costs both nodes more than a copy of this size."""
-_STEP_BYTES: Final = 2 << 20
-"""A larger packet is sent and put together in steps, because copying or encrypting it would block the event loop."""
 
 
 _lookups: dict[str, asyncio.Task[Any]] = {}
@@ -156,7 +153,7 @@ class PacketStream(asyncio.Protocol):
         header = len(packet).to_bytes(HEADER_BYTES, "little")
         if self._unsent:
             self._unsent.extend((header, packet))
-        elif len(packet) <= _JOINED_BYTES:
+        elif len(packet) <= THRESHOLDS.joined_packet_bytes:
             transport.write(header + packet)
         else:
             transport.writelines((header, packet))
@@ -166,7 +163,7 @@ class PacketStream(asyncio.Protocol):
         size = 0
         for piece in pieces:
             size += len(piece)
-        if size <= _STEP_BYTES or self._unsent:
+        if size <= THRESHOLDS.packet_step_bytes or self._unsent:
             self.send(b"".join(pieces))
             return
         self._unsent.append(size.to_bytes(HEADER_BYTES, "little"))
@@ -183,7 +180,7 @@ class PacketStream(asyncio.Protocol):
         self._step_scheduled = False
         if self._paused or not self._unsent:
             return
-        self._write_unsent(_STEP_BYTES // 2)
+        self._write_unsent(THRESHOLDS.packet_step_bytes // 2)
         if self._unsent:
             self._schedule_step()
         elif not self._paused:
@@ -279,7 +276,7 @@ class PacketStream(asyncio.Protocol):
                 self._on_packet(first)
             while self._on_packet is not None and (packet := self._next()) is not None:
                 self._on_packet(packet)
-            if self._needed > _STEP_BYTES + self._size:
+            if self._needed > THRESHOLDS.packet_step_bytes + self._size:
                 self._begin_large()
         except Exception as error:  # the function of another module; `closed` reports the error
             self._error = error

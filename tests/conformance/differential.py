@@ -16,7 +16,6 @@ from typing import Final
 
 from elastickv.redis_api.commands.parameters import PARAMETERS
 from elastickv.redis_api.table.registry import COMMANDS, Flag
-from elastickv.redis_api.values.counted_tree import Shape
 from tests.conformance.group import Group
 from tests.conformance.groups import GROUPS, groups_of
 from tests.conformance.words import KEYS, Words
@@ -24,6 +23,7 @@ from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import ErrorLine, decode
 from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.references.redis_server import Server, running_redis_server
+from tests.kit.thresholds import SMALL_TREES, set_thresholds, thresholds
 
 _CLOCK_TOLERANCE_MS = 5000
 _TIMES: Final = {
@@ -37,9 +37,7 @@ _END: Final = b"end of the command"
 Event = tuple[bytes, bytes]
 """The database and the key, as in the channel of a keyspace notification, and the name of the event."""
 BATCHES: Final = (1, 5, 60)
-_SMALL_RECORD = 120
-"""The largest collection in one record of this server in bytes, when the limits are low."""
-_SMALL_TREE = Shape(leaf_entries=4, leaf_bytes=200, slots=3, lower_children=3, upper_children=4)
+_SMALL: Final = dict(SMALL_TREES, inline_bytes=120, string_bytes=4, edited_string_bytes=2, page_bytes=2, block_pages=9)
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,10 +81,7 @@ class Pair:
     def _configure(self, ours: DirectClient, small: bool) -> list[Words]:
         """Set the limits of this server, and return the commands that set those of the reference."""
         if small:
-            limits = ours.databases.limits
-            limits.inline_bytes = _SMALL_RECORD
-            limits.string_bytes, limits.edited_string_bytes, limits.page_bytes, limits.block_pages = 4, 2, 2, 9
-            ours.databases.trees.shape = _SMALL_TREE
+            set_thresholds(**_SMALL)
             for name, value in _LIMITS.items():
                 store = PARAMETERS[name].store
                 assert store is not None
@@ -118,6 +113,7 @@ class Pair:
         *_, channel, event = message
         return None if channel == _END else (channel.removeprefix(b"__keyspace@"), event)
 
+    @thresholds()
     def play(
         self, commands: Sequence[Words], protocol: int, *, small: bool = False, batch: int = 1
     ) -> Difference | None:

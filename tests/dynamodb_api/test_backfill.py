@@ -5,9 +5,10 @@ from typing import Any
 import pytest
 from botocore.exceptions import ClientError
 
-from elastickv.dynamodb_api.items.backfill import STEP, Backfill
+from elastickv.dynamodb_api.items.backfill import Backfill
 from elastickv.dynamodb_api.items.items import every
 from elastickv.dynamodb_api.tables import tables
+from elastickv.thresholds import THRESHOLDS
 from tests.dynamodb_api.definitions import PLAIN, definitions, index
 from tests.kit.clusters.dynamo_node import DynamoNode
 
@@ -55,7 +56,7 @@ def test_a_large_table_can_be_written_while_its_index_is_filled(node: DynamoNode
     house._backfill.step = lambda view: 0  # the test takes the steps
     rng = random.Random(7)
     dynamodb.create_table(**PLAIN)
-    total = 3 * STEP
+    total = 3 * THRESHOLDS.filled_items
     values: dict[int, str | None] = {}
     for number in range(total):
         values[number] = rng.choice(["v", "w", None])
@@ -96,7 +97,7 @@ def test_an_index_is_deleted_before_it_is_filled(node: DynamoNode, dynamodb: Any
     house = node.server.housekeeping
     house._backfill.step = lambda view: 0  # the test takes the steps
     dynamodb.create_table(**PLAIN)
-    for number in range(3 * STEP):
+    for number in range(3 * THRESHOLDS.filled_items):
         put(dynamodb, number, "v")
     add_index(dynamodb)
     backfill = Backfill()
@@ -118,19 +119,19 @@ def test_an_index_is_deleted_before_it_is_filled(node: DynamoNode, dynamodb: Any
     add_index(dynamodb)
     while node.run(backfill.step):
         pass
-    assert entries(node) == 3 * STEP
+    assert entries(node) == 3 * THRESHOLDS.filled_items
 
 
 def test_the_leader_fills_indexes_in_the_background(node: DynamoNode, dynamodb: Any) -> None:
     dynamodb.create_table(**PLAIN)
-    for number in range(STEP + 1):
+    for number in range(THRESHOLDS.filled_items + 1):
         put(dynamodb, number, "v")
     add_index(dynamodb)
     for _ in range(1000):
         if status(dynamodb)[1] == "ACTIVE":
             break
         time.sleep(0.01)
-    assert entries(node) == STEP + 1
+    assert entries(node) == THRESHOLDS.filled_items + 1
 
 
 def test_an_index_with_a_key_of_several_attributes(node: DynamoNode, dynamodb: Any) -> None:
@@ -145,7 +146,7 @@ def test_an_index_with_a_key_of_several_attributes(node: DynamoNode, dynamodb: A
         "too long": {**good, "d": {"S": "x" * 1025}},
         "too long together": {**good, "d": {"S": "x" * 1023}},
     }
-    for number in range(STEP):
+    for number in range(THRESHOLDS.filled_items):
         dynamodb.put_item(
             TableName="abc",
             Item={"a": {"S": f"k{number}"}, **good, "c": {"N": str(number % 7)}, "d": {"S": f"v{number}"}},
@@ -172,19 +173,19 @@ def test_an_index_with_a_key_of_several_attributes(node: DynamoNode, dynamodb: A
         )
         return [item["a"]["S"] for page in found for item in page["Items"]]
 
-    expected = sorted(range(STEP), key=lambda number: (number % 7, f"v{number}"))
+    expected = sorted(range(THRESHOLDS.filled_items), key=lambda number: (number % 7, f"v{number}"))
     assert names() == [f"k{number}" for number in expected]
     for name in bad:
         dynamodb.update_item(
             TableName="abc", Key={"a": {"S": name}}, AttributeUpdates={"x": {"Value": {"S": "changed"}}}
         )
-    assert entries(node) == len(expected) == STEP
+    assert entries(node) == len(expected) == THRESHOLDS.filled_items
     dynamodb.update_item(TableName="abc", Key={"a": {"S": "empty"}}, AttributeUpdates={"d": {"Value": {"S": "-"}}})
     assert "empty" in names()
     for name in bad:
         dynamodb.delete_item(TableName="abc", Key={"a": {"S": name}})
     (described,) = dynamodb.describe_table(TableName="abc")["Table"]["GlobalSecondaryIndexes"]
-    assert entries(node) == described["ItemCount"] == STEP
+    assert entries(node) == described["ItemCount"] == THRESHOLDS.filled_items
 
 
 def test_items_with_invalid_key_values_are_not_in_the_index(node: DynamoNode, dynamodb: Any) -> None:

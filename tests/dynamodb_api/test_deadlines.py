@@ -7,13 +7,14 @@ from typing import Any
 
 import pytest
 
-from elastickv.dynamodb_api.housekeeping import STEP, Housekeeping
+from elastickv.dynamodb_api.housekeeping import Housekeeping
 from elastickv.dynamodb_api.items import items, records
 from elastickv.dynamodb_api.items.backfill import Backfill
 from elastickv.dynamodb_api.items.expiry import Expiry
 from elastickv.dynamodb_api.tables import steps, tables
 from elastickv.dynamodb_api.tables.tables import Purge
 from elastickv.kv.keyspace import prefix_end, u64
+from elastickv.thresholds import THRESHOLDS
 from tests.dynamodb_api.definitions import PLAIN, definitions, index
 from tests.kit.clients.dynamo_store import DynamoStore, N, S
 from tests.kit.fakes.store import FakeStore
@@ -40,7 +41,7 @@ def put(store: DynamoStore, numbers: range, deadline: int, text: str = "") -> No
 
 def finish(store: DynamoStore) -> None:
     backfill, purge = Backfill(), Purge()
-    while store.view.run(lambda view: backfill.step(view) + purge.step(view, STEP)):
+    while store.view.run(lambda view: backfill.step(view) + purge.step(view, THRESHOLDS.housekeeping_records)):
         pass
 
 
@@ -151,7 +152,7 @@ def test_only_expired_items_are_read(store: DynamoStore, monkeypatch: pytest.Mon
         return found
 
     monkeypatch.setattr(steps, "portion", counting)
-    assert store.view.run(lambda view: Expiry().step(view, STEP))
+    assert store.view.run(lambda view: Expiry().step(view, THRESHOLDS.housekeeping_records))
     assert (len(read), count(store)) == (3, 297)
 
 
@@ -162,7 +163,7 @@ def test_a_step_deletes_few_large_items(store: DynamoStore, version: int) -> Non
     put(store, range(5), NOW, "x" * 300_000)
     expiry = Expiry()
     for left in (3, 1, 0):
-        store.view.run(lambda view: expiry.step(view, STEP))
+        store.view.run(lambda view: expiry.step(view, THRESHOLDS.housekeeping_records))
         assert count(store) == left
 
 
@@ -170,7 +171,7 @@ def test_items_expire_on_a_full_disk_without_an_index(store: DynamoStore) -> Non
     put(store, range(5), NOW)
     store.view.full = "disk full"
     switch(store)
-    store.view.run(lambda view: Expiry().step(view, STEP))
+    store.view.run(lambda view: Expiry().step(view, THRESHOLDS.housekeeping_records))
     assert count(store) == 0
 
 
@@ -185,11 +186,11 @@ def serving(store: DynamoStore) -> FakeStore:
 async def test_deletion_does_not_wait_between_steps(store: DynamoStore, version: int) -> None:
     store.view.format_version = version
     switch(store)
-    put(store, range(STEP + 1), NOW)
+    put(store, range(THRESHOLDS.housekeeping_records + 1), NOW)
     house = Housekeeping(serving(store))
     while await house.round():
         pass
-    assert house.expiry.expired == STEP + 1
+    assert house.expiry.expired == THRESHOLDS.housekeeping_records + 1
 
 
 async def test_format_1_has_a_slow_scan_and_gets_the_index_when_it_is_finalised(store: DynamoStore) -> None:

@@ -2,12 +2,11 @@ import asyncio
 
 import pytest
 
-from elastickv.dynamodb_api import housekeeping
 from elastickv.dynamodb_api.housekeeping import Housekeeping
-from elastickv.dynamodb_api.items import backfill
 from elastickv.dynamodb_api.tables import tables
 from elastickv.errors import Fault, KvError
 from elastickv.kv.view import View
+from elastickv.thresholds import THRESHOLDS
 from tests.dynamodb_api.definitions import PLAIN, definitions, index
 from tests.kit.clients.dynamo_store import DynamoStore, S
 from tests.kit.eventually import eventually
@@ -49,7 +48,7 @@ async def test_the_work_is_repeated_after_a_failure(fault: Fault, caplog: pytest
 
 async def test_a_step_processes_a_thousand_records() -> None:
     store = FakeStore()
-    store.run(lambda view: drop(view, housekeeping.STEP + 5))
+    store.run(lambda view: drop(view, THRESHOLDS.housekeeping_records + 5))
     house = Housekeeping(store)
     assert await house.round()
     assert left(store) == 5
@@ -62,7 +61,7 @@ async def test_a_step_processes_a_thousand_records() -> None:
 async def test_an_index_is_filled_when_there_is_disk_space_again() -> None:
     store = DynamoStore()
     store.call("CreateTable", **PLAIN)
-    for number in range(backfill.STEP + 1):
+    for number in range(THRESHOLDS.filled_items + 1):
         store.call("PutItem", TableName="abc", Item={"a": S(str(number)), "b": S("v")})
     store.call(
         "UpdateTable",

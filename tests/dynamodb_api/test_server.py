@@ -20,6 +20,7 @@ from elastickv.config import Address, DynamoSettings
 from elastickv.dynamodb_api.http import connection as connection_module
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Ticket
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.dynamo_client import parse, post, read_all
 from tests.kit.clusters.dynamo_node import DynamoNode, running_node
 
@@ -143,7 +144,7 @@ def test_responses_have_the_order_of_the_requests(node: DynamoNode) -> None:
 def test_many_pipelined_requests_are_executed_in_several_steps(
     node: DynamoNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("elastickv.dynamodb_api.http.connection.TURN_NS", 0)
+    monkeypatch.setattr(THRESHOLDS, "slice_ns", 0)
     turns = []
     settle = node.store.settle
 

@@ -11,6 +11,7 @@ import pytest
 
 from elastickv.dynamodb_api.items.plain_items import plain_size
 from elastickv.dynamodb_api.model import attributes, pacing, sliced_json
+from elastickv.thresholds import THRESHOLDS
 
 STRINGS = [b'""', b'"a"', b'"b"', b'","', b'"],{"', rb'"\\"', rb'"\",["', rb'"\\\",\\"', rb'"\u0022,"', '"ä,"'.encode()]
 SCALARS = [*STRINGS, b"0", b"-1.5e3", b"true", b"null"]
@@ -59,7 +60,7 @@ def test_random_and_damaged_documents(pace: Counting, monkeypatch: pytest.Monkey
     rng = random.Random(1)
     refused = 0
     for _ in range(1500):
-        monkeypatch.setattr(sliced_json, "PIECE_BYTES", rng.choice([1, 5, 30]))
+        monkeypatch.setattr(THRESHOLDS, "json_piece_bytes", rng.choice([1, 5, 30]))
         text = document(rng, 4)
         if rng.random() < 0.5:
             at = rng.randrange(len(text) + 1)
@@ -77,7 +78,7 @@ def test_random_and_damaged_documents(pace: Counting, monkeypatch: pytest.Monkey
     "text", [b"[1,]", b"[,1]", b'{"a":1,}', b'{"a",1}', b"[1],[2]", b"1,2", b"[1,2]],3", b"[[1,2]"]
 )
 def test_a_cut_hides_no_error(pace: Counting, monkeypatch: pytest.MonkeyPatch, text: bytes) -> None:
-    monkeypatch.setattr(sliced_json, "PIECE_BYTES", 1)
+    monkeypatch.setattr(THRESHOLDS, "json_piece_bytes", 1)
     assert outcome(sliced_json.loads, text) is None
 
 

@@ -38,17 +38,18 @@ from elastickv.raft.types import (
     SnapshotMeta,
     Transition,
 )
-from elastickv.redis_api.values import stream_backlog
 from elastickv.relay import frames
 from elastickv.runtime import making_room
 from elastickv.storage import backup_file, codec, data_dir, log_segment, snapshot_file
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.engine import Applied
+from elastickv.thresholds import THRESHOLDS
 from elastickv.transport import wire
 from elastickv.transport.base import Hello, Refusal
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.dynamo_store import DynamoStore
 from tests.kit.fakes.view import FakeView
+from tests.kit.thresholds import thresholds
 
 Recording = dict[str, bytes]
 
@@ -365,7 +366,7 @@ def _write_backlog(version: int) -> tuple[Data, Replies]:
         redis.run("XADD", "stream", number, "field", number)
     redis.run("XGROUP", "CREATE", "stream", "group", 0)
     redis.run("XREADGROUP", "GROUP", "group", "consumer", "STREAMS", "stream", ">")
-    with mock.patch.object(stream_backlog, "FEW", 1):
+    with thresholds(few_pending=1):
         redis.run("XTRIM", "stream", "ACKED", "MAXLEN", 0)
     redis.run("XACK", "stream", "group", 2)
     return dict(redis.store.engine.data), _read_backlog(redis.store.engine.data)
@@ -376,13 +377,14 @@ def _read_backlog(data: Data) -> Replies:
     return _read_redis(data, commands) if data else {}
 
 
+@thresholds()
 def _write_field_deadlines(version: int) -> tuple[Data, Replies]:
     """A small and a large hash whose fields expire."""
     if version < 2:
         return {}, {}
     redis = DirectClient.alone()
     redis.run("HSETEX", "small", "PXAT", 1_900_000_000_000, "FIELDS", 2, "a", 1, "b", "value")
-    redis.databases.limits.inline_bytes = 100
+    THRESHOLDS.inline_bytes = 100
     redis.run("HSET", "large", "a", 1, "b", "value", "long field " * 50, 3)
     redis.run("HPEXPIREAT", "large", 1_900_000_000_001, "FIELDS", 2, "a", "long field " * 50)
     return dict(redis.store.engine.data), _read_field_deadlines(redis.store.engine.data)
@@ -399,14 +401,14 @@ def _read_field_deadlines(data: Data) -> Replies:
     return _read_redis(data, commands) if data else {}
 
 
+@thresholds()
 def _write_large_strings(version: int) -> tuple[Data, Replies]:
     """Blocks with a gap, pages above them, and pages alone."""
     if version < 2:
         return {}, {}
     redis = DirectClient.alone()
     redis.run("SETBIT", "bitmap", 8 * 100_000, 1)
-    limits = redis.databases.limits
-    limits.string_bytes, limits.page_bytes, limits.block_pages = 16, 2, 4
+    THRESHOLDS.string_bytes, THRESHOLDS.page_bytes, THRESHOLDS.block_pages = 16, 2, 4
     redis.run("SET", "text", b"a block:" + bytes(8) + b"the third one", "PXAT", 1_900_000_000_000)
     redis.run("SETRANGE", "text", 3, "L")
     redis.run("APPEND", "text", "!")

@@ -7,11 +7,12 @@ import pytest
 
 from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.batch import Batch
-from elastickv.kv.effects import STEP_WRITES, decode
+from elastickv.kv.effects import decode
 from elastickv.kv.executor import GATHER_ROUNDS, GATHER_WRITES, Executor, ReadRound
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Layer
 from elastickv.kv.view import View
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.engine import DictEngine
 
@@ -492,7 +493,7 @@ def write_many(leader: Leader, name: bytes, count: int = 512) -> Client:
 
 
 def test_large_batches_are_encoded_in_several_turns_and_keep_their_order(leader: Leader) -> None:
-    clients = [write_much(leader, b"a"), write_many(leader, b"b"), write_many(leader, b"c", 3 * STEP_WRITES)]
+    clients = [write_much(leader, b"a"), write_many(leader, b"b"), write_many(leader, b"c", 3 * THRESHOLDS.step_writes)]
     reader = leader.read(b"a")
     assert leader.view.overloaded
     assert leader.end_turns() >= 5 + 3

@@ -17,6 +17,7 @@ from elastickv.kv.batch import Batch
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.keyspace import MAX_ENGINE_KEY
 from elastickv.kv.view import View
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.view import FakeView
 
@@ -28,7 +29,11 @@ ALWAYS = 1 << 46
 KEYS = st.sampled_from(
     [b"a", b"a\0", b"a\0\0", b"a\xff", b"ab", b"b", b"\0", b"\xff", b"\xff\xff", b"\0\1a", b"z" * raw.MAX_KEY_BYTES]
 )
-VALUES = st.one_of(st.binary(max_size=3), st.just(b"L" * (raw.INLINE_BYTES + 1)), st.just(b"M" * raw.INLINE_BYTES))
+VALUES = st.one_of(
+    st.binary(max_size=3),
+    st.just(b"L" * (THRESHOLDS.inline_raw_bytes + 1)),
+    st.just(b"M" * THRESHOLDS.inline_raw_bytes),
+)
 BOUNDS = st.one_of(st.just(b""), KEYS, st.just(b"z" * (raw.MAX_KEY_BYTES + 9)), st.binary(max_size=3))
 
 
@@ -153,7 +158,7 @@ class RawMachine(RuleBasedStateMachine):
         dump = self.view.dump()
         assert [key[1:] for key in dump if key[:1] == raw.CURRENT] == sorted(state)
         assert [key for key in dump if key[:1] == raw.PURGE] == []
-        large = sum(len(value) > raw.INLINE_BYTES for value in state.values())
+        large = sum(len(value) > THRESHOLDS.inline_raw_bytes for value in state.values())
         assert sum(key[:1] == raw.VERSION for key in dump) == large
         assert all(len(key) <= MAX_ENGINE_KEY for key in dump)
 

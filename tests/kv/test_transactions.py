@@ -15,6 +15,7 @@ from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.keyspace import MAX_ENGINE_KEY, TRANSACTION
 from elastickv.kv.transactions import GRACE_MS, MAX_KEYS, Failure, Mutations, Reason
 from elastickv.kv.view import View
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.view import FakeView
 
@@ -208,9 +209,9 @@ def test_a_conflict_is_not_missed_because_its_deletion_is_purged(client: Client)
 def test_what_prewrite_accepts_can_be_committed(client: Client) -> None:
     keys = [b"%0500d" % number for number in range(100)]
     for key in keys:
-        client.put(key, bytes(raw.INLINE_BYTES))
+        client.put(key, bytes(THRESHOLDS.inline_raw_bytes))
     client.view.most_bytes = 100_000
-    start, value = client.begin(), bytes(raw.INLINE_BYTES + 1)
+    start, value = client.begin(), bytes(THRESHOLDS.inline_raw_bytes + 1)
     assert fault(lambda: [client.prewrite(start, {key: value}) for key in keys]) is Fault.TOO_LARGE
     client.view.full = "the disk is full"
     client.view.atomically(lambda view: transactions.commit(view, start, (), RETENTION_MS))
@@ -293,4 +294,4 @@ def test_random_requests_lose_no_update_and_leave_nothing_behind() -> None:
     stored = Counter(key[:1] for key in client.view.dump())
     assert stored[TRANSACTION] == stored[raw.PURGE] == 0
     assert stored[raw.CURRENT] == len(final)
-    assert stored[raw.VERSION] == sum(len(value) > raw.INLINE_BYTES for value in final.values())
+    assert stored[raw.VERSION] == sum(len(value) > THRESHOLDS.inline_raw_bytes for value in final.values())

@@ -16,7 +16,6 @@ from elastickv.kv.keyspace import ELEMENT
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.commands import string_replies
 from elastickv.redis_api.values import string_chunks
-from elastickv.redis_api.values.collections import EncodingLimits
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.socket_client import connected
@@ -24,10 +23,11 @@ from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.fakes.engine import DictEngine
 from tests.kit.fakes.store import FakeStore
+from tests.kit.thresholds import set_thresholds
 
 VALUE = Random(1).randbytes(2_000_000)
 LAST_BIT = (1 << 32) - 1
-PAGE, BLOCK = EncodingLimits().page_bytes, EncodingLimits().block_bytes
+PAGE, BLOCK = THRESHOLDS.page_bytes, THRESHOLDS.block_bytes
 
 
 class CountingEngine(DictEngine):
@@ -70,8 +70,8 @@ def chunks(redis: DirectClient) -> dict[bytes, bytes]:
 
 @pytest.mark.parametrize("seed", range(4))
 def test_random_edits_and_reads(redis: DirectClient, seed: int) -> None:
-    rng, limits, model = Random(seed), redis.databases.limits, bytearray()
-    limits.string_bytes, limits.edited_string_bytes, limits.page_bytes, limits.block_pages = 1, 1, 3, 3 + 9 * seed
+    rng, model = Random(seed), bytearray()
+    set_thresholds(string_bytes=1, edited_string_bytes=1, page_bytes=3, block_pages=3 + 9 * seed)
     for _ in range(300):
         offset, size = rng.randrange(500), rng.choice((2, 5, 30, 200))
         data = rng.choice((bytes(size), rng.randbytes(size)))

@@ -35,7 +35,7 @@ def small_steps(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.fixture
 async def node() -> AsyncIterator[RedisNode]:
     async with RedisNode() as node:
-        node.databases.limits.inline_bytes = 100
+        THRESHOLDS.inline_bytes = 100
         yield node
 
 

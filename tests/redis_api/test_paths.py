@@ -514,7 +514,7 @@ async def test_reads_in_steps_are_the_same(monkeypatch: pytest.MonkeyPatch) -> N
     monkeypatch.setattr(THRESHOLDS, "many_elements", -1)
     monkeypatch.setattr(THRESHOLDS, "slice_ns", 0)
     node = RedisNode()
-    node.databases.limits.inline_bytes = 8  # a record for each element
+    THRESHOLDS.inline_bytes = 8  # a record for each element
     stepped = await play(InProcess(node), RUNS, ALONE, commands)
     assert node.server.router.long_reads.begun > len(commands) // 2
     assert differences(stepped, alone) == []

@@ -14,7 +14,7 @@ from elastickv.process import allocator
 from elastickv.redis_api.acl import users
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.execution.long_reads import PIECE_BYTES, pieces
-from elastickv.redis_api.values import paced_sorting, streams
+from elastickv.redis_api.values import paced_sorting
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.redis_node import RedisNode
@@ -71,7 +71,7 @@ def test_a_small_result_needs_few_records(stored: dict[bytes, bytes], call: str,
 
 @pytest.mark.parametrize("limit", ["MAXLEN 10", "MINID 91"])
 def test_a_long_trim_logs_one_range(monkeypatch: pytest.MonkeyPatch, limit: str) -> None:
-    monkeypatch.setattr(streams, "_TRIMMED_SINGLY", 20)
+    monkeypatch.setattr(THRESHOLDS, "trimmed_singly", 20)
     redis = DirectClient.alone(batch=1000)
     for number in range(1, 101):
         redis.run("XADD", "stream", number, "field", "value")
@@ -97,7 +97,7 @@ def _with_stream(engine: CountingEngine) -> DirectClient:
 
 @pytest.mark.parametrize("most", [0, 3])
 def test_a_trim_that_leaves_few_entries_reads_only_these(monkeypatch: pytest.MonkeyPatch, most: int) -> None:
-    monkeypatch.setattr(streams, "_TRIMMED_SINGLY", 20)
+    monkeypatch.setattr(THRESHOLDS, "trimmed_singly", 20)
     redis = _with_stream(engine := CountingEngine())
     assert redis.run("XTRIM", "stream", "MAXLEN", most) == 1000 - most
     assert engine.reads < 100
@@ -164,7 +164,7 @@ def test_a_large_push_stores_the_same_as_single_ones(push: str) -> None:
 
 @pytest.mark.parametrize("reverse", [False, True])
 def test_sorting_in_runs_keeps_the_order_of_equal_items(monkeypatch: pytest.MonkeyPatch, reverse: bool) -> None:
-    monkeypatch.setattr(paced_sorting, "RUN", 50)
+    monkeypatch.setattr(THRESHOLDS, "sorted_at_once", 50)
     rng, view, pauses = random.Random(1), FakeStore().view, []
     items = [(rng.randrange(9), number) for number in range(640)]
     view.begin(lambda: pauses.append(None))

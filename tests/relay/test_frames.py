@@ -2,7 +2,8 @@
 
 import asyncio
 
-from elastickv.relay.frames import ANSWER, PIECE, PIECE_BYTES, PIECES_PER_TURN, SIGNAL, Link, decode
+from elastickv.relay.frames import ANSWER, PIECE, SIGNAL, Link, decode
+from elastickv.thresholds import THRESHOLDS
 
 
 class Stream:
@@ -33,7 +34,10 @@ def whole_frames(link, packets):
 async def test_small_frames_overtake_large_ones_of_other_requests_only():
     stream = Stream()
     link = Link(stream, int)
-    large, larger = bytes(range(256)) * (PIECE_BYTES // 100), [b"a" * PIECE_BYTES * 20, b"", b"b"]
+    large, larger = (
+        bytes(range(256)) * (THRESHOLDS.relay_piece_bytes // 100),
+        [b"a" * THRESHOLDS.relay_piece_bytes * 20, b"", b"b"],
+    )
     link.send_parts(ANSWER, 1, b"larger", larger)
     link.send(ANSWER, 2, b"large", large)
     link.send(SIGNAL, 1, b"later", b"")
@@ -45,7 +49,10 @@ async def test_small_frames_overtake_large_ones_of_other_requests_only():
         (ANSWER, 1, b"larger", b"".join(larger)),
         (SIGNAL, 1, b"later", b""),
     ]
-    assert max(sum(map(len, packet.bodies)) for packet in stream.packets) <= (PIECES_PER_TURN + 1) * PIECE_BYTES
+    assert (
+        max(sum(map(len, packet.bodies)) for packet in stream.packets)
+        <= (THRESHOLDS.relay_pieces + 1) * THRESHOLDS.relay_piece_bytes
+    )
     assert [packet.behind for packet in stream.packets] == [True] * (len(stream.packets) - 1) + [False]
 
 
@@ -53,7 +60,7 @@ async def test_pieces_wait_for_the_network():
     stream = Stream()
     stream.is_writable = False
     link = Link(stream, int)
-    link.send(ANSWER, 1, b"", b"a" * PIECE_BYTES * 2)
+    link.send(ANSWER, 1, b"", b"a" * THRESHOLDS.relay_piece_bytes * 2)
     link.send(ANSWER, 2, b"", b"x")
     await turns(5)
     assert [packet.ids for packet in stream.packets] == [[2]]

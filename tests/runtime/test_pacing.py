@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from elastickv.runtime import pacing
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clusters.group_cluster import cluster
 from tests.kit.eventually import eventually
 
@@ -42,7 +43,9 @@ async def without_one_follower(nodes):
     return leader, slow
 
 
-@pytest.mark.parametrize(("delay", "value", "followers"), [(HOUR, 1, 1), (HOUR, pacing.LARGE_BYTES, 2), (0, 1, 2)])
+@pytest.mark.parametrize(
+    ("delay", "value", "followers"), [(HOUR, 1, 1), (HOUR, THRESHOLDS.paced_entry_bytes, 2), (0, 1, 2)]
+)
 async def test_only_small_entries_in_quick_succession_are_delayed(tmp_path, delay, value, followers):
     async with cluster(tmp_path, minority_delay=delay) as nodes:
         await without_one_follower(nodes)

@@ -12,14 +12,17 @@ from elastickv.errors import Fault, KvError
 from elastickv.raft.types import ConfState
 from elastickv.storage.codec import Corruption
 from elastickv.storage.engine import Applied, WriteBatch
-from elastickv.storage.lmdb_engine import PUT_CHUNK, LmdbEngine
+from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.small_disk import SmallDisk
 
 
 def test_the_data_and_the_applied_index_survive_a_restart(tmp_path: Path) -> None:
     engine = LmdbEngine(tmp_path)
     mark = Applied(12, 3, ConfState(voters=("n1",)), 9)
-    puts: dict[bytes, bytes | None] = {b"%d" % number: b"v" * number for number in range(PUT_CHUNK * 2 + 10)}
+    puts: dict[bytes, bytes | None] = {
+        b"%d" % number: b"v" * number for number in range(THRESHOLDS.engine_sorted_puts * 2 + 10)
+    }
     engine.write(WriteBatch(mark, puts))
     engine.close()
     engine = LmdbEngine(tmp_path)

@@ -16,6 +16,7 @@ from elastickv.storage import log_writer
 from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.log_segment import Record
 from elastickv.storage.log_writer import LogWriter
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.small_disk import SmallDisk
 
 
@@ -222,7 +223,7 @@ def patient(monkeypatch: pytest.MonkeyPatch) -> None:
 async def test_the_caller_waits_for_a_small_write_of_an_idle_thread(bench: Bench, patient: None) -> None:
     assert bench.writer.append_and_wait(1, HardState(1, "", 0), [entry(1)])
     assert bench.log.last_index() == 1
-    assert not bench.writer.append_and_wait(2, None, [Entry(1, 2, bytes(log_writer.WAIT_BYTES + 1))])
+    assert not bench.writer.append_and_wait(2, None, [Entry(1, 2, bytes(THRESHOLDS.log_wait_bytes + 1))])
     await bench.until(lambda: bench.persisted)
     assert bench.persisted == [2], "the caller knows of the first one"
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, Final, Generic, TypeVar
+from typing import Any, Generic, TypeVar
 
 from elastickv.dynamodb_api.expressions import nodes
 from elastickv.dynamodb_api.expressions.evaluate import Test, condition_test
@@ -30,6 +30,7 @@ from elastickv.dynamodb_api.expressions.resolvers import (
     overlaps,
 )
 from elastickv.dynamodb_api.model.errors import ValidationException
+from elastickv.thresholds import THRESHOLDS
 
 Tree = TypeVar("Tree")
 
@@ -61,7 +62,6 @@ class Prepared(Generic[Tree]):
         return {str(path.steps[0]) for path in self.paths}
 
 
-_CACHE_SIZE: Final = 2048
 _cache: dict[tuple[Any, ...], Prepared[Any]] = {}
 """Oldest first. When the cache is full, the older half is removed."""
 
@@ -83,8 +83,8 @@ def _prepare(
     try:
         if prepared is None:
             prepared = make()
-            if len(_cache) >= _CACHE_SIZE:
-                for old in list(_cache)[: _CACHE_SIZE // 2]:
+            if len(_cache) >= THRESHOLDS.cached_expressions:
+                for old in list(_cache)[: THRESHOLDS.cached_expressions // 2]:
                     del _cache[old]
             _cache[key] = prepared
         elif prepared.checks:

@@ -15,7 +15,7 @@ from typing import Any, Final, cast
 from elastickv.dynamodb_api.http.context import Context, LongRequest
 from elastickv.dynamodb_api.http.dispatch import Exchange, Verify, set_error
 from elastickv.dynamodb_api.http.forwarding import misdirected_response
-from elastickv.dynamodb_api.http.http1 import CONTINUE, MAX_BODY_BYTES, PIECE_BYTES, RequestReader
+from elastickv.dynamodb_api.http.http1 import CONTINUE, MAX_BODY_BYTES, RequestReader
 from elastickv.dynamodb_api.http.relaying import Relayed
 from elastickv.dynamodb_api.model.pacing import STEP_BYTES
 from elastickv.dynamodb_api.model.request import Request
@@ -23,13 +23,10 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Ticket
 from elastickv.network.closing import IDLE_SECONDS, end_output, has_unread_input
 from elastickv.network.held_input import HeldInput
+from elastickv.thresholds import THRESHOLDS
 
-MAX_PIPELINED: Final = 64
-"""When this many requests wait for their responses, the server stops reading from the connection."""
 REFUSED_KEYS: Final = frozenset({"UnrecognizedClientException", "InvalidSignatureException"})
 """The exceptions for an unknown access key and a wrong secret."""
-TURN_NS = 4_000_000
-"""After this time the server yields to other clients before it executes further pipelined requests."""
 MAX_DISCARDED: Final = 64 << 20
 """The server reads and ignores up to this many bytes after it has refused a request. If it closed the connection while
 the client is sending, the client would not read the response but repeat the request."""
@@ -150,7 +147,7 @@ class Connection(asyncio.Protocol):
         return not (
             self._has_postponed
             or self._congested
-            or len(outbox) >= MAX_PIPELINED
+            or len(outbox) >= THRESHOLDS.http_pipelined
             or (outbox and self._buffered_bytes > MAX_BODY_BYTES)
         )
 
@@ -232,7 +229,7 @@ class Connection(asyncio.Protocol):
             self._serve(requests)
         if reader.buffered_bytes or self._buffered_bytes:
             self._count_bytes(len(data), new_request=bool(requests))
-            if reader.buffered_bytes > STEP_BYTES and len(data) > PIECE_BYTES:
+            if reader.buffered_bytes > STEP_BYTES and len(data) > THRESHOLDS.http_piece_bytes:
                 self._rest(resting=True)
                 context.loop.call_soon(partial(self._rest, resting=False))
 
@@ -249,8 +246,8 @@ class Connection(asyncio.Protocol):
             requests[-1].keep_alive = False
         for position, request in enumerate(requests):
             if position:
-                now = self._outbox[-1].started
-                turn_end = turn_end or now + TURN_NS
+                now = self._context.clock.stopwatch_ns()
+                turn_end = turn_end or now + THRESHOLDS.slice_ns
                 if now > turn_end:
                     self._postponed = requests[position:]
                     break
@@ -268,7 +265,7 @@ class Connection(asyncio.Protocol):
         self._flush()
 
     def _execute_postponed(self) -> None:
-        if self._congested or len(self._outbox) >= MAX_PIPELINED:
+        if self._congested or len(self._outbox) >= THRESHOLDS.http_pipelined:
             self._stalled = True
         elif self._transport is not None:
             self._has_postponed = False
@@ -459,7 +456,7 @@ class Connection(asyncio.Protocol):
         if outbox:
             exchange = outbox[0]
             if exchange.ticket is not None or exchange.forwarding:
-                if len(outbox) >= MAX_PIPELINED:
+                if len(outbox) >= THRESHOLDS.http_pipelined:
                     self._adjust_reading()
                 return
             if len(outbox) == 1:

@@ -41,6 +41,7 @@ from elastickv.errors import KvError
 from elastickv.kv.view import View
 from elastickv.metadata.access_keys import AccessKey
 from elastickv.observability.durations import Durations
+from elastickv.thresholds import THRESHOLDS
 
 log = logging.getLogger(__name__)
 
@@ -48,7 +49,6 @@ Verify = Callable[[Request], AccessKey | None]
 """Returns the access key of the client, or None if the client may do everything. Raises ApiError when the signature of
 the request is missing or invalid."""
 
-LARGE_BODY = 1 << 18
 UNPARSED: Final[dict[str, Any]] = {}
 """Stands for the JSON of a write with a larger body. It is parsed only on the leader, as a long request."""
 
@@ -162,7 +162,12 @@ class Router:
                 exchange.route = route
                 exchange.access_key = verify(request)
             body = request.encoded_body
-            if len(body) > LARGE_BODY and route is not None and route.write and not (also_large or request.encoding):
+            if (
+                len(body) > THRESHOLDS.large_body_bytes
+                and route is not None
+                and route.write
+                and not (also_large or request.encoding)
+            ):
                 exchange.route = route
                 return UNPARSED
             if request.encoding or len(body) > MAX_TOKENS:
@@ -170,7 +175,7 @@ class Router:
                 pacing.pause()
             parsed: Any = None
             if body:
-                parsed = sliced_json.loads(body) if len(body) > LARGE_BODY else orjson.loads(body)
+                parsed = sliced_json.loads(body) if len(body) > THRESHOLDS.large_body_bytes else orjson.loads(body)
         except ValueError:  # including JSONDecodeError
             raise SerializationException() from None
         if route is None:

@@ -18,13 +18,12 @@ import httptools
 from elastickv.dynamodb_api.model import pacing
 from elastickv.dynamodb_api.model.request import Request
 from elastickv.process.buffers import Builder
+from elastickv.thresholds import THRESHOLDS
 
 MAX_BODY_BYTES: Final = 16 << 20
 MAX_HEAD_BYTES: Final = 64 << 10
 """The limit for the request line and the headers."""
 MAX_HEADERS: Final = 200
-PIECE_BYTES: Final = 16 << 10
-"""How many bytes are parsed at a time. They can contain several hundred requests."""
 MAX_TOKENS: Final = 600_000
 """The limit for strings, brackets and commas in the JSON of one request. Any item of 400 KB has fewer. Each of them may
 need a hundred bytes of memory and a microsecond, so that other clients would wait for seconds while the server parses
@@ -84,8 +83,8 @@ class RequestReader:
         position = 0
         try:
             while position < len(data) and not self._requests:
-                self._parser.feed_data(data[position : position + PIECE_BYTES])
-                position += PIECE_BYTES
+                self._parser.feed_data(data[position : position + THRESHOLDS.http_piece_bytes])
+                position += THRESHOLDS.http_piece_bytes
         except httptools.HttpParserUpgrade:
             # The client wants to change to another protocol, which is not supported.
             self._fail(400)

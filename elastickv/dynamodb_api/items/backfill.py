@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from functools import partial
-from typing import Final
 
 from elastickv.dynamodb_api.items import deadlines
 from elastickv.dynamodb_api.items.items import fill
@@ -16,15 +15,13 @@ from elastickv.dynamodb_api.items.restores import restore_some
 from elastickv.dynamodb_api.tables import tables
 from elastickv.dynamodb_api.tables.tables import Index, Table
 from elastickv.kv.view import View
-
-STEP: Final = 500
-"""The number of items in one step. Clients must wait during a step."""
+from elastickv.thresholds import THRESHOLDS
 
 
-def fill_some(view: View, table: Table, index: Index, after: bytes, limit: int = STEP) -> bytes:
+def fill_some(view: View, table: Table, index: Index, after: bytes) -> bytes:
     """Add the next items after the engine key `after` (b"": from the first item). Returns the last key, or b"" when the
     index has become ACTIVE."""
-    reached = fill(view, table, index, after, limit)
+    reached = fill(view, table, index, after, THRESHOLDS.filled_items)
     if not reached:
         _activate(view, table, index)
     return reached

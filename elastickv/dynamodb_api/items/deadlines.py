@@ -19,6 +19,7 @@ from elastickv.dynamodb_api.tables import steps, tables
 from elastickv.dynamodb_api.tables.tables import Table
 from elastickv.kv.keyspace import prefix_end, u64
 from elastickv.kv.view import View
+from elastickv.thresholds import THRESHOLDS
 
 FORMAT_VERSION: Final = 2
 _NEVER: Final = 1e11
@@ -75,14 +76,16 @@ def are_missing(view: View, table: Table) -> bool:
     return bool(table.ttl_attribute) and not table.has_all_deadlines and view.format_version >= FORMAT_VERSION
 
 
-def fill_some(view: View, table: Table, after: bytes, limit: int = 500) -> bytes:
+def fill_some(view: View, table: Table, after: bytes) -> bytes:
     """Create the index if necessary, and add the next items after the engine key `after` (b"": from the first item).
     Returns the last key, or b"" when the index is complete."""
     if not table.deadlines:
         table = tables.save(view, {**table.raw, "Deadlines": {"Id": tables.fresh_id(view), "Complete": False}})
         after = b""
     start = after + b"\0" if after else table.prefix
-    found, ended = steps.portion(view, start, prefix_end(table.prefix), limit, steps.DECODED_BYTES)
+    found, ended = steps.portion(
+        view, start, prefix_end(table.prefix), THRESHOLDS.filled_items, THRESHOLDS.housekeeping_decoded_bytes
+    )
     for engine_key, record in found:
         update(view, table, engine_key, None, of_record(table, record))
     if not ended:

@@ -16,10 +16,9 @@ from elastickv.dynamodb_api.tables import steps, streams, tables
 from elastickv.dynamodb_api.tables.tables import Table
 from elastickv.kv.keyspace import prefix_end, u64
 from elastickv.kv.view import View
+from elastickv.thresholds import THRESHOLDS
 
 OLDEST_SECONDS: Final = 5 * 365 * 24 * 3600
-_STEP_BYTES: Final = 1 << 19
-"""A step ends when it has deleted so much. The items are decoded, and streams and backups write them again."""
 _WORTHWHILE: Final = 10
 """A scan is not slowed down while it deletes one of so many items."""
 _TABLE_COST: Final = 5
@@ -94,21 +93,21 @@ class Expiry:
             if record is not None:
                 self._remove_if_expired(view, table, engine_key, record)
                 size += len(record)
-                if size >= _STEP_BYTES:
+                if size >= THRESHOLDS.expired_bytes:
                     return entry
         return b"" if ended else entries[-1][0]
 
     def _scan(self, view: View, table: Table, limit: int) -> bytes:
         """Look at the next items. Returns the key of the last one, or b"" at the end of the table."""
         start = self._start(table.prefix, table.prefix)
-        found, ended = steps.portion(view, start, prefix_end(table.prefix), limit, steps.READ_BYTES)
+        found, ended = steps.portion(view, start, prefix_end(table.prefix), limit, THRESHOLDS.housekeeping_read_bytes)
         now = view.now_ms // 1000
         expired, size = self.expired, 0
         for engine_key, record in found:
             if now - OLDEST_SECONDS <= deadlines.suspected(table, record) <= now:
                 self._remove_if_expired(view, table, engine_key, record)
                 size += len(record)
-                if size >= _STEP_BYTES or self.expired - expired >= _most_deletions(table, limit):
+                if size >= THRESHOLDS.expired_bytes or self.expired - expired >= _most_deletions(table, limit):
                     return engine_key
         self.searching = (self.expired - expired) * _WORTHWHILE < len(found)
         return b"" if ended else found[-1][0]

@@ -26,6 +26,7 @@ from typing import Final
 from elastickv.dynamodb_api.model import decimals
 from elastickv.dynamodb_api.model.attributes import Value
 from elastickv.kv.keyspace import MAX_ENGINE_KEY, prefix_end
+from elastickv.thresholds import THRESHOLDS
 
 HASH_BYTES: Final = 4
 TIE_BYTES: Final = HASH_BYTES + 16
@@ -71,7 +72,6 @@ def hash_of(*parts: bytes) -> bytes:
     return digest.digest()[:HASH_BYTES]
 
 
-_CACHE_SIZE: Final = 8192
 _cache: dict[str, bytes] = {}
 """The results of `partition` for texts, because clients often use the same partitions."""
 
@@ -85,7 +85,7 @@ def partition(value: Value) -> bytes:
     if encoded is None:
         encoded = _partition(text.encode())
         if len(text) <= LONG_PARTITION:
-            if len(_cache) >= _CACHE_SIZE:
+            if len(_cache) >= THRESHOLDS.cached_item_keys:
                 _cache.clear()
             _cache[text] = encoded
     return encoded

@@ -19,6 +19,7 @@ from elastickv.dynamodb_api.tables.item_checks import fits
 from elastickv.dynamodb_api.tables.tables import Index, KeyAttribute, Table
 from elastickv.kv.keyspace import prefix_end
 from elastickv.kv.view import View
+from elastickv.thresholds import THRESHOLDS
 
 
 def item_key(table: Table, key: Key) -> bytes:
@@ -201,7 +202,7 @@ def fill(view: View, table: Table, index: Index, after: bytes, limit: int) -> by
     themselves, so some items may already be in it.
     """
     start = after + b"\0" if after else table.prefix
-    found, ended = steps.portion(view, start, prefix_end(table.prefix), limit, steps.DECODED_BYTES)
+    found, ended = steps.portion(view, start, prefix_end(table.prefix), limit, THRESHOLDS.housekeeping_decoded_bytes)
     for engine_key, record in found:
         _add_entry(view, table, index, engine_key, records.decode(record), records.size(record))
     return b"" if ended else found[-1][0]

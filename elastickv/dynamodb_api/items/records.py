@@ -14,14 +14,13 @@ from orjson import Fragment
 
 from elastickv.dynamodb_api.model import pacing, sliced_json
 from elastickv.dynamodb_api.model.attributes import Item
+from elastickv.thresholds import THRESHOLDS
 
 _HEAD: Final = Struct(">I")
 _FORMAT: Final = 1 << 24
 """The value of the first byte. The other three are the size, which is at most 400 KB."""
 _SIZE: Final = _FORMAT - 1
 BODY: Final = _HEAD.size
-_MUCH_SYNTAX: Final = 150_000
-"""If the JSON is so much larger than its item, it has many values, and takes milliseconds to decode."""
 
 
 def encode(item: Item, size: int) -> bytes:
@@ -40,7 +39,7 @@ def decode(record: bytes) -> Item:
 
 
 def _has_many_values(record: bytes) -> bool:
-    return len(record) - size(record) > _MUCH_SYNTAX
+    return len(record) - size(record) > THRESHOLDS.much_syntax_bytes
 
 
 def decode_first(record: bytes) -> Item:

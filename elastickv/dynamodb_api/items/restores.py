@@ -6,16 +6,11 @@ because adding an item twice has no effect.
 
 from __future__ import annotations
 
-from typing import Final
-
 from elastickv.dynamodb_api.items import items, versions
 from elastickv.dynamodb_api.tables import backups, tables
 from elastickv.dynamodb_api.tables.tables import Table
 from elastickv.kv.view import View
-
-STEP: Final = 500
-"""The number of stored items and versions that one step reads, for a table without indexes. Clients must wait during a
-step."""
+from elastickv.thresholds import THRESHOLDS
 
 
 def restore_some(view: View, table: Table, after: bytes) -> bytes:
@@ -24,7 +19,7 @@ def restore_some(view: View, table: Table, after: bytes) -> bytes:
     backup = backups.find_backup(view, *backups.restore_of(table))
     assert backup is not None, "a backup that is being restored cannot be deleted"
     source = backups.source_of(backup)
-    limit = STEP // (1 + len(table.indexes))
+    limit = max(THRESHOLDS.filled_items // (1 + len(table.indexes)), 1)
     found, reached = versions.read_past(view, source.table_id, source.versions_id, backup.timestamp, after, limit)
     for key, record in found:
         items.restore(view, table, table.prefix + key, record)

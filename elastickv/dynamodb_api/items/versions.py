@@ -16,10 +16,11 @@ from heapq import merge
 from operator import itemgetter
 from typing import Final
 
-from elastickv.dynamodb_api.tables import backups, steps
+from elastickv.dynamodb_api.tables import backups
 from elastickv.dynamodb_api.tables.tables import Table, Versions, data_prefix
 from elastickv.kv.keyspace import prefix_end, read_u64, u64
 from elastickv.kv.view import View
+from elastickv.thresholds import THRESHOLDS
 
 _STAMP_BYTES: Final = 8
 _PRESENT: Final = b"\xff" * _STAMP_BYTES
@@ -65,7 +66,7 @@ def read_past(
             known = item
             if record:
                 found.append((item, record))
-        if seen == limit or size >= steps.DECODED_BYTES:
+        if seen == limit or size >= THRESHOLDS.housekeeping_decoded_bytes:
             return found, item + _PRESENT if item == known else position
     return found, b""
 
@@ -108,7 +109,7 @@ class Trim:
                 else:
                     view.delete(key)
                     deleted += 1
-                if seen == limit or size >= steps.READ_BYTES:
+                if seen == limit or size >= THRESHOLDS.housekeeping_read_bytes:
                     return False, deleted
             self._left.pop()
             self._reached = self._previous = b""

@@ -15,6 +15,7 @@ from typing import Final
 from elastickv.dynamodb_api.items.item_keys import DIGEST_BYTES, FOLD_MARK
 from elastickv.kv.keyspace import prefix_end
 from elastickv.kv.view import View
+from elastickv.thresholds import THRESHOLDS
 
 Entry = tuple[bytes, bytes]
 """(engine key, stored value)"""
@@ -24,8 +25,6 @@ FoldsOf = Callable[[bytes, bytes], Sequence[Fold]]
 """Returns the folds of a key from left to right. The parameters are the engine key and the stored value."""
 
 NO_TAIL: Final = 0
-_MAX_KEPT: Final = 8
-"""When a group is sorted, up to this many entries of a digest are kept. If there are more, they are read again."""
 
 
 def walk(
@@ -132,7 +131,7 @@ class _Walk:
             entries: list[Entry] = []
             for key, stored in self.view.scan(start, end):
                 if prefix and key.startswith(prefix):
-                    if is_last_fold and len(entries) < _MAX_KEPT:
+                    if is_last_fold and len(entries) < THRESHOLDS.kept_entries:
                         entries.append((key, stored))
                         continue
                     found[-1] = (*found[-1][:2], None)

@@ -14,9 +14,8 @@ from typing import Any, Final
 import orjson
 
 from elastickv.dynamodb_api.model import pacing
+from elastickv.thresholds import THRESHOLDS
 
-PIECE_BYTES = 64 << 10
-_MOST_MEMBERS: Final = 100
 _LEVELS: Final = 3
 """Responses of several MB have at most 100 items, which are inside of this many arrays and objects."""
 
@@ -42,7 +41,7 @@ def dumps(value: Any) -> bytes:
 
 
 def _encode(value: Any, levels: int, pieces: list[bytes]) -> None:
-    if not (levels and isinstance(value, dict | list) and 0 < len(value) <= _MOST_MEMBERS):
+    if not (levels and isinstance(value, dict | list) and 0 < len(value) <= THRESHOLDS.json_members):
         pacing.pause()
         pieces.append(orjson.dumps(value))
     elif isinstance(value, dict):
@@ -59,7 +58,7 @@ def _encode(value: Any, levels: int, pieces: list[bytes]) -> None:
 
 def loads(text: bytes) -> Any:
     """Like `orjson.loads`. Raises ValueError."""
-    if len(text) <= 2 * PIECE_BYTES or not pacing.is_in_slices():
+    if len(text) <= 2 * THRESHOLDS.json_piece_bytes or not pacing.is_in_slices():
         return orjson.loads(text)
     whole = None
     brackets = bytearray()
@@ -84,7 +83,7 @@ def loads(text: bytes) -> Any:
 
 def _next_piece(text: bytes, start: int) -> tuple[int, bytes]:
     """Return where the piece ends, and its brackets outside of strings. Those of the last piece are not needed."""
-    end = text.find(b",", start + PIECE_BYTES)
+    end = text.find(b",", start + THRESHOLDS.json_piece_bytes)
     if end < 0:
         return len(text), b""
     parts = _split_at_quotes(text[start:end])

@@ -2,14 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 from elastickv.kv.view import View
-
-READ_BYTES: Final = 1 << 20
-"""A step that does not decode records ends when it has read so much."""
-DECODED_BYTES: Final = 1 << 17
-"""The same for a step that decodes them."""
 
 
 def portion(

@@ -23,6 +23,7 @@ from elastickv.dynamodb_api.tables.tables import Table, fresh_id
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.keyspace import DYNAMO, prefix_end, read_u64, u32, u64
 from elastickv.kv.view import View
+from elastickv.thresholds import THRESHOLDS
 
 RECORDS: Final = DYNAMO + b"s"
 CATALOG: Final = DYNAMO + b"l"
@@ -214,7 +215,9 @@ def trim(view: View, limit: int) -> int:
     end = horizon(view.now_ms)
     for stream in list(streams_of(view, "", None)):
         prefix = stream.prefix
-        old, _ = steps.portion(view, prefix, prefix + u64(end), limit - removed, steps.READ_BYTES - size)
+        old, _ = steps.portion(
+            view, prefix, prefix + u64(end), limit - removed, THRESHOLDS.housekeeping_read_bytes - size
+        )
         if old:
             view.delete_range(prefix, old[-1][0] + b"\0")
             removed += len(old)
@@ -222,6 +225,6 @@ def trim(view: View, limit: int) -> int:
         elif stream.closed and stream.closed_ms + RETENTION_MS < view.now_ms:
             view.delete(_key(stream.table, stream.label))
             removed += 1
-        if removed >= limit or size >= steps.READ_BYTES:
+        if removed >= limit or size >= THRESHOLDS.housekeeping_read_bytes:
             return limit
     return removed

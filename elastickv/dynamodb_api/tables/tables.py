@@ -30,6 +30,7 @@ from elastickv.dynamodb_api.model.registry import resource_of
 from elastickv.dynamodb_api.tables import steps
 from elastickv.kv.keyspace import DYNAMO, META, prefix_end, read_u32, read_u64, u32, u64
 from elastickv.kv.view import View
+from elastickv.thresholds import THRESHOLDS
 
 CATALOG: Final = DYNAMO + b"t"
 COUNTS: Final = DYNAMO + b"c"
@@ -39,7 +40,6 @@ NEXT_ID: Final = META + b"dynamo-id"
 VERSION: Final = META + b"dynamo-catalog"
 
 _COUNTS = Struct(">QQ")
-_MAX_PARSED: Final = 4096
 
 
 @dataclass(frozen=True, slots=True)
@@ -222,7 +222,7 @@ def _parse(raw: bytes) -> Table:
         restoring=record.get("Restore", {}).get("InProgress", False),
         raw=record,
     )
-    if len(_parsed) >= _MAX_PARSED:
+    if len(_parsed) >= THRESHOLDS.cached_tables:
         _parsed.clear()
     _parsed[raw] = found
     return found
@@ -353,7 +353,7 @@ class Purge:
             identity = read_u32(purge_key, len(PURGE))
             prefix = data_prefix(identity)
             start = self._reached.get(identity, prefix)
-            found, ended = steps.portion(view, start, prefix_end(prefix), limit, steps.READ_BYTES)
+            found, ended = steps.portion(view, start, prefix_end(prefix), limit, THRESHOLDS.housekeeping_read_bytes)
             if found:
                 end = found[-1][0] + b"\0"
                 view.delete_range(start, end)

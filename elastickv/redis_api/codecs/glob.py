@@ -18,11 +18,11 @@ from collections.abc import Callable
 from functools import lru_cache
 from typing import Final
 
+from elastickv.thresholds import THRESHOLDS
+
 Matcher = Callable[[bytes], object]
 """Returns a true value if a string matches."""
 
-_CACHED_LENGTH: Final = 1024
-"""Longer patterns are not cached, so that the cache stays small."""
 _ESCAPE: Final = re.compile(rb"\\(.)", re.DOTALL)
 _ANY_BYTE: Final = rb"[\x00-\xff]"
 _NO_BYTE: Final = rb"(?!)"
@@ -30,7 +30,7 @@ _NO_BYTE: Final = rb"(?!)"
 
 def matcher(pattern: bytes, *, nocase: bool = False) -> Matcher:
     """Translate a pattern to a function that checks strings."""
-    if len(pattern) > _CACHED_LENGTH:
+    if len(pattern) > THRESHOLDS.cached_pattern_bytes:
         return _translate(pattern, nocase)
     return _cached(pattern, nocase)
 

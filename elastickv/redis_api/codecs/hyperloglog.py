@@ -30,6 +30,8 @@ from typing import Final
 
 from mypy_extensions import mypyc_attr
 
+from elastickv.thresholds import THRESHOLDS
+
 REGISTERS: Final = 1 << 14
 MAX_SPARSE_VALUE: Final = 32
 HEADER_SIZE: Final = 16
@@ -55,9 +57,6 @@ _NOT_ZERO: Final = re.compile(rb"[^\0]")
 _LONG_RUN: Final = re.compile(r"([\x40-\x7f].)", re.DOTALL)
 _HIGHEST_BITS: Final = int.from_bytes(b"\x20\x08\x82" * (REGISTERS // 4), "little")
 """Of each register, in the dense form."""
-_TOGETHER: Final = 512
-"""So many elements are hashed together, and at least `_FEWEST_TOGETHER` of the same length."""
-_FEWEST_TOGETHER: Final = 8
 _BYTES_BETWEEN_PAUSES: Final = 512
 
 
@@ -111,17 +110,17 @@ def _murmur_together(elements: list[bytes], pause: Callable[[], None]) -> Sequen
 
 def hashes(elements: list[bytes], pause: Callable[[], None] = lambda: None) -> list[int]:
     """The hash of each element. `pause` is called regularly, so that it can yield."""
-    if len(elements) < _FEWEST_TOGETHER:
+    if len(elements) < THRESHOLDS.fewest_hashed_together:
         return [murmur64a(element, _SEED, pause) for element in elements]
     found: list[int] = []
-    for at in range(0, len(elements), _TOGETHER):
-        some = elements[at : at + _TOGETHER]
+    for at in range(0, len(elements), THRESHOLDS.hashed_together):
+        some = elements[at : at + THRESHOLDS.hashed_together]
         by_length: dict[int, list[bytes]] = defaultdict(list)
         for element in some:
             by_length[len(element)].append(element)
         known: dict[bytes, int] = {}
         for group in by_length.values():
-            few = len(group) < _FEWEST_TOGETHER
+            few = len(group) < THRESHOLDS.fewest_hashed_together
             known.update(zip(group, hashes(group, pause) if few else _murmur_together(group, pause), strict=True))
             pause()
         found += map(known.__getitem__, some)

@@ -24,6 +24,7 @@ from typing import Final
 
 from elastickv.process.buffers import Builder
 from elastickv.redis_api.codecs.arguments import string_to_integer
+from elastickv.thresholds import THRESHOLDS
 
 INLINE_MAX_BYTES: Final = 64 * 1024
 INT_MAX: Final = (1 << 31) - 1
@@ -35,13 +36,8 @@ _MAY_AUTHENTICATE: Final = frozenset({b"auth", b"hello", b"elastickv.session", b
 
 _HEADERS: Final = tuple(b"$%d" % length for length in range(2048))
 _COUNTS: Final = {b"*%d" % count: count for count in range(1, 1025)}
-_MANY_WORDS: Final = 32
 _USUAL_WORD_BYTES: Final = 128
 """Limits how much of the input after a command is copied in vain."""
-_JOINED_BYTES: Final = 1 << 20
-"""When more of a word has arrived, its chunks are copied as they arrive, because joining them would take long."""
-_SPLIT_BYTES: Final = 4 << 20
-"""A larger chunk is a forwarded command with a long word, which the fast path would copy in vain."""
 _FAST_ATTEMPTS: Final = 2
 """How often the fast path is tried per chunk: again after a command that began in the previous chunk."""
 
@@ -167,7 +163,7 @@ class Parser:
             self._have += len(data)
             beyond = self._have - self._bulk - 2
             if beyond < 0:
-                if self._have > _JOINED_BYTES and self._have <= self._bulk and not self._discarding:
+                if self._have > THRESHOLDS.joined_word_bytes and self._have <= self._bulk and not self._discarding:
                     self._copy_chunks()
                 return commands
             if self._discarding:
@@ -200,7 +196,7 @@ class Parser:
 
     def _read(self, data: bytes, position: int, commands: list[Words]) -> None:
         end = len(data)
-        fast_attempts = 0 if self.limited or end > _SPLIT_BYTES else _FAST_ATTEMPTS
+        fast_attempts = 0 if self.limited or end > THRESHOLDS.split_input_bytes else _FAST_ATTEMPTS
         while position < end:
             if fast_attempts and not self.missing and data[position] == _STAR:
                 fast_attempts -= 1
@@ -265,7 +261,7 @@ class Parser:
             self.missing = count
             self._size = 0
             self._discarding = False
-        if self.missing >= _MANY_WORDS and not self._discarding:
+        if self.missing >= THRESHOLDS.many_words and not self._discarding:
             position = self._short_words(data, position)
         argv = self._argv
         while self.missing:
@@ -461,7 +457,7 @@ def encode_command(argv: Words) -> bytes:
     """Encode a command as clients send it."""
     parts = [b"*%d\r\n" % len(argv)]
     for word in argv:
-        if len(word) <= _JOINED_BYTES:
+        if len(word) <= THRESHOLDS.joined_word_bytes:
             parts.append(b"$%d\r\n%b\r\n" % (len(word), word))
         else:
             parts += [b"$%d\r\n" % len(word), word, b"\r\n"]  # so that it is copied only once

@@ -20,6 +20,7 @@ from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
 from elastickv.redis_api.values import events, string_chunks, strings
 from elastickv.redis_api.values.records import Record, RecordType
+from elastickv.thresholds import THRESHOLDS
 
 command = partial(COMMANDS.command, group="bitmap")
 
@@ -180,9 +181,9 @@ def bitop(call: Call) -> Reply:
             call.db.notify(events.GENERIC, b"del", destination)
         return 0
     parts = _combined(call, operation, records, length)
-    if length > call.databases.limits.string_bytes and call.view.format_version >= string_chunks.FORMAT_VERSION:
+    if length > THRESHOLDS.string_bytes and call.view.format_version >= string_chunks.FORMAT_VERSION:
         chunks = call.db.new_chunks(b"")
-        chunks.fill(parts, call.databases.limits)
+        chunks.fill(parts)
         strings.save(call.db, destination, None, chunks)
     else:
         strings.check_whole(call.view, length)
@@ -193,7 +194,7 @@ def bitop(call: Call) -> Reply:
 
 def _combined(call: Call, operation: bytes, records: list[Record | None], length: int) -> Iterator[bytes]:
     """Yield the result of BITOP in parts."""
-    step = _BLOCKS_PER_STEP * call.databases.limits.block_bytes
+    step = _BLOCKS_PER_STEP * THRESHOLDS.block_bytes
     for at in range(0, length, step):
         end = min(at + step, length)
         yield bits.combine(operation, _part_of_each(call, records, at, end), end - at)

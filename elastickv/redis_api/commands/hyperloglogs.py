@@ -20,13 +20,13 @@ from elastickv.redis_api.table.registry import ALL_KEYS, COMMANDS, Flag, Handler
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.records import Record, RecordType
 from elastickv.redis_api.values.strings import part_of
+from elastickv.thresholds import THRESHOLDS
 
 command = partial(COMMANDS.command, group="hyperloglog")
 
 _NO_SKETCH: Final = RedisError(b"WRONGTYPE Key is not a valid HyperLogLog string value.")
 _CORRUPTED: Final = RedisError(b"INVALIDOBJ Corrupted HLL object detected")
 
-_A_FEW: Final = 64
 _TESTED: Final = 5000
 _HASHING_COST: Final = 64
 _SKETCH_COST: Final = 64 << 10
@@ -99,7 +99,7 @@ def pfadd(call: Call) -> Reply:
         sketch = HyperLogLog()
     else:
         # A long PFADD may be suspended, and its changes dropped: it must not change the cached sketch.
-        sketch = _known(call, record) if len(elements) < _A_FEW else _parsed(call, record)
+        sketch = _known(call, record) if len(elements) < THRESHOLDS.few_sketch_elements else _parsed(call, record)
     most = call.databases.limits.hll_sparse_bytes
     changed = record is None
     try:

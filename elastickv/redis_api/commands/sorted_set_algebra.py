@@ -17,6 +17,7 @@ from elastickv.redis_api.values.paced_sorting import paced_sorted
 from elastickv.redis_api.values.records import RecordType
 from elastickv.redis_api.values.score_keys import member_of, score_key, score_of
 from elastickv.redis_api.values.sorted_sets import SortedSet
+from elastickv.thresholds import THRESHOLDS
 
 command = partial(COMMANDS.command, group="sorted-set")
 
@@ -24,7 +25,6 @@ Scores = Mapping[bytes, float]
 
 _SPECS: Final = (KeySpec("RO ACCESS", index=1, counted=(0, 1, 1)),)
 _STORE_SPECS: Final = (KeySpec("OW UPDATE", index=1), KeySpec("RO ACCESS", index=2, counted=(0, 1, 1)))
-_ENTRIES_PER_STEP: Final = 128
 _SCANNED_PER_LOOKUP: Final = 2
 """Reading so many members in order costs less than looking one up."""
 _NOT_A_WEIGHT: Final = RedisError(b"ERR weight value is not a float")
@@ -84,8 +84,8 @@ class _Source:
             for member in self._set.members():
                 yield member, 1.0
         elif self._sorted is not None:
-            for start in range(0, self.size, _ENTRIES_PER_STEP):
-                for entry in self._sorted.slice(start, min(start + _ENTRIES_PER_STEP, self.size)):
+            for start in range(0, self.size, THRESHOLDS.combined_at_once):
+                for entry in self._sorted.slice(start, min(start + THRESHOLDS.combined_at_once, self.size)):
                     yield member_of(entry), 1.0 if self.counts else score_of(entry)
 
 

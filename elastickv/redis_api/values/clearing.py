@@ -37,6 +37,7 @@ from elastickv.redis_api.values.records import (
     summary_of,
 )
 from elastickv.redis_api.values.sizes import SIZE_PREFIX, pack_sizes, read_sizes
+from elastickv.thresholds import THRESHOLDS
 
 if TYPE_CHECKING:
     from elastickv.redis_api.values.databases import Databases
@@ -46,8 +47,6 @@ PURGE_PREFIX: Final = META + b"redis-purge"
 """<generation:4>: the keys of this generation are to be removed."""
 DROP_PREFIX: Final = META + b"redis-drop"
 """<incarnation:8>: the elements of this incarnation are to be removed."""
-_BYTES_PER_STEP: Final = 2 << 20
-"""A step also ends when it has read so much, because each value is copied."""
 
 
 def _first_of(
@@ -156,7 +155,7 @@ class Clearing:
         by_prefix = {database.prefix: database for database in self._databases.numbered}
         size_bytes = 0
         for removed, index_key in enumerate(due):
-            if size_bytes >= _BYTES_PER_STEP:
+            if size_bytes >= THRESHOLDS.cleared_bytes:
                 self.due_from = index_key
                 return removed
             physical = index_key[_INDEX_PREFIX:]
@@ -206,7 +205,7 @@ class Clearing:
     def _purge_generation(self, purge_key: bytes, limit: int) -> int:
         prefix = redis_prefix(read_u32(purge_key, len(PURGE_PREFIX)))
         start = self._purged_to.get(prefix, prefix)
-        found, size = _first_of(self._view.scan(start, prefix_end(prefix)), limit, _BYTES_PER_STEP)
+        found, size = _first_of(self._view.scan(start, prefix_end(prefix)), limit, THRESHOLDS.cleared_bytes)
         for physical, record in found:
             if record[0] & HAS_DEADLINE:
                 self._view.delete(expiry_key(read_u64(record, 1), physical))
@@ -219,7 +218,7 @@ class Clearing:
             self._view.delete_range(start, end)
             self._purged_to[prefix] = end
         self.purged += seen
-        if seen < limit and size < _BYTES_PER_STEP:
+        if seen < limit and size < THRESHOLDS.cleared_bytes:
             self._view.delete(purge_key)
             self._purged_to.pop(prefix, None)
         return seen
@@ -232,7 +231,7 @@ class Clearing:
         """
         view = self._view
         work = 0
-        bytes_left = _BYTES_PER_STEP
+        bytes_left = THRESHOLDS.cleared_bytes
         dropped = [key for key, _ in islice(view.scan(DROP_PREFIX, prefix_end(DROP_PREFIX)), limit)]
         for drop_key in dropped:
             prefix = elements(drop_key[len(DROP_PREFIX) :])

@@ -35,6 +35,7 @@ from elastickv.redis_api.values.records import (
     RecordType,
     parse,
 )
+from elastickv.thresholds import THRESHOLDS
 
 INLINE: Final = 0
 SPLIT: Final = 1
@@ -52,7 +53,7 @@ _FOLDED_LENGTH: Final = _HASH_END + LONG_KEY + 1
 
 @dataclass(slots=True)
 class EncodingLimits:
-    """Limits of Redis' compact encodings, as set by CONFIG SET, and our limit for a collection in a single record."""
+    """Limits of Redis' compact encodings, as set by CONFIG SET."""
 
     hash_entries: int = 128
     hash_value: int = 64
@@ -69,20 +70,10 @@ class EncodingLimits:
     stream_idmp_seconds: int = 100
     stream_idmp_size: int = 100
     hll_sparse_bytes: int = 3000
-    inline_bytes: int = 8192
-    """Not a Redis setting: a collection of any encoding is split when its record would be larger than this."""
-    string_bytes: int = 65_536
-    """Nor are the following. A longer string is stored in chunks (`string_chunks`)."""
-    edited_string_bytes: int = 8192
-    """The same for a string of which a part is changed."""
-    page_bytes: int = 480
-    """Eight pages with their keys fill a page of LMDB."""
-    block_pages: int = 136
-    """A block fills 16 pages of LMDB."""
 
     @property
-    def block_bytes(self) -> int:
-        return self.page_bytes * self.block_pages
+    def string_bytes(self) -> int:
+        return THRESHOLDS.string_bytes
 
 
 def elements(incarnation: bytes) -> bytes:
@@ -187,7 +178,7 @@ ENCODINGS: Final = {LISTPACK: b"listpack", HASHTABLE: b"hashtable", INTSET: b"in
 """The encoding that Redis would use. It is stored, because Redis does not convert back when a collection shrinks."""
 
 LONGEST_ITEM: Final = (1 << 16) - 1
-"""In bytes. A collection with a longer element is split whatever `EncodingLimits.inline_bytes` says."""
+"""In bytes. A collection with a longer element is split whatever `THRESHOLDS.inline_bytes` says."""
 _LENGTH: Final = Struct("<H")
 _SHORT_LENGTHS: Final = [_LENGTH.pack(length) for length in range(256)]
 _HEADS: Final = {encoding: bytes((INLINE, encoding)) for encoding in ENCODINGS}

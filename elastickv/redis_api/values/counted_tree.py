@@ -10,7 +10,6 @@ The format is designed for small log entries: see docs/decisions/0032-sorted-set
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from typing import Final, cast
 
 from elastickv.redis_api.values.tree_nodes import (
@@ -23,39 +22,21 @@ from elastickv.redis_api.values.tree_nodes import (
 )
 from elastickv.redis_api.values.tree_reading import TreeReading, child_at
 from elastickv.redis_api.values.tree_store import LeafListener, NodeStore, Records
-
-
-@dataclass(frozen=True, slots=True)
-class Shape:
-    """The maximum sizes of nodes. Tests use small values to cover all cases."""
-
-    leaf_entries: int = 128
-    """At most 255."""
-    leaf_bytes: int = 8192
-    """The total size of the entries. A leaf with fewer than `_FEW` entries may be larger."""
-    slots: int = 64
-    lower_children: int = 32
-    """For the nodes directly above leaves, at most 255. They share slots, which are read with the node."""
-    upper_children: int = 128
-
+from elastickv.thresholds import THRESHOLDS
 
 _FEW: Final = 8
 _SHORT: Final = 64
 """In bytes. Entries of up to this length are added without checking `leaf_bytes`."""
 _LEVELS: Final = tuple(bytes((level,)) for level in range(256))
-DEFAULT_SHAPE: Final = Shape()
 
 
 class CountedTree(TreeReading):
     """The operations that change the tree."""
 
-    __slots__ = ("_shape",)
+    __slots__ = ()
 
-    def __init__(
-        self, records: Records, prefix: bytes, state: bytes | None, note: LeafListener, shape: Shape = DEFAULT_SHAPE
-    ) -> None:
+    def __init__(self, records: Records, prefix: bytes, state: bytes | None, note: LeafListener) -> None:
         """`state` is the result of the method `state`, or None for a new tree, which `fill` must build."""
-        self._shape = shape
         last_id = int.from_bytes(state[ID_BYTES + 1 :]) if state else 0
         root: Node
         if not state:
@@ -63,7 +44,7 @@ class CountedTree(TreeReading):
         else:
             id, level = state[:ID_BYTES], state[ID_BYTES]
             root = Inner(id, level) if level else Leaf(id)
-        super().__init__(NodeStore(records, prefix, last_id, shape.slots, note), root)
+        super().__init__(NodeStore(records, prefix, last_id, THRESHOLDS.node_slots, note), root)
 
     def state(self) -> bytes:
         """Write all changed nodes. Returns the position of the root, which the owner must store.
@@ -87,7 +68,7 @@ class CountedTree(TreeReading):
 
     def _change(self, entries: list[bytes], growth: int) -> None:
         """Add sorted entries if `growth` is 1, or remove them if it is -1."""
-        least, most = self._shape.leaf_entries // 4, self._shape.leaf_entries
+        least, most = THRESHOLDS.leaf_entries // 4, THRESHOLDS.leaf_entries
         # The path to the leaf of the previous entry. Entries before `end` are below the same inner nodes.
         nodes: list[Inner] = []
         indexes: list[int] = []
@@ -115,9 +96,8 @@ class CountedTree(TreeReading):
     def _add(self, nodes: list[Inner], indexes: list[int], leaf: Leaf, entry: bytes) -> None:
         """Add an entry that is long, or whose leaf is full."""
         entries = self._entries(leaf)
-        shape = self._shape
-        if len(entries) >= shape.leaf_entries or (
-            len(entries) >= _FEW and leaf.size_bytes + len(entry) > shape.leaf_bytes
+        if len(entries) >= THRESHOLDS.leaf_entries or (
+            len(entries) >= _FEW and leaf.size_bytes + len(entry) > THRESHOLDS.leaf_bytes
         ):
             self._split_leaf(nodes, indexes, leaf, entry)
             nodes, indexes, leaf = self._descend(entry)
@@ -125,14 +105,13 @@ class CountedTree(TreeReading):
 
     def fill(self, entries: Sequence[bytes]) -> None:
         """Build a new tree from sorted entries."""
-        shape = self._shape
         leaves: list[Leaf] = []
         seps: list[bytes] = []
         chunk: list[bytes] = []
         size = 0
-        most = max(shape.leaf_entries * 3 // 4, 1)
+        most = max(THRESHOLDS.leaf_entries * 3 // 4, 1)
         for entry in entries:
-            if len(chunk) >= most or (len(chunk) >= _FEW and size + len(entry) > shape.leaf_bytes):
+            if len(chunk) >= most or (len(chunk) >= _FEW and size + len(entry) > THRESHOLDS.leaf_bytes):
                 leaves.append(self._store.new_leaf(chunk))
                 seps.append(separator(chunk[-1], entry))
                 chunk, size = [], 0
@@ -186,7 +165,7 @@ class CountedTree(TreeReading):
     # splitting nodes
 
     def _children_limit(self, level: int) -> int:
-        return self._shape.lower_children if level == 1 else self._shape.upper_children
+        return THRESHOLDS.lower_children if level == 1 else THRESHOLDS.upper_children
 
     def _split_leaf(self, nodes: list[Inner], indexes: list[int], leaf: Leaf, entry: bytes) -> None:
         """Split a leaf to make room for `entry`. Leaves stay full if entries are added in sorted or reverse order."""
@@ -254,7 +233,7 @@ class CountedTree(TreeReading):
     def _remove(self, nodes: list[Inner], indexes: list[int], leaf: Leaf, entry: bytes) -> None:
         """Remove an entry from a leaf that may become too small."""
         self._store.toggle(nodes, indexes, leaf, entry, -1)
-        if nodes and nodes[-1].counts[indexes[-1]] < self._shape.leaf_entries // 4:
+        if nodes and nodes[-1].counts[indexes[-1]] < THRESHOLDS.leaf_entries // 4:
             if self._entries(leaf):
                 self._merge_leaf(nodes, indexes)
             else:
@@ -281,14 +260,14 @@ class CountedTree(TreeReading):
         for left in (at, at - 1):
             if left < 0 or left + 1 >= len(parent.children):
                 continue
-            if parent.counts[left] + parent.counts[left + 1] > self._shape.leaf_entries * 3 // 4:
+            if parent.counts[left] + parent.counts[left + 1] > THRESHOLDS.leaf_entries * 3 // 4:
                 continue
             one, other = parent.children[left], parent.children[left + 1]
             assert isinstance(one, Leaf)
             assert isinstance(other, Leaf)
             entries = self._entries(one)
             more = self._entries(other)
-            if one.size_bytes + other.size_bytes > self._shape.leaf_bytes:
+            if one.size_bytes + other.size_bytes > THRESHOLDS.leaf_bytes:
                 continue
             entries += more
             one.entries = entries  # reading the other leaf may have paused a script, and unloaded this one
@@ -391,7 +370,7 @@ class CountedTree(TreeReading):
         if not isinstance(root, Inner) or not 0 <= rank < sum(root.counts):
             return
         nodes, indexes, leaf = self._descend(self.slice(rank, rank + 1)[0])
-        if len(self._entries(leaf)) >= self._shape.leaf_entries // 4 or not self._merge_leaf(nodes, indexes):
+        if len(self._entries(leaf)) >= THRESHOLDS.leaf_entries // 4 or not self._merge_leaf(nodes, indexes):
             self._shrunk(nodes, indexes)
 
 

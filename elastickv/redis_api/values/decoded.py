@@ -7,6 +7,7 @@ from itertools import islice
 from typing import Any, Final, TypeVar
 
 from elastickv.redis_api.values.records import Record
+from elastickv.thresholds import THRESHOLDS
 
 Value = TypeVar("Value")
 
@@ -21,12 +22,11 @@ class DecodedCache:
     values: to change one, change a copy and `put` that.
     """
 
-    __slots__ = ("_entries", "_limit", "_size")
+    __slots__ = ("_entries", "_size")
 
-    def __init__(self, limit_bytes: int = 16 << 20) -> None:
+    def __init__(self) -> None:
         self._entries: dict[bytes, tuple[bytes, Any, int]] = {}
         """Physical key -> (stored bytes, value, size in bytes), least recently stored first."""
-        self._limit = limit_bytes
         self._size = 0
 
     def get(self, record: Record, decode: Callable[[bytes], Value]) -> Value:
@@ -53,7 +53,7 @@ class DecodedCache:
         if entry is not None:
             size -= entry[2]
         entries[physical] = (raw, value, cost)
-        while size > self._limit:
+        while size > THRESHOLDS.decoded_cache_bytes:
             # An iteration skips all places of removed entries first, so it must not begin again for each one.
             for oldest in list(islice(entries, min(len(entries) // 64 + 1, _MOST_EVICTED))):
                 size -= entries.pop(oldest)[2]

@@ -10,6 +10,7 @@ Only the serving leader uses this module, within a command. Evicted keys are del
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from itertools import islice
 from time import perf_counter_ns
 from typing import TYPE_CHECKING, Final
@@ -109,8 +110,8 @@ class Eviction:
             return False
         return any(one.expiring if self._volatile else one.size for one in self._databases.numbered)
 
-    def free(self, wanted: int, until_ns: int) -> int:
-        """Evict keys until about `wanted` bytes are freed, no key is left, or `perf_counter_ns` reaches `until_ns`.
+    def free(self, wanted: int, until_ns: int, stopwatch_ns: Callable[[], int] = perf_counter_ns) -> int:
+        """Evict keys until about `wanted` bytes are freed, no key is left, or `stopwatch_ns` reaches `until_ns`.
 
         Returns the number of bytes freed.
         """
@@ -119,7 +120,7 @@ class Eviction:
         freed = 0
         while freed < wanted and self.possible:
             freed += step(by_prefix, wanted - freed)
-            if perf_counter_ns() >= until_ns:
+            if stopwatch_ns() >= until_ns:
                 break
         return freed
 

@@ -46,16 +46,13 @@ from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.members import Pair
 from elastickv.redis_api.values.records import FIELD_DEADLINES, NEVER, SUMMARY, Record, RecordType, summary_of
 from elastickv.redis_api.values.tree_nodes import pack_texts, read_texts
+from elastickv.thresholds import THRESHOLDS
 
 _FORMAT_VERSION: Final = 2
 _NEEDS_FORMAT: Final = RedisError(
     b"ERR hash fields can expire only when the upgrade of the cluster is complete: run `elastickv finalize`"
 )
 _BY_FIELD: Final = b"d"
-_MOST_WAITING: Final = 256
-"""So many changes are applied to the tree together, without a pause."""
-_LOAD_ALL: Final = 32
-"""One draw costs about as much as reading this many successive fields."""
 
 
 def check_format(view: View) -> None:
@@ -289,7 +286,7 @@ class InlineExpiring(ExpiringHash):
 
     def _payload(self) -> tuple[bytes, bool]:
         values, deadlines = self._values, self._deadlines
-        limit = min(self._db.databases.limits.inline_bytes, LONGEST_ITEM)
+        limit = min(THRESHOLDS.inline_bytes, LONGEST_ITEM)
         # Each field needs two lengths and, if any has one, a deadline.
         size = len(values) * (12 if deadlines else 4)
         if size > limit or size + sum(map(len, values)) + sum(map(len, values.values())) > limit:
@@ -360,7 +357,7 @@ class SplitExpiring(ExpiringHash):
             tree = cache.get(self._second, self._header)
             if tree is None:
                 state = self._header[SECOND_INCARNATION_AT + 8 : len(self._header) - SUMMARY.size]
-                tree = CountedTree(self._view, elements(self._second), state, cache.loaded, cache.shape)
+                tree = CountedTree(self._view, elements(self._second), state, cache.loaded)
                 cache.put(self._second, self._header, tree)
             self._tree = tree
         return tree
@@ -409,7 +406,7 @@ class SplitExpiring(ExpiringHash):
         """Whether that is cheaper than to read all fields. A draw must be repeated when it finds an expired field."""
         left = len(self)
         draws = wanted * self._count // left
-        if 2 * wanted > left or draws * _LOAD_ALL >= self._count:
+        if 2 * wanted > left or draws * THRESHOLDS.expiring_draw_cost >= self._count:
             return False
         self._db.will_read(draws)
         return True
@@ -444,7 +441,7 @@ class SplitExpiring(ExpiringHash):
         if not self._second:
             self._second = self._db.databases.new_incarnation()
             cache = self._db.databases.trees
-            tree = CountedTree(self._view, elements(self._second), None, cache.loaded, cache.shape)
+            tree = CountedTree(self._view, elements(self._second), None, cache.loaded)
             tree.fill([])
             self._tree = tree
         place = self._place(field)
@@ -454,7 +451,7 @@ class SplitExpiring(ExpiringHash):
             self._view.delete(self._deadline_key(place))
         self._timed += int(new != 0) - int(old != 0)
         self._moved[place] = (self._moved.get(place, (old, new))[0], new)
-        if len(self._moved) >= _MOST_WAITING:
+        if len(self._moved) >= THRESHOLDS.waiting_deadlines:
             self._ordered()
 
     def remove_expired(self, limit: int) -> None:

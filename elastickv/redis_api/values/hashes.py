@@ -7,7 +7,7 @@ When the last field is deleted, the key is deleted, too. Hashes whose fields hav
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Any, Final
+from typing import Any
 
 from elastickv.redis_api.values import expiring_hashes, members
 from elastickv.redis_api.values.collections import (
@@ -30,13 +30,11 @@ from elastickv.redis_api.values.kinds import KINDS, Kind
 from elastickv.redis_api.values.members import Pair
 from elastickv.redis_api.values.records import FIELD_DEADLINES, Record, RecordType, key_of
 from elastickv.redis_api.values.split_members import SplitMembers, split
+from elastickv.thresholds import THRESHOLDS
 
 Fields = dict[bytes, bytes]
 """The fields of a small hash, in their order. Once they are in the cache they must not be changed, because replies that
 have not been sent share them."""
-
-_FEW_WORDS: Final = 16
-"""Up to this many fields and values are changed in the payload; for more, all fields are packed again."""
 
 
 class InlineHash:
@@ -67,8 +65,8 @@ class InlineHash:
         databases = db.databases
         limits = databases.limits
         longest = _longest(pairs)
-        small = longest <= limits.inline_bytes and longest <= LONGEST_ITEM
-        body = record.raw[record.start + 2 :] if small and len(pairs) <= _FEW_WORDS else None
+        small = longest <= THRESHOLDS.inline_bytes and longest <= LONGEST_ITEM
+        body = record.raw[record.start + 2 :] if small and len(pairs) <= THRESHOLDS.few_hash_words else None
         fields = self.fields.copy()
         for at in range(0, len(pairs), 2):
             field, value = pairs[at], pairs[at + 1]
@@ -82,7 +80,7 @@ class InlineHash:
         if encoding == LISTPACK and (len(fields) > limits.hash_entries or longest > limits.hash_value):
             encoding = HASHTABLE
         payload = _payload(encoding, fields, body) if small else b""
-        if payload and len(payload) <= limits.inline_bytes:
+        if payload and len(payload) <= THRESHOLDS.inline_bytes:
             databases.decoded.put(record.physical, db.replace(record, payload), fields)
         else:
             db.rewrite(record, split(db, fields.items(), encoding))
@@ -91,7 +89,7 @@ class InlineHash:
     def delete(self, names: Sequence[bytes]) -> int:
         """Delete fields. Returns how many existed."""
         db, record = self._db, self._record
-        body = record.raw[record.start + 2 :] if 2 * len(names) <= _FEW_WORDS else None
+        body = record.raw[record.start + 2 :] if 2 * len(names) <= THRESHOLDS.few_hash_words else None
         fields = self.fields.copy()
         for name in names:
             old = fields.pop(name, None)
@@ -219,9 +217,9 @@ def create(db: Database, key: bytes, pairs: Sequence[bytes], deadline: int = 0) 
     fields = _fields(pairs)
     limits = db.databases.limits
     encoding = _encoding(limits, pairs, len(fields))
-    if sum(len(word) for word in pairs) <= min(limits.inline_bytes, LONGEST_ITEM):
+    if sum(len(word) for word in pairs) <= min(THRESHOLDS.inline_bytes, LONGEST_ITEM):
         payload = _payload(encoding, fields, None)
-        if len(payload) <= limits.inline_bytes:
+        if len(payload) <= THRESHOLDS.inline_bytes:
             physical, raw = db.store(key, RecordType.HASH, payload, deadline)
             db.databases.decoded.put(physical, raw, fields)
             return len(fields)

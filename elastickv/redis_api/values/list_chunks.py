@@ -1,6 +1,6 @@
 """Chunks: up to 128 elements of a list in one byte string, similar to Redis' listpack.
 
-The size is limited by `EncodingLimits.inline_bytes` (8 KB), except for a chunk with a single element.
+The size is limited by `THRESHOLDS.inline_bytes` (8 KB), except for a chunk with a single element.
 
     width:1  count:1  count lengths of `width` bytes, little-endian  the elements
 
@@ -15,7 +15,8 @@ from collections.abc import Sequence
 from struct import Struct
 from typing import Final
 
-MAX_COUNT: Final = 128
+from elastickv.thresholds import THRESHOLDS
+
 _NARROW: Final = 2
 _NARROW_LIMIT: Final = 1 << 16
 _HEAD: Final = 2
@@ -78,7 +79,7 @@ def part(chunk: bytes, start: int, end: int) -> list[bytes]:
 def has_room(chunk: bytes, size: int, limit: int) -> bool:
     """Whether one more element of this size fits into the chunk, whose elements may have `limit` bytes in total."""
     count = chunk[1]
-    return count < MAX_COUNT and (len(chunk) - _HEAD - chunk[0] * count + size <= limit or not count)
+    return count < THRESHOLDS.chunk_elements and (len(chunk) - _HEAD - chunk[0] * count + size <= limit or not count)
 
 
 def size_of(chunk: bytes) -> int:
@@ -129,7 +130,7 @@ def pieces(elements: Sequence[bytes], limit: int) -> list[bytes]:
     count = len(elements)
     if not count:
         return []
-    if count == 1 or (count <= MAX_COUNT and sum(map(len, elements)) <= limit):
+    if count == 1 or (count <= THRESHOLDS.chunk_elements and sum(map(len, elements)) <= limit):
         return [make(elements)]
     half = count // 2
     return pieces(elements[:half], limit) + pieces(elements[half:], limit)

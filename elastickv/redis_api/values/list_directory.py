@@ -18,15 +18,15 @@ from typing import Final
 from elastickv.kv.keyspace import read_u32, u32
 from elastickv.kv.view import View
 from elastickv.redis_api.values.decoded import DecodedCache
+from elastickv.thresholds import THRESHOLDS, Thresholds
 
-PAGE_CHUNKS: Final = 256
 _ROOT: Final = b"r"
 _PAGE: Final = b"p"
 _ROOT_ENTRY: Final = Struct(">IQ")
 _PAGE_ENTRY: Final = Struct(">QH")
 _DECODED: Final = 3
 """Decoded, a page needs this many times as much memory in addition."""
-_PAGES_ENTRIES: Final = tuple(Struct(">" + "QH" * count) for count in range(PAGE_CHUNKS + 1))
+_PAGES_ENTRIES: Final = tuple(Struct(">" + "QH" * count) for count in range(Thresholds().page_chunks + 1))
 
 Chunk = tuple[int, int]
 """(ID, number of elements)."""
@@ -97,14 +97,14 @@ class Directory:
         self._settle(page_index)
 
     def add_first(self, chunk: Chunk) -> None:
-        if not self.order or len(self.page(0)) >= PAGE_CHUNKS:
+        if not self.order or len(self.page(0)) >= THRESHOLDS.page_chunks:
             self._insert_page(0, [])
         self.page(0).insert(0, chunk)
         self.totals[0] += chunk[1]
         self._settle(0)
 
     def add_last(self, chunk: Chunk) -> None:
-        if not self.order or len(self.page(len(self.order) - 1)) >= PAGE_CHUNKS:
+        if not self.order or len(self.page(len(self.order) - 1)) >= THRESHOLDS.page_chunks:
             self._insert_page(len(self.order), [])
         self.page(len(self.order) - 1).append(chunk)
         self.totals[-1] += chunk[1]
@@ -145,7 +145,7 @@ class Directory:
             self._gone.add(page)
             return
         self._changed.add(page)
-        if len(chunks) > PAGE_CHUNKS:
+        if len(chunks) > THRESHOLDS.page_chunks:
             half = len(chunks) // 2
             second_half = chunks[half:]
             del chunks[half:]

@@ -16,6 +16,7 @@ from elastickv.redis_api.values import list_chunks as chunks
 from elastickv.redis_api.values.collections import INLINE, elements
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.records import Record, RecordType
+from elastickv.thresholds import THRESHOLDS
 
 LAYOUT: Final = Struct(">B8sQQQHQH")
 """The complete payload of a split list's header: layout, incarnation, count, next ID, head and tail with counts."""
@@ -40,7 +41,7 @@ class End:
         size = self.size_bytes
         for value in values:
             size += len(value)
-        if size > limit or self.count + len(values) > chunks.MAX_COUNT:
+        if size > limit or self.count + len(values) > THRESHOLDS.chunk_elements:
             return False
         (self.before if left else self.after).extend(values)
         self.count += len(values)
@@ -90,7 +91,7 @@ class OpenEnds:
     def __init__(self, db: Database, record: Record) -> None:
         self._db = db
         self._record = record
-        self._limit = db.databases.limits.inline_bytes
+        self._limit = THRESHOLDS.inline_bytes
         self.deadline = record.deadline
         self._head: End | None = None
         self._tail: End | None = None

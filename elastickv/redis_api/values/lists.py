@@ -22,6 +22,7 @@ from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.list_directory import Directory
 from elastickv.redis_api.values.list_ends import CHUNK, INLINE_HEAD
 from elastickv.redis_api.values.records import Record, RecordType
+from elastickv.thresholds import THRESHOLDS
 
 _REST: Final = Struct(">QQHQH")
 
@@ -80,7 +81,7 @@ class List:
         self.db = db
         self.key = key
         self.record = record
-        self._limit = db.databases.limits.inline_bytes
+        self._limit = THRESHOLDS.inline_bytes
         self._directory: Directory | None = None
         self._head: bytes | None = chunks.EMPTY
         self._tail: bytes | None = None
@@ -204,7 +205,7 @@ class List:
             else:
                 self._fill_end(waiting, left)
                 chunk = self._push_left(value) if left else self._push_right(value)
-                room, places = self._limit - chunks.size_of(chunk), chunks.MAX_COUNT - chunk[1]
+                room, places = self._limit - chunks.size_of(chunk), THRESHOLDS.chunk_elements - chunk[1]
             self.count += 1
         self._fill_end(waiting, left)
 

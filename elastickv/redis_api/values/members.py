@@ -14,6 +14,7 @@ from elastickv.kv.keyspace import LONG_KEY, prefix_end, u64
 from elastickv.kv.view import View
 from elastickv.redis_api.values import paced_draws
 from elastickv.redis_api.values.collections import member_key, member_of, member_value
+from elastickv.thresholds import THRESHOLDS
 
 Pair = tuple[bytes, bytes]
 
@@ -22,8 +23,6 @@ _WINDOW: Final = 8
 """The average number of members in a window of `draw`."""
 _CROWDED: Final = 22
 """Only one window in 100,000 has more members, so their slightly lower probability does not matter."""
-_LOAD_ALL: Final = 16
-"""One draw costs about as much as reading this many successive members."""
 
 
 def get(view: View, prefix: bytes, member: bytes) -> bytes | None:
@@ -100,7 +99,7 @@ def window(view: View, prefix: bytes, count: int, mean: int, crowded: int, rng: 
 
 def reads_all(count: int, wanted: int) -> bool:
     """Whether it is cheaper to read all `count` members than to draw `wanted` one by one."""
-    return wanted * _LOAD_ALL >= count
+    return wanted * THRESHOLDS.draw_cost >= count
 
 
 def draw_distinct(view: View, prefix: bytes, count: int, wanted: int, rng: random.Random) -> list[Pair]:

@@ -4,18 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from random import Random
-from typing import Final, TypeVar
+from typing import TypeVar
 
 from elastickv.kv.view import View
+from elastickv.thresholds import THRESHOLDS
 
 T = TypeVar("T")
-
-_AT_ONCE: Final = 1024
 
 
 def sample(view: View, items: Sequence[T], wanted: int, rng: Random) -> list[T]:
     """Like `Random.sample`."""
-    if wanted <= _AT_ONCE:
+    if wanted <= THRESHOLDS.drawn_at_once:
         return rng.sample(items, wanted)
     # The first steps of a shuffle by Fisher and Yates. `moved` has only the places that it has changed.
     moved: dict[int, int] = {}
@@ -24,7 +23,7 @@ def sample(view: View, items: Sequence[T], wanted: int, rng: Random) -> list[T]:
         other = place + int(rng.random() * (len(items) - place))
         drawn.append(items[moved.get(other, other)])
         moved[other] = moved.pop(place, place)
-        if not place % _AT_ONCE:
+        if not place % THRESHOLDS.drawn_at_once:
             view.pause()
     return drawn
 
@@ -32,7 +31,7 @@ def sample(view: View, items: Sequence[T], wanted: int, rng: Random) -> list[T]:
 def choices(view: View, items: Sequence[T], wanted: int, rng: Random) -> list[T]:
     """Like `Random.choices`."""
     drawn: list[T] = []
-    for done in range(0, wanted, _AT_ONCE):
-        drawn += rng.choices(items, k=min(_AT_ONCE, wanted - done))
+    for done in range(0, wanted, THRESHOLDS.drawn_at_once):
+        drawn += rng.choices(items, k=min(THRESHOLDS.drawn_at_once, wanted - done))
         view.pause()
     return drawn

@@ -8,11 +8,9 @@ from itertools import islice
 from typing import Any, TypeVar
 
 from elastickv.kv.view import View
+from elastickv.thresholds import THRESHOLDS
 
 T = TypeVar("T")
-
-RUN = 16_384
-"""So many items are sorted in a few milliseconds."""
 
 
 def paced_sorted(
@@ -21,7 +19,7 @@ def paced_sorted(
     """Like `sorted`. Equal items keep their order."""
     rest = view.paced(items)
     runs: list[list[Any]] = []
-    while run := list(islice(rest, RUN)):
+    while run := list(islice(rest, THRESHOLDS.sorted_at_once)):
         runs.append(run)
         runs[-1].sort(key=key, reverse=reverse)
     if len(runs) == 1:

@@ -44,7 +44,6 @@ _LIST, _SET, _HASH, _ZSET, _REDIS_HASH = 1, 2, 4, 5, 24
 _FUNCTION, _SIZES, _DEADLINE, _SELECT, _END = b"\xf5", b"\xfb", b"\xfc", b"\xfe", b"\xff"
 _DOUBLE: Final = Struct("<d")
 _TIME: Final = Struct("<q")
-_PIECE_BYTES: Final = 128 << 10
 
 
 def file_parts(databases: Sequence[Database], libraries: Iterable[bytes], dialect: str) -> Iterator[Part]:
@@ -71,7 +70,7 @@ def payload_pieces(db: Database, record: Record, dialect: str) -> list[bytes]:
     crc = 0
     for part in db.view.paced(parts):
         piece += part
-        if len(piece) >= _PIECE_BYTES:
+        if len(piece) >= THRESHOLDS.part_bytes:
             db.will_read(THRESHOLDS.many_elements + 1)
             db.view.pause()
             crc = crc64(piece, crc)

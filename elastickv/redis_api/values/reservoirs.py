@@ -3,7 +3,7 @@
 Drawing a member from the keyspace needs a scan, which costs more than the rest of SPOP. It costs even more while a set
 is being emptied, because scans must skip the popped members until these are flushed. So one scan draws many members:
 
-- *All* members, if the set has up to `_WHOLE` members, or once had far more and has shrunk to `_WHOLE_DRAINED`. The
+- *All* members, if the set has up to `whole_reservoir`, or once had far more and is down to `drained_reservoir`. The
   reservoir is then updated with every change of the set, and SPOP chooses a random member from it.
 - Else a *window* of successive members in hash order. A fixed number of them is chosen, so all members of the set have
   the same probability. New members are not popped before the reservoir is empty; it is a small part of the set.
@@ -22,18 +22,14 @@ from typing import Final
 from elastickv.kv.view import View
 from elastickv.redis_api.values.collections import member_key
 from elastickv.redis_api.values.members import items, window
+from elastickv.thresholds import THRESHOLDS
 
-_WHOLE: Final = 1 << 14
 _DRAINED: Final = 4
 """A set that has shrunk to less than this fraction (1/n) of its former size is being emptied."""
-_WHOLE_DRAINED: Final = 1 << 16
 _PART: Final = 16
 """A window has about this fraction (1/n) of the set."""
 _WIDEST: Final = 4096
 """The maximum size of a window in members. Reading this many takes a few milliseconds."""
-_MOST_RESERVOIRS: Final = 256
-_MOST_DRAWN: Final = 1 << 18
-"""The maximum number of members in all reservoirs. Each needs about 100 bytes."""
 
 
 @dataclass(slots=True)
@@ -86,7 +82,7 @@ class Reservoirs:
             return
         if member in reservoir.gone:
             reservoir.gone.discard(member)
-        elif len(reservoir.drawn) < _WHOLE_DRAINED:
+        elif len(reservoir.drawn) < THRESHOLDS.drained_reservoir:
             reservoir.drawn.append(member)
         else:
             del self._by_prefix[prefix]
@@ -100,7 +96,9 @@ class Reservoirs:
     def _fill(self, view: View, prefix: bytes, count: int, rng: random.Random) -> _Reservoir:
         before = self._by_prefix.pop(prefix, None)
         reservoir = _Reservoir(max(count, before.most if before is not None else 0))
-        if count <= _WHOLE or (count <= _WHOLE_DRAINED and count * _DRAINED < reservoir.most):
+        if count <= THRESHOLDS.whole_reservoir or (
+            count <= THRESHOLDS.drained_reservoir and count * _DRAINED < reservoir.most
+        ):
             reservoir.drawn = [member for member, _ in items(view, prefix)]
             reservoir.complete = True
         else:
@@ -112,7 +110,9 @@ class Reservoirs:
             reservoir.drawn = [member for member, _ in rng.sample(found, min(taken, len(found)))]
         self._by_prefix[prefix] = reservoir
         total = sum(len(one.drawn) for one in self._by_prefix.values())
-        while len(self._by_prefix) > _MOST_RESERVOIRS or (total > _MOST_DRAWN and len(self._by_prefix) > 1):
+        while len(self._by_prefix) > THRESHOLDS.reservoirs or (
+            total > THRESHOLDS.reservoir_members and len(self._by_prefix) > 1
+        ):
             oldest = next(iter(self._by_prefix))
             total -= len(self._by_prefix.pop(oldest).drawn)
         return reservoir

@@ -33,6 +33,7 @@ from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.kinds import KINDS, Kind
 from elastickv.redis_api.values.records import Record, RecordType
 from elastickv.redis_api.values.split_members import SplitMembers, split
+from elastickv.thresholds import THRESHOLDS
 
 _INTSET_BOUND: Final = 1 << 30
 """The maximum size of an intset in Redis, whatever the configured limit is."""
@@ -99,7 +100,7 @@ class InlineSet:
             encoding = grown(limits, encoding, len(packed), new, packed)
         if not new and encoding == self.encoding:
             return 0
-        if max(map(len, new), default=0) <= min(limits.inline_bytes, LONGEST_ITEM):
+        if max(map(len, new), default=0) <= min(THRESHOLDS.inline_bytes, LONGEST_ITEM):
             changed = PackedMembers(packed)
             for member in new:
                 changed[member] = packed_item(member)
@@ -127,7 +128,7 @@ class InlineSet:
         packed = in_order(packed, encoding)
         payload = pack(encoding, packed.values())
         databases = self._db.databases
-        if len(payload) > max(databases.limits.inline_bytes, self._record.length):
+        if len(payload) > max(THRESHOLDS.inline_bytes, self._record.length):
             return False
         databases.decoded.put(self._record.physical, self._db.replace(self._record, payload), packed)
         return True
@@ -274,7 +275,7 @@ def create(db: Database, key: bytes, wanted: Sequence[bytes], deadline: int = 0)
 def store(db: Database, key: bytes, distinct: Sequence[bytes], encoding: int, deadline: int = 0) -> None:
     """Store a new set with this encoding, whatever the key held before. `distinct` must not be empty."""
     databases = db.databases
-    most = min(databases.limits.inline_bytes, LONGEST_ITEM)
+    most = min(THRESHOLDS.inline_bytes, LONGEST_ITEM)
     if sum(map(len, distinct)) <= most:
         packed = in_order(pack_members(distinct), encoding)
         payload = pack(encoding, packed.values())

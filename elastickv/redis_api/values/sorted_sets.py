@@ -36,20 +36,15 @@ from elastickv.redis_api.values.paced_sorting import paced_sorted
 from elastickv.redis_api.values.records import Record, RecordType
 from elastickv.redis_api.values.score_keys import SCORE_BYTES, member_of, score_key, score_of
 from elastickv.redis_api.values.tree_nodes import pack_texts, read_texts
+from elastickv.thresholds import THRESHOLDS
 
 LISTPACK: Final = 0
 SKIPLIST: Final = 1
 ENCODINGS: Final = {LISTPACK: b"listpack", SKIPLIST: b"skiplist"}
 
-INLINE_BYTES: Final = 1024
-"""Larger records are split, so that a change writes less. `EncodingLimits.inline_bytes` may set a lower limit."""
 
 _INLINE_HEADER: Final = bytes((INLINE,))
 _MEMBERS: Final = b"m"
-_MOST_WAITING: Final = 1000
-"""How many entries are added to the tree together, or removed from it."""
-_MOST_INSERTED: Final = 1000
-"""An insertion moves all later entries. So when one ZADD adds more members to an inline set, `save` sorts them."""
 _Entries = set[bytes]
 """In `SplitSet`, the name `set` is a method."""
 _HEADER: Final = Struct(">B8sQBQ")
@@ -133,7 +128,7 @@ class InlineSet(SortedSet):
         if not self._owned:
             self._own()
         self._keys[member] = new
-        if len(self._keys) > _MOST_INSERTED:
+        if len(self._keys) > THRESHOLDS.inserted_members:
             return
         if old is not None:
             del self._entries[bisect_left(self._entries, old + member)]
@@ -226,7 +221,7 @@ class SplitSet(SortedSet):
         cache = db.databases.trees
         tree = cache.get(self._incarnation, payload)
         if tree is None:
-            tree = CountedTree(db.view, elements(self._incarnation), payload[_HEADER.size :], cache.loaded, cache.shape)
+            tree = CountedTree(db.view, elements(self._incarnation), payload[_HEADER.size :], cache.loaded)
             cache.put(self._incarnation, payload, tree)
         self._tree = tree
         self._added: set[bytes] = set()
@@ -272,7 +267,7 @@ class SplitSet(SortedSet):
             opposite.remove(entry)
             return
         changes.add(entry)
-        if len(changes) >= _MOST_WAITING:
+        if len(changes) >= THRESHOLDS.waiting_members:
             self._ordered()
 
     def _ordered(self) -> CountedTree:
@@ -390,7 +385,7 @@ def store(db: Database, key: bytes, entries: Sequence[bytes], deadline: int = 0)
 
 def _packed(db: Database, encoding: int, entries: Sequence[bytes]) -> bytes | None:
     """Build the inline payload; None when it is too large."""
-    limit = min(INLINE_BYTES, db.databases.limits.inline_bytes)
+    limit = min(THRESHOLDS.inline_sorted_set_bytes, THRESHOLDS.inline_bytes)
     if len(entries) * SCORE_BYTES > limit:
         return None
     payload = b"%b%c%b" % (_INLINE_HEADER, encoding, pack_texts(entries))
@@ -412,7 +407,7 @@ def _split(db: Database, encoding: int, entries: Sequence[bytes]) -> bytes:
         member = entry[SCORE_BYTES:]
         put(member_key(db.view, members, member), member_value(member, entry[:SCORE_BYTES]))
     cache = db.databases.trees
-    tree = CountedTree(db.view, prefix, None, cache.loaded, cache.shape)
+    tree = CountedTree(db.view, prefix, None, cache.loaded)
     tree.fill(entries)
     payload = _split_payload(db, incarnation, len(entries), encoding, tree)
     cache.put(incarnation, payload, tree)

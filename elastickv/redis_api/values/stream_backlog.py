@@ -14,10 +14,9 @@ from typing import Final
 
 from elastickv.redis_api.values import stream_ids as ids
 from elastickv.redis_api.values.streams import Stream
+from elastickv.thresholds import THRESHOLDS
 
 _MARK: Final = b"a"
-FEW = 128
-"""A trim reads so many pending entries before it skips any. This is more than a node of Redis has by default."""
 
 
 class Backlog:
@@ -47,7 +46,11 @@ class Backlog:
         if 0 < self.checked < stream.first:
             self.forget()
         # The pending entries of the first node can end a trim only if the stream is hardly too long.
-        to_read = 0 if self.checked and (most is None or stream.count - most > FEW) else FEW
+        to_read = (
+            0
+            if self.checked and (most is None or stream.count - most > THRESHOLDS.few_pending)
+            else THRESHOLDS.few_pending
+        )
         read = 0
         for entry in stream.stored(0, end):
             if to_read <= 0 and self._view.format_version >= 2:

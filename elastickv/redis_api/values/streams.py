@@ -36,10 +36,6 @@ from elastickv.thresholds import THRESHOLDS
 
 _REST: Final = Struct(">16s16s16sQIIQII16sII")
 _YOUNG_REST: Final = Struct(">16s16sI")
-_FEW: Final = 1000
-"""Up to this many records are deleted one by one, because a deleted range slows down reads until it is flushed."""
-_TRIMMED_SINGLY = 4096
-"""The same for trimming, which is more frequent."""
 
 Entry = tuple[int, list[bytes]]
 """(ID, [field, value, field, …])."""
@@ -183,8 +179,8 @@ class Stream:
         view = self.db.view
         prefix = self.prefix + mark
         end = prefix_end(prefix)
-        keys = [key for key, _ in islice(view.scan(prefix, end), _FEW + 1)]
-        if len(keys) > _FEW:
+        keys = [key for key, _ in islice(view.scan(prefix, end), THRESHOLDS.deleted_singly + 1)]
+        if len(keys) > THRESHOLDS.deleted_singly:
             view.delete_range(prefix, end)
         else:
             for key in keys:
@@ -307,7 +303,7 @@ class Stream:
         end = self._key(min_id) if most is None else prefix_end(self.prefix + ENTRY)
         start = last = self._key(self.first)
         keys = []
-        if most is not None and self.count - most > max(most, _TRIMMED_SINGLY):  # fewer entries stay than go
+        if most is not None and self.count - most > max(most, THRESHOLDS.trimmed_singly):  # fewer entries stay than go
             removed = self.count - most
             newest = view.scan(start, end, reverse=True)
             self.count, self.word_bytes = most, sum(size_of_words(stored) for _, stored in islice(newest, most))
@@ -317,9 +313,9 @@ class Stream:
             for last, stored in islice(view.scan(start, end), self.count - (most or 0)):
                 self._change_size(-1, -size_of_words(stored))
                 removed += 1
-                if removed <= _TRIMMED_SINGLY:
+                if removed <= THRESHOLDS.trimmed_singly:
                     keys.append(last)
-        if removed > _TRIMMED_SINGLY:
+        if removed > THRESHOLDS.trimmed_singly:
             view.delete_range(start, last + b"\0")
         else:
             for key in keys:

@@ -20,18 +20,15 @@ from typing import Final
 from elastickv.errors import Fault, KvError
 from elastickv.kv.keyspace import read_u32, u32
 from elastickv.kv.view import MOST_BYTES, View
-from elastickv.redis_api.values.collections import SPLIT, EncodingLimits, elements
+from elastickv.redis_api.values.collections import SPLIT, elements
 from elastickv.redis_api.values.records import Record
+from elastickv.thresholds import THRESHOLDS
 
 FORMAT_VERSION: Final = 2
 
 _HEADER: Final = Struct(">B8sQHHQIQ")
 _KEY_BYTES: Final = 14
 _ZEROS: Final = bytes(1 << 16)
-_FEW_PAGES: Final = 16
-"""So many pages are read one by one, and more with a scan."""
-_FEW_BLOCKS: Final = 17
-"""So many blocks, a megabyte, are deleted at once, which costs less than to find them in the background."""
 _DENSE: Final = 4
 """Data that fill more than this fraction of a block are stored as a block."""
 
@@ -158,7 +155,7 @@ class Chunks:
         first, stop = start // self._page_bytes, (min(end, self.length) - 1) // self._page_bytes + 1
         if not self.pages or first >= stop:
             return []
-        if stop - first > _FEW_PAGES:
+        if stop - first > THRESHOLDS.few_pages:
             scan = self._view.scan(self._page_key(first), self._page_key(stop))
             return [(read_u32(key, _KEY_BYTES - 4), page) for key, page in scan]
         found = [(number, self._view.get(self._page_key(number))) for number in range(first, stop)]
@@ -226,7 +223,7 @@ class Chunks:
 
     def can_become(self, length: int) -> bool:
         """Whether `replace` may be called with so many bytes."""
-        return not self.pages and self._blocks_end <= length + _FEW_BLOCKS * self._block_bytes
+        return not self.pages and self._blocks_end <= length + THRESHOLDS.few_blocks * self._block_bytes
 
     def replace(self, source: bytes, start: int = 0) -> None:
         """Make `source[start:]` the string. The blocks keep their keys, so the memtable holds only the newest ones."""
@@ -237,24 +234,24 @@ class Chunks:
                 self._view.delete(self._block_key(at))
             self._view.pause()
 
-    def copy_from(self, source: Chunks, limits: EncodingLimits) -> None:
+    def copy_from(self, source: Chunks, _limits: object = None) -> None:
         """Make an empty string equal to `source`. Raises KvError(TOO_LARGE) as `fill` does."""
         size = self._block_bytes
         if source.pages or source._block_bytes != size or source.stored + size > self._view.most_bytes:
-            self.fill(source.parts(0, source.length), limits)
+            self.fill(source.parts(0, source.length))
             return
         for at in range(0, source._blocks_end, size):
             self._put_block(at, source._block(at))
             self._view.pause()
         self.length = source.length
 
-    def fill(self, parts: Iterator[bytes], limits: EncodingLimits) -> None:
+    def fill(self, parts: Iterator[bytes]) -> None:
         """Write these parts to an empty string. Raises KvError(TOO_LARGE), without a change, as soon as it is clear
         that they do not fit into a log entry."""
         writes: list[tuple[int, bytes]] = []
         length = size = 0
         for part in parts:
-            for offset, chunk in without_zeros(part, limits):
+            for offset, chunk in without_zeros(part):
                 writes.append((length + offset, chunk))
                 size += _KEY_BYTES + len(chunk)
             self._view.check_size(size)
@@ -286,15 +283,15 @@ def opened(view: View, record: Record) -> Chunks:
     return Chunks(view, record.raw, record.start)
 
 
-def empty(view: View, incarnation: bytes, limits: EncodingLimits) -> Chunks:
-    return Chunks(view, _HEADER.pack(SPLIT, incarnation, 0, limits.page_bytes, limits.block_pages, 0, 0, 0))
+def empty(view: View, incarnation: bytes, _limits: object = None) -> Chunks:
+    return Chunks(view, _HEADER.pack(SPLIT, incarnation, 0, THRESHOLDS.page_bytes, THRESHOLDS.block_pages, 0, 0, 0))
 
 
-def without_zeros(data: bytes, limits: EncodingLimits) -> Iterator[tuple[int, bytes]]:
+def without_zeros(data: bytes) -> Iterator[tuple[int, bytes]]:
     """Yield the parts of `data` that must be written, with their offsets: blocks, or pages where zeros prevail."""
-    size = limits.page_bytes
-    for first in range(0, len(data), limits.block_bytes):
-        block = _cut(data, first, first + limits.block_bytes)
+    size = THRESHOLDS.page_bytes
+    for first in range(0, len(data), THRESHOLDS.block_bytes):
+        block = _cut(data, first, first + THRESHOLDS.block_bytes)
         if _ZEROS.startswith(block):
             continue
         pages: list[tuple[int, bytes]] = []
@@ -302,7 +299,7 @@ def without_zeros(data: bytes, limits: EncodingLimits) -> Iterator[tuple[int, by
             page = block[at : at + size]
             if not _ZEROS.startswith(page):
                 pages.append((first + at, page))
-                if _DENSE * len(pages) > limits.block_pages:
+                if _DENSE * len(pages) > THRESHOLDS.block_pages:
                     pages = [(first, block)]
                     break
         yield from pages

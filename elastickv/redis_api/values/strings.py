@@ -11,9 +11,9 @@ from elastickv.kv.view import View
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.records import CHUNKED, EDITED, Record, RecordType
 from elastickv.redis_api.values.string_chunks import FORMAT_VERSION, Chunks, opened
+from elastickv.thresholds import THRESHOLDS
 
 _LENGTH_AT: Final = 9
-_STEP: Final = 128 << 10
 _NO_NUMBER: Final = 8192
 """No text of this length is a number."""
 
@@ -35,8 +35,8 @@ def parts_of(view: View, record: Record, start: int, end: int) -> Iterator[bytes
     if record.chunked:
         yield from opened(view, record).parts(start, end)
         return
-    for at in range(start, min(end, record.length), _STEP):
-        yield part_of(view, record, at, min(at + _STEP, end))
+    for at in range(start, min(end, record.length), THRESHOLDS.part_bytes):
+        yield part_of(view, record, at, min(at + THRESHOLDS.part_bytes, end))
         view.pause()
 
 
@@ -62,7 +62,7 @@ def chunks_to_edit(db: Database, record: Record | None, end: int) -> Chunks | No
     if record is not None and record.raw[0] & CHUNKED:
         return opened(view, record)
     length = end if record is None else max(end, record.length)
-    if length <= db.databases.limits.edited_string_bytes:
+    if length <= THRESHOLDS.edited_string_bytes:
         return None
     if view.format_version < FORMAT_VERSION:
         check_whole(view, length)

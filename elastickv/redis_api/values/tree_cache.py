@@ -10,8 +10,9 @@ from collections import deque
 from typing import Final
 from weakref import ref
 
-from elastickv.redis_api.values.counted_tree import DEFAULT_SHAPE, CountedTree
+from elastickv.redis_api.values.counted_tree import CountedTree
 from elastickv.redis_api.values.tree_nodes import Leaf
+from elastickv.thresholds import THRESHOLDS
 
 _ENTRY_BYTES: Final = 64
 """The approximate memory overhead of an entry in bytes."""
@@ -21,21 +22,17 @@ _TYPICAL_LEAF: Final = 4096
 class TreeCache:
     """Trees by incarnation. If leaves need too much memory, the oldest without unwritten changes are unloaded."""
 
-    __slots__ = ("_leaves", "_limit", "_size", "_trees", "_trees_limit", "shape")
+    __slots__ = ("_leaves", "_size", "_trees")
 
-    def __init__(self, limit_bytes: int = 128 << 20, trees_limit: int = 4096) -> None:
+    def __init__(self) -> None:
         self._trees: dict[bytes, tuple[bytes, CountedTree]] = {}
         self._leaves: deque[tuple[ref[Leaf], int]] = deque()
         """(leaf, size in bytes), oldest first. The references are weak, so leaves are freed with their tree."""
         self._size = 0
-        self._limit = limit_bytes
-        self._trees_limit = trees_limit
-        self.shape = DEFAULT_SHAPE
-        """The shape of trees that are opened from now on. Tests make it small."""
 
     def get(self, incarnation: bytes, payload: bytes) -> CountedTree | None:
         """The tree that was put with exactly this payload. Only this method unloads leaves."""
-        if self._size > self._limit:
+        if self._size > THRESHOLDS.tree_cache_bytes:
             self._trim()
         entry = self._trees.get(incarnation)
         return entry[1] if entry is not None and entry[0] == payload else None
@@ -44,7 +41,7 @@ class TreeCache:
         """Cache a tree. `payload` is the present header of its sorted set."""
         trees = self._trees
         trees[incarnation] = (payload, tree)
-        if len(trees) > self._trees_limit:
+        if len(trees) > THRESHOLDS.cached_trees:
             del trees[next(iter(trees))]
 
     def forget(self, incarnation: bytes) -> None:
@@ -66,7 +63,7 @@ class TreeCache:
     def _trim(self) -> None:
         leaves = self._leaves
         kept = []
-        while self._size > self._limit and leaves:
+        while self._size > THRESHOLDS.tree_cache_bytes and leaves:
             reference, cost = leaves.popleft()
             leaf = reference()
             if leaf is not None and leaf.rewritten:

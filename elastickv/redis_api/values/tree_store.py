@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Final, Protocol
+from typing import Protocol
 
 from elastickv.kv.keyspace import read_u32, u32
 from elastickv.redis_api.values.tree_nodes import (
@@ -25,11 +25,7 @@ from elastickv.redis_api.values.tree_nodes import (
     read_slot,
     slot_record,
 )
-
-_MOST_SLOT_BYTES: Final = 16384
-"""The total size of the slots of an inner node. All of them are read with the node."""
-_MOST_TOGGLED: Final = 500
-"""If a batch changes more entries below a node, they are written to the leaves at once."""
+from elastickv.thresholds import THRESHOLDS
 
 
 class Records(Protocol):
@@ -176,7 +172,9 @@ class NodeStore:
             if node.level > 1:
                 self._write_counts(node)
                 continue
-            if len(node.toggled) > _MOST_TOGGLED or not self._write_slot(node, slot_record(node), _MOST_SLOT_BYTES):
+            if len(node.toggled) > THRESHOLDS.toggled_entries or not self._write_slot(
+                node, slot_record(node), THRESHOLDS.slot_bytes
+            ):
                 self._write_leaves(node)
             else:
                 node.toggled, node.places = [], []

@@ -9,7 +9,6 @@ from typing import Any, Final, NamedTuple
 
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.values import rdb_streams, rdb_values
-from elastickv.redis_api.values.collections import EncodingLimits
 from elastickv.redis_api.values.records import RecordType
 from elastickv.redis_api.values.stream_values import StreamValue
 from elastickv.redis_api.values.string_chunks import without_zeros
@@ -77,7 +76,7 @@ class Pieces:
         name, self.elements = self._key.name, self._key.size
         yield [b"SETRANGE", name, b"%d" % (self.elements - 1), b"\0"]
         reader.room = 2 * self.elements
-        for offset, part in without_zeros(reader.string(), EncodingLimits()):
+        for offset, part in without_zeros(reader.string()):
             yield [b"SETRANGE", name, b"%d" % offset, part]
 
     def _collection(self, elements: Iterable[Any]) -> Iterator[Command]:

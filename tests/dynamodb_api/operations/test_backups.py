@@ -5,10 +5,10 @@ import pytest
 
 from elastickv.dynamodb_api.items.backfill import Backfill
 from elastickv.dynamodb_api.items.expiry import Expiry
-from elastickv.dynamodb_api.items.restores import STEP
 from elastickv.dynamodb_api.items.versions import Trim
 from elastickv.dynamodb_api.tables import backups, tables
 from elastickv.errors import KvError
+from elastickv.thresholds import THRESHOLDS
 from tests.dynamodb_api.definitions import PLAIN, definitions, index, keys
 from tests.kit.clients.dynamo_store import DynamoStore, N, S
 
@@ -285,7 +285,7 @@ def test_a_deleted_table_with_point_in_time_recovery_has_a_system_backup(store: 
 
 
 def test_a_table_can_be_used_when_all_items_are_restored(store: DynamoStore) -> None:
-    for number in range(2 * STEP):
+    for number in range(2 * THRESHOLDS.filled_items):
         put(store, f"k{number}", "1")
     arn = back_up(store)
     created = store.call("RestoreTableFromBackup", TargetTableName="restored", BackupArn=arn)["TableDescription"]
@@ -293,7 +293,7 @@ def test_a_table_can_be_used_when_all_items_are_restored(store: DynamoStore) -> 
     summary = {"SourceTableArn": ARN, "SourceBackupArn": arn, "RestoreDateTime": store.clock.wall_ms() / 1000}
     assert created["RestoreSummary"] == summary | {"RestoreInProgress": True}
     described = store.call("DescribeTable", TableName="restored")["Table"]
-    assert (described["TableStatus"], described["ItemCount"]) == ("CREATING", STEP)
+    assert (described["TableStatus"], described["ItemCount"]) == ("CREATING", THRESHOLDS.filled_items)
     item = {"a": S("k1"), "b": S("2")}
     missing = "ResourceNotFoundException: Requested resource not found"
     assert store.refuse("PutItem", TableName="restored", Item=item) == missing
@@ -305,7 +305,7 @@ def test_a_table_can_be_used_when_all_items_are_restored(store: DynamoStore) -> 
     assert store.refuse("UpdateContinuousBackups", **request).endswith("Please retry later")
     finish(store)
     described = store.call("DescribeTable", TableName="restored")["Table"]
-    assert (described["TableStatus"], described["ItemCount"]) == ("ACTIVE", 2 * STEP)
+    assert (described["TableStatus"], described["ItemCount"]) == ("ACTIVE", 2 * THRESHOLDS.filled_items)
     assert described["RestoreSummary"] == summary | {"RestoreInProgress": False}
     store.call("UpdateContinuousBackups", **request)
     store.call("PutItem", TableName="restored", Item=item)
@@ -314,7 +314,7 @@ def test_a_table_can_be_used_when_all_items_are_restored(store: DynamoStore) -> 
 
 def test_a_table_is_deleted_before_it_is_restored(store: DynamoStore) -> None:
     store.call("UpdateContinuousBackups", TableName="abc", PointInTimeRecoverySpecification=ON)
-    for number in range(STEP + 1):
+    for number in range(THRESHOLDS.filled_items + 1):
         put(store, f"k{number}", "1")
     request = {"SourceTableName": "abc", "TargetTableName": "restored", "UseLatestRestorableTime": True}
     store.call("RestoreTableToPointInTime", **request)
@@ -326,9 +326,9 @@ def test_a_table_is_deleted_before_it_is_restored(store: DynamoStore) -> None:
 def test_a_hot_item_does_not_make_a_step_long(store: DynamoStore) -> None:
     """Each step reads a limited number of versions, and the restored items are still complete."""
     store.call("UpdateContinuousBackups", TableName="abc", PointInTimeRecoverySpecification=ON)
-    for number in range(3 * STEP):
+    for number in range(3 * THRESHOLDS.filled_items):
         put(store, "hot", str(number))
-        if number == STEP + 7:
+        if number == THRESHOLDS.filled_items + 7:
             store.clock.advance(1)
             moment = store.clock.wall_ms() / 1000
     put(store, "a", "1")
@@ -336,7 +336,7 @@ def test_a_hot_item_does_not_make_a_step_long(store: DynamoStore) -> None:
     request = {"SourceTableName": "abc", "TargetTableName": "restored", "RestoreDateTime": moment}
     store.call("RestoreTableToPointInTime", **request)
     assert store.call("DescribeTable", TableName="restored")["Table"]["TableStatus"] == "CREATING"
-    assert complete(store, "restored") == {"hot": str(STEP + 7)}
+    assert complete(store, "restored") == {"hot": str(THRESHOLDS.filled_items + 7)}
 
 
 def test_settings_and_indexes_are_restored() -> None:

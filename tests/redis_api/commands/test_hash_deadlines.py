@@ -11,12 +11,13 @@ from elastickv.errors import NotServing
 from elastickv.kv.keyspace import ELEMENT, FIELD_EXPIRY, prefix_end
 from elastickv.redis_api.commands import COMMANDS
 from elastickv.redis_api.values import field_expiry
-from elastickv.redis_api.values.counted_tree import Shape
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import Word, words
 from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.references.redis_server import RedisReference
+from tests.kit.thresholds import SMALL_TREES, set_thresholds
 
 Model = dict[bytes, dict[bytes, tuple[bytes, int]]]
 """Key -> field -> (value, deadline or 0)."""
@@ -28,8 +29,8 @@ FIELDS = (*(b"f%d" % number for number in range(60)), b"", b"x" * 500)
 @pytest.fixture(params=[8192, 300, 0], ids=["inline", "both", "split"])
 def client(request: pytest.FixtureRequest) -> DirectClient:
     client = DirectClient.alone()
-    client.databases.limits.inline_bytes = request.param
-    client.databases.trees.shape = Shape(leaf_entries=4, slots=3, lower_children=3, upper_children=4)
+    THRESHOLDS.inline_bytes = request.param
+    set_thresholds(**SMALL_TREES)
     return client
 
 
@@ -107,7 +108,7 @@ def compare(client: DirectClient, model: Model, key: bytes) -> None:
 
 
 def test_no_reply_shows_a_field_from_its_deadline_on(client: DirectClient) -> None:
-    rng = Random(client.databases.limits.inline_bytes)
+    rng = Random(THRESHOLDS.inline_bytes)
     model: Model = {}
     for _ in range(200):
         change(client, model, rng)
@@ -172,7 +173,7 @@ def test_nothing_is_left_of_the_deadlines(client: DirectClient, command: str) ->
         pass
     client.store.settle()
     client.databases.load()
-    remaining = int(command.startswith("HPERSIST") and not client.databases.limits.inline_bytes)
+    remaining = int(command.startswith("HPERSIST") and not THRESHOLDS.inline_bytes)
     assert (stored(client, ELEMENT), stored(client, FIELD_EXPIRY), db.with_field_deadlines) == (remaining, 0, 0)
 
 

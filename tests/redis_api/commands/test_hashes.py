@@ -9,6 +9,7 @@ import pytest
 from elastickv.kv.keyspace import ELEMENT, prefix_end
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.values import events
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import Word
 
@@ -20,7 +21,7 @@ LONG = b"f" * 1000
 def hashes(request: pytest.FixtureRequest, redis: DirectClient) -> DirectClient:
     """A server whose hashes are all in one record, or all split."""
     if request.param == "split":
-        redis.databases.limits.inline_bytes = 0
+        THRESHOLDS.inline_bytes = 0
     return redis
 
 

@@ -9,6 +9,7 @@ import pytest
 from elastickv.kv.keyspace import ELEMENT, prefix_end
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.values import events
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import Word
 
@@ -20,7 +21,7 @@ LONG = b"m" * 1000
 def sets(request: pytest.FixtureRequest, redis: DirectClient) -> DirectClient:
     """A server whose sets are all in one record, or all split."""
     if request.param == "split":
-        redis.databases.limits.inline_bytes = 0
+        THRESHOLDS.inline_bytes = 0
     return redis
 
 
@@ -252,7 +253,7 @@ def test_spop_returns_every_member_equally_often(sets: DirectClient) -> None:
 
 
 def test_single_pops_of_a_large_set_are_fair(redis: DirectClient) -> None:
-    redis.databases.limits.inline_bytes = 0
+    THRESHOLDS.inline_bytes = 0
     popped: Counter[bytes] = Counter()
     for _ in range(100):
         redis.run("SADD", "s", *range(256))
@@ -266,7 +267,7 @@ def test_single_pops_of_a_large_set_are_fair(redis: DirectClient) -> None:
 
 
 def test_spop_does_not_return_removed_members(redis: DirectClient) -> None:
-    redis.databases.limits.inline_bytes = 0
+    THRESHOLDS.inline_bytes = 0
     redis.run("SADD", "s", *range(600))
     left = set(range(600))
     while len(left) > 3:

@@ -2,6 +2,7 @@
 
 import pytest
 
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import Word
 
@@ -11,7 +12,7 @@ SYNTAX = b"ERR syntax error"
 @pytest.fixture(params=["inline", "split"])
 def redis(redis: DirectClient, request: pytest.FixtureRequest) -> DirectClient:
     if request.param == "split":
-        redis.databases.limits.inline_bytes = 0
+        THRESHOLDS.inline_bytes = 0
     redis.run("ZADD", "z", 1, "a", 2, "b", 3, "c", 4, "d")
     return redis
 

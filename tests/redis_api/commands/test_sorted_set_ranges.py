@@ -2,6 +2,7 @@
 
 import pytest
 
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import Word
 
@@ -13,7 +14,7 @@ NO_MEMBERS = b"ERR min or max not valid string range item"
 @pytest.fixture(params=["inline", "split", "skiplist"])
 def redis(redis: DirectClient, request: pytest.FixtureRequest) -> DirectClient:
     if request.param != "inline":
-        redis.databases.limits.inline_bytes = 0
+        THRESHOLDS.inline_bytes = 0
     if request.param == "skiplist":
         redis.databases.limits.zset_entries = 0
     redis.run("ZADD", "z", 1, "a", 2, "b", 2, "c", 3, "d", "inf", "e")

@@ -5,6 +5,7 @@ import math
 import pytest
 
 from elastickv.redis_api.table.registry import COMMANDS
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import Word
 
@@ -17,7 +18,7 @@ OURS = [command.name for command in COMMANDS.values() if command.group == "sorte
 @pytest.fixture(params=["inline", "split"])
 def redis(redis: DirectClient, request: pytest.FixtureRequest) -> DirectClient:
     if request.param == "split":
-        redis.databases.limits.inline_bytes = 0
+        THRESHOLDS.inline_bytes = 0
     return redis
 
 

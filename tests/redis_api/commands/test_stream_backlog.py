@@ -4,8 +4,8 @@ from random import Random
 
 import pytest
 
-from elastickv.redis_api.values import stream_backlog
 from elastickv.redis_api.values.stream_groups import References
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import Word
 
@@ -83,7 +83,7 @@ def random_command(rng: Random, newest: int) -> tuple[Word, ...]:
 @pytest.mark.parametrize("seed", range(3))
 def test_skipping_removes_the_same_entries(monkeypatch: pytest.MonkeyPatch, seed: int) -> None:
     def play(few: int) -> list[bytes]:
-        monkeypatch.setattr(stream_backlog, "FEW", few)
+        monkeypatch.setattr(THRESHOLDS, "few_pending", few)
         rng, redis = Random(seed), DirectClient.alone()
         redis.run("CONFIG", "SET", "stream-node-max-entries", 1)
         redis.run("XGROUP", "CREATE", "s", "g", 0, "MKSTREAM")

@@ -8,35 +8,36 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from elastickv.kv.keyspace import prefix_end
-from elastickv.redis_api.values.counted_tree import CountedTree, Shape
+from elastickv.redis_api.values.counted_tree import CountedTree
 from elastickv.redis_api.values.score_keys import score_key
 from elastickv.redis_api.values.tree_nodes import COUNTS, NODE, SLOT, Inner, Leaf, separator
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.fakes.store import FakeStore
+from tests.kit.thresholds import SMALL_TREES, set_thresholds
 
 PREFIX = b"E12345678"
-TINY = Shape(leaf_entries=4, leaf_bytes=200, slots=3, lower_children=3, upper_children=4)
 SHAPES = [
-    TINY,
-    Shape(leaf_entries=8, leaf_bytes=120, slots=2, lower_children=4, upper_children=4),
-    Shape(leaf_entries=16, leaf_bytes=4096, slots=5, lower_children=5, upper_children=7),
-    Shape(),
+    SMALL_TREES,
+    {"leaf_entries": 8, "leaf_bytes": 120, "node_slots": 2, "lower_children": 4, "upper_children": 4},
+    {"leaf_entries": 16, "leaf_bytes": 4096, "node_slots": 5, "lower_children": 5, "upper_children": 7},
+    {},
 ]
 
 
 class TreeAndList:
     """A tree and a sorted list. Each method changes both in the same way."""
 
-    def __init__(self, shape: Shape, entries: list[bytes] | None = None) -> None:
+    def __init__(self, shape: dict[str, int], entries: list[bytes] | None = None) -> None:
         self.store = FakeStore()
-        self.shape = shape
+        set_thresholds(**shape)
         self.loaded: list[Leaf] = []
-        self.tree = CountedTree(self.store.view, PREFIX, None, self.loaded.append, shape)
+        self.tree = CountedTree(self.store.view, PREFIX, None, self.loaded.append)
         self.plain = sorted(entries or [])
         if entries is not None:
             self.tree.fill(self.plain)
 
     def reopen(self) -> None:
-        self.tree = CountedTree(self.store.view, PREFIX, self.tree.state(), self.loaded.append, self.shape)
+        self.tree = CountedTree(self.store.view, PREFIX, self.tree.state(), self.loaded.append)
 
     def unload(self) -> None:
         self.tree.state()
@@ -80,7 +81,7 @@ class TreeAndList:
                 entries = self.tree._store.entries(node)
                 assert all(low <= entry and (high is None or entry < high) for entry in entries)
                 assert entries or node is self.tree._root
-                assert len(entries) <= self.shape.leaf_entries
+                assert len(entries) <= THRESHOLDS.leaf_entries
                 assert node.size_bytes == sum(map(len, entries))
                 if entries or PREFIX + NODE + node.id in records:
                     expected.add(PREFIX + NODE + node.id)
@@ -89,7 +90,7 @@ class TreeAndList:
             if not node.children:
                 self.tree._store.load_inner(node)
             assert len(node.separators) == len(node.children) - 1
-            limit = self.shape.lower_children if node.level == 1 else self.shape.upper_children
+            limit = THRESHOLDS.lower_children if node.level == 1 else THRESHOLDS.upper_children
             assert 1 <= len(node.children) <= limit
             assert node is not self.tree._root or len(node.children) > 1
             expected.update((PREFIX + NODE + node.id, PREFIX + COUNTS + node.id), slots(node))
@@ -161,13 +162,13 @@ def play(tried: TreeAndList, rng: Random, steps: int) -> None:
 
 @pytest.mark.parametrize("shape", SHAPES)
 @pytest.mark.parametrize("seed", range(6))
-def test_the_tree_equals_a_sorted_list(shape: Shape, seed: int) -> None:
+def test_the_tree_equals_a_sorted_list(shape: dict[str, int], seed: int) -> None:
     play(TreeAndList(shape), Random(seed), 250)
 
 
 @settings(max_examples=40, deadline=None, suppress_health_check=list(HealthCheck))
 @given(st.randoms(use_true_random=False), st.integers(0, 120), st.sampled_from(SHAPES[:3]))
-def test_a_filled_tree_equals_a_sorted_list(rng: Random, size: int, shape: Shape) -> None:
+def test_a_filled_tree_equals_a_sorted_list(rng: Random, size: int, shape: dict[str, int]) -> None:
     members = {_member(rng) if rng.random() < 0.3 else b"%d" % number for number in range(size)}
     play(TreeAndList(shape, [_entry(rng.randint(0, 9), member) for member in members]), rng, 60)
 
@@ -175,7 +176,7 @@ def test_a_filled_tree_equals_a_sorted_list(rng: Random, size: int, shape: Shape
 @pytest.mark.parametrize("seed", range(5))
 def test_an_undone_change_leaves_the_tree_unchanged(seed: int) -> None:
     rng = Random(seed)
-    tried = TreeAndList(TINY, [_entry(number, b"m%d" % number) for number in range(60)])
+    tried = TreeAndList(SMALL_TREES, [_entry(number, b"m%d" % number) for number in range(60)])
     state = tried.tree.state()
     view = tried.store.view
     view.begin()
@@ -184,7 +185,7 @@ def test_an_undone_change_leaves_the_tree_unchanged(seed: int) -> None:
     for number in range(50):
         tried.tree.change([_entry(rng.randint(0, 60), b"x%d" % number)], [])
     view.undo()
-    tried.tree = CountedTree(view, PREFIX, state, tried.loaded.append, TINY)
+    tried.tree = CountedTree(view, PREFIX, state, tried.loaded.append)
     tried.check()
     # New nodes get the numbers of the undone ones again, and must not find their data.
     play(tried, rng, 100)
@@ -192,7 +193,7 @@ def test_an_undone_change_leaves_the_tree_unchanged(seed: int) -> None:
 
 @pytest.mark.parametrize("direction", [1, -1])
 def test_leaves_are_full_when_entries_are_added_in_order(direction: int) -> None:
-    tried = TreeAndList(Shape())
+    tried = TreeAndList({})
     for number in range(2000):
         tried.add(_entry(direction * number, b"m"))
     tried.check()
@@ -201,7 +202,7 @@ def test_leaves_are_full_when_entries_are_added_in_order(direction: int) -> None
 
 
 def test_removing_all_entries_one_by_one() -> None:
-    tried = TreeAndList(TINY, [_entry(number, b"m") for number in range(100)])
+    tried = TreeAndList(SMALL_TREES, [_entry(number, b"m") for number in range(100)])
     while tried.plain:
         assert tried.tree.first() == tried.plain[0]
         tried.remove(tried.plain[0])
@@ -211,7 +212,7 @@ def test_removing_all_entries_one_by_one() -> None:
 
 
 def test_removing_all_entries_at_once() -> None:
-    tried = TreeAndList(TINY, [_entry(number, b"m") for number in range(100)])
+    tried = TreeAndList(SMALL_TREES, [_entry(number, b"m") for number in range(100)])
     tried.cut(0, 100)
     tried.check()
     tried.add(_entry(1, b"again"))
@@ -219,7 +220,7 @@ def test_removing_all_entries_at_once() -> None:
 
 
 def test_one_change_writes_only_small_records() -> None:
-    tried = TreeAndList(Shape(), [_entry(number, b"member:%08d" % number) for number in range(10_000)])
+    tried = TreeAndList({}, [_entry(number, b"member:%08d" % number) for number in range(10_000)])
     view = tried.store.view
     tried.tree.state()
     tried.store.settle()
@@ -232,7 +233,7 @@ def test_one_change_writes_only_small_records() -> None:
 
 @pytest.mark.parametrize("shape", SHAPES)
 @pytest.mark.parametrize("seed", range(4))
-def test_many_entries_change_at_once(shape: Shape, seed: int) -> None:
+def test_many_entries_change_at_once(shape: dict[str, int], seed: int) -> None:
     rng = Random(seed)
     tried = TreeAndList(shape, [_entry(rng.randint(0, 99), b"m%d" % number) for number in range(300)])
     for number in range(60):
@@ -249,7 +250,7 @@ def test_many_entries_change_at_once(shape: Shape, seed: int) -> None:
 
 def test_a_leaf_changes_more_than_255_times_before_it_is_written() -> None:
     """One byte counts the successive changes of a leaf in a slot."""
-    tried = TreeAndList(Shape(), [_entry(number, b"m") for number in range(300)])
+    tried = TreeAndList({}, [_entry(number, b"m") for number in range(300)])
     tried.reopen()
     for number in range(150):
         tried.move(tried.plain[0], _entry(0, b"%d" % number))

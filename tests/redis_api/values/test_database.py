@@ -442,7 +442,8 @@ def test_the_decoded_value_of_a_deleted_key_is_freed(world: World) -> None:
 
 
 def test_the_cache_of_decoded_values_is_bounded() -> None:
-    cache = DecodedCache(limit_bytes=100)
+    THRESHOLDS.decoded_cache_bytes = 100
+    cache = DecodedCache()
     for number in range(50):
         cache.put(b"%d" % number, bytes(10), number)
     kept = [

@@ -5,12 +5,13 @@ from random import Random
 import pytest
 
 from elastickv.kv.keyspace import prefix_end
-from elastickv.redis_api.values import list_chunks, list_directory, list_reading
+from elastickv.redis_api.values import list_reading
 from elastickv.redis_api.values.collections import elements, incarnation_of
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.list_ends import open_ends
 from elastickv.redis_api.values.lists import List, open_list, store_list
 from elastickv.redis_api.values.records import RecordType
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 
 
@@ -18,9 +19,9 @@ from tests.kit.clients.direct_client import DirectClient
 def db(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Database:
     calls = DirectClient.alone()
     if request.param == "small":
-        monkeypatch.setattr(list_directory, "PAGE_CHUNKS", 4)
-        monkeypatch.setattr(list_chunks, "MAX_COUNT", 5)
-        calls.databases.limits.inline_bytes = 40
+        monkeypatch.setattr(THRESHOLDS, "page_chunks", 4)
+        monkeypatch.setattr(THRESHOLDS, "chunk_elements", 5)
+        THRESHOLDS.inline_bytes = 40
     return calls.call.db
 
 
@@ -168,7 +169,7 @@ def test_an_end_of_a_long_list_costs_one_chunk() -> None:
 def test_ranges_are_those_of_the_list(seed: int) -> None:
     rng = Random(seed)
     redis = DirectClient.alone(batch=rng.choice((1, 20)))
-    redis.databases.limits.inline_bytes = 60
+    THRESHOLDS.inline_bytes = 60
     model: list[bytes] = []
     for number in range(1500):
         word = b"%d" % number

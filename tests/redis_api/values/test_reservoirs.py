@@ -7,13 +7,13 @@ from random import Random
 
 import pytest
 
-from elastickv.redis_api.values import reservoirs
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 
 
 def large_set(redis: DirectClient, size: int) -> set[bytes]:
     members = {b"member:%d" % number for number in range(size)}
-    redis.databases.limits.inline_bytes = 64
+    THRESHOLDS.inline_bytes = 64
     redis.run("SADD", "s", *sorted(members))
     return members
 
@@ -21,8 +21,8 @@ def large_set(redis: DirectClient, size: int) -> set[bytes]:
 @pytest.fixture(params=["whole", "windows"])
 def redis(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> DirectClient:
     if request.param == "windows":
-        monkeypatch.setattr(reservoirs, "_WHOLE", 64)
-        monkeypatch.setattr(reservoirs, "_WHOLE_DRAINED", 128)
+        monkeypatch.setattr(THRESHOLDS, "whole_reservoir", 64)
+        monkeypatch.setattr(THRESHOLDS, "drained_reservoir", 128)
     return DirectClient.alone()
 
 
@@ -71,8 +71,8 @@ def test_new_and_returned_members_are_popped_with_the_same_probability() -> None
 
 
 def test_reservoirs_do_not_grow_without_bound(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(reservoirs, "_WHOLE_DRAINED", 100)
-    monkeypatch.setattr(reservoirs, "_MOST_RESERVOIRS", 4)
+    monkeypatch.setattr(THRESHOLDS, "drained_reservoir", 100)
+    monkeypatch.setattr(THRESHOLDS, "reservoirs", 4)
     redis = DirectClient.alone()
     there = large_set(redis, 50)
     there.remove(redis.run("SPOP", "s"))

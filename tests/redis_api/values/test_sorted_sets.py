@@ -6,18 +6,16 @@ import pytest
 
 from elastickv.kv.keyspace import ELEMENT, prefix_end
 from elastickv.redis_api.values import sorted_sets
-from elastickv.redis_api.values.counted_tree import Shape
-from elastickv.redis_api.values.sorted_sets import INLINE_BYTES, InlineSet, SplitSet
-from elastickv.redis_api.values.tree_cache import TreeCache
+from elastickv.redis_api.values.sorted_sets import InlineSet, SplitSet
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
-
-TINY = Shape(leaf_entries=4, leaf_bytes=200, slots=3, lower_children=3, upper_children=4)
+from tests.kit.thresholds import SMALL_TREES, set_thresholds
 
 
 @pytest.fixture
 def redis() -> DirectClient:
     calls = DirectClient.alone()
-    calls.databases.trees.shape = TINY
+    set_thresholds(**SMALL_TREES)
     return calls
 
 
@@ -63,9 +61,9 @@ def test_an_empty_member_can_be_popped_and_added_again(redis: DirectClient, pop:
 
 
 def test_a_large_member_splits(redis: DirectClient) -> None:
-    redis.run("ZADD", "z", 1, "m" * INLINE_BYTES)
+    redis.run("ZADD", "z", 1, "m" * THRESHOLDS.inline_sorted_set_bytes)
     assert layout(redis, b"z") is SplitSet
-    assert members(redis, "z") == [b"m" * INLINE_BYTES]
+    assert members(redis, "z") == [b"m" * THRESHOLDS.inline_sorted_set_bytes]
 
 
 def test_removing_the_last_member_deletes_the_key_and_its_elements(redis: DirectClient) -> None:
@@ -142,8 +140,7 @@ def test_changes_of_a_command_that_fails_halfway_are_not_in_the_cache(redis: Dir
 
 
 def test_the_size_of_cached_trees_is_limited(redis: DirectClient) -> None:
-    redis.databases.trees = TreeCache(limit_bytes=40_000)
-    redis.databases.trees.shape = TINY
+    THRESHOLDS.tree_cache_bytes = 40_000
     rng = Random(1)
     for key in ("y", "z"):
         add(redis, key, 500)
@@ -161,7 +158,7 @@ def test_the_size_of_cached_trees_is_limited(redis: DirectClient) -> None:
 
 
 def test_the_number_of_cached_trees_is_limited(redis: DirectClient) -> None:
-    redis.databases.trees = TreeCache(trees_limit=3)
+    THRESHOLDS.cached_trees = 3
     for number in range(10):
         add(redis, f"z{number}", 60)
     assert len(redis.databases.trees._trees) == 3

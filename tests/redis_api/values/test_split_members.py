@@ -5,13 +5,14 @@ from random import Random
 import pytest
 
 from elastickv.kv.keyspace import ELEMENT, prefix_end
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 
 
 @pytest.fixture(params=[1, 7])
 def redis(request: pytest.FixtureRequest) -> DirectClient:
     redis = DirectClient.alone(batch=request.param)
-    redis.databases.limits.inline_bytes = 100
+    THRESHOLDS.inline_bytes = 100
     return redis
 
 

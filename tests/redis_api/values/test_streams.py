@@ -4,7 +4,7 @@ from random import Random
 
 import pytest
 
-from elastickv.redis_api.values import streams
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 
 LONG_RECORD_OF_FORMAT_1 = 1 + 17 + 104
@@ -92,7 +92,7 @@ def test_a_young_stream_has_a_short_record_until_it_is_more(redis: DirectClient)
     ],
 )
 def test_the_record_has_the_size_of_all_entries(redis: DirectClient, monkeypatch, removal: str) -> None:
-    monkeypatch.setattr(streams, "_TRIMMED_SINGLY", 10)
+    monkeypatch.setattr(THRESHOLDS, "trimmed_singly", 10)
     redis.databases.limits.stream_node_entries = 7
     for number in range(1, 61):
         redis.run("XADD", "s", number, "field", "v" * number)
