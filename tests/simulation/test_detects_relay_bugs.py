@@ -12,7 +12,7 @@ from elastickv.relay.client import RelayClient
 from elastickv.relay.frames import Link
 from elastickv.relay.server import Incoming, RelayServer, _Receipts
 from tests.kit.sim.forwarding.cluster import ForwardingCluster
-from tests.kit.sim.invariants import Violation
+from tests.kit.sim.violation import Violation
 
 BUGS = {}
 SEEDS = range(500)

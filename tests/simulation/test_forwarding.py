@@ -24,7 +24,7 @@ WITH_RECEIPTS = tuple(kind for kind in KINDS if kind not in ("large_reply", "lar
 def test_the_seeds_pass_and_reach_every_kind_of_request_fault_and_outcome():
     counts = Counter()
     for seed in range(SEEDS):
-        outcome = run_seed(seed, forwarding=True)
+        outcome = run_seed(seed, "forwarding")
         assert isinstance(outcome, Result), str(outcome)
         counts.update(outcome.counts)
     assert all(counts[f"request: {kind}"] > 10 for kind in (*KINDS, *FEEDERS.values())), counts

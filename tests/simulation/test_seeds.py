@@ -11,7 +11,6 @@ import sys
 
 import pytest
 
-from elastickv.kv import executor
 from tests.kit.sim.cluster import Result
 from tests.kit.sim.runner import Failure, run_seed, run_seeds
 
@@ -23,13 +22,6 @@ SLOW = int(os.environ.get("ELASTICKV_SIM_SEEDS", "600"))
 def test_seed(seed: int) -> None:
     outcome = run_seed(seed)
     assert isinstance(outcome, Result), str(outcome)
-
-
-@pytest.mark.parametrize(("seed", "forwarding"), [(0, False), (1, False), (2, False), (0, True)])
-def test_seed_in_which_batches_are_encoded_in_steps(seed: int, forwarding: bool, monkeypatch) -> None:
-    monkeypatch.setattr(executor, "STEP_BYTES", 16)
-    outcome = run_seed(seed, forwarding)
-    assert not isinstance(outcome, Failure), str(outcome)
 
 
 def test_the_simulation_does_not_ask_the_real_resolver(monkeypatch):

@@ -26,6 +26,11 @@ cluster must become healthy within a limited time, and the history of the reques
     profile     the settings of a seed, such as the kinds and the frequency of faults
     runner      runs many seeds, and reports failures
     forwarding  short runs which check that each forwarded request takes effect once
+    server      short runs of all commands on the same keys, which are replayed on a real Valkey
+    short_run   what these two have in common
+    thresholds  draws the sizes and durations that select other paths through the code
+    coverage    the marks and commands that seeds should reach
+    violation   how a run fails
 
 A seed always results in the same run, on every machine.
 """

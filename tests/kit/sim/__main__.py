@@ -3,6 +3,7 @@
 python -m tests.kit.sim --seeds 10000 --start 0 --minutes 30     many seeds
 python -m tests.kit.sim --start 4711 --seeds 1 --show            one seed, with all its events
 python -m tests.kit.sim --forwarding --seeds 20000               short runs that test forwarding
+python -m tests.kit.sim --server --seeds 20000                   short runs of all commands, compared with Valkey
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ import time
 from collections import Counter
 from collections.abc import Sequence
 
+from tests.kit.sim import coverage
 from tests.kit.sim.runner import Failure, build, run_seeds
 
 PROGRESS_SECONDS = 10.0
@@ -26,16 +28,19 @@ def main(argv: Sequence[str] | None = None) -> int:
     parser.add_argument("--processes", type=int, default=2, metavar="N", help="how many at once (default: 2)")
     parser.add_argument("--failures", type=int, default=1, metavar="N", help="stop after this many (default: 1)")
     parser.add_argument("--show", action="store_true", help="print each event; for one seed")
-    parser.add_argument("--forwarding", action="store_true", help="run the seeds that test forwarding")
+    kinds = parser.add_mutually_exclusive_group()
+    for kind, subject in (("forwarding", "forwarding"), ("server", "the whole server")):
+        text = f"run the seeds that test {subject}"
+        kinds.add_argument(f"--{kind}", dest="kind", action="store_const", const=kind, default="", help=text)
     options = parser.parse_args(argv)
     if options.show:
-        return _show(options.start, options.forwarding)
+        return _show(options.start, options.kind)
     return _soak(options)
 
 
-def _show(seed: int, forwarding: bool) -> int:
-    cluster = build(seed, forwarding)
-    print(cluster.profile)
+def _show(seed: int, kind: str) -> int:
+    cluster = build(seed, kind)
+    print(cluster.settings())
     cluster.show = print
     print(cluster.run())
     return 0
@@ -45,11 +50,11 @@ def _soak(options: argparse.Namespace) -> int:
     started = said = time.monotonic()
     done = failed = steps = acknowledged = 0
     counts: Counter[str] = Counter()
+    marks = coverage.marks()
+    commands = coverage.data_commands()
     limit = None if options.minutes is None else options.minutes * 60
     seeds = range(options.start, options.start + options.seeds)
-    for outcome in run_seeds(
-        seeds, processes=options.processes, time_limit_seconds=limit, forwarding=options.forwarding
-    ):
+    for outcome in run_seeds(seeds, processes=options.processes, time_limit_seconds=limit, kind=options.kind):
         done += 1
         if isinstance(outcome, Failure):
             failed += 1
@@ -60,6 +65,8 @@ def _soak(options: argparse.Namespace) -> int:
             steps += outcome.steps
             acknowledged += outcome.acknowledged
             counts.update(outcome.counts)
+            marks.difference_update(outcome.marks)
+            commands.difference_update(outcome.commands)
         if time.monotonic() - said >= PROGRESS_SECONDS:
             said = time.monotonic()
             print(f"{done} of {options.seeds} seeds, {failed} failed, {said - started:.0f} s", flush=True)
@@ -69,6 +76,9 @@ def _soak(options: argparse.Namespace) -> int:
     )
     for name, count in sorted(counts.items()):
         print(f"{count:10} {name}")
+    print("marks that no seed has reached:", *sorted(marks) or ["none"], sep="\n    ")
+    if options.kind == "server":
+        print("commands that have succeeded in no seed:", *sorted(commands) or ["none"])
     return 1 if failed else 0
 
 

@@ -14,6 +14,7 @@ from elastickv.drill.history import Pending, Value
 from elastickv.errors import Fault, KvError
 from elastickv.kv.view import View
 from elastickv.raft.types import NodeId
+from tests.kit.sim.violation import Violation
 
 if TYPE_CHECKING:
     from tests.kit.sim.cluster import Cluster
@@ -161,7 +162,7 @@ class Client:
         """Check that a deletion was only refused because the disk was completely full."""
         since = node.scarce_since
         if since and self._cluster.world.now - since > 1.0 and since > node.refused_at + 5.0:
-            self._cluster.world.fail(AssertionError(f"{node.id} refuses to delete, so its disk can never be emptied"))
+            self._cluster.world.fail(Violation(f"{node.id} refuses to delete, so its disk can never be emptied"))
 
     def _finish(self, pending: Pending, outcome: str, result: Value) -> None:
         if not pending.open:

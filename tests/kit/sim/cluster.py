@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import gc
-import logging
 import shutil
 import tempfile
 from collections import deque
-from collections.abc import Callable
-from contextlib import nullcontext
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from random import Random
@@ -16,12 +15,13 @@ from unittest.mock import patch
 
 from elastickv.drill.checker import Report, Verdict, check
 from elastickv.drill.history import Outcome, Recorder
+from elastickv.marks import REACHED
 from elastickv.raft.types import Entry, EntryKind, HardState, Message, NodeId
 from tests.kit.fakes.in_memory_transport import Faults
 from tests.kit.sim.client import Client
 from tests.kit.sim.faults import FaultSchedule
 from tests.kit.sim.front_end import RedisClient
-from tests.kit.sim.invariants import Invariants, Violation
+from tests.kit.sim.invariants import Invariants
 from tests.kit.sim.loop import NodeClock, NodeLoop, World
 from tests.kit.sim.network import SimNetwork
 from tests.kit.sim.node import SimNode
@@ -30,7 +30,10 @@ from tests.kit.sim.profile import PACE_ERROR, Profile, draw
 from tests.kit.sim.stream_faults import StreamFaults
 from tests.kit.sim.streams import Streams
 from tests.kit.sim.threads import SimThreads, slow_disk
+from tests.kit.sim.thresholds import ENTRY_BYTES, draw_thresholds
 from tests.kit.sim.upgrades import Upgrades
+from tests.kit.sim.violation import Violation, logged_errors
+from tests.kit.thresholds import thresholds
 
 RECOVERY_SECONDS = 60.0
 """Virtual seconds within which the cluster must be healthy again after the last fault."""
@@ -61,6 +64,23 @@ class Result:
     """Whether the check of the history ended in time. With many unknown outcomes, it can take exponentially long."""
     counts: dict[str, int] = field(default_factory=dict)
     """How often the events happened that a kind of run is meant to cause."""
+    marks: tuple[str, ...] = field(default=(), compare=False, repr=False)
+    """Those that were reached."""
+    commands: tuple[str, ...] = ()
+    """The Redis commands whose replies were compared with those of a real server, and were no errors."""
+
+
+@contextmanager
+def without_collections() -> Iterator[None]:
+    """Nearly all objects live until the end of a run. It is cheapest to collect them once, when they are garbage."""
+    enabled = gc.isenabled()
+    gc.disable()
+    try:
+        yield
+    finally:
+        if enabled:
+            gc.collect(1)
+            gc.enable()
 
 
 class Cluster:
@@ -79,6 +99,8 @@ class Cluster:
         self.rng = Random(f"{seed}/{voters}")
         buffer_bytes = (0, 1500, 0, 4000, 0)[seed % 5]
         self.profile = profile or replace(draw(self.rng, voters, seconds), upgrades=upgrades, buffer_bytes=buffer_bytes)
+        self.thresholds = draw_thresholds(seed)
+        self.entry_bytes = Random(f"entries/{seed}").choice(ENTRY_BYTES)
         self._node_class = node
         self.connects_redis_servers = self.profile.redis
         """Whether the Redis servers know the addresses of the others. The relay does not need them."""
@@ -173,19 +195,16 @@ class Cluster:
     # -- the run ------------------------------------------------------------------------------------------------------
 
     def run(self) -> Result:
-        logging.disable(logging.CRITICAL)
-        gc.collect(1)  # the objects of the run before
-        gc.disable()  # nearly all objects live until the end of the run
+        REACHED.clear()
         self.root = Path(tempfile.mkdtemp(prefix="elastickv-sim-", dir=MEMORY if MEMORY.is_dir() else None))
-        try:
-            # Setting up the Redis commands at each start would be a quarter of a run in which no client sends any.
-            commands = nullcontext() if self.profile.redis else patch("elastickv.redis_api.server.COMMANDS", {})
-            with slow_disk(), commands:
-                return self._run()
-        finally:
-            self._clear_away()
-            gc.enable()
-            logging.disable(logging.NOTSET)
+        # Setting up the Redis commands at each start would be a quarter of a run in which no client sends any.
+        commands = nullcontext() if self.profile.redis else patch("elastickv.redis_api.server.COMMANDS", {})
+        with without_collections(), logged_errors(self.world.fail), thresholds(**self.thresholds):
+            try:
+                with slow_disk(), commands:
+                    return self._run()
+            finally:
+                self._clear_away()
 
     def _run(self) -> Result:
         for id in self.founders:
@@ -347,6 +366,7 @@ class Cluster:
             configurations=len(self.invariants.configurations),
             digest=_digest("\n".join(map(str, history))),
             decided=self._decided,
+            marks=tuple(REACHED),
         )
 
     def count(self, node: SimNode) -> None:
@@ -362,6 +382,9 @@ class Cluster:
         self._notes.append((self.world.now, who, what, detail))
         if self.show is not None:
             self.show(_text(self.world.now, who, what, detail))
+
+    def settings(self) -> str:
+        return f"{self.profile}\nentries of up to {self.entry_bytes} bytes, thresholds: {self.thresholds}"
 
     def story(self, count: int = 60) -> str:
         """Return the last events as text."""

@@ -5,9 +5,9 @@ from __future__ import annotations
 import shutil
 
 from elastickv.raft.types import Message
-from tests.kit.sim.invariants import Violation
 from tests.kit.sim.loop import NodeClock
 from tests.kit.sim.node import SimNode
+from tests.kit.sim.violation import Violation
 
 
 class _Isolation:

@@ -18,6 +18,7 @@ from elastickv.drill.clients import certainly_had_no_effect
 from elastickv.drill.history import Pending, Value
 from elastickv.raft.types import NodeId
 from elastickv.redis_api.codecs.resp import encode_command
+from tests.kit.sim.violation import Violation
 
 if TYPE_CHECKING:
     from tests.kit.sim.cluster import Cluster
@@ -111,7 +112,7 @@ class RedisClient(asyncio.Protocol):
     def _executed(self, replies: list[Any]) -> Value:
         total, shown = replies[-1]
         if int(shown) != total:
-            self._cluster.world.fail(AssertionError(f"MULTI is not atomic: INCRBY said {total}, GET {shown}"))
+            self._cluster.world.fail(Violation(f"MULTI is not atomic: INCRBY said {total}, GET {shown}"))
         return int(total)
 
     def _expire(self) -> None:
@@ -134,7 +135,7 @@ class RedisClient(asyncio.Protocol):
                 passed = self._cluster.world.now - since
                 if passed < seconds * SHORTEST_SHARE:
                     message = f"{key} was to live for {seconds} s and is gone after {passed:.3f} s"
-                    self._cluster.world.fail(AssertionError(message))
+                    self._cluster.world.fail(Violation(message))
             return None
 
         self._send("get", key, None, ["GET", key], result=read)

@@ -16,10 +16,7 @@ from elastickv.raft.ready import Ready
 from elastickv.raft.types import SNAPSHOT_REQUEST, ConfState, Entry, EntryKind, Kind, Message, NodeId, Role
 from elastickv.storage.disk_log import DiskLog
 from tests.kit.sim.node import SimNode
-
-
-class Violation(AssertionError):
-    """A condition does not hold."""
+from tests.kit.sim.violation import Violation
 
 
 def holds(log: DiskLog, index: int, term: int) -> bool:

@@ -19,10 +19,14 @@ from typing import Any, TypeVar
 
 from tests.kit.sim.streams import Server, Stream, Streams
 from tests.kit.sim.threads import SimThreads
+from tests.kit.sim.violation import Violation, internal_error
 
 T = TypeVar("T")
 
 TURN_SECONDS = 0.00005
+MOST_STEPS = 1_000_000
+EPOCH_SECONDS = 1_700_000_000
+"""The Unix time at which each run begins."""
 
 
 class World:
@@ -32,6 +36,8 @@ class World:
     def __init__(self) -> None:
         self.now = 0.0
         self.steps = 0
+        self.turn_seconds = TURN_SECONDS
+        """How long a turn of an event loop takes, and so each slice of a job."""
         self.failure: BaseException | None = None
         """The first failure. `run_until` raises it."""
         self._number = 0
@@ -53,6 +59,8 @@ class World:
             action()
             if self.failure is not None:
                 raise self.failure
+            if self.steps > MOST_STEPS:
+                raise Violation(f"the nodes are still busy after {MOST_STEPS} steps")
         self.now = max(self.now, end)
 
 
@@ -78,7 +86,7 @@ class NodeClock:
         return self._shown if self.stopped else self._shown + (self._world.now - self._at) * self._pace
 
     def wall_us(self) -> int:
-        return 1_700_000_000_000_000 + int((self._world.now + self.wall) * 1_000_000)
+        return EPOCH_SECONDS * 1_000_000 + int((self._world.now + self.wall) * 1_000_000)
 
     def wall_ms(self) -> int:
         return self.wall_us() // 1000
@@ -166,7 +174,7 @@ class NodeLoop(asyncio.AbstractEventLoop):
     def _plan_turn(self) -> None:
         if not self._turn_due:
             self._turn_due = True
-            self._world.after(TURN_SECONDS, self._turn)
+            self._world.after(self._world.turn_seconds, self._turn)
 
     def _turn(self) -> None:
         self._turn_due = False
@@ -299,8 +307,7 @@ class NodeLoop(asyncio.AbstractEventLoop):
     def call_exception_handler(self, context: dict[str, Any]) -> None:
         """Let the run fail, because every unhandled exception is a bug."""
         if not self._dead:
-            error = context.get("exception")
-            self._world.fail(error if error is not None else RuntimeError(context["message"]))
+            self._world.fail(internal_error(f"{self.name} has not handled an error", context.get("exception")))
 
 
 def _arrive(future: asyncio.Future[None]) -> None:

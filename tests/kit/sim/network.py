@@ -22,7 +22,6 @@ SETTINGS = TransportSettings(
     backoff_min_seconds=0.02, backoff_max_seconds=0.3, snapshot_reserve_bytes=0, snapshot_chunk_bytes=16 << 10
 )
 
-LARGEST_ENTRY_BYTES = 64 << 10
 RELAY_PORT_OFFSET = 2000
 
 
@@ -43,6 +42,7 @@ class SimNetwork(InMemoryNetwork):
     def __init__(self, world: World, random: Random, faults: Faults) -> None:
         super().__init__(_Scheduler(world), random, faults)
         self._count: dict[tuple[NodeId, NodeId], int] = {}
+        self.largest_entry_bytes = 64 << 10
 
     def cut_links(self, links: Sequence[tuple[NodeId, NodeId]]) -> Callable[[], None]:
         """Cut links in one direction each. Returns a function that repairs them."""
@@ -65,7 +65,7 @@ class SimNetwork(InMemoryNetwork):
         super().heal()
 
     def send(self, link: Link, message: Message, to: InMemoryTransport) -> None:
-        if any(len(entry.data) > LARGEST_ENTRY_BYTES for entry in message.entries):
+        if any(len(entry.data) > self.largest_entry_bytes for entry in message.entries):
             self.close_link(link)  # the message is larger than the limit
         else:
             super().send(link, message, to)

@@ -196,6 +196,7 @@ class SimNode:
         self.new_disk()
         self.loop: NodeLoop
         self.threads: SimThreads
+        self.process: SimProcess
         self.group: SimGroup
         self.store: GroupStore
         self.control: GroupControl
@@ -224,7 +225,7 @@ class SimNode:
         cluster.processes.append(self.loop)
         cluster.threads.append(self.threads)
         with self.loop.inside():
-            process = SimProcess(self, rng)
+            process = self.process = SimProcess(self, rng)
             self.group, self.store, self.control = process.group, process.store, process.control
             self.relay = process.relay
             if not profile.redis:
@@ -247,7 +248,7 @@ class SimNode:
                 election_timeout=ELECTION_SECONDS,
                 lease_reads=profile.lease_reads,
                 max_append_bytes=profile.max_append_bytes,
-                max_entry_bytes=16 << 10,
+                max_entry_bytes=cluster.entry_bytes,
                 max_inflight_bytes=1 << 10,
                 snapshot_entries=profile.snapshot_entries,
                 log_retain=profile.log_retain,

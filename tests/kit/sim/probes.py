@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 import hiredis
 
 from elastickv.redis_api.codecs.resp import encode_command
+from tests.kit.sim.violation import Violation
 
 if TYPE_CHECKING:
     from tests.kit.sim.cluster import Cluster
@@ -89,4 +90,4 @@ async def _renew(cluster: Cluster, key: str, owner: Connection, watcher: Connect
     renewed = owner.send(f"PEXPIRE {key} {RENEWED_MS}")
     seen = [await watcher.ask(f"GET {key}") for _ in range(3)]
     if await asyncio.wait_for(renewed, 1.0) == 1 and None in seen:
-        raise AssertionError(f"{key} was renewed in time, but a client has read {seen}")
+        raise Violation(f"{key} was renewed in time, but a client has read {seen}")

@@ -1,7 +1,7 @@
 """Runs many seeds, optionally in several processes, and reports failures.
 
 The seed determines the whole run: the number of nodes (three for even seeds, five for odd ones), the settings and all
-faults. So one command repeats a failure. With `forwarding`, the seeds are those of `tests.kit.sim.forwarding`.
+faults. So one command repeats a failure. With a `kind`, the seeds are those of the package with that name.
 """
 
 from __future__ import annotations
@@ -15,9 +15,11 @@ from dataclasses import dataclass
 from itertools import islice
 from multiprocessing import get_context
 
-from tests.kit.sim.cluster import Cluster, Result
+from tests.kit.sim.cluster import Cluster, Result, without_collections
 from tests.kit.sim.forwarding.cluster import ForwardingCluster
+from tests.kit.sim.server.cluster import ServerCluster
 
+KINDS = {"forwarding": ForwardingCluster, "server": ServerCluster}
 SECONDS = 10.0
 """Virtual seconds with faults in one run."""
 BATCH = 5
@@ -38,14 +40,15 @@ def founders(seed: int) -> int:
     return 3 if seed % 2 == 0 else 5
 
 
-def build(seed: int, forwarding: bool = False) -> Cluster:
-    if forwarding:
-        return ForwardingCluster(seed)
+def build(seed: int, kind: str = "") -> Cluster:
+    if kind:
+        return KINDS[kind](seed)
     return Cluster(seed, voters=founders(seed), seconds=SECONDS, upgrades=seed % 3 == 0)
 
 
-def run_seed(seed: int, forwarding: bool = False) -> Result | Failure:
-    cluster = build(seed, forwarding)
+@without_collections()
+def run_seed(seed: int, kind: str = "") -> Result | Failure:
+    cluster = build(seed, kind)
     try:
         return cluster.run()
     except Exception:
@@ -54,21 +57,21 @@ def run_seed(seed: int, forwarding: bool = False) -> Result | Failure:
             seed,
             f"seed {seed}, {len(cluster.founders)} founders,"
             f" after {cluster.world.now:.4f} s and {cluster.world.steps} steps\n"
-            f"{cluster.profile}\n"
+            f"{cluster.settings()}\n"
             f"--- the last events\n{cluster.story()}\n"
             f"--- {traceback.format_exc()}"
-            f"--- replay: python -m tests.kit.sim{' --forwarding' * forwarding} --start {seed} --seeds 1 --show",
+            f"--- replay: python -m tests.kit.sim{kind and ' --' + kind} --start {seed} --seeds 1 --show",
         )
 
 
 def run_seeds(
-    seeds: Iterable[int], *, processes: int = 1, time_limit_seconds: float | None = None, forwarding: bool = False
+    seeds: Iterable[int], *, processes: int = 1, time_limit_seconds: float | None = None, kind: str = ""
 ) -> Iterator[Result | Failure]:
     """Yield the results as soon as they are available, until all seeds are done or the time is over."""
     deadline = None if time_limit_seconds is None else time.monotonic() + time_limit_seconds
     if processes <= 1:
         for seed in seeds:
-            yield run_seed(seed, forwarding)
+            yield run_seed(seed, kind)
             if deadline is not None and time.monotonic() >= deadline:
                 return
         return
@@ -83,11 +86,11 @@ def run_seeds(
     ) as pool:
         # Submit only a few batches at a time, because a long run has more seeds than it can execute.
         batches = _batches(seeds)
-        running = {pool.submit(_run_batch, batch, forwarding) for batch in islice(batches, 2 * processes)}
+        running = {pool.submit(_run_batch, batch, kind) for batch in islice(batches, 2 * processes)}
         try:
             while running:
                 done, running = wait(running, return_when=FIRST_COMPLETED)
-                running |= {pool.submit(_run_batch, batch, forwarding) for batch in islice(batches, len(done))}
+                running |= {pool.submit(_run_batch, batch, kind) for batch in islice(batches, len(done))}
                 for future in done:
                     yield from future.result()
                 if deadline is not None and time.monotonic() >= deadline:
@@ -107,5 +110,5 @@ def _batches(seeds: Iterable[int]) -> Iterator[list[int]]:
         yield batch
 
 
-def _run_batch(seeds: list[int], forwarding: bool) -> list[Result | Failure]:
-    return [run_seed(seed, forwarding) for seed in seeds]
+def _run_batch(seeds: list[int], kind: str) -> list[Result | Failure]:
+    return [run_seed(seed, kind) for seed in seeds]

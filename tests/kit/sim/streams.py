@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass
+from itertools import count
 from random import Random
 from typing import TYPE_CHECKING, Any
 
@@ -41,6 +42,7 @@ class Stream(asyncio.Transport):
         super().__init__()
         self.port = port
         """That of the server."""
+        self.own_port = port
         self.planned: Break | None = None
         self.broken = False
         self.loop = loop
@@ -146,6 +148,9 @@ class Stream(asyncio.Transport):
         self._out = b""
         self.close()
 
+    def get_extra_info(self, name: str, default: Any = None) -> Any:
+        return ("127.0.0.1", self.peer.own_port) if name == "peername" else default
+
     def is_closing(self) -> bool:
         return self._closing
 
@@ -191,6 +196,7 @@ class Streams:
         self.on_connection: Callable[[Stream], None] = lambda stream: None
         """Called with the caller's side of each new connection."""
         self._rng = rng
+        self._ports = count(20_000)
         self._ends: list[Stream] = []
 
     def later(self, action: Callable[[], None]) -> None:
@@ -223,6 +229,7 @@ class Streams:
             answering = factory()
         near, far = Stream(self, caller, protocol, port), Stream(self, loop, answering, port)
         near.peer, far.peer = far, near
+        near.own_port = next(self._ports)
         self._ends += near, far
         self.on_connection(near)
         protocol.connection_made(near)

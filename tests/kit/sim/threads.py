@@ -20,6 +20,8 @@ from typing import TYPE_CHECKING, Any
 
 from greenlet import GreenletExit, getcurrent, greenlet
 
+from tests.kit.sim.violation import Violation
+
 if TYPE_CHECKING:
     from tests.kit.sim.loop import World
 
@@ -238,7 +240,7 @@ def slow_disk() -> Iterator[None]:
     def sync_data(descriptor: int) -> None:
         threads = getattr(asyncio._get_running_loop(), "threads", None)
         if not isinstance(getcurrent(), SimThread) and threads is not None and threads.hung:
-            raise AssertionError("the event loop waits for a sync that hangs")
+            raise Violation("the event loop waits for a sync that hangs")
         sync(descriptor)
 
     def pwrite(descriptor: int, data: bytes | bytearray | memoryview, offset: int) -> int:

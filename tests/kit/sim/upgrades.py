@@ -10,6 +10,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.formats import SUPPORTED, FormatRange
 from elastickv.kv.ports import Digest
 from tests.kit.sim.node import SimNode
+from tests.kit.sim.violation import Violation
 
 if TYPE_CHECKING:
     from tests.kit.sim.cluster import Cluster
@@ -98,7 +99,7 @@ class Upgrades:
                 return
             self._cluster.note(node.id, "digest", digest)
             if self._digests.setdefault(index, digest) != digest:
-                self._cluster.world.fail(AssertionError(f"{node.id} has {digest}, others {self._digests[index]}"))
+                self._cluster.world.fail(Violation(f"{node.id} has {digest}, others {self._digests[index]}"))
 
         for node in self._cluster.nodes.values():
             if node.up:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-from collections import Counter
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from random import Random
@@ -11,15 +10,14 @@ from typing import Any
 from unittest.mock import patch
 from zlib import crc32
 
-from elastickv.raft.types import NodeId
 from elastickv.redis_api.commands import COMMANDS
-from tests.kit.sim.cluster import RECOVERY_SECONDS, Cluster, Result
-from tests.kit.sim.forwarding.connections import Trouble
-from tests.kit.sim.forwarding.faults import LEADER_FAULTS, Faults
+from tests.kit.sim.cluster import Result
+from tests.kit.sim.forwarding.faults import LEADER_FAULTS
 from tests.kit.sim.forwarding.ledger import Ledger
 from tests.kit.sim.forwarding.requests import FEEDERS, KINDS, USED_COMMANDS, Caller
 from tests.kit.sim.node import SimNode
 from tests.kit.sim.profile import Profile
+from tests.kit.sim.short_run import ShortRun
 
 KINDS_PER_RUN = 3
 
@@ -53,7 +51,7 @@ def draw(rng: Random) -> Profile:
     )
 
 
-class ForwardingCluster(Cluster):
+class ForwardingCluster(ShortRun):
     def __init__(
         self,
         seed: int,
@@ -65,55 +63,16 @@ class ForwardingCluster(Cluster):
         """`kinds` of requests, `disturb` and `changes` of the profile replace what the seed would choose. The clients
         work until `disturb` returns."""
         rng = Random(f"forwarding/{seed}")
-        super().__init__(seed, profile=replace(draw(rng), **changes))
+        super().__init__(seed, replace(draw(rng), **changes), rng)
         self.kinds = tuple(rng.sample(KINDS, KINDS_PER_RUN)) if kinds is None else kinds
         self.connects_redis_servers = False
         self.ledger = Ledger()
-        self.faults = Faults(self, rng)
-        self.troubles: list[tuple[NodeId, Trouble]] = []
-        """What clients got instead of normal replies, with their nodes."""
-        self.counts: Counter[str] = Counter()
         self._disturb = disturb or (lambda cluster: cluster.faults.cause_some())
-        self._awaited: tuple[int, asyncio.Future[None]] | None = None
-        self._exchanges = 0
-
-    def started(self, node: SimNode) -> None:
-        """No probes are sent."""
-
-    def count(self, node: SimNode) -> None:
-        super().count(node)
-        client = node.relay.client
-        self.counts["answered from the log"] += client.recovered
-        self.counts["sent again"] += client.repeated
-        self.counts.update({f"unknown: {reason}": count for reason, count in client.unknown.items()})
 
     # -- clients ------------------------------------------------------------------------------------------------------
 
-    def spawn(self, work: Awaitable[Any]) -> asyncio.Task[Any]:
-        """Run a coroutine on the machine of the clients. If it fails, the run fails."""
-
-        def ended(task: asyncio.Task[Any]) -> None:
-            if not task.cancelled() and (error := task.exception()) is not None:
-                self.world.fail(error)
-
-        task = self.client_loop.create_task(work)
-        task.add_done_callback(ended)
-        return task
-
     def caller(self, node: SimNode) -> Caller:
         return Caller(self, node, self.rng)
-
-    def replied(self, count: int) -> None:
-        """Note that a client has got this many normal replies."""
-        self.acknowledged += count
-        self._exchanges += count > 0
-        if self._awaited is not None and self._exchanges >= self._awaited[0] and not self._awaited[1].done():
-            self._awaited[1].set_result(None)
-
-    async def wait_for_replies(self, count: int, most_seconds: float) -> None:
-        """The replies to a pipeline count as one."""
-        self._awaited = self._exchanges + count, self.client_loop.create_future()
-        await asyncio.wait([self._awaited[1]], timeout=most_seconds)
 
     async def _work(self, node: SimNode, kinds: list[str]) -> None:
         caller, rng = self.caller(node), self.rng
@@ -147,38 +106,11 @@ class ForwardingCluster(Cluster):
         self._repair()
         self._finish(self._end_waits(clients), "a client gets no reply")
         self._finish(self._audit(), "the data cannot be read")
-        result = self._result()
-        self.counts["broken streams"] = self.streams.breaks
-        self.counts["snapshots"] = self.snapshots
-        self.counts.update(f"client got: {trouble.value}" for _, trouble in self.troubles)
         replies = self.ledger.replies
-        return replace(result, operations=len(replies), digest=crc32(repr(replies).encode()), counts=dict(self.counts))
-
-    def _finish(self, work: Awaitable[None], complaint: str) -> None:
-        task = self.spawn(work)
-        self._wait(task.done, self.world.now + RECOVERY_SECONDS, complaint, step=0.01)
-        task.result()
-
-    async def serving(self, other_than: SimNode | None = None, every_seconds: float = 0.05) -> SimNode:
-        """Wait until the newest leader serves, and return it."""
-        while True:
-            leader = self.leader()
-            if leader is not None and leader is not other_than and leader.store.serving:
-                return leader
-            await asyncio.sleep(every_seconds)
+        return replace(self._result(), operations=len(replies), digest=crc32(repr(replies).encode()))
 
     async def _prepare(self) -> None:
         await self.caller(await self.serving()).prepare(self.kinds)
-
-    def _repair(self) -> None:
-        """Killed nodes are only started if the others need them, because that takes long."""
-        self.note("", "heal", None)
-        self.fault_schedule.over = True
-        self.network.heal()
-        for node in self.nodes.values():
-            node.resume(node.life)
-            if not node.running and 2 * sum(one.running for one in self.nodes.values()) <= len(self.nodes):
-                node.start()
 
     async def _end_waits(self, clients: list[asyncio.Task[None]]) -> None:
         while not all(client.done() for client in clients):

@@ -12,11 +12,11 @@ import orjson
 
 from elastickv.drill.clients import certainly_had_no_effect
 from elastickv.redis_api.codecs.resp import encode_command
-from tests.kit.sim.invariants import Violation
 from tests.kit.sim.node import SimNode
+from tests.kit.sim.violation import Violation
 
 if TYPE_CHECKING:
-    from tests.kit.sim.forwarding.cluster import ForwardingCluster
+    from tests.kit.sim.short_run import ShortRun
 
 DYNAMO_PORT_OFFSET = 1000
 
@@ -34,7 +34,7 @@ class Connection(asyncio.Protocol, ABC):
 
     port_offset = 0
 
-    def __init__(self, cluster: ForwardingCluster, node: SimNode) -> None:
+    def __init__(self, cluster: ShortRun, node: SimNode) -> None:
         self.node = node
         self._cluster = cluster
         self._transport: asyncio.Transport | None = None

@@ -11,7 +11,7 @@ from tests.kit.sim.node import SimNode
 from tests.kit.sim.streams import Break
 
 if TYPE_CHECKING:
-    from tests.kit.sim.forwarding.cluster import ForwardingCluster
+    from tests.kit.sim.short_run import ShortRun
 
 LEADER_FAULTS = ("kill", "pause", "isolate", "transfer", "leave_behind", "pause_follower")
 FAULTS_PER_RUN = 3
@@ -22,7 +22,7 @@ BREAKS_PER_FAULT = 2
 class Faults:
     """The methods with the names in LEADER_FAULTS get the leader, and how long the fault lasts."""
 
-    def __init__(self, cluster: ForwardingCluster, rng: Random) -> None:
+    def __init__(self, cluster: ShortRun, rng: Random) -> None:
         self._cluster = cluster
         self._rng = rng
 

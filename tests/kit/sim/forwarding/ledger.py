@@ -5,12 +5,7 @@ from __future__ import annotations
 from collections import Counter
 
 from tests.kit.sim.forwarding.connections import Trouble
-from tests.kit.sim.invariants import Violation
-
-
-def expect(condition: bool, complaint: str) -> None:
-    if not condition:
-        raise Violation(complaint)
+from tests.kit.sim.violation import expect
 
 
 class Ledger:

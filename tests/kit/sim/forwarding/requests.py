@@ -17,23 +17,19 @@ from collections import Counter
 from random import Random
 from typing import TYPE_CHECKING, Any
 
-from elastickv.relay.frames import PIECE_BYTES
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.sim.forwarding.connections import DynamoConnection, RedisConnection, Trouble
-from tests.kit.sim.forwarding.ledger import expect
 from tests.kit.sim.front_end import SHORTEST_SHARE
 from tests.kit.sim.node import SimNode
+from tests.kit.sim.violation import expect
 
 if TYPE_CHECKING:
     from tests.kit.sim.forwarding.cluster import ForwardingCluster
 
-LARGE = "".join(f"{number:09}," for number in range(900))
-"""A value that fits into an entry of the simulated nodes, but not into a receipt."""
-COPIES = PIECE_BYTES // len(LARGE) + 1
-"""So many large values are sent in pieces."""
 PUSH = "return redis.call('RPUSH', KEYS[1], ARGV[1])"
 PUSH_AND_ECHO = "return {redis.call('RPUSH', KEYS[1], ARGV[1]), table.concat(ARGV, '', 2)}"
 TABLE = "counters"
-USED_COMMANDS = "blmove eval exec get incr llen lrange mget multi rpush set unwatch watch xadd xrange xread"
+USED_COMMANDS = "blmove eval exec get hget hmget hset incr llen lrange mget multi rpush unwatch watch xadd xrange xread"
 """The nodes of these runs have no others."""
 
 KINDS = (
@@ -68,6 +64,11 @@ class Caller:
         self._cluster = cluster
         self._ledger = cluster.ledger
         self._rng = rng
+        self._large = "".join(f"{number:09}," for number in range(cluster.entry_bytes // 18))
+        """A value that fits into an entry, but not into a receipt. It is kept in a hash, because a string in tiny
+        chunks would not fit."""
+        self._copies = THRESHOLDS.relay_piece_bytes // len(self._large) + 1
+        """So many large values are sent in pieces."""
 
     async def send(self, kind: str) -> None:
         """Send one request of this kind, if the node listens."""
@@ -154,21 +155,21 @@ class Caller:
 
     async def large_reply(self) -> None:
         token, before = self._begin_push()
-        reply = (await self.redis.ask("MULTI", f"RPUSH log {token}", "GET large", "EXEC"))[-1]
-        self._pushed_with(token, reply, before, LARGE)
+        reply = (await self.redis.ask("MULTI", f"RPUSH log {token}", "HGET large value", "EXEC"))[-1]
+        self._pushed_with(token, reply, before, self._large)
 
     async def large_read(self) -> None:
         """The write has a receipt, and the read after it can be repeated."""
         token, before = self._begin_push()
-        copies = self._rng.choice([1, 1, COPIES])
-        length, values = await self.redis.ask(f"RPUSH log {token}", "MGET" + " large" * copies)
+        copies = self._rng.choice([1, 1, self._copies])
+        length, values = await self.redis.ask(f"RPUSH log {token}", "HMGET large" + " value" * copies)
         self._ledger.pushed(token, length, before)
-        expect(not normal(values) or values == [LARGE] * copies, f"the values after {token} are damaged")
+        expect(not normal(values) or values == [self._large] * copies, f"the values after {token} are damaged")
 
     async def large_request(self) -> None:
         token, before = self._begin_push()
-        (reply,) = await self.redis.ask(["EVAL", PUSH_AND_ECHO, "1", "log", token, *[LARGE] * COPIES])
-        self._pushed_with(token, reply, before, LARGE * COPIES)
+        (reply,) = await self.redis.ask(["EVAL", PUSH_AND_ECHO, "1", "log", token, *[self._large] * self._copies])
+        self._pushed_with(token, reply, before, self._large * self._copies)
 
     def _pushed_with(self, token: str, reply: Any, before: int, value: str) -> None:
         if normal(reply):
@@ -218,7 +219,7 @@ class Caller:
         replies = []
         if "large_reply" in kinds or "large_read" in kinds:
             self.redis.open()
-            replies += await self.redis.ask(f"SET large {LARGE}")
+            replies += await self.redis.ask(f"HSET large value {self._large}")
         if "update_item" in kinds:
             self.dynamo.open()
             created = await self.dynamo.ask(

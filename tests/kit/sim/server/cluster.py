@@ -1,0 +1,173 @@
+"""The settings and the run of one seed that tests the whole server."""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import replace
+from random import Random
+from zlib import crc32
+
+from tests.kit.references.redis_server import Server
+from tests.kit.sim.cluster import Result
+from tests.kit.sim.forwarding import cluster as forwarding
+from tests.kit.sim.node import SimNode
+from tests.kit.sim.profile import Profile
+from tests.kit.sim.server.clients import READ_OF, WAITS, Client
+from tests.kit.sim.server.commands import ROOMY_BYTES, Commands
+from tests.kit.sim.server.faults import FAULTS, AimedFaults
+from tests.kit.sim.server.history import History
+from tests.kit.sim.server.journals import DynamoDB, Journals, TransactionalKV, check_journals
+from tests.kit.sim.server.judge import Judge
+from tests.kit.sim.server.reference import reference
+from tests.kit.sim.short_run import ShortRun
+from tests.kit.sim.violation import expect
+
+FEATURES = {
+    "scripts": 0.4,
+    "functions": 0.08,
+    "watch": 0.4,
+    "large": 0.2,
+    "databases": 0.4,
+    "flushes": 0.5,
+    "blocking": 0.25,
+    "tracking": 0.25,
+    "disconnects": 0.35,
+    "dynamodb": 0.12,
+    "grpc": 0.12,
+}
+"""What clients may do, with the share of the seeds in which they do it."""
+EXCHANGES = 24
+"""How often the clients of a run send something, all together."""
+QUIET_SECONDS = 8.0
+"""After this time without faults, the nodes have noticed every broken connection."""
+
+
+def draw(rng: Random) -> Profile:
+    delay = rng.choice([0.0005, 0.002])
+    return replace(
+        forwarding.draw(rng),
+        voters=3,
+        delay_seconds=delay,
+        think_seconds=2 * delay,
+        disk_seconds=rng.choice([0.0001, 0.0001, 0.003]),
+        flush_seconds=rng.choice([0.02, 4.0, 4.0]),
+        faults=tuple(rng.choices(list(FAULTS), list(FAULTS.values()), k=rng.choice([0, 1, 1, 2, 3]))),
+    )
+
+
+class ServerCluster(ShortRun):
+    def __init__(self, seed: int) -> None:
+        rng = Random(f"server/{seed}")
+        super().__init__(seed, draw(rng), rng)
+        self.features = [name for name, share in FEATURES.items() if rng.random() < share]
+        self.world.turn_seconds = rng.choice([0.00005, 0.0002])
+        if "large" not in self.features and rng.random() < 0.6:
+            self.entry_bytes = ROOMY_BYTES
+        self.network.largest_entry_bytes = max(self.network.largest_entry_bytes, 4 * self.entry_bytes)
+        self.large_bytes = int(self.entry_bytes * rng.uniform(0.2, 0.9))
+        self.connects_redis_servers = "tracking" in self.features
+        self.server = Server.REDIS_8 if rng.random() < 0.08 else Server.VALKEY
+        """The reference. Some commands are only in Redis."""
+        self.commands = Commands(rng, self.server, self.entry_bytes)
+        self.hot_keys = rng.sample(list(READ_OF), rng.randint(1, 3))
+        self.wait = rng.choice(WAITS)
+        self.history = History()
+        self.aimed_faults = AimedFaults(self)
+        self._journals: list[Journals] = [DynamoDB(self)] * ("dynamodb" in self.features)
+        if "grpc" in self.features and self.entry_bytes >= TransactionalKV.LEAST_ENTRY_BYTES:
+            self._journals.append(TransactionalKV(self))
+        self._clients: list[Client] = []
+        self._exchanges_left = EXCHANGES
+
+    def settings(self) -> str:
+        return f"{super().settings()}\nfeatures: {self.features}, compared with {self.server.value}"
+
+    def started(self, node: SimNode) -> None:
+        self.history.listen_to(node)
+
+    # -- clients ------------------------------------------------------------------------------------------------------
+
+    def running_node(self) -> SimNode:
+        nodes = list(self.nodes.values())
+        return self.rng.choice([node for node in nodes if node.running] or nodes)
+
+    async def next_request(self) -> bool:
+        """Let a client think, and return whether it may send another request."""
+        await asyncio.sleep(self.rng.random() * self.profile.think_seconds)
+        self._exchanges_left -= 1
+        return self._exchanges_left >= 0
+
+    def _start_client(self, node: SimNode, kinds: list[str]) -> asyncio.Task[None]:
+        self._clients.append(Client(self, node))
+        return self.spawn(self._clients[-1].work(kinds))
+
+    async def _work(self) -> None:
+        leader = await self.serving(every_seconds=0.01)
+        await Client(self, leader).prepare()
+        for journals in self._journals:
+            await journals.prepare(leader)
+        kinds = ["command", "change", "pipeline", "pipeline", "multi", "multi"]
+        kinds += [
+            kind for kind in ("scripts", "scripts", "functions", "watch", "watch", "large") if kind in self.features
+        ]
+        tasks = [self._start_client(node, kinds) for node in (leader, *self.nodes.values())]
+        tasks += [self.spawn(journals.work()) for journals in self._journals * 2]
+        for node in (leader, self.running_node()):
+            if "tracking" in self.features:
+                tasks.append(self._start_client(node, ["cached_read"]))
+            if "blocking" in self.features:
+                self._start_client(node, ["wait"])  # it may wait for ever
+        await asyncio.wait(tasks)
+
+    # -- the run ------------------------------------------------------------------------------------------------------
+
+    def _run(self) -> Result:
+        judge = Judge(reference(self.server), self.invariants.committed)
+        for id in self.founders:
+            self.add_node(id).start()
+        self._finish(self._work(), "a client gets no reply")
+        self._repair()
+        if self._judge(judge):
+            self.counts["waited until the cluster was quiet"] += 1
+            self.world.run_until(self.world.now + QUIET_SECONDS)
+            overdue = self._judge(judge)
+            expect(not overdue, overdue)
+        self._compare_nodes()
+        requests = self.history.requests
+        self.counts["Redis: outcome unknown"] = sum(one.unknown for one in requests)
+        self.counts["Redis: nothing was done"] = sum(one.refused for one in requests)
+        return replace(
+            self._result(),
+            operations=len(requests),
+            digest=crc32(repr([one.reply for one in requests]).encode()),
+            decided=True,
+            commands=tuple(sorted(name.decode().lower() for name in judge.comparison.succeeded)),
+        )
+
+    def _judge(self, judge: Judge) -> str:
+        """Check the history and the data. Return what must still happen before the cluster is quiet."""
+        self._finish(self._read_everything(), "the data cannot be read")
+        for journals in self._journals:
+            check_journals(journals.writes, journals.reads)
+        judge.check(self.history.requests)
+        connections = [client.connection for client in self._clients if client.connection.open]
+        cached = [request for one in connections for request in (one.cache or {}).values()]
+        self.counts["cached replies at the end"] = len(cached)
+        return judge.overdue(cached, [request for one in connections for request in one.unanswered])
+
+    async def _read_everything(self) -> None:
+        reads = [lambda node: Client(self, node).read_everything(), *[one.read for one in self._journals]]
+        while reads:
+            if await reads[-1](await self.serving()):
+                reads.pop()
+
+    def _compare_nodes(self) -> None:
+        """Check that the nodes which have applied the same entries have the same data."""
+        seen = {}
+        for node in self.nodes.values():
+            replica = node.group.replica
+            if node.running and not (
+                replica.view.forming or replica.view.inflight or replica.paused or replica.awaits_snapshot
+            ):
+                index, contents = replica.machine.index, self._contents(node)
+                expect(seen.setdefault(index, contents) == contents, f"{node.id} has other data after {index} entries")

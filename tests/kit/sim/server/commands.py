@@ -1,0 +1,76 @@
+"""Random commands and scripts. Most commands come from the generators of `tests.conformance`."""
+
+from __future__ import annotations
+
+from hashlib import sha1
+from random import Random
+
+from tests.conformance.groups import GROUPS, groups_of
+from tests.conformance.redis_commands import command
+from tests.conformance.words import Words
+from tests.kit.clients.resp import words
+from tests.kit.references.redis_server import Server
+
+BODY = b"""local replies, at = {}, 2
+while ARGV[at] do
+  local last = at + ARGV[at]
+  replies[#replies + 1] = redis[ARGV[1]](unpack(ARGV, at + 1, last))
+  at = last + 1
+end
+return replies"""
+"""Its arguments are call or pcall, and for each command the number of its words and the words."""
+LOADED = BODY + b" -- loaded"
+LIBRARY = b"""#!lua name=sim
+local function run(KEYS, ARGV) %b end
+redis.register_function('run', run)
+redis.register_function{function_name='version', callback=function() return %d end, flags={'no-writes'}}"""
+
+ROOMY_BYTES = 1 << 20
+"""A limit of entries that no request reaches. A HyperLogLog is larger than the other limits."""
+MOST_COMMAND_BYTES = 1000
+_ONLY_ALONE = (b"SORT", b"SORT_RO", b"SCAN", b"HSCAN", b"SSCAN", b"ZSCAN")
+"""They fail on only one server for some arguments, or need `Group.correctives`."""
+
+
+def parse(text: str) -> Words:
+    return text.encode().split()
+
+
+class Script(list[bytes]):
+    """A call of BODY, which returns the replies to these commands."""
+
+    def __init__(self, name: str, commands: list[Words], function: str) -> None:
+        script = "run" if name == "FCALL" else sha1(LOADED).hexdigest() if "SHA" in name else BODY
+        super().__init__(words(name, script, 0, function, *(word for one in commands for word in (len(one), *one))))
+        self.commands = commands
+
+
+def load_library(version: int) -> Words:
+    return words("FUNCTION", "LOAD", "REPLACE", LIBRARY % (BODY, version))
+
+
+class Commands:
+    """The commands of one seed. Most are of two groups, so that they meet values of their own types."""
+
+    def __init__(self, rng: Random, server: Server, entry_bytes: int) -> None:
+        self._rng = rng
+        roomy = entry_bytes >= ROOMY_BYTES
+        self._groups = [group for group in groups_of(server) if roomy or group is not GROUPS["hyperloglog"]]
+        self._topics = rng.choices(self._groups, k=2)
+
+    def _draw(self, *, may_be_malformed: bool) -> Words:
+        rng = self._rng
+        while True:
+            group = rng.choice(self._topics if rng.random() < 0.9 else self._groups)
+            argv = command(rng, group) if may_be_malformed else rng.choice(group.makers)(rng)
+            # What XREAD and XREADGROUP do when they begin to wait is not reported.
+            if sum(map(len, argv)) <= MOST_COMMAND_BYTES and b"BLOCK" not in argv and b"block" not in argv:
+                return argv
+
+    def single(self) -> Words:
+        return self._draw(may_be_malformed=True)
+
+    def several(self, most: int) -> list[Words]:
+        """Return commands for a transaction or a script."""
+        drawn = [self._draw(may_be_malformed=False) for _ in range(self._rng.randint(1, most))]
+        return [argv for argv in drawn if argv[0] not in _ONLY_ALONE] or self.several(most)

@@ -1,0 +1,117 @@
+"""A Redis connection that records its requests in the history. Once it is closed, it stays closed."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from typing import TYPE_CHECKING
+
+from elastickv.redis_api.codecs.resp import encode_command
+from tests.kit.clients.resp import OK, QUEUED, decode
+from tests.kit.sim.node import SimNode
+from tests.kit.sim.server.history import Request
+from tests.kit.sim.server.replies import elements, end_of, is_refusal, is_unknown
+from tests.kit.sim.violation import expect
+
+if TYPE_CHECKING:
+    from tests.kit.sim.server.cluster import ServerCluster
+
+
+class Connection(asyncio.Protocol):
+    def __init__(self, cluster: ServerCluster, node: SimNode) -> None:
+        self.node = node
+        self.protocol = 2
+        self.database = 0
+        self.cache: dict[bytes, Request] | None = None
+        """With CLIENT TRACKING: the last read of each key that was not invalidated since its reply."""
+        self._cluster = cluster
+        self._input = b""
+        self._expected: deque[tuple[Request, bytes | None]] = deque()
+        """For each command that has no reply yet: its request, and the usual reply if it is not the last one of it."""
+        self._refusal = b""
+        """The reply to a command of the open transaction that the cluster could not queue."""
+        self._done: asyncio.Future[None] | None = None
+        self._transport = cluster.streams.connect(cluster.client_loop, self, node.redis_port)
+        self.open = self._transport is not None
+
+    @property
+    def unanswered(self) -> list[Request]:
+        return [request for request, usual in self._expected if usual is None and self.open]
+
+    async def send(self, *requests: Request) -> bool:
+        """Send a pipeline of different requests, and return whether all were executed. A transaction with SELECT must
+        be the last one."""
+        if not self.open:
+            return False
+        cluster, commands = self._cluster, []
+        for request in requests:
+            request.client, request.protocol = f"127.0.0.1:{self._transport.own_port}", self.protocol
+            request.database = self.database
+            cluster.history.add(request)
+            cluster.note(self.node.id, "is asked", request)
+            if request.queue is not None:
+                commands += [[b"MULTI"], *request.queue]
+                self._expected += [(request, OK), *[(request, QUEUED)] * len(request.queue)]
+            commands.append(request.argv)
+            self._expected.append((request, None))
+        self._done = cluster.client_loop.create_future()
+        self._transport.write(b"".join(map(encode_command, commands)))
+        await self._done
+        for request in requests:
+            request.database = self.database
+            self._follow_selects(request)
+        if any(request.unknown for request in requests):
+            self.close()  # the state of its session is unknown, too
+        executed = sum(not (request.unknown or request.refused) for request in requests)
+        cluster.replied(executed)
+        return executed == len(requests)
+
+    def _follow_selects(self, request: Request) -> None:
+        if not request.refused and (request.queue is None or request.unknown or elements(request.reply)):
+            for argv in request.queue or [request.argv]:
+                if argv[0] == b"SELECT":
+                    self.database = int(argv[1])
+
+    def data_received(self, data: bytes) -> None:
+        self._input += data
+        while self.open and (end := end_of(self._input)):
+            reply, self._input = self._input[:end], self._input[end:]
+            if reply.startswith(b">"):
+                self._invalidate(decode(reply)[1])
+            else:
+                self._take(reply)
+
+    def _invalidate(self, keys: list[bytes] | None) -> None:
+        self._cluster.note(self.node.id, "invalidates", keys)
+        for key in list(self.cache) if keys is None else keys:
+            self.cache.pop(key, None)
+
+    def _take(self, reply: bytes) -> None:
+        expect(self._expected, f"{self.node.id} has sent a reply to no request: {reply[:200]}")
+        request, usual = self._expected.popleft()
+        if reply == usual:
+            return
+        self._cluster.note(self.node.id, f"answers #{request.sent}", reply[:200])
+        if usual is not None:
+            expect(reply.startswith(b"-"), f"a command of a transaction got {reply[:200]}: {request}")
+            if is_refusal(reply) or is_unknown(reply):
+                self._refusal = reply if is_refusal(reply) else b"-CLUSTERDOWN\r\n"
+            return
+        request.reply = self._refusal if self._refusal and reply.startswith(b"-EXECABORT") else reply
+        request.ended, self._refusal = self._cluster.history.moment(), b""
+        if self.cache is not None and request.cached_as and not reply.startswith(b"-"):
+            self.cache[request.cached_as] = request
+        if not self._expected:
+            self._done.set_result(None)
+
+    def close(self) -> None:
+        """Disconnect. What is on its way to the node may or may not arrive."""
+        if self.open:
+            self._cluster.note(self.node.id, "loses the client", self._transport.own_port)
+            self._cluster.rng.choice([self._transport.close, self._transport.abort])()
+            self.connection_lost(None)
+
+    def connection_lost(self, error: Exception | None) -> None:
+        self.open = False
+        if self._done is not None and not self._done.done():
+            self._done.set_result(None)

@@ -1,0 +1,65 @@
+"""Faults that are aimed at transactions and scripts, so that they happen while these are suspended."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from tests.kit.sim.node import SimNode
+from tests.kit.sim.server.connection import Connection
+from tests.kit.sim.streams import Break
+
+if TYPE_CHECKING:
+    from tests.kit.sim.server.cluster import ServerCluster
+
+FAULTS = {
+    "transfer": 8,
+    "reset_stream": 5,
+    "break_stream": 1,
+    "kill_its_node": 2,
+    "kill": 1,
+    "pause": 1,
+    "pause_follower": 1,
+    "isolate": 1,
+    "leave_behind": 1,
+}
+"""With their weights. Those after which the nodes wait for a timeout take most of the time, so they are rarer."""
+
+
+class AimedFaults:
+    def __init__(self, cluster: ServerCluster) -> None:
+        self._cluster = cluster
+        self._rng = cluster.rng
+        self._left = list(cluster.profile.faults)
+
+    def _soon(self) -> float:
+        """Return a time at which a request that is sent now may be on its way, running or waiting for its commit."""
+        cluster = self._cluster
+        turns = self._rng.choice([10, 30, 60])
+        return self._rng.random() * (cluster.profile.delay_seconds + turns * cluster.world.turn_seconds)
+
+    def maybe_disconnect(self, connection: Connection) -> None:
+        if "disconnects" in self._cluster.features and self._rng.random() < 0.25:
+            self._cluster.world.after(self._soon(), connection.close)
+
+    def long_request(self, connection: Connection) -> None:
+        if self._left and self._rng.random() < 0.35:
+            kind = self._left.pop()
+            self._cluster.world.after(self._soon(), lambda: self._cause(kind, connection.node))
+
+    def _cause(self, kind: str, node: SimNode) -> None:
+        cluster, leader = self._cluster, self._cluster.leader()
+        if leader is None or cluster.fault_schedule.over:
+            return
+        cluster.note("", "fault", kind)
+        cluster.counts[f"fault: {kind}"] += 1
+        seconds = self._rng.choice([0.05, 0.5, 2.5]) * self._rng.random()
+        if kind == "reset_stream":
+            for end in cluster.stream_faults.relay_streams():
+                if end.loop is node.loop:
+                    end.break_now(Break(0, sender_notices=True, receiver_notices=True))
+        elif kind == "break_stream":
+            cluster.stream_faults.break_one()
+        elif kind == "kill_its_node":
+            cluster.faults.kill(node, seconds)
+        else:
+            getattr(cluster.faults, kind)(leader, seconds)

@@ -1,0 +1,135 @@
+"""The requests of the Redis clients, and what the nodes report of their execution."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from itertools import count
+from math import inf
+
+from elastickv.kv.batch import Batch
+from elastickv.redis_api.commands import COMMANDS
+from elastickv.redis_api.table.registry import Flag
+from tests.conformance.words import Words
+from tests.kit.sim.node import SimNode
+from tests.kit.sim.server.replies import is_refusal, is_unknown
+
+READS = {name.upper().encode() for name, command in COMMANDS.items() if Flag.READONLY in command.flags}
+BLOCKING = {name.upper().encode() for name, command in COMMANDS.items() if Flag.BLOCKING in command.flags}
+
+
+@dataclass(eq=False)
+class Request:
+    """A command or a transaction. Its moments are numbers from `History.moment`."""
+
+    argv: Words
+    queue: list[Words] | None = None
+    """The commands between MULTI and EXEC."""
+    small: bool = False
+    """Whatever the data are, it writes less than any limit."""
+    cached_as: bytes = b""
+    """The key whose invalidation removes the reply from the cache of its client."""
+    client: str = ""
+    protocol: int = 2
+    database: int = 0
+    watch: Request | None = None
+    """The WATCH on which this EXEC depends."""
+    sent: int = 0
+    ended: float = inf
+    reply: bytes | None = None
+    executions: list[Execution] = field(default_factory=list)
+
+    def __post_init__(self) -> None:
+        self.name = self.argv[0].upper()
+
+    @property
+    def unknown(self) -> bool:
+        return self.reply is None or is_unknown(self.reply)
+
+    @property
+    def refused(self) -> bool:
+        """Whether the reply says that nothing was done."""
+        if self.reply is None:
+            return False
+        return is_refusal(self.reply) or (self.watch is not None and self.reply in (b"*-1\r\n", b"_\r\n"))
+
+    @property
+    def only_reads(self) -> bool:
+        return all(argv[0].upper() in READS for argv in self.queue or [self.argv])
+
+    def is_reported_as(self, argv: Words) -> bool:
+        if self.queue is None or argv[0].upper() != b"ELASTICKV.EXEC":
+            return argv == self.argv or argv[0].upper() == self.name in (b"XREAD", b"EXEC")
+        return argv[1:] in ([], [word for one in self.queue for word in (b"%d" % len(one), *one)])
+
+    def __str__(self) -> str:
+        commands = [self.argv] if self.queue is None else [[b"MULTI"], *self.queue, self.argv]
+        text = "; ".join(" ".join(map(_shown, argv[:60])) for argv in commands)
+        return f"#{self.sent} of {self.client} in database {self.database}: {text}"
+
+
+def _shown(word: bytes) -> str:
+    return repr(word[:24])[2:-1] + f"...({len(word)})" * (len(word) > 24) or '""'
+
+
+@dataclass(eq=False)
+class Settlement:
+    """What the replies to the requests that a node has executed together wait for."""
+
+    executions: list[Execution] = field(default_factory=list)
+    term: int = 0
+    applied: int = 0
+    batch: Batch | None = None
+    logged: bool = False
+    """Whether they are a part of `batch`. If not, they have changed nothing, and have only read what it writes."""
+
+    @property
+    def index(self) -> int:
+        return self.applied if self.batch is None else self.batch.index
+
+
+@dataclass(eq=False)
+class Execution:
+    request: Request
+    moment: int
+    settlement: Settlement
+
+
+class History:
+    def __init__(self) -> None:
+        self.requests: list[Request] = []
+        self.moment = count(1).__next__
+        """Returns a greater number at each call. Unlike the virtual time, it orders the events of one turn."""
+        self._by_client: dict[str, list[Request]] = {}
+
+    def add(self, request: Request) -> None:
+        request.sent = self.moment()
+        self.requests.append(request)
+        self._by_client.setdefault(request.client, []).append(request)
+
+    def listen_to(self, node: SimNode) -> None:
+        """Record what a new process executes."""
+        replica, settle = node.group.replica, node.store.settle
+        unsettled = Settlement()
+
+        def executed(session, argv: Words) -> None:
+            requests = self._by_client.get(session.address.decode(), ())
+            request = next((one for one in reversed(requests) if one.is_reported_as(argv)), None)
+            if request is not None:
+                node.cluster.note(node.id, "executes", f"#{request.sent}")
+                unsettled.executions.append(Execution(request, self.moment(), unsettled))
+
+        def settle_and_record():
+            nonlocal unsettled
+            if not unsettled.executions:
+                return settle()
+            done, unsettled, forming = unsettled, Settlement(), replica.view.forming
+            done.term, done.applied = replica.node.term, replica.machine.index
+            done.logged = replica.view.dependency is forming
+            ticket = settle()
+            done.batch = ticket if isinstance(ticket, Batch) else None
+            for execution in done.executions:
+                execution.request.executions.append(execution)
+            return ticket
+
+        node.process.redis.state.on_executed = executed
+        node.store.settle = settle_and_record

@@ -1,0 +1,137 @@
+"""Replays the requests on a real server, in the order that the nodes have reported.
+
+The reports leave a few choices. A request that changes nothing may have been executed several times, and its reply can
+come from any of these. And one whose reply is lost may have been refused, for its size or because of WATCH. If the
+likeliest choices do not explain the replies, the judge tries others.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from tests.kit.sim.server.history import BLOCKING, Execution, Request
+from tests.kit.sim.server.order import hand_over, in_order, precedes, surviving
+from tests.kit.sim.server.reference import Reference
+from tests.kit.sim.server.replies import NILS, Comparison, elements, is_too_large
+from tests.kit.sim.violation import Violation, expect
+
+MOST_REPLAYS = 200
+LOCAL = (b"SELECT", b"HELLO", b"CLIENT", b"UNWATCH")
+"""Commands whose effect shows in the later requests of their connection."""
+
+Choices = dict[Request, Execution | None]
+
+
+@dataclass
+class Objection:
+    """Why an order does not explain the replies."""
+
+    order: list[Execution]
+    place: int
+    complaint: str
+
+    @property
+    def progress(self) -> int:
+        return sum(not one.request.unknown for one in self.order[: self.place])
+
+    def __str__(self) -> str:
+        lines = [
+            f"{one.settlement.index:4}{' +'[one.settlement.logged]} {one.request} -> {one.request.reply!r:.200}"
+            for one in self.order[: self.place + 1]
+        ]
+        return "\n".join([self.complaint, "--- the order so far, with the index of each entry (+: part of it)", *lines])
+
+
+class Judge:
+    def __init__(self, reference: Reference, committed: Mapping[int, int]) -> None:
+        self._reference = reference
+        self._committed = committed
+        self.comparison = Comparison(reference.rules)
+
+    def check(self, requests: list[Request]) -> None:
+        """Raise Violation if no order explains the replies. Afterwards the real server has the final data."""
+        options = {request: self._options(request) for request in requests if request.name not in LOCAL}
+        first: Objection | None = None
+        untried: list[tuple[tuple[int, int], Choices]] = [((0, 0), {})]
+        for _ in range(MOST_REPLAYS):
+            _, choices = untried.pop()
+            order = in_order(filter(None, (choices.get(request, some[0]) for request, some in options.items())))
+            objection = self._replay(order)
+            if objection is None:
+                return
+            if first is None or objection.progress > first.progress:
+                first = objection
+            for one in order[: objection.place + 1]:
+                for other in options[one.request][1:] if one.request not in choices else ():
+                    untried.append(((objection.progress, -len(choices)), {**choices, one.request: other}))
+            if not untried:
+                break
+            untried.sort(key=lambda each: each[0])
+        raise Violation(str(first))
+
+    def _options(self, request: Request) -> list[Execution | None]:
+        """Return the executions of which one has counted, the likeliest first. None stands for no effect."""
+        if request.refused:
+            innocent = is_too_large(request.reply) and (request.small or request.only_reads)
+            expect(not innocent, f"a small request was refused as too large: {request} -> {request.reply}")
+            return [None]
+        found = surviving(request, self._committed)[::-1]
+        if request.unknown:
+            found = [one for one in found if (one.settlement.logged or hand_over(one)) and not request.only_reads]
+            return [*found, None]
+        found = [one for one in found if one.moment < request.ended]
+        if not found and not (request.name in BLOCKING and request.reply in NILS):
+            malformed = request.reply.startswith((b"-ERR", b"-EXECABORT")) and not self._difference(request)
+            expect(malformed, f"a reply comes from no committed execution: {request} -> {request.reply!r:.200}")
+        return found or [None]
+
+    def _replay(self, order: list[Execution]) -> Objection | None:
+        self._reference.clear()
+        newest: dict[str, Request] = {}
+        """Of each client, the request so far that was sent last."""
+        for place in range(len(order)):
+            if self._awaits_push(order[place : place + 2]):
+                order[place], order[place + 1] = order[place + 1], order[place]
+            request = order[place].request
+            for other in newest.values():
+                if precedes(request, other):
+                    return Objection(order, place, f"#{request.sent} was before #{other.sent}, but took effect later")
+            newest[request.client] = max(request, newest.get(request.client, request), key=lambda one: one.sent)
+            if complaint := self._difference(request):
+                return Objection(order, place, complaint)
+        return None
+
+    def _awaits_push(self, pair: list[Execution]) -> bool:
+        pop = pair[0].request
+        if pop.name not in BLOCKING or hand_over(pair[0]) != tuple(pair):
+            return False
+        keys, pushed = pop.argv[1:-1], pair[1].request.argv[1]
+        if pushed not in keys or pop.database != pair[1].request.database:
+            return False
+        exists = Request([b"EXISTS", *keys[: keys.index(pushed) + 1]], database=pop.database)
+        handed = pop.unknown or elements(pop.reply)[:1] == [b"$%d\r\n%b\r\n" % (len(pushed), pushed)]
+        return handed and self._reference.execute(exists) == b":0\r\n"
+
+    def _difference(self, request: Request) -> str:
+        """Execute a request on the real server, and say how its reply differs."""
+        ours, queue = request.reply, request.queue
+        theirs = self._reference.execute(request, queue)
+        if request.unknown:
+            return ""
+        if queue is not None and elements(ours):
+            same = self.comparison.all_same(queue, elements(ours), elements(theirs))
+        else:
+            same = self.comparison.same(request.argv, ours, theirs)
+        return "" if same else f"the replies differ: {request}\n  ours:   {ours!r:.1500}\n  theirs: {theirs!r:.1500}"
+
+    def overdue(self, cached: list[Request], waiting: list[Request]) -> str:
+        """After `check`: name a cached reply that is outdated, or a waiting command that could be served."""
+        for request in cached:
+            if complaint := self._difference(request):
+                return f"a cache is outdated, because {complaint}"
+        for request in waiting:
+            reply = self._reference.execute(request)
+            if reply not in NILS and not reply.startswith(b"-"):
+                return f"a client still waits, although it could get {reply}: {request}"
+        return ""
