@@ -10,7 +10,7 @@ import redis.asyncio
 from elastickv.config import RedisSettings
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Leader
-from elastickv.redis_api.client.forwarder import COPY_SECONDS
+from elastickv.redis_api.client.forwarding.forwarder import COPY_SECONDS
 from elastickv.redis_api.codecs.replies import reply_end
 from elastickv.redis_api.codecs.resp import Parser, encode_command
 from elastickv.redis_api.execution.long_reads import in_slices

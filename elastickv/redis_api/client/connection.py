@@ -27,9 +27,10 @@ from elastickv.kv.ports import Ticket
 from elastickv.network.closing import end_output
 from elastickv.process.descriptors import are_scarce
 from elastickv.redis_api.client.commits import Commits
-from elastickv.redis_api.client.format_1_forwarder import Format1Forwarder
-from elastickv.redis_api.client.forwarded_commands import ForwardingRules
-from elastickv.redis_api.client.forwarder import Forwarder
+from elastickv.redis_api.client.format_1.forwarder import Format1Forwarder
+from elastickv.redis_api.client.forwarding.forwarder import Forwarder
+from elastickv.redis_api.client.forwarding.relay import RelayForwarder
+from elastickv.redis_api.client.forwarding.rules import ForwardingRules
 from elastickv.redis_api.client.general_loop import GeneralLoop
 from elastickv.redis_api.client.hot_loop import HotLoop
 from elastickv.redis_api.client.hub import Hub
@@ -37,7 +38,6 @@ from elastickv.redis_api.client.input import Input
 from elastickv.redis_api.client.local_reads import ClientReads
 from elastickv.redis_api.client.output import Output
 from elastickv.redis_api.client.pauses import passes_pause
-from elastickv.redis_api.client.relay_forwarder import RelayForwarder
 from elastickv.redis_api.client.sockets import address_of, set_socket_options
 from elastickv.redis_api.codecs.errors import MAX_CLIENTS, RedisError
 from elastickv.redis_api.codecs.replies import encode

@@ -11,8 +11,8 @@ import logging
 from typing import Final
 
 from elastickv.network.held_input import HeldInput
-from elastickv.redis_api.client.format_1_forwarder import UNBLOCK
-from elastickv.redis_api.client.forwarder import Forwarder
+from elastickv.redis_api.client.format_1.forwarder import UNBLOCK
+from elastickv.redis_api.client.forwarding.forwarder import Forwarder
 from elastickv.redis_api.client.hot_loop import MAX_OUTBOX
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output

@@ -13,9 +13,9 @@ from typing import Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Ticket
+from elastickv.redis_api.client.forwarding.relay import NO_TOUCH, TRACKING, WATCHING
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.pauses import passes_pause
-from elastickv.redis_api.client.relay_forwarder import NO_TOUCH, TRACKING, WATCHING
 from elastickv.redis_api.codecs.errors import UNBLOCKED
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.codecs.resp import INT_MAX, Parser, Words, encode_command

@@ -1,4 +1,4 @@
-"""Commands that nodes send to each other's Redis listener (see `client.upstream`). COMMAND does not show them."""
+"""Commands that nodes send to each other's Redis listener (see `client.format_1.upstream`). COMMAND does not show them."""
 
 from __future__ import annotations
 

@@ -18,9 +18,9 @@ from collections import deque
 from typing import Final
 
 from elastickv.errors import Fault, KvError
-from elastickv.redis_api.client.forwarded_commands import ForwardingRules, watches
-from elastickv.redis_api.client.forwarded_transactions import answered
-from elastickv.redis_api.client.forwarder import LEADER_SILENT, MAX_UNANSWERED, Forwarder, executed_commands
+from elastickv.redis_api.client.forwarding.forwarder import LEADER_SILENT, MAX_UNANSWERED, Forwarder, executed_commands
+from elastickv.redis_api.client.forwarding.rules import ForwardingRules, watches
+from elastickv.redis_api.client.forwarding.transactions import answered
 from elastickv.redis_api.client.general_loop import GeneralLoop
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output

@@ -12,8 +12,8 @@ from typing import Final
 from mypy_extensions import mypyc_attr
 
 from elastickv.errors import KvError
-from elastickv.redis_api.client.forwarded_commands import ForwardingRules
-from elastickv.redis_api.client.forwarded_transactions import prepare, take_queue
+from elastickv.redis_api.client.forwarding.rules import ForwardingRules
+from elastickv.redis_api.client.forwarding.transactions import prepare, take_queue
 from elastickv.redis_api.client.general_loop import GeneralLoop
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output

@@ -23,20 +23,20 @@ from typing import Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.forwarding import FIRST_PAUSE, connect
-from elastickv.redis_api.client.forwarded_commands import ForwardingRules, watches
-from elastickv.redis_api.client.forwarded_transactions import answered
-from elastickv.redis_api.client.forwarder import (
+from elastickv.redis_api.client.format_1.upstream import Upstream
+from elastickv.redis_api.client.forwarding.forwarder import (
     COPY_SECONDS,
     LEADER_SILENT,
     MAX_UNANSWERED,
     Forwarder,
     executed_commands,
 )
+from elastickv.redis_api.client.forwarding.rules import ForwardingRules, watches
+from elastickv.redis_api.client.forwarding.transactions import answered
 from elastickv.redis_api.client.general_loop import GeneralLoop
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
 from elastickv.redis_api.client.owner import Owner
-from elastickv.redis_api.client.upstream import Upstream
 from elastickv.redis_api.codecs.errors import UNBLOCKED, RedisError, from_fault
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, encode
 from elastickv.redis_api.codecs.resp import Words, encode_command

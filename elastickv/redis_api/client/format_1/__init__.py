@@ -1,0 +1,1 @@
+"""Forwarding in clusters of format 1, over one Redis connection for each client."""
