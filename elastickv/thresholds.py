@@ -21,12 +21,44 @@ class Thresholds:
     """How long a job, or the commands of one client, may run before the other work of the node continues."""
     steps_between_pauses: int = _threshold(64, least=1)
     """After so many reads and writes, a job checks whether its slice is over."""
-    few_commands: int = _threshold(100, least=0)
-    """A transaction with more commands, or with more arguments in one of them, is a job."""
     gather_ns: int = _threshold(250_000, least=0)
     """How long replies may wait for those to other clients, so that they are sent together."""
     many_elements: int = _threshold(4096, least=0)
-    """A command that handles more elements is a job."""
+    """A command that takes more steps starts again as a job. Each record or element is a step."""
+    bytes_per_step: int = _threshold(1024, least=1)
+    """So many bytes are a step, too."""
+    many_arguments: int = _threshold(1024, least=1)
+    """A command with more words is a job. Each of them may change several records."""
+    reading_jobs: int = _threshold(2, least=1)
+    """How many jobs of an API have a snapshot at the same time."""
+    piece_items: int = _threshold(512, least=1)
+    piece_bytes: int = _threshold(128 << 10, least=1)
+    """A large reply is encoded, written and freed in such pieces."""
+    turn_commands: int = _threshold(1000, least=1)
+    """Commands of the backlog that the hot loop is given at a time."""
+    single_command_bytes: int = _threshold(512, least=0)
+    """Input up to this size is first parsed as one command."""
+    backlog_commands: int = _threshold(1024, least=0)
+    outbox_turns: int = _threshold(64, least=0)
+    """With more in the backlog or in the outbox, the input of a client waits."""
+    large_input_bytes: int = _threshold(64 << 10, least=1)
+    """After this many bytes of an incomplete command, other clients get a turn."""
+    unsent_writes: int = _threshold(16, least=0)
+    unsent_bytes: int = _threshold(64 << 10, least=0)
+    """More writes to one client, and larger ones, do not wait for the end of the turn."""
+    handed_bytes: int = _threshold(65_536, least=0)
+    """A longer element is not handed to a blocked client without a log entry."""
+    forwarded_commands: int = _threshold(2048, least=1)
+    forwarded_bytes: int = _threshold(1 << 20, least=1)
+    """Further commands of a follower's client stay in its backlog."""
+    forwarded_reply_bytes: int = _threshold(64 << 10, least=0)
+    """The leader executes no further command of such a request, because the replies may become part of the log."""
+    spare_sessions: int = _threshold(256, least=0)
+    """Sessions that the leader keeps for forwarded requests."""
+    gather_writes: int = _threshold(256, least=0)
+    """After an entry with so many writes, the next batch does not wait for clients (`Executor.committed`)."""
+    often_read_records: int = _threshold(4096, least=1)
+    """The size of the cache of `View.get_often`."""
 
     # storing and replicating data: strings and collections of Redis
 

@@ -128,5 +128,5 @@ class Housekeeping:
 
     async def _step(self, work: Callable[[View], T]) -> T:
         if self._long_requests is not None:
-            await self._long_requests.wait_for_turn()
+            await self._long_requests.jobs.wait_for_turn()
         return await self._store.execute(work)

@@ -1,13 +1,10 @@
-"""The writes of one log entry, and the layer of a request that can be paused."""
+"""The writes of one log entry, or of a request that can be undone."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import dataclass
 from typing import Protocol
 
 from elastickv.kv.layers import Layer
-from elastickv.thresholds import THRESHOLDS
 
 
 class Unwritten(Protocol):
@@ -37,11 +34,10 @@ class Batch(Layer):
     """The writes of one log entry, from the first request until the entry is applied. Replies can wait for it."""
 
     __slots__ = (
-        "_steps_left",
         "further_clients",
         "index",
         "must_log",
-        "pause",
+        "pins",
         "receipt_bytes",
         "receipts",
         "sequence",
@@ -67,17 +63,8 @@ class Batch(Layer):
         self.receipts: dict[object, Receipts] | None = None
         self.unwritten: dict[bytes, Unwritten] = {}
         """Records that are newer than those in `puts`. Only the forming batch has some."""
-        self.pause: Callable[[], None] | None = None
-        """Only in the layer of a request that may take long, such as a script: may yield to other requests."""
-        self._steps_left = THRESHOLDS.steps_between_pauses
-
-    def step(self) -> None:
-        """Count a read or a write, and call `pause` after every few dozen."""
-        self._steps_left -= 1
-        if self._steps_left <= 0:
-            self._steps_left = THRESHOLDS.steps_between_pauses
-            if self.pause is not None:
-                self.pause()
+        self.pins = False
+        """In the layer of a request: it has called `View.pin`."""
 
     def __bool__(self) -> bool:
         return bool(self.puts or self.unwritten or self.ranges or self.timestamp or self.must_log)
@@ -88,12 +75,3 @@ class Batch(Layer):
         waiters = self.waiters
         if not waiters or waiters[-1] is not waiter:
             waiters.append(waiter)
-
-
-@dataclass(frozen=True, slots=True)
-class Layered:
-    """The temporary layer of a request that is paused (`View.set_aside`)."""
-
-    batch: Batch
-    pinned: bool
-    """The request has called `View.pin`."""

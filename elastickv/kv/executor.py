@@ -35,16 +35,15 @@ from functools import partial
 from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError
 from elastickv.kv.batch import Batch
-from elastickv.kv.effects import STEP_BYTES, STEP_WRITES, Encoding, encode
+from elastickv.kv.effects import Encoding, encode
 from elastickv.kv.hooks import Hooks
 from elastickv.kv.replicator import Lease as Lease  # noqa: PLC0414  # released under this name
 from elastickv.kv.replicator import ReadRound as ReadRound  # noqa: PLC0414
 from elastickv.kv.replicator import Replicator as Replicator  # noqa: PLC0414
 from elastickv.kv.replicator import Waiter as Waiter  # noqa: PLC0414
-from elastickv.kv.view import View
+from elastickv.kv.view import SHARED, View
+from elastickv.thresholds import THRESHOLDS
 
-SHARED = 8
-"""A batch is proposed at once when it is larger than this fraction (1/8) of what one request may write."""
 SLOW_BYTES_PER_SECOND = 4 << 20
 """The throughput of a slow disk or network. Large entries have more time until their requests time out."""
 CHECK_SECONDS = 1.0
@@ -52,7 +51,6 @@ CHECK_SECONDS = 1.0
 GATHER_SECONDS = 0.001
 GATHER_ROUNDS = 8
 GATHER_SHARE = 8
-GATHER_WRITES = 256
 """See `Executor.committed`."""
 _PAUSED_SECONDS = 0.01
 
@@ -159,7 +157,7 @@ class Executor:
                 batch.must_log = True
         if batch is view.forming:
             self._expected -= 1
-            if len(batch.puts) >= self._full_batch_writes or batch.size_bytes > view.most_bytes // SHARED:
+            if len(batch.puts) >= self._full_batch_writes or view.batch_is_large:
                 self._seal_large(batch)
             elif self._expected <= 0 and not self._seal_scheduled:
                 self._seal_scheduled = True
@@ -215,7 +213,7 @@ class Executor:
         followers already write this one while the leader executes the next requests.
 
         If this fails, its requests fail at the end of the turn, because one of them is still being executed."""
-        if self._replicator.proposals_paused() or self.refusal is not None:
+        if self.refusal is not None or (self._replicator.proposals_paused() and not self.view.batch_is_large):
             self._schedule(self._seal_turn)
             return
         try:
@@ -259,16 +257,11 @@ class Executor:
         for hook in self.hooks.before_proposal:
             hook()
         view.write_out()
-        # Each request was checked when it wrote. This finds what that check misses, such as a command with many large
-        # arguments.
-        if batch.size_bytes > 2 * view.most_bytes:
-            batch.size_bytes = batch.exact_bytes()
-            view.check_size(batch.size_bytes // 2)
         # The timestamp of an entry is not older than any of its requests. So the clock of the next leader does not
         # start at an earlier time, and followers do not show keys that had expired for one of these requests.
         batch.timestamp = view.hybrid_clock.next()
-        step_bytes = min(STEP_BYTES, view.most_bytes // SHARED)
-        if self._sealed or batch.size_bytes > step_bytes or len(batch.puts) > STEP_WRITES:
+        step_bytes = min(THRESHOLDS.step_bytes, view.most_bytes // SHARED)
+        if self._sealed or batch.size_bytes > step_bytes or len(batch.puts) > THRESHOLDS.step_writes:
             self._sealed.append(Encoding(batch, step_bytes))
             if len(self._sealed) == 1:
                 self._schedule(partial(self._log_sealed, self._sealed))
@@ -383,7 +376,7 @@ class Executor:
         # of these costs less than two. So the next batch waits until most of the clients have sent a request: as long
         # as some do so every millisecond and more than an eighth is missing, but for 8 ms at most. It does not wait
         # after a large entry: it is faster to replicate the next one while the new requests are executed.
-        small = len(batch.puts) < GATHER_WRITES
+        small = len(batch.puts) < THRESHOLDS.gather_writes
         clients = len(batch.waiters) + batch.further_clients
         self._expected = clients if small else 0
         self._few = clients // GATHER_SHARE

@@ -91,12 +91,12 @@ class Store(Protocol):
     @property
     def applied(self) -> Applied: ...
 
-    def snapshot(self, look: Callable[[], None]) -> SnapshotView:
+    def snapshot(self, pause: Callable[[], None]) -> SnapshotView:
         """Create a read-only view of the present data; the caller must close it. Call this before `settle()`, whose
-        ticket then also covers what the snapshot contains. `look` is called every few dozen reads."""
+        ticket then also covers what the snapshot contains. `pause` is called every few dozen reads."""
         ...
 
-    def committed(self, look: Callable[[], None]) -> tuple[SnapshotView, Callable[[], bool]]:
+    def committed(self, pause: Callable[[], None]) -> tuple[SnapshotView, Callable[[], bool]]:
         """Like `snapshot`, but only with what this node has applied, so that nothing must be settled. Works on every
         node, and for a long time: the function that is returned says whether the view must be closed, because the
         node needs the disk space of the old data."""

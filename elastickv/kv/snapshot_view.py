@@ -1,20 +1,16 @@
-"""A read-only copy of a view at one point in time, for long reads that yield to other requests in between.
+"""A read-only copy of a view at one point in time, for jobs that only read.
 
 It consists of a snapshot of the engine and shallow copies of the layers above it, which are small.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
-from typing import Final, Protocol
+from collections.abc import Callable
+from typing import Protocol
 
 from elastickv.kv.batch import Batch
 from elastickv.kv.layers import Layer
-from elastickv.kv.view import Flushed, T, View
-
-_PAIRS_BETWEEN_LOOKS: Final = 64
-_BYTES_PER_PAIR: Final = 4096
-"""A larger value counts as several pairs."""
+from elastickv.kv.view import Flushed, View
 
 
 class FlushedSnapshot(Flushed, Protocol):
@@ -24,16 +20,17 @@ class FlushedSnapshot(Flushed, Protocol):
 
 
 class SnapshotView(View):
-    """Calls `look` every few dozen reads, which may yield to other requests. The owner must `close` the view. With
+    """Calls `pause` every few dozen steps. The owner must `close` the view. With
     `committed`, it lacks the writes that are not committed yet."""
 
-    __slots__ = ("_flushed", "_look", "_reads")
+    __slots__ = ("_flushed",)
 
-    def __init__(self, view: View, flushed: FlushedSnapshot, look: Callable[[], None], committed: bool = False) -> None:
+    def __init__(
+        self, view: View, flushed: FlushedSnapshot, pause: Callable[[], None], committed: bool = False
+    ) -> None:
         super().__init__(flushed, view.hybrid_clock)
         self._flushed = flushed
-        self._look = look
-        self._reads = 0
+        self.pause_with(pause)
         view.write_out()
         for batch in [] if committed else [*view.inflight, view.forming]:
             if batch.puts or batch.ranges:
@@ -47,28 +44,6 @@ class SnapshotView(View):
         self.now_ms = view.now_ms
         self.hash_seed = view.hash_seed
         self.format_version = view.format_version
-
-    def get(self, key: bytes) -> bytes | None:
-        value = super().get(key)
-        self._note_read(0 if value is None else len(value))
-        return value
-
-    def scan(self, start: bytes, end: bytes, *, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]:
-        for pair in self._scan(start, end, reverse, self._look):
-            yield pair
-            self._note_read(len(pair[1]))
-
-    def _note_read(self, size: int) -> None:
-        self._reads += 1 + size // _BYTES_PER_PAIR
-        if self._reads >= _PAIRS_BETWEEN_LOOKS:
-            self._reads = 0
-            self._look()
-
-    def pause(self) -> None:
-        self._look()
-
-    def paced(self, items: Iterable[T]) -> Iterator[T]:
-        return self._paced(items)
 
     def close(self) -> None:
         self.buffer.close()

@@ -17,6 +17,9 @@ is encoded when its bytes are needed: by a read of its key, by a scan, or when t
 Only a serving leader proposes its forming batch, so all other nodes refuse writes (`View.writable`).
 
 `begin`, `keep` and `undo` add a temporary layer, so that a request that fails does not leave some of its writes.
+
+The view counts the records and bytes that a request handles, as *steps*. A read that is executed at once is interrupted
+when they become many, and a job (`jobs`) is suspended between them.
 """
 
 from __future__ import annotations
@@ -27,8 +30,8 @@ from typing import Final, TypeVar
 
 from mypy_extensions import mypyc_attr
 
-from elastickv.errors import Fault, KvError, NotServing
-from elastickv.kv.batch import Batch, Layered, Unwritten
+from elastickv.errors import Fault, KvError, NotServing, TooLong
+from elastickv.kv.batch import Batch, Unwritten
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Layer
 from elastickv.kv.merging import merged
@@ -38,12 +41,17 @@ from elastickv.thresholds import THRESHOLDS
 
 T = TypeVar("T")
 
-_MAX_BENEATH = 4096
-"""The size of the cache of `View.get_often`."""
-_LARGE_VALUE_BYTES: Final = 16 << 10
 MOST_BYTES = 32 << 20
 MOST_BUFFERED = 1 << 40
 _USUAL_KEY_BYTES = 64
+SHARED: Final = 8
+"""A batch takes no further request when it is larger than this fraction (1/8) of what one request may write."""
+
+NO_ATTEMPT: Final = 0
+READING: Final = 1
+"""The attempt may be interrupted at any step."""
+WRITING: Final = 2
+"""The attempt has no layer, so only `before_change` may interrupt it."""
 
 
 @mypyc_attr(allow_interpreted_subclasses=True)
@@ -56,9 +64,12 @@ class View:
 
     __slots__ = (
         "_flushed_get",
+        "_pause",
         "applied",
+        "attempt",
         "buffer",
         "dependency",
+        "depth",
         "format_version",
         "forming",
         "frozen",
@@ -71,6 +82,7 @@ class View:
         "now_ms",
         "overloaded",
         "pinned",
+        "steps_left",
         "writable",
     )
 
@@ -98,6 +110,12 @@ class View:
         """The newest batch that must be committed before the replies of the present commands may be sent."""
         self.pinned: Batch | None = None
         """All replies must wait until this batch is committed (see `pin`)."""
+        self.depth = 0
+        """The number of temporary layers."""
+        self.attempt = NO_ATTEMPT
+        """Set, with `steps_left`, while a request is executed at once that can start again as a job."""
+        self.steps_left = 0
+        self._pause: Callable[[], None] | None = None
         self.now_ms = 0
         self.hash_seed = 0
         """A secret of the cluster. Keys that are stored in the order of their hashes are hashed with it, so that
@@ -116,10 +134,14 @@ class View:
 
     def get(self, key: bytes) -> bytes | None:
         """Return the value, or None."""
+        value = self._find(key)
+        if self.attempt == READING or self._pause is not None:
+            self.step(1 if value is None else 1 + len(value) // THRESHOLDS.bytes_per_step)
+        return value
+
+    def _find(self, key: bytes) -> bytes | None:
         forming = self.forming
         puts = forming.puts
-        if forming.pause is not None:
-            forming.step()
         if forming.unwritten and key in forming.unwritten:
             self._write_out(key)
         if key in puts:
@@ -169,7 +191,7 @@ class View:
         beneath = lowest.beneath
         if key in beneath:
             return beneath[key]
-        if len(beneath) >= _MAX_BENEATH:
+        if len(beneath) >= THRESHOLDS.often_read_records:
             beneath.clear()
         value = beneath[key] = self.buffer.get(key)
         return value
@@ -182,7 +204,10 @@ class View:
 
     def depend_on_all(self) -> None:
         """Let the replies of the present commands wait until all writes so far are committed."""
-        for batch in (self.forming, *reversed(self.inflight)):
+        if self.forming:
+            self.dependency = self.forming
+            return
+        for batch in reversed(self.inflight):
             if batch:
                 self.depend(batch)
                 return
@@ -204,15 +229,9 @@ class View:
         may wait for a batch that it did not need.
         """
         self.write_out()
-        forming = self.forming
-        if forming.pause is not None:
-            for pair in self._scan(start, end, reverse, self.pause):
-                yield pair
-                forming.step()
-                if len(pair[1]) > _LARGE_VALUE_BYTES:
-                    self.pause()
-        else:
-            yield from self._scan(start, end, reverse, None)
+        for pair in self._scan(start, end, reverse, self._pause):
+            yield pair
+            self.step(1 + len(pair[1]) // THRESHOLDS.bytes_per_step)
 
     def _scan(
         self, start: bytes, end: bytes, reverse: bool, pause: Callable[[], None] | None
@@ -295,22 +314,49 @@ class View:
         finally:
             self.forming, self.dependency = forming, dependency
 
+    # steps
+
+    def pause_with(self, pause: Callable[[], None] | None) -> None:
+        """A slice of a job begins or, with None, ends."""
+        self._pause = pause
+        self.steps_left = THRESHOLDS.steps_between_pauses - 1
+
+    @property
+    def in_job(self) -> bool:
+        return self._pause is not None
+
+    def step(self, steps: int) -> None:
+        self.steps_left -= steps
+        if self.steps_left < 0:
+            if self.attempt == READING:
+                raise TooLong
+            self.pause()
+
     def pause(self) -> None:
-        """Yield to other requests, if the present request can be interrupted. Long computations that neither read nor
-        write call this now and then."""
-        pause = self.forming.pause
+        """Suspend a job whose slice is over. Long computations that neither read nor write call this now and then."""
+        pause = self._pause
         if pause is not None:
+            self.steps_left = THRESHOLDS.steps_between_pauses - 1
             pause()
 
     def paced(self, items: Iterable[T]) -> Iterator[T]:
-        """Iterate over the items and `pause` every few dozen items."""
-        return self._paced(items) if self.forming.pause is not None else iter(items)
+        """Iterate over items that are in memory. Each is a step."""
+        return self._paced(items) if self.attempt == READING or self._pause is not None else iter(items)
 
     def _paced(self, items: Iterable[T]) -> Iterator[T]:
-        for number, item in enumerate(items, start=1):
+        for item in items:
             yield item
-            if not number % THRESHOLDS.steps_between_pauses:
-                self.pause()
+            self.step(1)
+
+    def will_read(self, steps: int) -> None:
+        """Announce work that the view cannot count, such as a computation, or that would be done in vain."""
+        if self.attempt == READING and steps > self.steps_left:
+            raise TooLong
+
+    def before_change(self, steps: int) -> None:
+        """Like `will_read`, but also for a write that is executed at once. It must not have changed anything yet."""
+        if self.attempt and steps > THRESHOLDS.many_elements:
+            raise TooLong
 
     # writing
 
@@ -329,8 +375,13 @@ class View:
         self.dependency = forming
         if forming.unwritten:
             forming.unwritten.pop(key, None)
-        if forming.pause is not None:
-            forming.step()
+        if self._pause is not None:
+            self.step(1 + len(value) // THRESHOLDS.bytes_per_step)
+
+    @property
+    def batch_is_large(self) -> bool:
+        """Call `Store.settle` before the next request, so that the entry does not grow much beyond one request."""
+        return self.forming.size_bytes > self.most_bytes // SHARED
 
     def check_space(self) -> None:
         """Raise KvError(DISK_FULL) when there is little disk space. Requests that add data call this before they
@@ -375,7 +426,9 @@ class View:
             self.dependency = dependency
 
     def _write_out(self, key: bytes) -> None:
+        attempt, self.attempt = self.attempt, NO_ATTEMPT  # an interruption would lose the writes of earlier requests
         self.put(key, self.forming.unwritten.pop(key).written())
+        self.attempt = attempt
 
     def delete(self, key: bytes) -> None:
         """Delete a key. If it does not exist, this still adds a deletion to the log entry, so check first if that is
@@ -388,8 +441,8 @@ class View:
         self.dependency = forming
         if forming.unwritten:
             forming.unwritten.pop(key, None)
-        if forming.pause is not None:
-            forming.step()
+        if self._pause is not None:
+            self.step(1)
 
     def delete_range(self, start: bytes, end: bytes) -> None:
         """Delete all keys with start <= key < end (end b"": no upper bound). The log entry only has the bounds."""
@@ -418,22 +471,19 @@ class View:
         them.
         """
         self._check_writable()
-        self.pinned = self.dependency = self.forming
+        self.dependency = self.forming
+        if self.depth:
+            self.forming.pins = True
+        else:
+            self.pinned = self.forming
 
     # atomic requests
 
-    def begin(self, pause: Callable[[], None] | None = None) -> None:
+    def begin(self) -> None:
         """Add a temporary layer for the writes of a request. The caller must call `keep` or `undo` before the next
-        await. Calls can be nested.
-
-        `pause` is called every few dozen reads and writes. It may suspend the request with `set_aside` and `take_up`.
-        """
+        await. Calls can be nested."""
         self.write_out()
-        outer = self.forming
-        self.inflight.append(outer)
-        self.forming = Batch(outer.sequence + 1)
-        self.forming.pause = pause
-        self.forming.timestamp = outer.timestamp
+        self._open(Batch())
 
     def atomically(self, body: Callable[[View], T]) -> T:
         """Call `body` and return its result. If it raises an exception or writes too much, undo its writes."""
@@ -451,50 +501,47 @@ class View:
     def keep(self) -> None:
         self.write_out()
         inner = self.forming
-        outer = self._close()
+        outer = self.inflight[-1]
         outer.merge(inner)
         outer.size_bytes += inner.size_bytes
-        outer.timestamp = inner.timestamp
+        self.undo()
+        if inner.pins:
+            self.pin()
 
     def undo(self) -> None:
-        # The timestamps that the request received are not used again.
-        inner = self.forming
-        outer = self._close()
-        outer.timestamp = inner.timestamp
-
-    def set_aside(self) -> Layered:
-        """Remove the layer of the last `begin`, because its request is paused. Other requests do not see its writes.
-
-        `take_up` adds the layer again when the request continues. Unwritten records are not encoded, because their
-        owner may be changing them.
-        """
-        layered = Layered(self.forming, self.pinned is self.forming)
-        self.forming = self.inflight.pop()
-        if self.dependency is layered.batch:
+        inner = self._close()
+        if self.writable:  # the timestamps that the request received are not used again
+            self.forming.timestamp = inner.timestamp
+        if self.dependency is inner:
             self.dependency = None
-        if layered.pinned:
-            self.pinned = None
-        return layered
+            self.depend_on_all()
 
-    def take_up(self, layered: Layered) -> None:
+    def set_aside(self) -> list[Batch]:
+        """Remove the temporary layers, because their job is suspended. Unwritten records are not encoded, because their
+        owner may be changing them."""
+        self.dependency = None
+        return [self._close() for _ in range(self.depth)]
+
+    def take_up(self, layers: list[Batch]) -> None:
+        """Add the layers of `set_aside` again, or a new one if there are none."""
         self.write_out()
+        if not layers:
+            self._open(Batch())
+        while layers:
+            self._open(layers.pop())
+
+    def _open(self, inner: Batch) -> None:
         outer = self.forming
-        inner = layered.batch
         inner.sequence = outer.sequence + 1
         inner.timestamp = max(inner.timestamp, outer.timestamp)
         self.inflight.append(outer)
         self.forming = inner
-        if layered.pinned:
-            self.pinned = inner
+        self.depth += 1
 
     def _close(self) -> Batch:
-        inner = self.forming
-        outer = self.forming = self.inflight.pop()
-        if self.dependency is inner:
-            self.dependency = outer
-        if self.pinned is inner:
-            self.pinned = outer
-        return outer
+        inner, self.forming = self.forming, self.inflight.pop()
+        self.depth -= 1
+        return inner
 
 
 def _overlaps(start: bytes, end: bytes, other_start: bytes, other_end: bytes) -> bool:

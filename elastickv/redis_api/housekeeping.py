@@ -84,7 +84,7 @@ class Housekeeping:
 
         def step(_: View) -> list[Event]:
             started = state.stopwatch_ns()
-            state.memory.evict()
+            state.memory.evict(state.stopwatch_ns)
             state.latency_of("eviction-cycle", state.stopwatch_ns() - started)
             return state.take_outgoing()
 

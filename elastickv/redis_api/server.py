@@ -10,6 +10,7 @@ from typing import Final
 
 from elastickv.clock import Clock
 from elastickv.config import RedisSettings
+from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import ClusterControl, Store
 from elastickv.network.closing import LINGER_SECONDS, until
 from elastickv.network.listener import Listener
@@ -22,6 +23,7 @@ from elastickv.redis_api.client.stopping import close_between_commands
 from elastickv.redis_api.commands import COMMANDS, INTERNAL
 from elastickv.redis_api.commands.parameters import apply_shared, shared_defaults
 from elastickv.redis_api.execution.dispatch import Router
+from elastickv.redis_api.execution.jobs import RequestJob
 from elastickv.redis_api.execution.login import apply_user_changes
 from elastickv.redis_api.execution.required_password import announce_passwords
 from elastickv.redis_api.execution.state import NodeFacts, ServerState
@@ -58,14 +60,14 @@ class RedisServer:
         )
         self.scripts = scripts_of(self.state)
         self.hub = Hub(self.state, self.router, relay.client)
-        relay.server.services[REDIS] = RelayService(self.hub, self.on_serving)
+        relay.server.services[REDIS] = RelayService(self.hub)
         self.housekeeping = Housekeeping(self.state)
         self.on_users: Callable[[], None] = lambda: None
         """Called after each change of users or their passwords."""
         self._was_leader = False
         self.state.shared.start(partial(apply_shared, self.state), shared_defaults(self.state))
         self.state.users.start(self._users_changed)
-        self.scripts.slices.on_finished = self._script_ended
+        self.state.on_job_ended = self._job_ended
         self._listener: Listener | None = None
         self._cron: asyncio.TimerHandle | None = None
         self._announcing: asyncio.Task[None] | None = None
@@ -116,9 +118,9 @@ class RedisServer:
             self._listener.close()
         clients = self.hub.clients
         await close_between_commands(clients, deadline)
-        self.scripts.stop()
-        await asyncio.sleep(0)
-        await asyncio.sleep(0)  # the client whose script was ended gets its reply
+        jobs = self.state.jobs
+        jobs.abort_all(KvError(Fault.SHUTTING_DOWN, "the node stops; nothing was done"))
+        await until(lambda: not (jobs.running or jobs.waiting), loop.time() + LINGER_SECONDS)
         nodes = [session for session in clients.values() if session.forwarded_from]
         for session in list(clients.values()):
             if session.forwarded_from:
@@ -145,16 +147,12 @@ class RedisServer:
         for session in self.hub.clients.with_remote():
             # This includes keys that the former leader watches, because EXEC will now be executed on this node.
             session.lose_watches()
-        self.state.databases.load()
+        self.state.reload()
+        self.state.databases.touch_all()
         if not self._was_leader:
             self._was_leader = True
             self.state.view.now_ms = self.state.clock.wall_ms()
             self.state.databases.eviction.begin()
-        self.state.shared.reload()
-        self.state.users.reload()
-        self.state.memory.begin()
-        self.scripts.reset()
-        self.state.update_growth_refusal()
         self._leadership_changed()
 
     def _evict_soon(self) -> None:
@@ -163,11 +161,17 @@ class RedisServer:
     def on_overload(self) -> None:
         """Make writes wait while too many bytes are not committed, and continue them afterwards."""
         if self.state.view.overloaded:
-            self.state.check_pauses()
+            self.state.some_wait = True
         elif self.hub.waiting:
             self.hub.loop.call_soon(self.hub.wake)
 
     def _users_changed(self) -> None:
+        job = self.state.jobs.writer
+        self.state.users_changed = job is not None
+        if isinstance(job, RequestJob):
+            own = job.call.session
+            own.user = self.state.users.get(own.user.name) or own.user
+            return
         for session in self.hub.clients.with_remote():
             apply_user_changes(session)
         self.on_users()
@@ -176,16 +180,13 @@ class RedisServer:
         """This node is no longer the leader."""
         self._was_leader = False
         self.hub.blocking.unblock_all()
-        self.state.update_growth_refusal()
-        self.state.shared.reload()
-        self.state.users.reload()
-        self.state.memory.begin()
-        self.scripts.reset()
+        self.state.reload()
 
-    def _script_ended(self) -> None:
-        """A script that took longer than a slice has ended: continue with the clients that have waited for it."""
+    def _job_ended(self) -> None:
+        """A job that took longer than a slice has ended: continue with the clients that have waited for it."""
         self.hub.blocking.serve_soon()
-        self.hub.loop.call_soon(self.hub.wake)
+        if self.hub.waiting:
+            self.hub.loop.call_soon(self.hub.wake)
 
     def _leadership_changed(self) -> None:
         leader = self.state.leader()

@@ -88,36 +88,27 @@ class Incoming:
         self._begun = False
         """A part of it may have taken effect, of which only the log can tell the follower."""
 
-    def answer(self, head: bytes, parts: list[bytes], *, effect: bool = False) -> Ticket | None:
-        """Reply to the request that was just executed. Calls `Store.settle` and returns its ticket.
-
-        `effect` says that the request must not be repeated, even if it has not written anything."""
-        recorded = self.record(head, parts, effect=effect)
-        server = self.follower.server
-        if self._begun and not recorded:
-            server.view.depend_on_all()
-        ticket = server.store.settle()
-        if not recorded:
-            self.send_after(ticket, head, parts)
-        return ticket
-
-    def interim(self, head: bytes, parts: list[bytes], *, effect: bool = False) -> Ticket | None:
-        """Like `answer`, for what was executed so far. The answer follows later, and replaces this one."""
-        self._begun = True
-        recorded = self.record(head, parts, effect=effect, kind=frames.INTERIM)
+    def answer(self, head: bytes, parts: list[bytes]) -> None:
+        """Reply to the request that was just executed. Calls `Store.settle`."""
+        recorded = self.record(head, parts)
         ticket = self.follower.server.store.settle()
         if not recorded:
-            self.send_after(ticket, head, parts, frames.INTERIM)
-        return ticket
+            self.send_after(ticket, head, parts)
 
     def record(self, head: bytes, parts: list[bytes], *, effect: bool = False, kind: int = frames.ANSWER) -> bool:
         """Add a receipt to the forming batch if the request may have written. Call this before `Store.settle`.
+
+        `effect` says that the request must not be repeated, even if it has not written anything. The `kind` INTERIM is
+        for what was executed so far: the answer follows later, and replaces it.
 
         Returns True if the reply is sent when the batch is committed. Otherwise the caller must send it."""
         follower = self.follower
         view = follower.server.view
         batch = view.forming
+        begun, self._begun = self._begun, self._begun or kind == frames.INTERIM
         if self.kind & frames.KIND_BITS != frames.WRITE or not (effect or view.dependency is batch):
+            if begun:
+                view.depend_on_all()
             return False
         if batch.receipts is None:
             batch.receipts = {}
@@ -264,7 +255,7 @@ class RelayServer:
         clock_due = 0
         while queue:
             now = self._clock.stopwatch_ns()
-            if now > turn_end:
+            if clock_due and now > turn_end:
                 self._scheduled = True
                 self._loop.call_soon(self._work)
                 return

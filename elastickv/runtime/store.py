@@ -68,13 +68,13 @@ class GroupStore:
     def view(self) -> View:
         return self._view
 
-    def snapshot(self, look: Callable[[], None]) -> SnapshotView:
+    def snapshot(self, pause: Callable[[], None]) -> SnapshotView:
         view = self._view
         view.depend_on_all()
-        return SnapshotView(view, self._replica.engine.snapshot(), look)
+        return SnapshotView(view, self._replica.engine.snapshot(), pause)
 
-    def committed(self, look: Callable[[], None]) -> tuple[SnapshotView, Callable[[], bool]]:
-        view = SnapshotView(self._view, self._replica.engine.snapshot(), look, committed=True)
+    def committed(self, pause: Callable[[], None]) -> tuple[SnapshotView, Callable[[], bool]]:
+        view = SnapshotView(self._view, self._replica.engine.snapshot(), pause, committed=True)
         return view, partial(self._group.flushing.needs_space, self._replica.engine.size_bytes())
 
     def observe(self, key: bytes, observer: Callable[[bytes | None], None]) -> None:

@@ -11,13 +11,12 @@ import orjson
 import pytest
 
 from elastickv.config import DynamoSettings
-from elastickv.dynamodb_api.http import long_requests
 from elastickv.dynamodb_api.http.connection import Connection
-from elastickv.dynamodb_api.model import pacing
 from elastickv.dynamodb_api.server import DynamoServer
 from elastickv.errors import KvError
 from elastickv.kv.ports import Leader
 from elastickv.relay import Relay
+from elastickv.thresholds import THRESHOLDS
 from tests.bench.nowhere import Nowhere
 from tests.dynamodb_api.definitions import PLAIN
 from tests.kit.clients.dynamo_client import parse, post
@@ -75,8 +74,8 @@ class Node:
 
     async def suspend(self, client: Client) -> Client:
         """Wait until a long write has written a part."""
-        queue = self.server.context.long_requests._queue
-        await eventually(lambda: queue and any(layer.batch.puts for layer in queue[0].layers), pause=0)
+        jobs = self.server.context.long_requests.jobs
+        await eventually(lambda: jobs.writer and any(layer.puts for layer in jobs.writer.layers), pause=0)
         return client
 
 
@@ -86,15 +85,14 @@ def numbers(response: Any) -> list[int]:
 
 @pytest.fixture
 async def node(monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Node]:
-    monkeypatch.setattr(pacing, "AT_ONCE_SECONDS", -1.0)
-    monkeypatch.setattr(long_requests, "SLICE_SECONDS", -1.0)
+    monkeypatch.setattr(THRESHOLDS, "slice_ns", 0)
     made = Node()
     made.send("CreateTable", PLAIN | {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}})
     for key in KEYS:
         made.send("PutItem", {"TableName": "abc", "Item": key | {"n": N(0), "t": N(1_699_999_999)}})
     yield made
     assert not made.store.view.inflight
-    assert not made.server.context.long_requests.writing
+    assert not made.server.context.long_requests.jobs.writer
 
 
 @pytest.mark.parametrize("long", [("TransactWriteItems", ADD_TO_ALL), ("BatchExecuteStatement", STATEMENTS)])
@@ -267,7 +265,6 @@ async def test_large_bodies_take_many_turns(node: Node, monkeypatch: pytest.Monk
     assert reading.count(False) == 7
     assert await client.response() == {"UnprocessedItems": {}}
 
-    monkeypatch.setattr(pacing, "AT_ONCE_SECONDS", 60.0)
     client = node.send("BatchGetItem", {"RequestItems": {"abc": {"Keys": KEYS[:10]}}})
     await turns(20)
     assert not client.data

@@ -11,20 +11,16 @@ import pytest
 
 from elastickv.dynamodb_api.items.plain_items import plain_size
 from elastickv.dynamodb_api.model import attributes, pacing, sliced_json
+from elastickv.kv.jobs import Job
 from elastickv.thresholds import THRESHOLDS
 
 STRINGS = [b'""', b'"a"', b'"b"', b'","', b'"],{"', rb'"\\"', rb'"\",["', rb'"\\\",\\"', rb'"\u0022,"', '"ä,"'.encode()]
 SCALARS = [*STRINGS, b"0", b"-1.5e3", b"true", b"null"]
 
 
-class Counting(pacing.Pace):
+class Counting(Job):
     def __init__(self) -> None:
-        super().__init__()
-        self.in_slices = True
         self.pauses = 0
-
-    def checkpoint(self, *, long: bool = False) -> None:
-        pass
 
     def pause(self) -> None:
         self.pauses += 1
@@ -33,7 +29,9 @@ class Counting(pacing.Pace):
 @pytest.fixture
 def pace() -> Iterator[Counting]:
     made = Counting()
-    token = pacing.PACE.set(made)
+    pace = pacing.Pace(int)
+    pace.job = made
+    token = pacing.PACE.set(pace)
     yield made
     pacing.PACE.reset(token)
 

@@ -8,7 +8,7 @@ import pytest
 from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.batch import Batch
 from elastickv.kv.effects import decode
-from elastickv.kv.executor import GATHER_ROUNDS, GATHER_WRITES, Executor, ReadRound
+from elastickv.kv.executor import GATHER_ROUNDS, Executor, ReadRound
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Layer
 from elastickv.kv.view import View
@@ -262,7 +262,7 @@ def test_the_next_entry_waits_for_a_limited_time(leader: Leader) -> None:
 
 
 def test_after_a_large_entry_the_next_one_is_proposed_at_once(leader: Leader) -> None:
-    for number in range(GATHER_WRITES):
+    for number in range(THRESHOLDS.gather_writes):
         leader.write(b"k%d" % number)
     leader.end_turn()
     leader.write(b"next")
@@ -558,14 +558,15 @@ def test_large_requests_do_not_share_an_entry(leader: Leader) -> None:
     assert [client.results for client in clients] == [["released"]] * 5
 
 
-def test_writes_that_exceed_the_size_of_an_entry_are_refused(leader: Leader) -> None:
+def test_large_requests_do_not_share_an_entry_while_proposals_are_paused(leader: Leader) -> None:
+    leader.view.most_bytes = 1000
+    leader.log.paused = True
     for number in range(5):
-        leader.view.put(b"%d" % number, bytes(15 << 20))
-    client = leader.settle()
-    leader.end_turn()
-    assert client.results == ["TOO_LARGE"]
-    assert leader.log.entries == []
-    assert leader.view.get(b"1") is None
+        leader.view.put(b"%d" % number, bytes(900))
+        leader.settle()
+    leader.log.paused = False
+    leader.end_turns()
+    assert [len(data) // 900 for data in leader.log.entries] == [1] * 5
 
 
 def test_clients_must_wait_while_too_many_bytes_are_not_committed(leader: Leader) -> None:

@@ -144,7 +144,7 @@ def test_a_key_between_two_gaps_reports_its_layer() -> None:
 def test_a_walk_over_deleted_keys_offers_pauses() -> None:
     view, pauses = FakeStore().view, []
     view.applied.merge_parts(dict.fromkeys(b"z%05d" % number for number in range(4000)), [])
-    view.begin(lambda: pauses.append(None))
+    view.pause_with(lambda: pauses.append(None))
     assert not list(view.scan(b"z", b""))
     assert len(pauses) >= 6
 

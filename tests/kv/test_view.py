@@ -167,7 +167,7 @@ def test_undo_keeps_the_timestamp_and_the_dependency() -> None:
 def test_reads_and_writes_of_a_long_request_pause() -> None:
     view, _ = new_view()
     pauses: list[None] = []
-    view.begin(lambda: pauses.append(None))
+    view.pause_with(lambda: pauses.append(None))
     for _ in range(2 * THRESHOLDS.steps_between_pauses):
         view.get(b"k")
     assert len(pauses) == 2
@@ -192,7 +192,6 @@ def test_writes_of_a_paused_request_are_not_visible() -> None:
     view.take_up(layered)
     assert view.get(b"a") == b"inside"
     assert view.get(b"between") == b"2"
-    assert view.pinned is view.forming
     view.keep()
     assert view.forming.puts == {b"before": b"1", b"between": b"2", b"a": b"inside"}
     assert view.pinned is view.forming
@@ -352,7 +351,7 @@ def test_a_scan_that_can_pause_sorts_many_new_keys_in_steps() -> None:
             view.frozen, view.applied = view.applied, Layer()
             view.applied.puts[b"k:"] = b"new"
 
-    view.begin(pause)
+    view.pause_with(pause)
     scan = view.scan(b"k:", b"k;")
     assert next(scan) == (b"k:", b"new")
     assert len(pauses) >= 4

@@ -13,8 +13,6 @@ from elastickv.config import OutputLimits, RedisSettings
 from elastickv.config.kinds import OutputLimit
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Leader
-from elastickv.redis_api.client import hot_loop
-from elastickv.redis_api.client.input import MAX_BACKLOG
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.thresholds import THRESHOLDS
@@ -134,7 +132,7 @@ async def test_commands_of_a_client_that_does_not_read_wait(client: DirectClient
 
 async def test_reading_stops_when_too_much_waits(client: DirectClient, node: RedisNode) -> None:
     node.store.change(serving=False, leader=None)
-    client.send(*["GET a"] * (MAX_BACKLOG + 1))
+    client.send(*["GET a"] * (THRESHOLDS.backlog_commands + 1))
     assert not client.wire.reading
 
 
@@ -214,7 +212,7 @@ async def test_a_former_leader_reads_until_the_other_node_has_closed_the_connect
 ) -> None:
     client.send("ELASTICKV.SESSION n2 0 2 name 0 default o word between-nodes")
     node.store.hold = True
-    for _ in range(hot_loop.MAX_OUTBOX + 10):
+    for _ in range(THRESHOLDS.outbox_turns + 10):
         client.send("SET a 1")
     assert not client.wire.reading
     node.store.change(serving=False, leader=Leader("n3", "10.0.0.3:50051"))

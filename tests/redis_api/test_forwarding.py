@@ -13,9 +13,7 @@ from elastickv.kv.ports import Leader
 from elastickv.redis_api.client.forwarding.forwarder import COPY_SECONDS
 from elastickv.redis_api.codecs.replies import reply_end
 from elastickv.redis_api.codecs.resp import Parser, encode_command
-from elastickv.redis_api.execution.long_reads import in_slices
 from elastickv.redis_api.execution.session import Call
-from elastickv.redis_api.values.database import TooMany
 from tests.kit.clients.socket_client import SocketClient
 from tests.kit.clusters.redis_cluster import RAFT, RedisCluster
 from tests.kit.eventually import eventually
@@ -204,17 +202,13 @@ async def test_a_leader_may_work_on_many_elements_for_longer_than_the_timeout(
     done = False
 
     def work(call: Call) -> object:
+        call.view.before_change(1_000_000)
         while not done:
             call.view.pause()
         return b"done"
 
-    def look_first(call: Call) -> object:
-        if not call.session.in_exec:
-            raise TooMany
-        return work(call)
-
     route = cluster.nodes["n1"].server.router.find(command.encode().split())
-    route.handler, route.in_slices = look_first, in_slices(work)
+    route.handler = work
     follower = cluster.nodes["n2"].server.state
     follower.facts = replace(follower.facts, request_timeout=0.4)
     peer.send(*(["MULTI", command, "EXEC"] if in_multi else [command]))

@@ -14,13 +14,13 @@ from xxhash import xxh3_64_hexdigest
 
 from elastickv.kv.keyspace import ELEMENT
 from elastickv.redis_api.codecs import rdb
-from elastickv.redis_api.commands import string_replies
 from elastickv.redis_api.values import string_chunks
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.socket_client import connected
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
+from tests.kit.eventually import eventually
 from tests.kit.fakes.engine import DictEngine
 from tests.kit.fakes.store import FakeStore
 from tests.kit.thresholds import set_thresholds
@@ -243,7 +243,7 @@ def test_an_edit_is_seen_by_watch_and_undone_with_its_transaction(client: Direct
 
 @pytest.fixture
 def small_steps(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(string_replies, "AT_ONCE", 100_000)
+    monkeypatch.setattr(THRESHOLDS, "many_elements", 100)
     monkeypatch.setattr(THRESHOLDS, "slice_ns", 0)
 
 
@@ -265,7 +265,7 @@ async def test_long_reads_and_writes_with_long_replies(cluster: RedisCluster, na
         await client.call("MSET", "k", value, "zeros", bytes(300_000), "short", "abc")
         for command, expected in reads:
             assert await client.call(*command) == expected
-        assert cluster.nodes["n1"].server.router.long_reads.begun == len(reads)
+        assert cluster.nodes["n1"].server.state.jobs.snapshots == len(reads)
         assert await client.call("GETRANGE", "k", 70_000, 70_009) == value[70_000:70_010]
         assert await client.call("GETEX", "k", "EX", 100) == value
         assert await client.call("SET", "k", value[::-1], "GET", "IFEQ", value) == value
@@ -299,6 +299,7 @@ async def test_a_long_read_sees_one_moment(node: RedisNode) -> None:
     other.run("SET", "k", VALUE)
     reader = DirectClient(node)
     assert reader.send("GET k") == b""
+    await eventually(lambda: node.server.state.jobs.snapshots, pause=0)
     other.run("SET", "k", VALUE[::-1])
     reply = b""
     while len(reply) < len(VALUE) + 12:

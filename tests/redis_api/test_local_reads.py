@@ -7,9 +7,9 @@ from unittest.mock import Mock
 import pytest
 
 from elastickv.redis_api.client.local_reads import ClientReads
+from elastickv.redis_api.client.pending import Answered
 from elastickv.redis_api.commands import COMMANDS
 from elastickv.redis_api.execution.dispatch import Router
-from elastickv.redis_api.execution.pending import SelectAgain
 
 
 @pytest.mark.skipif(os.environ.get("USE_MYPYC") == "1", reason="compiled code does not accept mocks")
@@ -20,7 +20,7 @@ def test_a_marker_before_waiting_reads_lets_them_be_forwarded():
     owner = Mock(backlog=deque([[b"GET", b"k"]]), session=Mock(tracking=None, no_touch=False))
     reads = ClientReads(hub, owner, Mock(run=lambda commands, arrived_at: 0))
     assert reads.begin()
-    owner.backlog.appendleft(SelectAgain(0, watches_lost=False))
+    owner.backlog.appendleft(Answered(b""))
     (answer,) = hub.follower_reads.join.call_args.args
     answer(True)
     assert (reads.must_forward, len(owner.backlog)) == (True, 2)

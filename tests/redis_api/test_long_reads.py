@@ -10,11 +10,12 @@ from collections.abc import AsyncIterator
 import pytest
 
 from elastickv.errors import Fault, KvError
+from elastickv.kv.view import READING
 from elastickv.redis_api.acl.categories import all_commands
+from elastickv.redis_api.codecs.pieces import pieces
 from elastickv.redis_api.codecs.replies import Members, encode
 from elastickv.redis_api.codecs.resp import encode_command
-from elastickv.redis_api.execution import long_reads
-from elastickv.redis_api.execution.long_reads import pieces
+from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.table.registry import Flag
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
@@ -103,9 +104,9 @@ async def test_replies_are_the_same_as_without_steps(
     await fill(client)
     await ask(client, f"HELLO {protocol}")
     for command in COMMANDS_TO_STEP:
-        begun = node.server.router.long_reads.begun
+        begun = node.server.state.jobs.snapshots
         stepped = await ask(client, command)
-        assert node.server.router.long_reads.begun == begun + 1, command
+        assert node.server.state.jobs.snapshots == begun + 1, command
         monkeypatch.setattr(THRESHOLDS, "many_elements", 1 << 30)
         assert stepped == await ask(client, command), command
         monkeypatch.setattr(THRESHOLDS, "many_elements", 50)
@@ -113,7 +114,7 @@ async def test_replies_are_the_same_as_without_steps(
 
 def test_only_reads_are_long_reads() -> None:
     """Redis does not mark these as reads, but they write nothing."""
-    assert {one.name for one in all_commands() if Flag.LONG_READ in one.flags and Flag.READONLY not in one.flags} == {
+    assert {one.name for one in all_commands() if Route(one).attempt == READING and Flag.READONLY not in one.flags} == {
         "cluster|countkeysinslot",
         "cluster|getkeysinslot",
         "pfselftest",
@@ -132,25 +133,24 @@ async def test_short_reads_have_no_steps(node: RedisNode, client: SocketClient) 
     await ask(client, "LRANGE list 0 20")
     await ask(client, "ZRANGE zset 5 10")
     await ask(client, "KEYS k7")
-    assert node.server.router.long_reads.begun == 0
+    assert node.server.state.jobs.snapshots == 0
 
 
 async def test_a_long_read_does_not_see_later_writes(
     node: RedisNode, client: SocketClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     await fill(client)
-    gate = asyncio.Event()
-
-    async def wait() -> None:
-        await gate.wait()
-
-    monkeypatch.setattr(long_reads, "_yield_turn", wait)
+    jobs, slices = node.server.state.jobs, []
+    schedule, jobs.schedule = jobs.schedule, slices.append
     async with connected(node.port) as other:
         client.send("SMEMBERS set", "SCARD set", "ECHO the-end")
-        await eventually(lambda: node.server.router.long_reads.begun == 1)
-        other.send("SADD set new", "SREM set m1 m2 m3", "SCARD set", "FLUSHALL", "DBSIZE")
+        await eventually(lambda: slices)
+        slices.pop()()
+        assert jobs.snapshots == 1
+        other.send("SADD set new", "SREM set m1 m2 m3", "SCARD set", "FLUSHDB", "DBSIZE")
         await other.expect(f":1 :3 :{MANY - 2} +OK :0")
-        gate.set()
+        jobs.schedule = schedule
+        slices.pop()()
     wire = await client.reader.readuntil(b"the-end\r\n")
     assert wire.startswith(b"*%d\r\n" % MANY)
     assert b"m1\r\n" in wire
@@ -164,7 +164,7 @@ async def test_reads_in_transactions_are_no_long_reads(node: RedisNode, client: 
     wire = await client.reader.readuntil(b"the-end\r\n")
     assert b"*%d\r\n" % MANY in wire
     assert b"*%d\r\n" % (MANY - 1) in wire
-    assert node.server.router.long_reads.begun == 0
+    assert node.server.state.jobs.snapshots == 0
 
 
 async def test_the_reply_waits_for_the_writes_that_it_shows(node: RedisNode, client: SocketClient) -> None:
@@ -186,7 +186,7 @@ async def test_a_long_read_is_repeated_when_leadership_was_lost(node: RedisNode,
     node.store.hold_reads = False
     node.store.tickets[0].fail(KvError(Fault.NOT_LEADER))
     assert await client.reader.readline() == b"*%d\r\n" % MANY
-    assert node.server.router.long_reads.begun == 2
+    assert node.server.state.jobs.snapshots == 2
 
 
 async def test_errors_of_the_ticket_are_reported(node: RedisNode, client: SocketClient) -> None:
@@ -198,25 +198,20 @@ async def test_errors_of_the_ticket_are_reported(node: RedisNode, client: Socket
     assert await client.reader.readline() == b"-CLUSTERDOWN nobody is there\r\n"
 
 
-async def test_a_long_read_ends_when_its_client_disconnects(node: RedisNode, monkeypatch: pytest.MonkeyPatch) -> None:
-    closed = 0
-    close = long_reads._LongRead.close
+async def test_a_long_read_ends_when_its_client_disconnects(node: RedisNode) -> None:
+    def endless(call):
+        while True:
+            call.view.get(b"k")
 
-    def count(read: long_reads._LongRead) -> None:
-        nonlocal closed
-        closed += 1
-        close(read)
-
-    monkeypatch.setattr(long_reads._LongRead, "close", count)
+    node.server.router.find([b"hgetall"]).handler = endless
     async with connected(node.port) as client:
         await fill(client)
-        node.store.hold_reads = True
         client.send("HGETALL hash")
-        await eventually(lambda: node.server.router.long_reads.begun == 1)
+        await eventually(lambda: node.server.state.jobs.snapshots == 1)
         raw = client.writer.get_extra_info("socket")
         raw.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))  # a reset, not an end
         client.abort()
-        await eventually(lambda: closed == 1)
+        await eventually(lambda: not node.server.state.jobs.running)
 
 
 async def test_messages_are_not_sent_within_a_long_reply(node: RedisNode, client: SocketClient) -> None:

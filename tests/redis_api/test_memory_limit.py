@@ -85,6 +85,7 @@ def test_transactions_queued_before_may_read_but_not_add(client: DirectClient, n
 
 
 def test_transactions_of_other_nodes(full: DirectClient) -> None:
+    full.call.session.forwarded_from = "n2"
     assert full.ask("ELASTICKV.EXEC", "2", "GET", "k") == b"*1\r\n$1\r\nv\r\n"
     aborted = full.ask("ELASTICKV.EXEC", "2", "GET", "k", "3", "SET", "a", "1")
     assert aborted == b"-EXECABORT Transaction discarded because of: " + OOM[1:]

@@ -509,14 +509,14 @@ async def test_unknown_commands_are_refused_along_every_path(path: str) -> None:
 
 
 async def test_reads_in_steps_are_the_same(monkeypatch: pytest.MonkeyPatch) -> None:
-    commands = [command for command in all_commands() if Flag.LONG_READ in command.flags]
+    commands = [command for command in all_commands() if Flag.READONLY in command.flags]
     alone = await play(InProcess(RedisNode()), RUNS, ALONE, commands)
     monkeypatch.setattr(THRESHOLDS, "many_elements", -1)
     monkeypatch.setattr(THRESHOLDS, "slice_ns", 0)
     node = RedisNode()
     THRESHOLDS.inline_bytes = 8  # a record for each element
     stepped = await play(InProcess(node), RUNS, ALONE, commands)
-    assert node.server.router.long_reads.begun > len(commands) // 2
+    assert node.server.state.jobs.snapshots > len(commands) // 2
     assert differences(stepped, alone) == []
 
 

@@ -12,8 +12,8 @@ import pytest
 
 from elastickv.process import allocator
 from elastickv.redis_api.acl import users
+from elastickv.redis_api.codecs.pieces import pieces
 from elastickv.redis_api.codecs.replies import encode
-from elastickv.redis_api.execution.long_reads import PIECE_BYTES, pieces
 from elastickv.redis_api.values import paced_sorting
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
@@ -167,17 +167,18 @@ def test_sorting_in_runs_keeps_the_order_of_equal_items(monkeypatch: pytest.Monk
     monkeypatch.setattr(THRESHOLDS, "sorted_at_once", 50)
     rng, view, pauses = random.Random(1), FakeStore().view, []
     items = [(rng.randrange(9), number) for number in range(640)]
-    view.begin(lambda: pauses.append(None))
+    view.pause_with(lambda: pauses.append(None))
     found = paced_sorting.paced_sorted(view, items, itemgetter(0), reverse)
     assert found == sorted(items, key=itemgetter(0), reverse=reverse)
     assert len(pauses) == 20
 
 
 async def test_the_reply_about_all_commands_is_made_in_steps(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(THRESHOLDS, "slice_ns", -1)
+    monkeypatch.setattr(THRESHOLDS, "slice_ns", 0)
     redis = DirectClient(RedisNode())
     assert redis.send("COMMAND") == b""
     reply = await redis.later()
+    THRESHOLDS.slice_ns = 1 << 60
     assert redis.send("MULTI", "COMMAND", "EXEC") == b"+OK\r\n+QUEUED\r\n*1\r\n" + reply
 
 
@@ -192,25 +193,24 @@ async def test_few_large_values_are_a_long_read(monkeypatch: pytest.MonkeyPatch,
         redis.run(*write.format(number).split(), bytes([number]) * 200_000)
     at_once = redis.encoded(read.encode().split())
     received = redis.send(read)
-    assert redis.router.long_reads.begun == 1
     while len(received) < len(at_once):
         received += await redis.later()
     assert received == at_once
+    assert redis.state.jobs.snapshots == 1
 
 
 @pytest.mark.parametrize("protocol", [2, 3])
 def test_no_piece_of_a_reply_is_large(protocol: int) -> None:
     def reply() -> list[object]:
-        large = b"x" * 3 * PIECE_BYTES
+        large = b"x" * 3 * THRESHOLDS.piece_bytes
         return [large, {b"a": large}, [*range(2000), large, None, 1.5], [[b"id", [large[:9000]]] for _ in range(600)]]
 
     found = list(pieces(reply(), protocol))
     assert b"".join(found) == encode(reply(), protocol)
-    assert max(map(len, found)) <= PIECE_BYTES
+    assert max(map(len, found)) <= THRESHOLDS.piece_bytes
 
 
 async def test_smismember_with_many_members_is_a_long_read() -> None:
     redis = DirectClient(RedisNode())
     assert redis.ask("SMISMEMBER", "none", *range(THRESHOLDS.many_elements)) == b""
-    assert redis.router.long_reads.begun == 1
     assert (await redis.later()).startswith(b"*%d\r\n:0\r\n" % THRESHOLDS.many_elements)

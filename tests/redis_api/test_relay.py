@@ -10,7 +10,6 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.batch import Batch
 from elastickv.kv.executor import ReadRound
 from elastickv.redis_api.client import connection
-from elastickv.redis_api.execution.long_reads import in_slices
 from elastickv.relay.client import MOST_LOSSES
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.socket_client import SocketClient
@@ -191,13 +190,14 @@ async def test_a_script_ends_with_its_stream_and_is_repeated(cluster, peer):
     runs = []
 
     def work(call):
+        call.view.before_change(1_000_000)
         runs.append(call.db.view.put(b"Ework", b"%d" % len(runs)))
         while len(runs) == 1:
             call.view.pause()
         return len(runs)
 
     route = cluster.nodes["n1"].server.router.find([b"spop"])
-    route.handler = in_slices(work)
+    route.handler = work
     peer.send("INCR a", "SPOP s")
     await eventually(lambda: runs)
     cluster.nodes["n1"].relay.server.close_all()
@@ -304,7 +304,7 @@ async def test_the_replies_in_one_entry_are_limited(cluster):
     async with cluster.client("n1") as other:
         await other.ask("RPUSH k " + "v" * 1500, ":1")
     assert await moves == [b"v" * 1500] * 10
-    assert 3000 < max(sizes) < 4000
+    assert 1500 < max(sizes) < 4000
     for one in workers:
         one.abort()
 

@@ -6,7 +6,6 @@ import pytest
 
 from elastickv.config import OutputLimits
 from elastickv.config.kinds import OutputLimit
-from elastickv.redis_api.client.output import MAX_UNSENT, MAX_UNSENT_BYTES
 from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
@@ -76,7 +75,7 @@ async def test_a_reply_that_waits_for_a_commit_stays_in_order(node: RedisNode, c
 
 
 async def test_large_replies_are_sent_at_once_after_earlier_ones(client: DirectClient) -> None:
-    big = b"x" * MAX_UNSENT_BYTES
+    big = b"x" * THRESHOLDS.unsent_bytes
     client.send(b"SET big " + big)
     client.connection.data_received(GET)
     client.connection.data_received(encode_command([b"GET", b"big"]))
@@ -84,11 +83,11 @@ async def test_large_replies_are_sent_at_once_after_earlier_ones(client: DirectC
 
 
 async def test_the_number_of_replies_that_wait_is_limited(client: DirectClient) -> None:
-    for _ in range(MAX_UNSENT):
+    for _ in range(THRESHOLDS.unsent_writes):
         client.connection.data_received(GET)
     assert client.wire.written == b""
     client.connection.data_received(GET)
-    assert client.wire.take() == b"$1\r\n1\r\n" * (MAX_UNSENT + 1)
+    assert client.wire.take() == b"$1\r\n1\r\n" * (THRESHOLDS.unsent_writes + 1)
 
 
 async def test_a_push_follows_earlier_replies(node: RedisNode) -> None:

@@ -10,8 +10,8 @@ import pytest
 
 from elastickv.config import RedisSettings
 from elastickv.redis_api.client.connection import Connection
-from elastickv.redis_api.client.input import MAX_BACKLOG
 from elastickv.redis_api.codecs.resp import encode_command
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import OK
 from tests.kit.clients.socket_client import SocketClient
@@ -90,7 +90,7 @@ async def test_a_blocked_client_that_leaves_behind_a_pipeline_takes_no_element(
 ) -> None:
     blocked = cluster.nodes["n1"].server.hub.blocking
     async with writer(cluster, name) as (client, _):
-        await write(client, b"BLPOP list 0\r\n" + b"GET a\r\n" * (2 * MAX_BACKLOG))
+        await write(client, b"BLPOP list 0\r\n" + b"GET a\r\n" * (2 * THRESHOLDS.backlog_commands))
         await eventually(lambda: len(blocked) == 1)
     await eventually(lambda: len(blocked) == 0)
 

@@ -207,14 +207,12 @@ class Router:
                 encoded = sliced_json.dumps(result) if result is not None else b""
             if undo_on_error:
                 view.check_size()
-        except Exception:
+        except BaseException:
             if undo_on_error:
                 view.undo()
-            _depend_on_reads(view)
             raise
         if undo_on_error:
             view.keep()
-            _depend_on_reads(view)
         return encoded
 
 
@@ -231,16 +229,6 @@ def _decompress_and_check(body: bytes, encoding: bytes) -> bytes:
     if has_too_many_values(body):
         raise ValidationException(f"The request has more than {MAX_TOKENS} strings, brackets and commas")
     return body
-
-
-def _depend_on_reads(view: View) -> None:
-    """Correct the dependency after an undo (of the request, or of a statement in it).
-
-    The response must not wait for the forming batch if this is empty, because an empty batch is never proposed. It may
-    have read from any batch in flight, so it waits for the newest one.
-    """
-    if view.dependency is view.forming and not view.forming:
-        view.dependency = view.inflight[-1] if view.inflight else None
 
 
 def set_result(exchange: Exchange, result: bytes | Exception) -> None:

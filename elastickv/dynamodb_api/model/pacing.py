@@ -1,24 +1,23 @@
 """Keeps long requests from blocking the event loop.
 
-A request begins like any other. If it has taken long when it reaches a `checkpoint`, it is undone and starts again in
-slices (`http.long_requests`), between which the event loop continues.
+A request begins like any other. If it has taken long when it reaches a `checkpoint`, it is undone and starts again as
+a job (`http.long_requests`).
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextvars import ContextVar
 from time import thread_time
 from typing import Final, TypeVar
 
-from mypy_extensions import mypyc_attr
-
+from elastickv.errors import TooLong
+from elastickv.kv.jobs import Job
 from elastickv.process.buffers import Builder
+from elastickv.thresholds import THRESHOLDS
 
 T = TypeVar("T")
 
-AT_ONCE_SECONDS = 0.005
-"""The CPU time after its first checkpoint from which on a request is long."""
 LARGE_BYTES: Final = 16 << 10
 """Smaller items need no checkpoints of their own."""
 MANY: Final = 32
@@ -28,30 +27,24 @@ STEP_BYTES: Final = 1 << 20
 _BETWEEN_CHECKPOINTS: Final = 256
 
 
-class Postponed(Exception):
-    """The request must be executed in slices. It has changed nothing."""
-
-
-@mypyc_attr(allow_interpreted_subclasses=True)
 class Pace:
-    """The pace of requests that are executed at once."""
-
-    def __init__(self) -> None:
-        self.cpu_end = 0.0
-        """When the present request becomes long; 0 before its first checkpoint."""
+    def __init__(self, stopwatch_ns: Callable[[], int]) -> None:
+        self._stopwatch_ns = stopwatch_ns
+        self.job: Job | None = None
+        """None for requests that are executed at once."""
+        self.end_ns = 0
+        """When such a request becomes long; 0 before its first checkpoint."""
         self.others_cpu = 0.0
-        """The CPU time that has passed while it was suspended."""
-        self.in_slices = False
+        """The CPU time that has passed outside of the slices of the job."""
 
     def checkpoint(self, *, long: bool = False) -> None:
-        now = thread_time()
-        if not self.cpu_end:
-            self.cpu_end = now + AT_ONCE_SECONDS
-        if long or now > self.cpu_end:
-            raise Postponed
-
-    def pause(self) -> None:
-        """Only requests in slices can be suspended."""
+        if self.job is not None:
+            self.job.pause()
+            return
+        now = self._stopwatch_ns()
+        self.end_ns = self.end_ns or now + THRESHOLDS.slice_ns
+        if long or now >= self.end_ns:
+            raise TooLong
 
 
 PACE: Final[ContextVar[Pace | None]] = ContextVar("pace", default=None)
@@ -59,7 +52,7 @@ PACE: Final[ContextVar[Pace | None]] = ContextVar("pace", default=None)
 
 
 def checkpoint(*, long: bool = False) -> None:
-    """Like `pause`, but may raise Postponed. So all writes of the request up to here must be in a layer that an
+    """Like `pause`, but may raise TooLong. So all writes of the request up to here must be in a layer that an
     exception undoes. `long` says that the next step alone makes the request long."""
     pace = PACE.get()
     if pace is not None:
@@ -67,16 +60,16 @@ def checkpoint(*, long: bool = False) -> None:
 
 
 def pause() -> None:
-    """Suspend a request that is executed in slices, if its slice is over."""
+    """Suspend a job whose slice is over."""
     pace = PACE.get()
-    if pace is not None:
-        pace.pause()
+    if pace is not None and pace.job is not None:
+        pace.job.pause()
 
 
 def is_in_slices() -> bool:
     """Whether `pause` can suspend the present request."""
     pace = PACE.get()
-    return pace is not None and pace.in_slices
+    return pace is not None and pace.job is not None
 
 
 def paced(elements: Iterable[T]) -> Iterator[T]:

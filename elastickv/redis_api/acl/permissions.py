@@ -61,7 +61,7 @@ def text_in_exec(denial: Denial) -> bytes:
     )
 
 
-_USES_DATA: Final = Flag.READONLY | Flag.WRITE | Flag.SCRIPT | Flag.LONG_READ
+_USES_DATA: Final = Flag.READONLY | Flag.WRITE | Flag.SCRIPT | Flag.READS_DATA
 _WRITING: Final = frozenset(("INSERT", "DELETE", "UPDATE"))
 NAME_DATABASES: Final = frozenset(("flushall", "sync", "psync", "select", "swapdb", "move", "copy"))
 """Commands that may use other databases than the selected one."""

@@ -137,6 +137,12 @@ class Users:
         rules = [b"#" + one for one in self.pending_passwords.split(b",")]
         return {**users, DEFAULT: users[DEFAULT].changed(rules)}
 
+    def announce(self, acting: object) -> None:
+        """Call `on_change` for the changes of a job of this session."""
+        self.acting = acting
+        self._on_change()
+        self.acting = None
+
     def reload(self) -> None:
         self._record.reload()
 

@@ -6,41 +6,52 @@ executes them.
 
 from __future__ import annotations
 
+from collections.abc import Callable, Sequence
+
 from elastickv.errors import Fault, KvError
 from elastickv.kv.batch import Batch
 from elastickv.kv.executor import ReadRound
 from elastickv.kv.ports import Ticket
+from elastickv.marks import reached
 from elastickv.redis_api.client.output import Output
 from elastickv.redis_api.client.owner import Owner
+from elastickv.redis_api.client.pending import Answered, Entry, PendingReplies, Restore, Transaction
 from elastickv.redis_api.codecs.errors import from_fault
-from elastickv.redis_api.codecs.replies import NULL_ARRAY, encode
-from elastickv.redis_api.codecs.resp import Words
-from elastickv.redis_api.execution.pending import Fixed, PendingReplies, SelectAgain, Transaction
+from elastickv.redis_api.codecs.replies import encode
+from elastickv.redis_api.execution.session import SavedSession
 
 
 class Commits:
     """Implements `kv.ports.Waiter` for the replies in the outbox."""
 
-    __slots__ = ("_outbox", "_output", "_owner")
+    __slots__ = ("_held", "_outbox", "_output", "_owner", "_then")
 
     def __init__(self, owner: Owner, output: Output) -> None:
         self._owner = owner
         self._output = output
         self._outbox = output.outbox
+        self._held: PendingReplies | None = None
+        self._then: Callable[[], None] | None = None
 
-    def add(self, pending: PendingReplies) -> None:
+    def add(
+        self, pending: PendingReplies, ticket: Ticket | None, requests: Sequence[Entry], before: SavedSession
+    ) -> None:
         """Append replies to the outbox, where they wait for their ticket and for the replies before them."""
+        pending.ticket, pending.requests, pending.before = ticket, requests, before
         self._outbox.append(pending)
-        if pending.ticket is not None:
-            pending.ticket.wait(self)
+        if ticket is not None:
+            ticket.wait(self)
 
-    def repeat(self, argv: Words) -> None:
-        """Have the next leader execute a command that has not ended here, after the commands before it."""
-        session = self._owner.session
-        pending = PendingReplies(None, [], [argv], session.call.db.number, session.arrived_at)
+    def hold(self, pending: PendingReplies, then: Callable[[], None]) -> None:
+        """Let later requests wait for the fate of these. If they are committed, `then` sends the last reply."""
+        self._held, self._then = pending, then
+        self._output.reply_owed = True
+
+    def repeat(self, request: Entry, before: SavedSession) -> None:
+        """Have the next leader execute a request that has not ended here, after the requests before it."""
+        pending = PendingReplies([], self._owner.session.arrived_at)
         pending.retry = True
-        pending.watched = session.has_watched
-        self._outbox.append(pending)
+        self.add(pending, None, [request], before)
         self.proceed()
 
     def release(self, ticket: Ticket) -> None:
@@ -66,20 +77,28 @@ class Commits:
         error = fault if isinstance(fault, KvError) else KvError(Fault.INTERNAL)
         leadership_lost = error.fault is Fault.NOT_LEADER
         if type(ticket) is ReadRound:
-            for pending in self._outbox:
-                if type(pending.ticket) is Batch:
-                    self._share_proof(pending.ticket)
+            for later in [pending.ticket for pending in self._outbox]:
+                if type(later) is Batch:
+                    self._share_proof(later)
+        held = self._held
+        if held is not None and held.ticket is ticket:
+            self._undo(held)
         if leadership_lost and self._owner.session.forwarded_from:
             self._refuse_from(ticket)
         else:
-            for pending in self._outbox:
-                if pending.ticket is ticket:
-                    pending.ticket = None
-                    if leadership_lost:
-                        pending.retry = True
-                    else:
-                        self._answer_with(error, pending)
+            for pending in [one for one in self._outbox if one.ticket is ticket]:
+                pending.ticket, pending.retry = None, leadership_lost
+                if not leadership_lost:
+                    self._answer_with(error, pending)
         self.proceed()
+
+    def _undo(self, held: PendingReplies) -> None:
+        reached("a request fails that later ones have waited for")
+        assert held.before is not None
+        self._held = self._then = None
+        self._output.reply_owed = False
+        self._owner.session.use_settings(held.before.settings)
+        self._owner.wake()
 
     def _refuse_from(self, ticket: Ticket) -> None:
         """Drop the replies that wait for this ticket, and all later ones: the node that forwards these commands repeats
@@ -92,20 +111,34 @@ class Commits:
 
     def _answer_with(self, error: KvError, pending: PendingReplies) -> None:
         """Replace the replies by an error."""
-        session = self._owner.session
-        stats = session.state.stats
-        if error.fault is Fault.OUTCOME_UNKNOWN:
-            stats.outcome_unknown += len(pending.parts)
+        assert pending.before is not None
+        stats = self._owner.session.state.stats
         reply = from_fault(error)
-        # If this happens between MULTI and EXEC, EXEC must fail, so that half a transaction is never executed.
-        session.queue_failed = session.queue is not None
-        for _ in pending.parts:
-            stats.error(reply.text)
-        pending.parts = [encode(reply)] * len(pending.parts)
+        for place, request in enumerate(pending.requests):
+            if not isinstance(request, Answered):
+                stats.outcome_unknown += error.fault is Fault.OUTCOME_UNKNOWN
+                stats.error(reply.text)
+                pending.parts[place] = b"" if pending.before.silent else encode(reply)
+
+    def close(self) -> None:
+        """The client has disconnected. A transaction that is committed later is still completed."""
+        self._outbox.clear()
+        if self._held is not None and self._held.ticket is not None:
+            self._outbox.append(self._held)
+        else:
+            self._held = self._then = None
+
+    def flush(self) -> None:
+        """Send the replies that wait for nothing more."""
+        self._output.flush()
+        then = self._then
+        if then is not None and not self._outbox:
+            self._held = self._then = None
+            then()
 
     def proceed(self) -> None:
-        """Send the replies that wait for nothing more, and execute commands again that are not in the log."""
-        self._output.flush()
+        """Like `flush`, and execute requests again that are not in the log."""
+        self.flush()
         outbox = self._outbox
         if outbox and outbox[0].retry and all(pending.ticket is None for pending in outbox):
             if self._owner.session.closing:
@@ -115,30 +148,46 @@ class Commits:
         self._owner.outbox_changed()
 
     def _execute_again(self) -> None:
-        """The first commands of the outbox are not in the log: put them, and the replies after them, into the
+        """The first requests of the outbox are not in the log: put them, and the replies after them, into the
         backlog."""
-        outbox = self._outbox
-        session = self._owner.session
-        again: list[Words] = []
+        reached("requests that are not in the log are executed again")
+        outbox, session = self._outbox, self._owner.session
+        if self._held is not None:  # it has only read, because it has not failed
+            self._held.retry = True
+            self._undo(self._held)
+        again: list[Entry] = []
         for pending in outbox:
-            if pending.retry:
-                again.append(SelectAgain(pending.database, watches_lost=pending.watched))
-                again += map(self._for_retry, pending.commands)
+            if pending.retry and pending.before is not None:
+                again += [Restore(pending.before), *pending.requests]
             else:
-                again += [Fixed(part, wrote=pending.wrote) for part in pending.parts]
-        if any(pending.watches for pending in outbox if pending.retry):
-            session.unwatch()
-        last = SelectAgain(session.call.db.number, watches_lost=session.has_watched)
-        last.queue, last.queue_failed, session.queue = session.queue, session.queue_failed, None
-        session.update_mode()
-        again.append(last)
+                again += [Answered(part, wrote=pending.wrote) for part in pending.parts]
+        last = again[-1]
+        if isinstance(last, Answered) or session.queue is not None:
+            present = Restore(session.save())
+            if session.queue is not None:
+                present.open = session.queue, session.queue_failed, session.database_in_queue
+            again.append(present)
         session.arrived_at = outbox[0].arrived_at or session.last_active_at
         outbox.clear()
         self._owner.backlog.extendleft(reversed(again))
 
-    def _for_retry(self, argv: Words) -> Words:
-        """Return the command to retry. A transaction that depends on WATCH answers nil instead: the watches are
-        lost."""
-        if type(argv) is Transaction and argv.depends_on_watch:
-            return Fixed(encode(NULL_ARRAY, self._owner.session.call.protocol), wrote=True)
-        return argv
+    def take_entry(self) -> None:
+        """Handle the first entry of the backlog, which is not a command."""
+        session, backlog = self._owner.session, self._owner.backlog
+        entry = backlog.popleft()
+        if isinstance(entry, Answered):
+            self._output.send_replies([entry.reply], session.arrived_at, entry.wrote)
+            if entry.last:
+                self._owner.close_after_replies()
+        elif isinstance(entry, Transaction):
+            reached("a transaction is repeated")
+            session.queue, session.database_in_queue = entry.queue, session.call.db.number
+            session.update_mode()
+            backlog.appendleft([b"EXEC"])
+        elif isinstance(entry, Restore):
+            session.end_transaction()
+            session.dirty = entry.saved.watched  # changes of watched keys may have been missed
+            if entry.open is not None:
+                session.queue, session.queue_failed, session.database_in_queue = entry.open
+            session.restore(entry.saved)
+            self._output.send_replies([b""])  # like a command that changes the session, for `_execute_again`

@@ -19,15 +19,16 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
+from enum import Enum, auto
 from functools import partial
 from itertools import islice
 from typing import Any, Final, cast
 
-from elastickv.kv.ports import Ticket
 from elastickv.network.closing import end_output
 from elastickv.process.descriptors import are_scarce
 from elastickv.redis_api.client.commits import Commits
 from elastickv.redis_api.client.format_1.forwarder import Format1Forwarder
+from elastickv.redis_api.client.format_1.unblocking import apply_unblock
 from elastickv.redis_api.client.forwarding.forwarder import Forwarder
 from elastickv.redis_api.client.forwarding.relay import RelayForwarder
 from elastickv.redis_api.client.forwarding.rules import ForwardingRules
@@ -37,23 +38,38 @@ from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.input import Input
 from elastickv.redis_api.client.local_reads import ClientReads
 from elastickv.redis_api.client.output import Output
-from elastickv.redis_api.client.pauses import passes_pause
+from elastickv.redis_api.client.pauses import admit
+from elastickv.redis_api.client.pending import Answered, Entry, first_commands
 from elastickv.redis_api.client.sockets import address_of, set_socket_options
 from elastickv.redis_api.codecs.errors import MAX_CLIENTS, RedisError
-from elastickv.redis_api.codecs.replies import encode
+from elastickv.redis_api.codecs.replies import Raw, encode
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.announcements import Announcements
-from elastickv.redis_api.execution.blocking import ROLE_CHANGED, Blocked
+from elastickv.redis_api.execution.blocking import Blocked
 from elastickv.redis_api.execution.link import ConnectionStats
-from elastickv.redis_api.execution.pending import Fixed, PendingReplies, SelectAgain
-from elastickv.redis_api.execution.session import Block, Session
+from elastickv.redis_api.execution.session import Session
 from elastickv.thresholds import THRESHOLDS
 
-TURN_COMMANDS: Final = 1000
-"""Commands that the hot loop is given at a time."""
 CLOSE_CHECK_SECONDS: Final = 0.1
 """How often a connection that is being closed checks whether its last replies have been sent."""
 SOCKET_BUFFER_HIGH: Final = 256 * 1024
+
+
+class State(Enum):
+    """What a connection does. Only in the first two states it takes commands from its backlog."""
+
+    EXECUTING = auto()
+    """This node is the leader."""
+    FOLLOWING = auto()
+    """Commands are forwarded, or executed without the store."""
+    WAITING = auto()
+    """A request waits for keys, its job or a coroutine, until `resume`."""
+    REPLYING = auto()
+    """A reply is completed after its commit, or written in pieces, until `wake`."""
+    STALLED = auto()
+    """The client does not read, until `resume_writing`."""
+    CLOSING = auto()
+    """Only the last replies are sent."""
 
 
 class Connection(asyncio.Protocol):
@@ -66,7 +82,7 @@ class Connection(asyncio.Protocol):
         self._stats = hub.state.stats
         self._store = hub.state.store
         self.transport: asyncio.Transport | None = None
-        self.backlog: deque[Words] = deque()
+        self.backlog: deque[Entry] = deque()
         """Commands that were not executed yet."""
         self.output = output = Output(hub.sender, self)
         self.push_out = output.push_out
@@ -131,7 +147,7 @@ class Connection(asyncio.Protocol):
             session.peer.close()
         self.backlog.clear()
         self.output.discard()
-        self.output.outbox.clear()
+        self._commits.close()
         self.forwarder.close()
         # This object and its session refer to each other, so the garbage collector frees the rest much later.
         self.input.parser.clear()
@@ -157,7 +173,7 @@ class Connection(asyncio.Protocol):
         self._stats.bytes_in += size
         self.session.bytes_in += size
         parser = self.input.parser
-        fast = self._fast_path and self._store.serving and not self._state.paused_until
+        fast = self._fast_path and self._store.serving and not self._state.some_wait
         if fast and size <= self._state.single_command_bytes:
             argv = parser.parse_single(data)
             if argv is not None:
@@ -182,7 +198,7 @@ class Connection(asyncio.Protocol):
                 session.arrived_at = session.last_active_at
                 self.backlog.extend(islice(commands, done, None))
                 self._fast_path = False
-                if self._state.stopwatch_ns() - session.last_active_at > THRESHOLDS.slice_ns:
+                if done and self._state.stopwatch_ns() - session.last_active_at > THRESHOLDS.slice_ns:
                     self.wake()
                     self.input.adjust_reading()
                 else:
@@ -214,69 +230,91 @@ class Connection(asyncio.Protocol):
 
     # the backlog
 
+    @property
+    def state(self) -> State:
+        if self.input.closed or self.session.closing:
+            return State.CLOSING
+        if self.session.blocked is not None:
+            return State.WAITING
+        if self.output.reply_owed:
+            return State.REPLYING
+        if self.output.paused:
+            return State.STALLED
+        return State.EXECUTING if self._store.serving else State.FOLLOWING
+
     def advance(self) -> None:
         """Execute or forward the commands of the backlog, as far as that is possible now."""
-        output = self.output
-        if output.has_pushes:
-            output.release_pushes()
+        if self.output.has_pushes:
+            self.output.release_pushes()
         backlog = self.backlog
         turn_end = 0
-        while not (self.input.closed or output.paused or self.session.blocked) and (backlog or self.input.parse_rest()):
-            if self._state.paused_until and not passes_pause(self.hub, self):
+        while True:
+            state = self.state
+            if (state is not State.EXECUTING and state is not State.FOLLOWING) or not (
+                backlog or self.input.parse_rest()
+            ):
                 break
-            # The first step is always taken: the relay counts the losses of a request only if it is repeated at once.
-            if not turn_end:
-                turn_end = self._state.stopwatch_ns() + THRESHOLDS.slice_ns
-            elif self._state.stopwatch_ns() > turn_end:
-                self.wake()
-                break
-            if not self._store.serving:
-                if not self._step_as_follower():
+            entry = backlog[0]
+            # The first command is always taken: the relay counts a lost request only if it is repeated at once.
+            if isinstance(entry, list):
+                now = self._state.stopwatch_ns()
+                turn_end = turn_end or now + THRESHOLDS.slice_ns
+                if now > turn_end:
+                    self.wake()
                     break
-                continue
-            self._reads.waiting = 0
-            if not self.forwarder.leave():
+            if not self._step(entry, state is State.EXECUTING):
                 break
-            if self.session.plain and self.hub.router.is_plain(backlog[0]):
-                done = self._hot_loop.run(list(islice(backlog, TURN_COMMANDS)), self.session.arrived_at)
-                for _ in range(done):
-                    backlog.popleft()
-                if not done:
-                    self._general_loop.run()
-            else:
-                self._general_loop.run()
         if not backlog:
             if not self.forwarder.unanswered:
                 self.hub.forget(self)
             if self.input.ended and not self.owes_replies():
                 self.close_after_replies()
-        session = self.session
-        self._fast_path = (
-            session.plain
-            and session.blocked is None
-            and self._store.serving
-            and self.forwarder.leave()
-            and not (backlog or self.input.held.size or output.paused or self.input.closed or session.closing)
-        )
+        idle = state is State.EXECUTING and not (backlog or self.input.held.size or self.session.closing)
+        self._fast_path = idle and self.session.plain and self.forwarder.leave()
         self.input.adjust_reading()
 
-    def _step_as_follower(self) -> bool:
-        """Execute or forward the first command of the backlog, and maybe more. Return False when it must wait."""
-        if self._reads.waiting:
+    def _step(self, entry: Entry, leading: bool) -> bool:
+        """Handle the first entry of the backlog, and maybe more. Return False when it must wait."""
+        if leading:
+            self._reads.waiting = 0
+        if self._reads.waiting or (leading and not self.forwarder.leave()):
             return False
-        forwarder = self.forwarder
-        argv = self.backlog[0]
-        is_marker = type(argv) is Fixed or type(argv) is SelectAgain
-        if is_marker or (type(argv) is list and not self._rules.is_for_leader(argv)):
-            if forwarder.unanswered:
+        if not isinstance(entry, list):
+            if self.forwarder.unanswered:
                 return False
-            if is_marker:
-                if isinstance(forwarder, Format1Forwarder):
-                    forwarder.stop_clock()
-                self._general_loop.take_marker()
-            else:
-                self._general_loop.run_local(self.backlog.popleft())
+            if isinstance(entry, Answered):
+                self.forwarder.stop_clock()
+            self._commits.take_entry()
             return True
+        admitted = admit(self.hub, self, entry) if self._state.some_wait else True
+        if isinstance(admitted, bytes):
+            self.backlog[0] = Answered(self.output.take_reply([b""], Raw(admitted)))
+            return True
+        if not admitted or (self.output.outbox and self._general_loop.is_irreversible(entry)):
+            return False
+        return self._execute(entry) if leading else self._follow(entry)
+
+    def _execute(self, argv: Words) -> bool:
+        done = 0
+        if self.session.plain and self.hub.router.is_plain(argv):
+            commands = first_commands(self.backlog, 1 if self._state.some_wait else THRESHOLDS.turn_commands)
+            done = self._hot_loop.run(commands, self.session.arrived_at)
+            for _ in range(done):
+                self.backlog.popleft()
+        if not done:
+            self._general_loop.run(argv)
+        return True
+
+    def _follow(self, argv: Words) -> bool:
+        if self._rules.is_for_leader(argv):
+            return self._forward()
+        if self.forwarder.unanswered:
+            return False
+        self._general_loop.run_on_follower(argv)
+        return True
+
+    def _forward(self) -> bool:
+        forwarder = self.forwarder
         if self.output.outbox:
             return False  # replies from the time when this node was the leader are still waiting
         if self.session.forwarded_from:
@@ -284,7 +322,7 @@ class Connection(asyncio.Protocol):
             return False
         if not forwarder.unanswered and self._reads.begin():
             return False
-        if isinstance(forwarder, RelayForwarder) != self.hub.relay.usable:
+        if forwarder.uses_relay != self.hub.relay.usable:
             if not forwarder.leave():
                 return False
             forwarder.close()
@@ -306,6 +344,8 @@ class Connection(asyncio.Protocol):
     def _continue(self) -> None:
         self._continuing = False
         if not self.input.closed:
+            if self.output.outbox:
+                self._commits.proceed()
             if data := self.input.take_held():
                 self._receive(data, self.input.parse(data))
             self.advance()
@@ -320,35 +360,15 @@ class Connection(asyncio.Protocol):
 
     # waiting for keys
 
-    def block(self, block: Block) -> None:
-        if self.input.ended:
-            self.abort()  # the client has closed its side, and an element sent to it would be lost
-        elif not self.input.closed:
-            self.hub.blocking.add(self, block)
-            self.input.apply_early_unblock()
+    def began_to_block(self) -> None:
+        if self.input.ended or self.input.closed:
+            self.abort()  # an element that is sent to the client would be lost
+        elif self.session.forwarded_from:
+            apply_unblock(self.session, self.backlog)
 
-    def served(self, reply: object) -> None:
-        """Only replies to the clients of other nodes are logged."""
-
-    def leader_lost(self, blocked: Blocked) -> None:
-        if self.session.forwarded_from:
-            blocked.unblock(ROLE_CHANGED)  # a node of format 1 would repeat the command with its whole timeout
-        else:
-            self.stop_waiting()
-            self._commits.repeat(blocked.to_repeat())
-
-    def unblocked(self, argv: Words, reply: object, ticket: Ticket | None) -> None:
-        """Send the reply of a blocking command, and continue with the client's later commands in a later turn."""
-        if self.input.closed or self.session.closing:
-            return
-        parts: list[bytes] = []
-        output = self.output
-        output.take_reply(argv, reply, parts)
-        pending = PendingReplies(ticket, parts, [argv], self.session.call.db.number)
-        pending.watched = bool(self.session.watched)
-        self._commits.add(pending)
-        output.flush()
-        if self.backlog or self.input.parser.waiting:
+    def resume(self) -> None:
+        outbox = self.output.outbox
+        if self.backlog or self.input.parser.waiting or (outbox and outbox[0].retry):
             self.wake()
         else:
             self.advance()  # has nothing to execute
@@ -376,30 +396,22 @@ class Connection(asyncio.Protocol):
             self.hub.forget(self)
             return
         forwarder = self.forwarder
-        if isinstance(forwarder, Format1Forwarder):
-            forwarder.check(now)
+        forwarder.check(now)
         self.advance()
-        if not (forwarder.unanswered and isinstance(forwarder, Format1Forwarder)):
-            if not self.backlog:
-                self.hub.forget(self)
-        elif forwarder.waits_long:
-            self.hub.wait_long(self)
-        else:
-            self.hub.wait(self)
+        if not forwarder.keep_checking() and not self.backlog:
+            self.hub.forget(self)
 
     # flow
 
     def pause_writing(self) -> None:
         self.output.paused = True
         self._fast_path = False
-        if isinstance(self.forwarder, Format1Forwarder):
-            self.forwarder.pause()
+        self.forwarder.pause()
         self.input.adjust_reading()
 
     def resume_writing(self) -> None:
         self.output.resume()
-        if isinstance(self.forwarder, Format1Forwarder):
-            self.forwarder.resume()
+        self.forwarder.resume()
         self.wake()
 
     def authentication_changed(self) -> None:
@@ -443,6 +455,7 @@ class Connection(asyncio.Protocol):
             or self.input.held.size
             or self.output.outbox
             or self.session.blocked
+            or self.output.reply_owed
             or self.forwarder.unanswered
         )
 
@@ -453,6 +466,7 @@ class Connection(asyncio.Protocol):
         self._fast_path = False
         self.backlog.clear()
         self.input.held.clear()
+        self.stop_waiting()
         if not self.output.outbox:
             self.close()
 

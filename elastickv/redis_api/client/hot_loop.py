@@ -1,8 +1,8 @@
 """The hot loop runs ordinary commands of one client with as little work for each as possible.
 
-The leader runs all of them here, and a follower those that it answers itself (`local_reads`).
+The leader runs those of its own clients here, and a follower those that it answers itself (`local_reads`).
 
-Commands with special flags, refused commands, transactions, sessions in an unusual mode and long reads are left to
+Commands with special flags, refused commands, transactions, sessions in an unusual mode and jobs are left to
 `GeneralLoop`. docs/decisions/0041 has the measurements behind this code.
 """
 
@@ -11,43 +11,27 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from elastickv.errors import NotServing
-from elastickv.kv.executor import ReadRound
+from elastickv.errors import NotServing, TooLong
+from elastickv.kv.ports import Ticket
 from elastickv.redis_api.client.commits import Commits
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
+from elastickv.redis_api.client.pending import PendingReplies
 from elastickv.redis_api.codecs.replies import encode, encoders
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.announcements import Announcements
-from elastickv.redis_api.execution.dispatch import failure
+from elastickv.redis_api.execution.blocking import Recipient
+from elastickv.redis_api.execution.dispatch import attempt, failure
 from elastickv.redis_api.execution.large_commands import log_reply
 from elastickv.redis_api.execution.monitor import feed
-from elastickv.redis_api.execution.pending import PendingReplies
 from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Session
-from elastickv.redis_api.values.database import MANY_ARGUMENTS, TooMany
 from elastickv.thresholds import THRESHOLDS
 
-MAX_OUTBOX: Final = 64
-"""With more pipelines than this waiting for their commit, the socket is not read."""
+_NO_TURN: Final[tuple[list[bytes], list[Words], int, int, bool]] = ([], [], 0, 0, False)
 
 
-class HotLoop:
-    __slots__ = (
-        "_adjust_reading",
-        "_announcements",
-        "_blocking",
-        "_call",
-        "_commits",
-        "_output",
-        "_plain",
-        "_ready",
-        "_served",
-        "_session",
-        "_settle",
-        "_state",
-    )
-
+class HotLoop(Recipient):
     def __init__(
         self,
         hub: Hub,
@@ -57,19 +41,19 @@ class HotLoop:
         announcements: Announcements,
         adjust_reading: Callable[[], None],
     ) -> None:
+        super().__init__(announcements)
         self._session = session
         self._output = output
         self._commits = commits
-        self._announcements = announcements
         self._adjust_reading = adjust_reading
         """Called when so many replies wait that the client's socket must not be read for a while."""
         self._call = session.call
         self._state = hub.state
-        self._settle = hub.state.store.settle
         self._plain = hub.router.plain
         self._blocking = hub.blocking
         self._ready = hub.blocking.ready
-        self._served = hub.blocking.served
+        self._turn: tuple[list[bytes], list[Words], int, int, bool] = _NO_TURN
+        """The arguments of `_conclude`."""
 
     def run_single(self, argv: Words) -> bool:
         """Run a single command; return False when the hot loop cannot run it.
@@ -81,7 +65,7 @@ class HotLoop:
         if route is None:
             return False
         arity = route.arity
-        if arity != len(argv) and (arity > 0 or len(argv) < -arity or len(argv) > MANY_ARGUMENTS):
+        if arity != len(argv) and (arity > 0 or len(argv) < -arity):
             return False
         state = self._state
         call = self._call
@@ -89,16 +73,15 @@ class HotLoop:
             return False
         call.argv = argv
         call.view.now_ms = state.clock.wall_ms()
-        database = call.db.number
         self._session.last_active_at = before = state.stopwatch_ns()
         try:
-            reply = 1 if route.pushes and self._hand_over() else route.handler(call)
+            reply = 1 if route.pushes and self._hand_over() else attempt(call, route)
             if type(reply) is bytes:
                 part = b"$%d\r\n%b\r\n" % (len(reply), reply)
             else:
                 part = encode(reply, call.protocol)
-        except TooMany:
-            return False  # `GeneralLoop` starts it again as a long read
+        except TooLong:
+            return False  # `GeneralLoop` starts it again as a job
         except Exception as error:
             part = encode(failure(state, self._session, route, argv, error))
         spent = state.stopwatch_ns() - before
@@ -108,9 +91,7 @@ class HotLoop:
             state.slow_command(route.name, argv, spent, self._session.address, self._session.name)
         if state.on_executed is not None:
             state.on_executed(self._session, argv)
-        if self._ready:
-            self._blocking.serve()
-        self._conclude([part], [argv], database, before, before + spent, route.write)
+        self._conclude([part], [argv], before, before + spent, route.write)
         return True
 
     def run(self, commands: list[Words], arrived_at: int = 0) -> int:
@@ -125,7 +106,6 @@ class HotLoop:
         plain = self._plain
         restricted = self._session.permits is not None
         encoder_of = encoders(call.protocol)
-        database = call.db.number
         parts: list[bytes] = []
         clock = state.stopwatch_ns
         call.view.now_ms = state.clock.wall_ms()
@@ -145,7 +125,7 @@ class HotLoop:
                     break
                 length = len(argv)
                 arity = found.arity
-                if arity != length and (arity > 0 or length < -arity or length > MANY_ARGUMENTS):
+                if arity != length and (arity > 0 or length < -arity):
                     break
                 if restricted and call.denial(found.command, argv) is not None:
                     break
@@ -155,17 +135,17 @@ class HotLoop:
                     ends.clear()
                 route = found
                 wrote = wrote or found.write
-                handler, pushes = found.handler, found.pushes
+                current = found
                 name = argv[0]
             call.argv = argv
             try:
-                reply = 1 if pushes and self._hand_over() else handler(call)
+                reply = 1 if current.pushes and self._hand_over() else attempt(call, current)
                 if type(reply) is bytes:
                     parts.append(b"$%d\r\n%b\r\n" % (len(reply), reply))
                 else:
                     parts.append(encoder_of[type(reply)](reply))
-            except (TooMany, NotServing):
-                break  # `GeneralLoop` starts it again as a long read, or a follower forwards it
+            except (TooLong, NotServing):
+                break  # `GeneralLoop` starts it again as a job, or a follower forwards it
             except Exception as error:
                 parts.append(encode(failure(state, self._session, route, argv, error)))
             after = clock()
@@ -177,7 +157,7 @@ class HotLoop:
                 ends.clear()
                 self._blocking.serve()
                 before = clock()
-            if after > turn_end:
+            if after > turn_end or (wrote and call.view.batch_is_large):
                 break
         if not parts:
             return 0
@@ -185,7 +165,7 @@ class HotLoop:
             self._count(route, before, ends, commands, len(parts))
         done = len(parts)
         executed = commands if done == len(commands) else commands[:done]
-        self._conclude(parts, executed, database, arrived_at or self._session.last_active_at, after, wrote)
+        self._conclude(parts, executed, arrived_at or self._session.last_active_at, after, wrote)
         return done
 
     def _hand_over(self) -> bool:
@@ -204,24 +184,23 @@ class HotLoop:
                     self._state.slow_command(route.name, argv, end - began, session.address, session.name)
                 began = end
 
-    def _conclude(
-        self, parts: list[bytes], commands: list[Words], database: int, arrived_at: int, now: int, wrote: bool
-    ) -> None:
+    def _conclude(self, parts: list[bytes], commands: list[Words], arrived_at: int, now: int, wrote: bool) -> None:
         """Send the replies of commands that were run, or let them wait for their commit."""
         state = self._state
-        output = self._output
         session = self._session
         session.last_command = commands[-1]
         session.commands += len(parts)
         if state.monitors:
             feed(session, commands)
-        ticket = self._settle()
-        if self._served and type(ticket) is ReadRound:
-            # The lease has ended since an element was handed over. Both replies must have the same fate, which only
-            # an entry ensures (`Commits._share_proof`).
-            state.view.forming.must_log = True
-            state.view.dependency = state.view.forming
-            ticket = self._settle()
+        if self._output.outbox:
+            state.view.depend_on_all()  # if earlier requests are repeated, these must follow them
+        self._turn, self.used_store = (parts, commands, arrived_at, now, wrote), True
+        self._blocking.conclude(self)
+
+    def send(self, ticket: Ticket | None) -> None:
+        state, output, session = self._state, self._output, self._session
+        parts, commands, arrived_at, now, wrote = self._turn
+        self._turn = _NO_TURN
         if ticket is None and not output.outbox:
             if session.measured:
                 # The same as `Output.count_replies`, without two calls, because this is the path of most reads.
@@ -234,16 +213,9 @@ class HotLoop:
             size = 0
             for part in parts:
                 size += len(part)
-            output.outbox.append(PendingReplies(ticket, parts, commands, database, arrived_at, wrote))
-            if ticket is not None:
-                ticket.wait(self._commits)
-                if len(output.outbox) > MAX_OUTBOX:
-                    self._adjust_reading()
+            self._commits.add(PendingReplies(parts, arrived_at, wrote), ticket, commands, session.save())
+            if len(output.outbox) > THRESHOLDS.outbox_turns:
+                self._adjust_reading()
         if size >= state.large_replies.least:
             for argv, part in zip(commands, parts, strict=True):
                 log_reply(session, argv, len(part))
-        if self._served:
-            self._blocking.deliver(ticket)
-        if state.outgoing:
-            # Last, so that a client that publishes to itself gets the reply before the message.
-            self._announcements.after(ticket)

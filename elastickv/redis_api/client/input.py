@@ -8,28 +8,22 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from typing import Final
 
 from elastickv.network.held_input import HeldInput
-from elastickv.redis_api.client.format_1.forwarder import UNBLOCK
+from elastickv.redis_api.client.format_1.unblocking import apply_unblock
 from elastickv.redis_api.client.forwarding.forwarder import Forwarder
-from elastickv.redis_api.client.hot_loop import MAX_OUTBOX
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
 from elastickv.redis_api.client.owner import Owner
-from elastickv.redis_api.codecs.errors import UNBLOCKED, RedisError
+from elastickv.redis_api.client.pending import Answered
+from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.codecs.resp import Parser, Words
 from elastickv.redis_api.execution.blocking import Blocked
 from elastickv.redis_api.execution.large_commands import log_requests
-from elastickv.redis_api.execution.pending import Fixed
+from elastickv.thresholds import THRESHOLDS
 
 log = logging.getLogger(__name__)
-
-LARGE_READ: Final = 64 << 10
-"""After this many bytes of an incomplete command, other clients get a turn."""
-MAX_BACKLOG: Final = 1024
-"""With more commands than this in the backlog, no more input is parsed."""
 
 
 class Input:
@@ -75,9 +69,6 @@ class Input:
 
     def add(self, data: bytes, commands: list[Words]) -> bool:
         """Append the commands that were parsed from `data` to the backlog, and return whether there are any."""
-        blocked = self._session.blocked
-        if type(blocked) is Blocked and self._session.forwarded_from:
-            commands = self._take_unblock(commands, blocked)
         if not commands:
             return False
         whole = not self.unfinished and self.parser.idle and self.parser.error is None
@@ -85,6 +76,8 @@ class Input:
             self.forwarder.raw = (data, commands)
         self.unfinished = 0
         self._backlog.extend(commands)
+        if self._session.forwarded_from:
+            apply_unblock(self._session, self._backlog)
         return True
 
     def check_rest(self, received: int) -> bool:
@@ -118,12 +111,17 @@ class Input:
         error = RedisError(b"ERR " + (self.parser.error or b""))
         self.parser.error = b""
         self._state.stats.error(error.text)
-        self._backlog.append(Fixed(encode(error), last=True))
+        self._backlog.append(Answered(encode(error), last=True))
 
     def _count_unfinished(self, received: int) -> None:
         """Count the bytes of an incomplete command, and close the connection when they exceed the limit."""
         self.unfinished += received
-        if self._within_input_limit() and received >= LARGE_READ and self.reading and self.transport is not None:
+        if (
+            self._within_input_limit()
+            and received >= THRESHOLDS.large_input_bytes
+            and self.reading
+            and self.transport is not None
+        ):
             # libuv reads up to 32 times before other clients get a turn, and many small arguments take long to parse.
             self.reading = False
             self.transport.pause_reading()
@@ -137,22 +135,6 @@ class Input:
         self._state.stats.input_limit_disconnections += 1
         self._owner.abort()
         return False
-
-    def _take_unblock(self, commands: list[Words], blocked: Blocked) -> list[Words]:
-        """Execute an ELASTICKV.UNBLOCK among the commands of a blocked client, and return the other commands."""
-        others = [argv for argv in commands if argv[0] != UNBLOCK]
-        if len(others) != len(commands):
-            how = next(argv[1] for argv in commands if argv[0] == UNBLOCK)
-            blocked.unblock(UNBLOCKED if how == b"ERROR" else None)
-        return others
-
-    def apply_early_unblock(self) -> None:
-        """Execute an ELASTICKV.UNBLOCK that arrived together with the blocking command that it ends."""
-        blocked = self._session.blocked
-        if self._session.forwarded_from and self._backlog and type(blocked) is Blocked:
-            others = self._take_unblock(list(self._backlog), blocked)
-            self._backlog.clear()
-            self._backlog.extend(others)
 
     # flow
 
@@ -188,8 +170,8 @@ class Input:
         return not (
             self._output.paused
             or self.parser.waiting
-            or len(self._backlog) > MAX_BACKLOG
-            or len(self._output.outbox) > MAX_OUTBOX
+            or len(self._backlog) > THRESHOLDS.backlog_commands
+            or len(self._output.outbox) > THRESHOLDS.outbox_turns
             or (self._backlog and ((self._state.view.overloaded and not session.blocked) or self._waits_for_client()))
         )
 

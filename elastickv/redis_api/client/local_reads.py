@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import logging
 from functools import partial
-from itertools import islice
 
 from elastickv.redis_api.client.hot_loop import HotLoop
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.owner import Owner
+from elastickv.redis_api.client.pending import first_commands
 from elastickv.redis_api.codecs.resp import Words
 
 log = logging.getLogger(__name__)
@@ -38,7 +38,9 @@ class ClientReads:
         if self.must_forward or not self._may_read() or not hub.follower_reads.allowed:
             return False
         for argv in self._backlog:
-            route = hub.router.readable.get(argv[0]) if type(argv) is list else None
+            if not isinstance(argv, list):
+                return False
+            route = hub.router.readable.get(argv[0])
             if route is None or not route.accepts(len(argv)):
                 return False
         self.waiting = len(self._backlog)
@@ -51,8 +53,7 @@ class ClientReads:
         return session.ordinary and session.tracking is None and not session.no_touch
 
     def _is_denied(self, argv: Words) -> bool:
-        """After a change of the leader, the backlog may begin with something else than a read, such as a marker."""
-        route = self._hub.router.readable.get(argv[0]) if type(argv) is list else None
+        route = self._hub.router.readable.get(argv[0])
         return route is not None and self._session.call.denial(route.command, argv) is not None
 
     def _read(self, question: int, arrived_at: int, confirmed: bool) -> None:
@@ -66,12 +67,12 @@ class ClientReads:
         if confirmed and self._may_read():
             # This node now knows every change of permissions that was acknowledged before the commands arrived.
             try:
-                done = self._hot_loop.run(list(islice(backlog, reads)), arrived_at)
+                done = self._hot_loop.run(first_commands(backlog, reads), arrived_at)
             except Exception:
                 log.exception("client %d was disconnected because its reads failed", self._session.id)
                 self._owner.abort()
                 return
-            denied = not done and bool(backlog) and self._is_denied(backlog[0])
+            denied = not done and any(map(self._is_denied, first_commands(backlog, 1)))
             for _ in range(done):
                 backlog.popleft()
         self.must_forward = not (done or denied)

@@ -14,20 +14,16 @@ from typing import Final
 
 from elastickv.process import allocator
 from elastickv.redis_api.client.owner import Owner
+from elastickv.redis_api.client.pending import PendingReplies
 from elastickv.redis_api.codecs.errors import INTERNAL
+from elastickv.redis_api.codecs.pieces import Pieces
 from elastickv.redis_api.codecs.replies import NO_REPLY, QUEUED, Raw, encode
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.large_commands import log_reply
-from elastickv.redis_api.execution.long_reads import PIECE_BYTES, Pieces
-from elastickv.redis_api.execution.pending import PendingReplies
 from elastickv.thresholds import THRESHOLDS
 
 log = logging.getLogger(__name__)
 
-MAX_UNSENT: Final = 16
-"""How many writes to one client may wait for the end of the turn."""
-MAX_UNSENT_BYTES: Final = 64 * 1024
-"""A larger write does not wait."""
 PAUSE_SECONDS: Final = 0.002
 """How long a long reply pauses while the client does not read."""
 _TRIM_BYTES: Final = 48 << 20
@@ -94,6 +90,7 @@ class Output:
         "_unsent",
         "outbox",
         "paused",
+        "reply_owed",
         "transport",
     )
 
@@ -110,10 +107,12 @@ class Output:
         """The client does not read its replies."""
         self.outbox: deque[PendingReplies] = deque()
         """Replies that may not be sent yet."""
+        self.reply_owed = False
+        """The reply to the last request is not in the outbox, or not as a whole. Requests and invalidations wait."""
         self._unsent: list[bytes] = []
         """Replies that are sent at the end of the turn."""
         self._pushes_after_replies: list[bytes] = []
-        """Pushes that wait until the leader has answered the commands that were forwarded before them."""
+        """Pushes that wait for replies which are not in the outbox."""
         self._pushes: list[bytes] = []
         """Pushes that are written at the end of the turn, or after the reply that is being written."""
         self._push_bytes = 0
@@ -122,22 +121,20 @@ class Output:
         self._soft_since = 0.0
         """Loop time since which the output has been above the soft limit; 0 when it is below."""
 
-    def take_reply(self, argv: Words, reply: object, parts: list[bytes]) -> None:
+    def take_reply(self, argv: Words, reply: object) -> bytes:
         """Encode the reply to a command, unless CLIENT REPLY has turned it off."""
         session = self._session
         if session.plain:
-            parts.append(self._encode(argv, reply))
-            return
+            return b"" if reply is NO_REPLY else self.encode(argv, reply)
         silent = session.muted or session.skipping
-        if silent and type(reply) is Raw and self._call.argv[0].lower().endswith(b"subscribe"):
+        if silent and type(reply) is Raw and argv[0].lower().endswith(b"subscribe"):
             silent = False  # confirmations of subscriptions are pushes, which CLIENT REPLY does not turn off
-        if not (silent or reply is NO_REPLY):
-            parts.append(self._encode(argv, reply))
         session.skipping = session.skip_next
         session.skip_next = False
         session.update_mode()
+        return b"" if silent or reply is NO_REPLY else self.encode(argv, reply)
 
-    def _encode(self, argv: Words, reply: object) -> bytes:
+    def encode(self, argv: Words, reply: object) -> bytes:
         try:
             part = encode(reply, self._call.protocol)
         except Exception as error:
@@ -150,7 +147,7 @@ class Output:
     def send_replies(self, parts: list[bytes], arrived_at: int = 0, wrote: bool = False) -> None:
         """Send replies that only wait for the replies before them."""
         if parts:
-            self.outbox.append(PendingReplies(None, parts, [], 0, arrived_at, wrote))
+            self.outbox.append(PendingReplies(parts, arrived_at, wrote))
         self.flush()
 
     def push_out(self, data: bytes) -> None:
@@ -167,10 +164,10 @@ class Output:
             self._cut_off()
 
     def push_after_replies(self, data: bytes) -> None:
-        if self.outbox:
-            self.outbox.append(PendingReplies(None, [data], [], 0))
-        elif self._owner.forwarder.unanswered:
+        if self.reply_owed or self._owner.forwarder.unanswered:
             self._pushes_after_replies.append(data)
+        elif self.outbox:
+            self.outbox.append(PendingReplies([data]))
         else:
             self.push_out(data)
 
@@ -179,10 +176,10 @@ class Output:
         return bool(self._pushes or self._pushes_after_replies)
 
     def release_pushes(self) -> None:
-        """Write the pushes that had to wait for replies of the leader, if these have been sent."""
-        if self._pushes_after_replies and not self._owner.forwarder.unanswered:
-            self._pushes += self._pushes_after_replies
-            self._pushes_after_replies = []
+        """Write the pushes that had to wait for replies, if these have been sent."""
+        waiting, self._pushes_after_replies = self._pushes_after_replies, []
+        for data in waiting:
+            self.push_after_replies(data)
         self.write_pushes()
 
     def write_pushes(self) -> None:
@@ -217,12 +214,14 @@ class Output:
             self.write_pushes()
         data = parts[0] if len(parts) == 1 else b"".join(parts)
         size = len(data)
+        if not size:
+            return 0
         self._stats.bytes_out += size
         self._session.bytes_out += size
         if self._state.output_limited:
             self.check_output(size)
         unsent = self._unsent
-        if not now or size > MAX_UNSENT_BYTES or len(unsent) >= MAX_UNSENT:
+        if not now or size > THRESHOLDS.unsent_bytes or len(unsent) >= THRESHOLDS.unsent_writes:
             self._send(data)
         else:
             if not unsent:
@@ -276,7 +275,7 @@ class Output:
             self._mid_reply = True
             piece: list[bytes] = []
             size = 0
-            while left and size < PIECE_BYTES:
+            while left and size < THRESHOLDS.piece_bytes:
                 size += len(left[0])
                 piece.append(left.popleft())
             self.pass_through(b"".join(piece))
@@ -303,7 +302,7 @@ class Output:
             outbox.popleft()
         if parts:
             self.write(parts, now if self._owner.backlog else 0)
-        if self._session.closing and not outbox:
+        if self._session.closing and not outbox and not self.reply_owed:
             self._owner.close()
 
     def close(self) -> None:

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections import deque
 from typing import Protocol
 
-from elastickv.redis_api.codecs.resp import Words
+from elastickv.redis_api.client.pending import Entry
 from elastickv.redis_api.execution.link import Link
-from elastickv.redis_api.execution.session import Block, Session
+from elastickv.redis_api.execution.session import Session
 
 
 class Forwarded(Protocol):
@@ -24,13 +24,14 @@ class Waiter(Protocol):
     """A client whose commands may have to wait: one of this node, or of a follower."""
 
     session: Session
-    backlog: deque[Words]
 
     def continue_waiting(self, now: float) -> None:
         """Continue if possible, fail commands that waited too long, and call `Hub.forget` when nothing waits."""
 
 
 class Owner(Link, Waiter, Protocol):
+    backlog: deque[Entry]
+
     @property
     def forwarder(self) -> Forwarded: ...
 
@@ -40,8 +41,11 @@ class Owner(Link, Waiter, Protocol):
     def outbox_changed(self) -> None:
         """Continue with what had to wait for the replies in the outbox."""
 
-    def block(self, block: Block) -> None:
-        """Let the client wait until a key of its blocking command changes."""
+    def resume(self) -> None:
+        """Continue after a request that has waited. Executes nothing before the next turn of the event loop."""
+
+    def began_to_block(self) -> None:
+        """The client waits for keys now."""
 
     def end_without_reply(self) -> None:
         """End the connection of a client that waits in a blocking command, as when a Redis server shuts down."""

@@ -1,4 +1,4 @@
-"""Executes the commands that followers forward over the relay. `relay_forwarder` describes the requests.
+"""Executes the commands that followers forward over the relay. `forwarding.relay` describes the requests.
 
 Each request brings the state of its session. So the leader keeps nothing of a client, unless the client watches keys
 or waits for a reply.
@@ -6,46 +6,39 @@ or waits for a reply.
 
 from __future__ import annotations
 
-import asyncio
 from collections import deque
-from collections.abc import Callable
 from typing import Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Ticket
+from elastickv.marks import reached
 from elastickv.redis_api.client.forwarding.relay import NO_TOUCH, TRACKING, WATCHING
 from elastickv.redis_api.client.hub import Hub
-from elastickv.redis_api.client.pauses import passes_pause
+from elastickv.redis_api.client.pauses import admit
 from elastickv.redis_api.codecs.errors import UNBLOCKED
-from elastickv.redis_api.codecs.replies import encode
+from elastickv.redis_api.codecs.pieces import Pieces
+from elastickv.redis_api.codecs.replies import Raw, encode
 from elastickv.redis_api.codecs.resp import INT_MAX, Parser, Words, encode_command
 from elastickv.redis_api.execution.announcements import Announcements
 from elastickv.redis_api.execution.blocking import Blocked
-from elastickv.redis_api.execution.dispatch import failure, finish
+from elastickv.redis_api.execution.jobs import Suspended
 from elastickv.redis_api.execution.large_commands import log_reply
 from elastickv.redis_api.execution.link import ConnectionStats
-from elastickv.redis_api.execution.long_reads import RETRY_AT_LEADER, Pieces
-from elastickv.redis_api.execution.pending import Fixed
 from elastickv.redis_api.execution.policy import CLIENT
-from elastickv.redis_api.execution.session import Block, Later, Session
-from elastickv.redis_api.scripting.scripts import scripts_of
+from elastickv.redis_api.execution.requester import Requester
+from elastickv.redis_api.execution.session import Block, Later, Session, Unfinished
+from elastickv.relay.frames import ANSWER, INTERIM
 from elastickv.relay.server import Follower, Incoming
 from elastickv.thresholds import THRESHOLDS
 
-REPLY_BYTES: Final = 64 << 10
-"""No further command is executed when the replies have this size, because they may become part of the log."""
-SINGLE_COMMAND_BYTES: Final = 512
-MAX_SPARE: Final = 256
 _NO_STATS: Final = ConnectionStats(0, 0, 0, 0, 0, -1, [])
 
 
 class RelayService:
     """Implements `relay.server.Service`."""
 
-    def __init__(self, hub: Hub, reload: Callable[[], None]) -> None:
-        """`reload` drops the writes of a script that is running, and all that is cached of them."""
+    def __init__(self, hub: Hub) -> None:
         self.hub = hub
-        self.reload = reload
         self.kept: dict[bytes, RemoteClient] = {}
         """By their cluster-wide names."""
         self._spare: dict[RemoteClient, None] = {}
@@ -69,15 +62,13 @@ class RelayService:
             raise
         if incoming.follower.link.closed:
             client.end()
-        if not client.needed:
-            self.reuse(client)
-        elif client.name not in self.kept:
+        elif client.needed and client.name not in self.kept:
             self.kept[client.name] = client
             self.hub.clients.remote[client.session.id] = client.session
 
     def _parse(self, body: bytes) -> list[Words]:
         parser = self._parser
-        argv = parser.parse_single(body) if len(body) <= SINGLE_COMMAND_BYTES else None
+        argv = parser.parse_single(body) if len(body) <= THRESHOLDS.single_command_bytes else None
         if argv is not None:
             return [argv]
         commands = parser.feed(body)
@@ -88,10 +79,11 @@ class RelayService:
 
     def reuse(self, client: RemoteClient) -> None:
         """Keep an object that is not needed, and of whose commands none is still running."""
-        if len(self._spare) < MAX_SPARE:
+        if len(self._spare) < THRESHOLDS.spare_sessions:
             self._spare[client] = None
 
     def forget(self, client: RemoteClient) -> None:
+        self._spare.pop(client, None)
         if self.kept and self.kept.get(client.name) is client:
             del self.kept[client.name]
             del self.hub.clients.remote[client.session.id]
@@ -106,22 +98,17 @@ class RelayService:
                 client.unblock_at_leader(how)
 
     def closed(self, follower: Follower) -> None:
-        state = self.hub.state
-        job = scripts_of(state).slices.suspended
-        runs_script = False
         for client in [one for one in self.kept.values() if one.follower is follower]:
-            runs_script = runs_script or (job is not None and job.later is client.session.blocked)
             client.end()
-        if runs_script and state.store.serving:
-            self.reload()
 
 
-class RemoteClient:
-    """A client of a follower. It is the `Link` of its session, and a `blocking.Client`."""
+class RemoteClient(Requester):
+    """A client of a follower. It is the `Link` of its session."""
 
     def __init__(self, service: RelayService) -> None:
         hub = service.hub
-        self.session = Session(hub.state, hub.clients, self, hub.router.perform)
+        session = Session(hub.state, hub.clients, self, hub.router.perform)
+        super().__init__(session, hub.blocking, Announcements(hub.state, self._origin))
         self.session.measured = False
         self.session.authenticated = True
         self.backlog: deque[Words] = deque()
@@ -131,16 +118,15 @@ class RemoteClient:
         """The request, until it is answered."""
         self._service = service
         self._hub = hub
-        self._state = hub.state
-        self._announcements = Announcements(hub.state, self._origin)
         self._parts: list[bytes] = []
-        """The replies so far, while a command waits."""
-        self._unlogged: Words = []
-        """The command that waits, until the size of its reply is known."""
+        self._count = 0
+        """The replies so far, and their number."""
+        self._continues = False
+        """They are not the answer yet."""
         self._recorded = False
-        """The log has the answer."""
+        """The log has them."""
         self._unblock = b""
-        self._task: asyncio.Task[None] | None = None
+        self._ended = False
 
     def _origin(self) -> bytes:
         return self.name
@@ -148,10 +134,10 @@ class RemoteClient:
     @property
     def needed(self) -> bool:
         """Whether the leader must keep this client."""
-        return self.incoming is not None or self.session.has_watched
+        return not self._ended and (self.incoming is not None or self.session.has_watched)
 
     def begin(self, incoming: Incoming, fields: list[bytes], commands: list[Words]) -> None:
-        session, state = self.session, self._state
+        session, state = self.session, self.state
         user = state.users.get(fields[7])
         if user is None:
             incoming.refuse(KvError(Fault.PERMISSION_DENIED))
@@ -175,152 +161,122 @@ class RemoteClient:
             session.waiting_in = commands[0]
             session.waiting_since = state.clock.monotonic() - int(fields[5]) / 1000
         self.backlog.extend(commands)
-        self._run(incoming)
+        self._run()
 
     def continue_waiting(self, now: float) -> None:
-        """Continue with a request that had to wait for CLIENT PAUSE, a script or the log."""
+        """Continue with a request that had to wait for CLIENT PAUSE, a job or the log."""
         self._hub.forget(self)
         if self.incoming is not None and self.backlog:
-            self._state.view.now_ms = self._state.clock.wall_ms()
-            self._run(self.incoming)
+            self.state.view.now_ms = self.state.clock.wall_ms()
+            self._run()
 
-    def _run(self, incoming: Incoming) -> None:
-        hub, state, backlog, call = self._hub, self._state, self.backlog, self.session.call
-        parts: list[bytes] = []
+    def _run(self) -> None:
+        """Execute commands for one turn. The follower sends the others again."""
+        hub, state, backlog = self._hub, self.state, self.backlog
         size = 0
-        most = min(REPLY_BYTES, state.view.most_bytes // 4)
+        most = min(THRESHOLDS.forwarded_reply_bytes, state.view.most_bytes // 4)
         turn_end = state.stopwatch_ns() + THRESHOLDS.slice_ns if len(backlog) > 1 else 0
         while backlog:
-            if state.paused_until and not passes_pause(hub, self):
-                if not parts:
-                    return
-                hub.forget(self)
+            admitted = admit(hub, self, backlog[0]) if state.some_wait else True
+            if admitted is False:
                 break
             argv = backlog.popleft()
-            if type(argv) is Fixed:
-                parts.append(argv.reply)
-                continue
-            reply = hub.router.perform(call, argv, CLIENT)
-            if isinstance(reply, (Later, Block)):
-                self._wait(incoming, reply, parts)
+            reply = (
+                Raw(admitted) if isinstance(admitted, bytes) else hub.router.perform(self.session.call, argv, CLIENT)
+            )
+            self.used_store |= not isinstance(reply, Suspended)
+            if isinstance(reply, Unfinished):
+                backlog.clear()
+                self.wait(reply)
                 return
-            if hub.blocking.ready:
-                hub.blocking.serve()
-            part = encode(reply, call.protocol)
-            if len(part) >= state.large_replies.least:
-                log_reply(self.session, argv, len(part))
-            if parts and len(part) > most and hub.router.find(argv).readonly:
-                # This reply stays out of the log: if it is lost, the command can be repeated.
-                self._publish(incoming.interim(b"%d" % len(parts), parts[:], effect=bool(state.outgoing)))
-            parts.append(part)
-            size += len(part)
-            if backlog and (size > most or state.stopwatch_ns() > turn_end):
-                break
-        self._publish(incoming.answer(b"%d" % len(parts), parts, effect=bool(state.outgoing)))
-        self._answered()
+            size += self._take(argv, reply, most)
+            if backlog:
+                self.blocking.serve()
+                if size > most or state.view.batch_is_large or state.stopwatch_ns() > turn_end:
+                    reached("the leader executes only a part of a forwarded pipeline")
+                    break
+        if self._count:
+            self.blocking.conclude(self)
 
-    def _publish(self, ticket: Ticket | None) -> None:
-        """Let the replies to blocked clients, and the messages of the commands, wait for their ticket."""
-        if self._hub.blocking.served:
-            self._hub.blocking.deliver(ticket)
-        if self._state.outgoing:
-            self._announcements.after(ticket)
+    def _take(self, argv: Words, reply: object, most: int) -> int:
+        """Add a reply, and return its size."""
+        part = encode(reply, self.session.call.protocol)
+        if len(part) >= self.state.large_replies.least:
+            log_reply(self.session, argv, len(part))
+        if self._count and len(part) > most and (route := self._hub.router.get(argv)) and route.readonly:
+            reached("a large reply stays out of the log")  # if it is lost, the command can be repeated
+            self._continues = True
+            self.blocking.conclude(self)
+            self._continues, self.used_store = False, True
+        self._parts.append(part)
+        self._count += 1
+        return len(part)
 
-    def _answered(self) -> None:
-        self.incoming = None
+    # concluding
+
+    def _frame(self) -> tuple[int, list[bytes]]:
+        """The kind and the body of what the follower is told now."""
+        waiting = self.session.blocked
+        if waiting is None and not self._continues:
+            return ANSWER, self._parts
+        if not self._count and isinstance(waiting, Block) and waiting.argv != waiting.original:
+            return INTERIM, [encode_command(waiting.argv)]
+        return INTERIM, self._parts[:]
+
+    def record(self) -> None:
+        kind, parts = self._frame()
+        if parts and self.incoming is not None:
+            effect = bool(self.state.outgoing)
+            self._recorded = self.incoming.record(b"%d" % self._count, parts, effect=effect, kind=kind)
+
+    def send(self, ticket: Ticket | None) -> None:
+        kind, parts = self._frame()
+        if parts and self.incoming is not None and not self._recorded:
+            self.incoming.send_after(ticket, b"%d" % self._count, parts, kind)
         self._recorded = False
-        self._unblock = b""
+        if kind == INTERIM:
+            return
+        self.incoming, self._parts, self._count, self._unblock = None, [], 0, b""
         self.session.call.argv = []
         if self.backlog:
             self.backlog.clear()
-        if self._parts:
-            self._parts = []
-        if not self.needed:
+            self._hub.forget(self)
+        if not self.needed and not self._ended:
             self._service.forget(self)
+            self._service.reuse(self)
 
-    # commands that wait
+    # requests that wait
 
-    def _wait(self, incoming: Incoming, unfinished: Later | Block, parts: list[bytes]) -> None:
-        state = self._state
-        self.backlog.clear()
-        self._parts = parts
-        self._unlogged = unfinished.original
-        if parts:
-            ticket = incoming.interim(b"%d" % len(parts), parts, effect=bool(state.outgoing))
-        elif isinstance(unfinished, Block) and unfinished.argv != unfinished.original:
-            ticket = incoming.interim(b"0", [encode_command(unfinished.argv)])
-        else:
-            ticket = state.store.settle()
-        self._publish(ticket)
-        if isinstance(unfinished, Later):
-            if unfinished.depends_on is not None:
-                unfinished.depends_on(ticket)
-            unfinished.before_commit = self.served
-            self.session.blocked = unfinished
-            self._task = self._hub.loop.create_task(self._finish(incoming, unfinished))
-        elif not incoming.follower.link.closed:
-            self._hub.blocking.add(self, unfinished)
-        if self._unblock:
+    def wait(self, unfinished: Unfinished) -> None:
+        super().wait(unfinished)
+        if self._ended:  # its stream has ended meanwhile
+            self.session.blocked = self.session.blocked or unfinished
+            self.cancel()
+        elif self._unblock:
             self.unblock_at_leader(self._unblock)
 
-    def _with(self, reply: object) -> list[bytes]:
-        """Return the replies so far and this one."""
-        last = list(reply.parts) if type(reply) is Pieces else [encode(reply, self.session.call.protocol)]
-        if self._unlogged:
-            log_reply(self.session, self._unlogged, sum(map(len, last)))
-            self._unlogged = []
-        return [b"".join(self._parts), *last]
+    def resumed(self, unfinished: Unfinished, argv: Words, reply: object) -> None:
+        last = list(reply.parts) if isinstance(reply, Pieces) else [encode(reply, self.session.call.protocol)]
+        log_reply(self.session, unfinished.original, sum(map(len, last)))
+        self.used_store = self.used_store or self._count > 0  # the answer has the earlier replies, too
+        self._parts += last
+        self._count += 1
 
-    @property
-    def _count(self) -> bytes:
-        return b"%d" % (len(self._parts) + 1)
-
-    def served(self, reply: object) -> None:
-        if self.incoming is not None:
-            self._recorded = self.incoming.record(self._count, self._with(reply))
-
-    def unblocked(self, argv: Words, reply: object, ticket: Ticket | None) -> None:
-        served = self._recorded
-        if self.incoming is not None and not served:
-            self.incoming.send_after(ticket, self._count, self._with(reply))
-        self._answered()
-        if served and not self.needed:
-            self._service.reuse(self)
+    def repeat(self, argv: Words) -> None:
+        assert self.follower is not None
+        self.follower.close()
 
     def leader_lost(self, blocked: Blocked) -> None:
         self.end()
 
-    async def _finish(self, incoming: Incoming, later: Later) -> None:
-        reply: object = None
-        try:
-            reply = await later.coroutine
-        except Exception as error:
-            reply = failure(self._state, self.session, later.route, later.original, error)
-        if self.session.blocked is not later:
-            return
-        self._task = self.session.blocked = None
-        if reply is RETRY_AT_LEADER:
-            incoming.follower.close()
-            return
-        finish(self.session, later.route, later.original, later.spent_ns, in_steps=True)
-        if not self._recorded:
-            incoming.answer(self._count, self._with(reply))
-        self._answered()
-
-    def _stop_waiting(self) -> None:
-        blocked, task = self.session.blocked, self._task
-        if type(blocked) is Blocked:
-            self._hub.blocking.remove(blocked)
-        if task is not None:
-            self._hub.loop.call_soon(task.cancel)  # it must have begun, so that it cleans up
-        self._task = self.session.blocked = None
-
     def end(self) -> None:
-        """Forget the client and its request."""
-        self._stop_waiting()
+        """Forget the client. What was executed still gets its receipt; a request that waits has no effect."""
+        self._ended = True
+        self.cancel()
+        self.backlog.clear()
         self._hub.forget(self)
         self.session.unwatch()
-        self._answered()
+        self._service.forget(self)
 
     # link.Link
 
@@ -329,8 +285,9 @@ class RemoteClient:
         if type(blocked) is Blocked:
             blocked.unblock(UNBLOCKED if how == b"ERROR" else None)
         elif type(blocked) is Later and blocked.route.blocking and not blocked.route.write and how == b"ERROR":
-            self._stop_waiting()
-            self.unblocked([], UNBLOCKED, None)
+            self.cancel()
+            self.resumed(blocked, [], UNBLOCKED)
+            self.send(None)
         elif self.backlog:
             self._unblock = how
 
@@ -343,7 +300,7 @@ class RemoteClient:
 
     @property
     def is_paused(self) -> bool:
-        return bool(self.backlog) and self._state.paused
+        return bool(self.backlog) and self.state.paused
 
     @property
     def waits_at_leader(self) -> bool:

@@ -45,7 +45,7 @@ def bit_offset(text: bytes, limit: int, width: int = 0) -> int:
     return offset
 
 
-@command("setbit", arity=4, flags=Flag.WRITE | Flag.DENYOOM, key_access=("RW ACCESS UPDATE",))
+@command("setbit", arity=4, flags=Flag.WRITE | Flag.DENYOOM | Flag.AT_ONCE, key_access=("RW ACCESS UPDATE",))
 def setbit(call: Call) -> Reply:
     _, name, offset_text, bit_text = call.argv
     offset = bit_offset(offset_text, call.state.max_bulk_bytes)
@@ -108,7 +108,7 @@ def _parts(call: Call, record: Record, first: int, last: int) -> Iterator[tuple[
         at += 8 * len(part)
 
 
-@command("bitcount", arity=-2, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))
+@command("bitcount", arity=-2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def bitcount(call: Call) -> Reply:
     argv = call.argv
     if len(argv) > 5:
@@ -129,7 +129,7 @@ def bitcount(call: Call) -> Reply:
     return ones
 
 
-@command("bitpos", arity=-3, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))
+@command("bitpos", arity=-3, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def bitpos(call: Call) -> Reply:
     """Finds the first one or zero in a string, or in a range of it.
 
@@ -161,7 +161,7 @@ def bitpos(call: Call) -> Reply:
 @command(
     "bitop",
     arity=-4,
-    flags=Flag.WRITE | Flag.DENYOOM | Flag.SLICED,
+    flags=Flag.WRITE | Flag.DENYOOM,
     keys=KeySpan(2, -1, 1),
     key_access=("OW UPDATE", "RO ACCESS"),
 )
@@ -298,7 +298,7 @@ def _get(call: Call, operations: list[_Operation]) -> Reply:
 @command(
     "bitfield",
     arity=-2,
-    flags=Flag.WRITE | Flag.DENYOOM | Flag.MANY_VALUES,
+    flags=Flag.WRITE | Flag.DENYOOM | Flag.MANY_VALUES | Flag.AT_ONCE,
     key_access=("RW ACCESS UPDATE VARIABLE_FLAGS",),
 )
 def bitfield(call: Call) -> Reply:

@@ -16,6 +16,7 @@ from elastickv.redis_api.codecs.replies import NO_REPLY, OK, Members, Verbatim
 from elastickv.redis_api.commands.client_filters import matching_clients
 from elastickv.redis_api.commands.connection import is_name
 from elastickv.redis_api.commands.help import container
+from elastickv.redis_api.execution.blocking import Blocked
 from elastickv.redis_api.execution.client_info import describe
 from elastickv.redis_api.execution.session import Call, Later, Session
 from elastickv.redis_api.messages.pubsub import Nodes
@@ -167,6 +168,7 @@ def client_pause(call: Call) -> Reply:
     paused = state.paused
     state.paused_until = max(state.paused_until if paused else 0.0, state.clock.monotonic() + milliseconds / 1000)
     state.paused_all = mode == b"ALL" or (paused and state.paused_all)
+    state.some_wait = True
     return OK
 
 
@@ -348,7 +350,7 @@ def client_unblock(call: Call) -> Reply:
     if session.link.waits_at_leader:
         session.link.unblock_at_leader(how)
         return 1
-    if session.blocked is None or session.blocked.unblock is None:
+    if not isinstance(session.blocked, Blocked):
         return 0
     session.blocked.unblock(UNBLOCKED if how == b"ERROR" else None)
     return 1

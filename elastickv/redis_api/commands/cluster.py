@@ -242,11 +242,10 @@ def keyslot(call: Call) -> Reply:
 
 def _keys_in(call: Call, slot: int) -> Iterator[bytes]:
     """Yield the keys in a slot. There is no index of slots, so this reads all keys."""
-    call.db.will_read(call.db.size)
     return (name for name, _ in key_scans.records(call.db) if slot_of(name) == slot)
 
 
-_READS_KEYS: Final = Flag.STALE | Flag.LONG_READ | Flag.REPEATABLE
+_READS_KEYS: Final = Flag.READS_DATA | Flag.STALE | Flag.REPEATABLE
 
 
 @command("cluster|countkeysinslot", 3, _READS_KEYS)
@@ -273,7 +272,7 @@ _OUR_CURSOR: Final = b"0-{06S}-%d"
 @COMMANDS.command(
     "clusterscan",
     arity=-2,
-    flags=Flag.READONLY | Flag.LONG_READ,
+    flags=Flag.READONLY,
     key_specs=(KeySpec("NOT_KEY", index=1),),
     group="cluster",
     categories=("keyspace",),

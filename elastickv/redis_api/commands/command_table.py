@@ -9,7 +9,6 @@ import asyncio
 from collections.abc import Callable, Mapping
 from functools import cache
 from itertools import repeat
-from time import perf_counter_ns
 from typing import Any, Final
 
 from elastickv.redis_api.acl.categories import all_commands, categories
@@ -131,7 +130,7 @@ def _encoded_docs(name: str, protocol: int) -> bytes:
 
 def _of_all(call: Call, header: bytes, encoded: Callable[[str, int], bytes]) -> Reply:
     """A reply about all commands, which many clients ask for when they connect. The first one is made in steps."""
-    parts, end = [header], perf_counter_ns() + THRESHOLDS.slice_ns
+    parts, end = [header], call.state.stopwatch_ns() + THRESHOLDS.slice_ns
     rest = map(encoded, COMMANDS, repeat(call.protocol))
 
     async def finish() -> Reply:
@@ -143,7 +142,7 @@ def _of_all(call: Call, header: bytes, encoded: Callable[[str, int], bytes]) -> 
     may_wait = not (call.session.in_exec or call.state.scripts.running) and _has_loop()
     for part in rest:
         parts.append(part)
-        if may_wait and perf_counter_ns() > end:
+        if may_wait and call.state.stopwatch_ns() > end:
             return Later(finish())
     return Raw(b"".join(parts))
 

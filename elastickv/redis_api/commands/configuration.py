@@ -94,9 +94,11 @@ def config_set(call: Call) -> Reply:
     if shared:
         call.state.shared.write(shared)
     for parameter, value in chosen:
-        if parameter.store is not None and not parameter.shared:
+        if parameter.store is not None and parameter.changes_users:
             parameter.store(call.state, value)
-    call.state.settings_changed()
+        elif parameter.store is not None and not parameter.shared:
+            call.state.when_kept(partial(parameter.store, call.state, value))
+    call.state.when_kept(call.state.settings_changed)
     values = {name.decode("latin-1"): value for name, value in zip(names, argv[3::2], strict=True)}
     if "requirepass" in values:
         values["requirepass"] = b"(redacted)"

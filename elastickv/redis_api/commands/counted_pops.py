@@ -22,7 +22,7 @@ PopFirst = Callable[[Call, list[bytes], int, bool], Reply]
 
 def declare(name: str, group: str, type: RecordType, sides: Mapping[bytes, bool], pop: PopFirst) -> None:
     """Declare the command `name` and its blocking variant. `sides` are the words for the ends of a collection."""
-    for full_name, at, flags in ((name, 1, Flag.SLICED), (f"b{name}", 2, Flag.BLOCKING | Flag.SLICED_IF_LONG)):
+    for full_name, at, flags in ((name, 1, Flag.NONE), (f"b{name}", 2, Flag.BLOCKING | Flag.AT_ONCE)):
         COMMANDS.command(
             full_name,
             arity=-3 - at,

@@ -115,7 +115,7 @@ def monitor(call: Call) -> Reply:
 container("memory", group="server")
 
 
-@command("memory|usage", arity=-3, flags=Flag.READONLY | Flag.LONG_READ, keys=KeySpan(2, 2, 1), key_access=("RO",))
+@command("memory|usage", arity=-3, flags=Flag.READONLY, keys=KeySpan(2, 2, 1), key_access=("RO",))
 def memory_usage(call: Call) -> Reply:
     """Estimates the size of the key, its record and its elements in the memtable. They need less space on disk."""
     argv = call.argv
@@ -146,7 +146,6 @@ def _elements_size(call: Call, record: Record, samples: int) -> int:
         count, deadlines = KINDS[record.type].count(call.db, record), 0
     if not samples or record.type is RecordType.LIST:
         # A list has few records, each with many elements.
-        call.db.will_read(count)
         return _whole_size(call, record, prefix, count) + deadlines
     sampled, size = size_between(call.view, prefix, prefix_end(prefix), samples)
     each = 2 if record.type is RecordType.ZSET else 1

@@ -76,7 +76,9 @@ def _shown_degrees(call: Call, degrees: float) -> Reply:
     return Raw(b",%b\r\n" % digits) if call.protocol == 3 else digits
 
 
-@command("geoadd", arity=-5, flags=Flag.WRITE | Flag.DENYOOM | Flag.MANY_VALUES, key_access=("RW UPDATE",))
+@command(
+    "geoadd", arity=-5, flags=Flag.WRITE | Flag.DENYOOM | Flag.MANY_VALUES | Flag.AT_ONCE, key_access=("RW UPDATE",)
+)
 def geoadd(call: Call) -> Reply:
     argv = call.argv
     flags = 0
@@ -305,7 +307,7 @@ def _hits(call: Call, search: _Search, found: SortedSet) -> list[_Hit]:
         while start < stop and not (enough and len(hits) >= enough):
             end = min(stop, start + _ENTRIES_PER_STEP) if enough else stop
             compared += end - start
-            call.db.will_read(compared * (_ELEMENTS_PER_PLACE + len(search.vertices) // _VERTICES_PER_ELEMENT))
+            call.view.will_read(compared * (_ELEMENTS_PER_PLACE + len(search.vertices) // _VERTICES_PER_ELEMENT))
             for entry in call.view.paced(found.slice(start, end)):
                 score = score_of(entry)
                 location = geohash.decode(score)
@@ -334,7 +336,7 @@ def _shown(call: Call, search: _Search, hit: _Hit) -> Reply:
     return parts
 
 
-@command("geosearch", arity=-7, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))
+@command("geosearch", arity=-7, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def geosearch(call: Call) -> Reply:
     search = _Search(sorted_sets.read(call.db, call.argv[1]))
     _read_options(call, search, call.argv[2:], geosearch=True, store=False, keys=False)
@@ -344,7 +346,7 @@ def geosearch(call: Call) -> Reply:
 @command(
     "geosearchstore",
     arity=-8,
-    flags=Flag.WRITE | Flag.DENYOOM | Flag.SLICED,
+    flags=Flag.WRITE | Flag.DENYOOM,
     keys=KeySpan(1, 2, 1),
     key_access=("OW UPDATE", "RO ACCESS"),
 )
@@ -389,7 +391,7 @@ def _with_store(name: str, words: int) -> Callable[[Handler], Handler]:
     return command(
         name,
         arity=-words,
-        flags=Flag.WRITE | Flag.DENYOOM | Flag.SLICED,
+        flags=Flag.WRITE | Flag.DENYOOM,
         keys=ONE_KEY,
         find_keys=lambda argv: _find_keys(words, list(argv)),
         key_specs=(
@@ -405,7 +407,7 @@ def georadius(call: Call) -> Reply:
     return _georadius(call, store=True)
 
 
-@command("georadius_ro", arity=-6, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))
+@command("georadius_ro", arity=-6, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def georadius_ro(call: Call) -> Reply:
     return _georadius(call, store=False)
 
@@ -415,6 +417,6 @@ def georadiusbymember(call: Call) -> Reply:
     return _georadius_by_member(call, store=True)
 
 
-@command("georadiusbymember_ro", arity=-5, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))
+@command("georadiusbymember_ro", arity=-5, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def georadiusbymember_ro(call: Call) -> Reply:
     return _georadius_by_member(call, store=False)

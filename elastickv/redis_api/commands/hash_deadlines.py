@@ -165,7 +165,6 @@ def hpersist(call: Call) -> Reply:
 def _times(unit: int, relative: bool, call: Call) -> Reply:
     """The remaining time of each field, or its deadline."""
     fields = _fields(call.argv, 2, error=SYNTAX)
-    call.db.will_read(len(fields))
     found = hashes.with_deadlines(call.db, call.argv[1], reads=True)
     if found is None:
         return [_NO_FIELD] * len(fields)
@@ -177,7 +176,7 @@ def _times(unit: int, relative: bool, call: Call) -> Reply:
 
 
 for _name, _option in (("httl", b"EX"), ("hpttl", b"PX"), ("hexpiretime", b"EXAT"), ("hpexpiretime", b"PXAT")):
-    command(_name, arity=-5, flags=Flag.READONLY | Flag.FAST | Flag.LONG_READ, key_access=("RO ACCESS",))(
+    command(_name, arity=-5, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))(
         partial(_times, *_TIMES[_option])
     )
 

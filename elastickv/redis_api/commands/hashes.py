@@ -72,27 +72,26 @@ def hget(call: Call) -> Reply:
     return None if found is None else found.get(field)
 
 
-@command("hmget", arity=-3, flags=_READ | Flag.LONG_READ, key_access=("RO ACCESS",))
+@command("hmget", arity=-3, flags=_READ, key_access=("RO ACCESS",))
 def hmget(call: Call) -> Reply:
-    call.db.will_read(len(call.argv))
     fields = call.argv[2:]
     found = hashes.read(call.db, call.argv[1])
     return [None] * len(fields) if found is None else [found.get(field) for field in fields]
 
 
-@command("hgetall", arity=2, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))
+@command("hgetall", arity=2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def hgetall(call: Call) -> Reply:
     found = hashes.read(call.db, call.argv[1])
     return {} if found is None else found.all()
 
 
-@command("hkeys", arity=2, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))
+@command("hkeys", arity=2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def hkeys(call: Call) -> Reply:
     found = hashes.read(call.db, call.argv[1])
     return [] if found is None else [field for field, _ in found.items()]
 
 
-@command("hvals", arity=2, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))
+@command("hvals", arity=2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def hvals(call: Call) -> Reply:
     found = hashes.read(call.db, call.argv[1])
     return [] if found is None else [value for _, value in found.items()]
@@ -185,7 +184,7 @@ def hincrbyfloat(call: Call) -> Reply:
     return text
 
 
-@command("hrandfield", arity=-2, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))
+@command("hrandfield", arity=-2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def hrandfield(call: Call) -> Reply:
     argv = call.argv
     if len(argv) == 2:
@@ -197,7 +196,7 @@ def hrandfield(call: Call) -> Reply:
         return []
     if count < -MOST_DRAWS:
         raise OUT_OF_RANGE
-    call.db.will_read(min(count, len(found)) if count > 0 else -count)
+    call.view.will_read(min(count, len(found)) if count > 0 else -count)
     pairs = found.draw_distinct(count) if count > 0 else found.draw_many(-count)
     if not with_values:
         return [field for field, _ in pairs]
@@ -206,7 +205,7 @@ def hrandfield(call: Call) -> Reply:
     return [word for pair in pairs for word in pair]
 
 
-@command("hscan", arity=-3, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))
+@command("hscan", arity=-3, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def hscan(call: Call) -> Reply:
     argv = call.argv
     at = scan_options.cursor(argv[2])
@@ -214,7 +213,6 @@ def hscan(call: Call) -> Reply:
     if found is None:
         return [b"0", []]
     options = scan_options.scan_options(argv[3:], names_option=b"NOVALUES")
-    call.db.will_read(min(options.count, len(found)))
     following, pairs = found.scan_step(at, options.count)
     matches = options.matches
     if matches is not None:

@@ -88,7 +88,7 @@ def _store(call: Call, name: bytes, record: Record | None, sketch: HyperLogLog) 
     call.databases.decoded.put(physical, raw, sketch, sketch.kept_bytes)
 
 
-@command("pfadd", arity=-2, flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST | Flag.LONG_STRING, key_access=("RW INSERT",))
+@command("pfadd", arity=-2, flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST, key_access=("RW INSERT",))
 @_checked
 def pfadd(call: Call) -> Reply:
     _, name, *elements = call.argv
@@ -121,7 +121,7 @@ def pfadd(call: Call) -> Reply:
 @command(
     "pfcount",
     arity=-2,
-    flags=Flag.READONLY | Flag.MAY_REPLICATE | Flag.LONG_STRING,
+    flags=Flag.READONLY | Flag.MAY_REPLICATE,
     keys=ALL_KEYS,
     key_access=("RW ACCESS",),
 )
@@ -144,7 +144,7 @@ def pfcount(call: Call) -> Reply:
 @command(
     "pfmerge",
     arity=-2,
-    flags=Flag.WRITE | Flag.DENYOOM | Flag.SLICED,
+    flags=Flag.WRITE | Flag.DENYOOM,
     keys=ALL_KEYS,
     key_access=("RW ACCESS INSERT", "RO ACCESS"),
 )
@@ -201,9 +201,8 @@ def pfdebug(call: Call) -> Reply:
     return list(sketch.registers()) if wanted == b"GETREG" else int(converted)
 
 
-@command("pfselftest", arity=1, flags=Flag.ADMIN | Flag.LONG_READ)
+@command("pfselftest", arity=1, flags=Flag.ADMIN | Flag.READS_DATA)
 def pfselftest(call: Call) -> Reply:
-    call.db.will_read(_TESTED)
     sketch, dense = HyperLogLog(), HyperLogLog()
     dense.make_dense()
     for number in call.view.paced(range(1, _TESTED + 1)):

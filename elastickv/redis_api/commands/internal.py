@@ -1,4 +1,4 @@
-"""Commands that nodes send to each other's Redis listener (see `client.format_1.upstream`). COMMAND does not show them."""
+"""Commands that nodes send to each other's Redis listener (see `client.format_1`). COMMAND does not show them."""
 
 from __future__ import annotations
 
@@ -6,12 +6,20 @@ import hmac
 from typing import Final
 
 from elastickv.redis_api.codecs.arguments import string_to_integer
-from elastickv.redis_api.codecs.errors import DB_OUT_OF_RANGE, EXEC_ABORT, SYNTAX, WRONG_PASSWORD, RedisError
+from elastickv.redis_api.codecs.errors import (
+    DB_OUT_OF_RANGE,
+    EXEC_ABORT,
+    SYNTAX,
+    WRONG_PASSWORD,
+    RedisError,
+    unknown_command,
+)
 from elastickv.redis_api.codecs.replies import NO_REPLY, NULL_ARRAY, OK
-from elastickv.redis_api.commands.transactions import is_dirty, run_queue
+from elastickv.redis_api.commands.transactions import is_dirty
+from elastickv.redis_api.execution.dispatch import queue_in
 from elastickv.redis_api.execution.peers import PeerReceiver
-from elastickv.redis_api.execution.pending import Transaction, queue_in
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.execution.transaction import run_queue
 from elastickv.redis_api.table.registry import Flag, Registry, Reply
 
 INTERNAL: Final = Registry()
@@ -115,17 +123,22 @@ def elastickv_exec(call: Call) -> Reply:
 
     Executes the queue of a transaction.
     """
-    argv = call.argv
-    if type(argv) is Transaction:
-        return run_queue(call, argv.queue)  # from a client of this node; EXEC has checked it already
-    queue = queue_in(argv)
-    if queue is None:
+    if not call.session.forwarded_from:
+        raise unknown_command(call.argv)
+    queue = queue_in(call.argv)
+    if queue is None or not all(_may_be_forwarded(call, argv) for argv in queue):
         raise EXEC_ABORT
     dirty = is_dirty(call)
     call.session.unwatch()
     if dirty:
         return NULL_ARRAY
     return run_queue(call, queue)
+
+
+def _may_be_forwarded(call: Call, argv: list[bytes]) -> bool:
+    """The session is not the client's own. Followers of earlier releases pass on what a client sends in this form."""
+    route = call.state.routes.get(argv)
+    return route is None or route.name == "select" or not (route.is_final(argv) or route.immediate or route.internal)
 
 
 @INTERNAL.command(

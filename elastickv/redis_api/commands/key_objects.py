@@ -15,11 +15,11 @@ from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.arguments import string_to_integer
 from elastickv.redis_api.codecs.errors import BUSY_KEY, SYNTAX, RedisError
+from elastickv.redis_api.codecs.pieces import Pieces
 from elastickv.redis_api.codecs.rdb_foreign import Unsupported
 from elastickv.redis_api.codecs.replies import OK
 from elastickv.redis_api.commands.help import container
 from elastickv.redis_api.commands.keys import replacing
-from elastickv.redis_api.execution.long_reads import Pieces
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
 from elastickv.redis_api.values import events, rdb_saving, rdb_values
@@ -82,7 +82,7 @@ def object_refcount(call: Call) -> Reply:
     return None if call.db.peek(call.argv[2]) is None else 1
 
 
-@command("object|idletime", arity=3, flags=Flag.READONLY, keys=_SECOND, key_access=("RO",))
+@command("object|idletime", arity=3, flags=Flag.READONLY | Flag.AT_ONCE, keys=_SECOND, key_access=("RO",))
 def object_idletime(call: Call) -> Reply:
     if call.db.peek(call.argv[2]) is None:
         return None
@@ -92,7 +92,7 @@ def object_idletime(call: Call) -> Reply:
     raise _NO_TIMES if accesses is None else RedisError(b"ERR An LFU maxmemory policy is selected, idle time" + _SWITCH)
 
 
-@command("object|freq", arity=3, flags=Flag.READONLY, keys=_SECOND, key_access=("RO",))
+@command("object|freq", arity=3, flags=Flag.READONLY | Flag.AT_ONCE, keys=_SECOND, key_access=("RO",))
 def object_freq(call: Call) -> Reply:
     if call.db.peek(call.argv[2]) is None:
         return None
@@ -102,21 +102,21 @@ def object_freq(call: Call) -> Reply:
     raise RedisError(b"ERR An LFU maxmemory policy is not selected, access frequency" + _SWITCH)
 
 
-@command("dump", arity=2, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))
+@command("dump", arity=2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def dump(call: Call) -> Reply:
     record = call.db.read(call.argv[1])
     if record is None:
         return None
     if record.type is RecordType.STRING:
         length = length_of(record)
-        call.db.will_read(length // _ELEMENT_BYTES)
+        call.view.will_read(length // _ELEMENT_BYTES)
         if length <= rdb.COMPRESS_UP_TO:
             return rdb.dump_string(part_of(call.view, record, 0, length))
     if record.type is RecordType.STRING or record.field_deadlines or incarnation_of(record.raw) is not None:
         pieces = rdb_saving.payload_pieces(call.db, record, call.state.rdb_dialect)
         size = sum(map(len, pieces))
         if record.field_deadlines or size > _COMPACT_BYTES:
-            if isinstance(call.view, SnapshotView):  # a long read, whose reply is never copied as a whole
+            if isinstance(call.view, SnapshotView):  # a job, whose reply is never copied as a whole
                 return Pieces(deque((b"$%d\r\n" % size, *pieces, b"\r\n")))
             return b"".join(pieces)
     kind = KINDS[record.type]
@@ -126,7 +126,7 @@ def dump(call: Call) -> Reply:
 @command(
     "restore",
     arity=-4,
-    flags=Flag.WRITE | Flag.DENYOOM | Flag.SLICED,
+    flags=Flag.WRITE | Flag.DENYOOM,
     categories=("dangerous",),
     key_access=("OW UPDATE",),
 )

@@ -31,7 +31,7 @@ _TYPES: Final = {type: Simple(name) for type, name in TYPE_NAMES.items()}
 _NO_TYPE: Final = Simple(b"none")
 
 
-@command("del", arity=-2, flags=Flag.WRITE, keys=ALL_KEYS, key_access=("RM DELETE",))
+@command("del", arity=-2, flags=Flag.WRITE | Flag.AT_ONCE, keys=ALL_KEYS, key_access=("RM DELETE",))
 @command("unlink", arity=-2, flags=Flag.WRITE | Flag.FAST, keys=ALL_KEYS, key_access=("RM DELETE",))
 def delete(call: Call) -> Reply:
     db = call.db
@@ -49,7 +49,7 @@ def exists(call: Call) -> Reply:
     return sum(peek(name) is not None for name in call.argv[1:])
 
 
-@command("touch", arity=-2, flags=Flag.READONLY | Flag.FAST, keys=ALL_KEYS, key_access=("RO",))
+@command("touch", arity=-2, flags=Flag.READONLY | Flag.FAST | Flag.AT_ONCE, keys=ALL_KEYS, key_access=("RO",))
 def touch(call: Call) -> Reply:
     read = call.db.read
     return sum(read(name) is not None for name in call.argv[1:])
@@ -61,7 +61,9 @@ def type_(call: Call) -> Reply:
     return _TYPES[record.type] if record is not None else _NO_TYPE
 
 
-@command("rename", arity=3, flags=Flag.WRITE, keys=_TWO_KEYS, key_access=("RW ACCESS DELETE", "OW UPDATE"))
+@command(
+    "rename", arity=3, flags=Flag.WRITE | Flag.AT_ONCE, keys=_TWO_KEYS, key_access=("RW ACCESS DELETE", "OW UPDATE")
+)
 def rename(call: Call) -> Reply:
     _, old, new = call.argv
     db = call.db
@@ -117,7 +119,7 @@ def _database(call: Call, text: bytes) -> Database:
 @command(
     "copy",
     arity=-3,
-    flags=Flag.WRITE | Flag.DENYOOM | Flag.SLICED,
+    flags=Flag.WRITE | Flag.DENYOOM,
     keys=_TWO_KEYS,
     key_access=("RO ACCESS", "OW UPDATE"),
 )
@@ -164,11 +166,11 @@ def move(call: Call) -> Reply:
     return 1
 
 
-@command("keys", arity=2, flags=Flag.READONLY | Flag.LONG_READ, keys=NO_KEYS, categories=("dangerous",))
+@command("keys", arity=2, flags=Flag.READONLY, keys=NO_KEYS, categories=("dangerous",))
 def keys(call: Call) -> Reply:
     pattern = call.argv[1]
     if glob.literal(pattern) is None:
-        call.db.will_read(call.db.size)
+        call.view.will_read(call.db.size)
     if pattern == b"*":
         return [name for name, _ in key_scans.records(call.db)]
     only = glob.literal(pattern)
@@ -177,7 +179,7 @@ def keys(call: Call) -> Reply:
     return [name for name, _ in key_scans.records(call.db, matches=glob.matcher(pattern))]
 
 
-@command("scan", arity=-2, flags=Flag.READONLY | Flag.LONG_READ, keys=NO_KEYS)
+@command("scan", arity=-2, flags=Flag.READONLY, keys=NO_KEYS)
 def scan(call: Call) -> Reply:
     """Returns some of the keys and the next cursor. The cursor 0 begins and ends the iteration.
 
@@ -191,14 +193,13 @@ def scan(call: Call) -> Reply:
 
 def scan_keys(call: Call, at: int, options: scan_options.ScanOptions) -> tuple[int, list[bytes]]:
     """Return the next position, and the keys from the position `at` on that fit the options."""
-    call.db.will_read(min(options.count, call.db.size))
     following, found = key_scans.scan_step(call.db, at, options.count, options.matches)
     if options.type is not None:
         found = [(name, record) for name, record in found if TYPE_NAMES[record.type] == options.type]
     return following, [name for name, _ in found]
 
 
-@command("randomkey", arity=1, flags=Flag.READONLY | Flag.LONG_READ, keys=NO_KEYS)
+@command("randomkey", arity=1, flags=Flag.READONLY, keys=NO_KEYS)
 def randomkey(call: Call) -> Reply:
     return key_scans.random_key(call.db)
 

@@ -83,7 +83,7 @@ def _pop(left: bool, call: Call) -> Reply:
         return None if count < 0 else NULL_ARRAY
     if not count:
         return []
-    db.will_read(count)
+    db.view.before_change(count)
     taken = _take(db, name, ends, max(count, 1), left)
     return taken[0] if count < 0 else taken
 
@@ -105,7 +105,7 @@ for _name, _left in (("lpop", True), ("rpop", False)):
     command(
         _name,
         arity=-2,
-        flags=Flag.WRITE | Flag.FAST | Flag.SLICED_IF_LONG,
+        flags=Flag.WRITE | Flag.FAST,
         key_access=("RW ACCESS DELETE",),
     )(partial(_pop, _left))
 
@@ -136,7 +136,7 @@ def _bounds(start: int, stop: int, count: int) -> tuple[int, int]:
     return (start, stop + 1) if start <= stop else (0, 0)
 
 
-@command("lrange", arity=4, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))
+@command("lrange", arity=4, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def lrange(call: Call) -> Reply:
     _, name, first, last = call.argv
     start, stop = read_integer(first), read_integer(last)
@@ -147,7 +147,7 @@ def lrange(call: Call) -> Reply:
     return list_reading.between(opened, start, stop) if start < stop else []
 
 
-@command("linsert", arity=5, flags=Flag.WRITE | Flag.DENYOOM | Flag.SLICED, key_access=("RW INSERT",))
+@command("linsert", arity=5, flags=Flag.WRITE | Flag.DENYOOM, key_access=("RW INSERT",))
 def linsert(call: Call) -> Reply:
     _, name, where, pivot, element = call.argv
     side = where.upper()
@@ -164,7 +164,7 @@ def linsert(call: Call) -> Reply:
     return opened.count
 
 
-@command("lrem", arity=4, flags=Flag.WRITE | Flag.SLICED, key_access=("RW DELETE",))
+@command("lrem", arity=4, flags=Flag.WRITE, key_access=("RW DELETE",))
 def lrem(call: Call) -> Reply:
     _, name, many, element = call.argv
     count = read_integer(many)
@@ -179,7 +179,7 @@ def lrem(call: Call) -> Reply:
     return removed
 
 
-@command("lset", arity=4, flags=Flag.WRITE | Flag.DENYOOM, key_access=("RW UPDATE",))
+@command("lset", arity=4, flags=Flag.WRITE | Flag.DENYOOM | Flag.AT_ONCE, key_access=("RW UPDATE",))
 def lset(call: Call) -> Reply:
     _, name, position, element = call.argv
     opened = open_list(call.db, name)
@@ -195,7 +195,7 @@ def lset(call: Call) -> Reply:
     return OK
 
 
-@command("ltrim", arity=4, flags=Flag.WRITE, key_access=("RW DELETE",))
+@command("ltrim", arity=4, flags=Flag.WRITE | Flag.AT_ONCE, key_access=("RW DELETE",))
 def ltrim(call: Call) -> Reply:
     _, name, first, last = call.argv
     start, stop = read_integer(first), read_integer(last)
@@ -207,7 +207,7 @@ def ltrim(call: Call) -> Reply:
     return OK
 
 
-@command("lpos", arity=-3, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))
+@command("lpos", arity=-3, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def lpos(call: Call) -> Reply:
     argv = call.argv
     rank, count, most = 1, -1, 0
@@ -275,13 +275,13 @@ def _move(call: Call, source: bytes, destination: bytes, *, from_left: bool, to_
     return element
 
 
-@_move_command("lmove", arity=5, flags=Flag.WRITE | Flag.DENYOOM)
+@_move_command("lmove", arity=5, flags=Flag.WRITE | Flag.DENYOOM | Flag.AT_ONCE)
 def lmove(call: Call) -> Reply:
     _, source, destination, where_from, where_to = call.argv
     return _move(call, source, destination, from_left=_is_left(where_from), to_left=_is_left(where_to))
 
 
-@_move_command("rpoplpush", arity=3, flags=Flag.WRITE | Flag.DENYOOM)
+@_move_command("rpoplpush", arity=3, flags=Flag.WRITE | Flag.DENYOOM | Flag.AT_ONCE)
 def rpoplpush(call: Call) -> Reply:
     _, source, destination = call.argv
     return _move(call, source, destination, from_left=False, to_left=True)
@@ -296,13 +296,13 @@ def _blocking_move(call: Call, *, from_left: bool, to_left: bool) -> Reply:
     return element
 
 
-@_move_command("blmove", arity=6, flags=_BLOCKING | Flag.DENYOOM)
+@_move_command("blmove", arity=6, flags=_BLOCKING | Flag.DENYOOM | Flag.AT_ONCE)
 def blmove(call: Call) -> Reply:
     _, _, _, where_from, where_to, _ = call.argv
     return _blocking_move(call, from_left=_is_left(where_from), to_left=_is_left(where_to))
 
 
-@_move_command("brpoplpush", arity=4, flags=_BLOCKING | Flag.DENYOOM)
+@_move_command("brpoplpush", arity=4, flags=_BLOCKING | Flag.DENYOOM | Flag.AT_ONCE)
 def brpoplpush(call: Call) -> Reply:
     return _blocking_move(call, from_left=False, to_left=True)
 
@@ -312,7 +312,7 @@ def _pop_first(call: Call, names: list[bytes], count: int, left: bool) -> list[A
     for name in names:
         ends = open_ends(call.db, name)
         if ends is not None:
-            call.db.will_read(count)
+            call.view.before_change(count)
             return [name, _take(call.db, name, ends, count, left)]
     return None
 
@@ -329,7 +329,7 @@ def _blocking_pop(left: bool, call: Call) -> Reply:
 
 
 for _name, _left in (("blpop", True), ("brpop", False)):
-    command(_name, arity=-3, flags=_BLOCKING, keys=KeySpan(1, -2, 1), key_access=("RW ACCESS DELETE",))(
+    command(_name, arity=-3, flags=_BLOCKING | Flag.AT_ONCE, keys=KeySpan(1, -2, 1), key_access=("RW ACCESS DELETE",))(
         partial(_blocking_pop, _left)
     )
 

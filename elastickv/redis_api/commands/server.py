@@ -12,7 +12,7 @@ from functools import partial
 from typing import Final
 
 from elastickv.config import parse_address
-from elastickv.errors import KvError
+from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Leader
 from elastickv.metadata import events
 from elastickv.observability.status import MemberStatus
@@ -25,7 +25,6 @@ from elastickv.redis_api.codecs.errors import (
     RedisError,
 )
 from elastickv.redis_api.codecs.replies import NO_REPLY, OK, Simple
-from elastickv.redis_api.execution.long_reads import RETRY_AT_LEADER
 from elastickv.redis_api.execution.session import Call, Later, Session
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.execution.topology import topology
@@ -55,7 +54,7 @@ def _flush_option(call: Call) -> None:
         raise SYNTAX
 
 
-@command("flushdb", arity=-1, flags=Flag.WRITE, keys=NO_KEYS, categories=("keyspace", "dangerous"))
+@command("flushdb", arity=-1, flags=Flag.WRITE | Flag.AT_ONCE, keys=NO_KEYS, categories=("keyspace", "dangerous"))
 def flushdb(call: Call) -> Reply:
     _flush_option(call)
     call.databases.flush([call.db.number])
@@ -64,7 +63,7 @@ def flushdb(call: Call) -> Reply:
     return OK
 
 
-@command("flushall", arity=-1, flags=Flag.WRITE | Flag.SLICED, keys=NO_KEYS, categories=("keyspace", "dangerous"))
+@command("flushall", arity=-1, flags=Flag.WRITE, keys=NO_KEYS, categories=("keyspace", "dangerous"))
 def flushall(call: Call) -> Reply:
     _flush_option(call)
     call.databases.flush(range(len(call.databases.numbered)))
@@ -166,8 +165,7 @@ def _rest_of(call: Call, timeout_ms: int) -> float:
 
 
 async def _wait_synced(session: Session, number: int, timeout: float) -> object:
-    count = await _wait(session, number, timeout)
-    return count if count is RETRY_AT_LEADER else [1, count]
+    return [1, await _wait(session, number, timeout)]
 
 
 def _acknowledged(state: ServerState, index: int) -> int:
@@ -189,7 +187,7 @@ async def _wait(session: Session, number: int, timeout: float) -> object:
         if count >= number or loop.time() >= deadline:
             return count
         if not state.store.serving:
-            return RETRY_AT_LEADER
+            raise KvError(Fault.NOT_LEADER)
         await asyncio.sleep(_POLL_SECONDS)
 
 

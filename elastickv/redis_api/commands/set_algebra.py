@@ -95,12 +95,12 @@ def _encoding_of_intersection(limits: EncodingLimits, smallest: Set | None, memb
     return sets.grown(limits, smallest.encoding, 0, members, ()) if members else HASHTABLE
 
 
-@command("sinter", arity=-2, flags=Flag.READONLY | Flag.LONG_READ, keys=ALL_KEYS, key_access=("RO ACCESS",))
+@command("sinter", arity=-2, flags=Flag.READONLY, keys=ALL_KEYS, key_access=("RO ACCESS",))
 def sinter(call: Call) -> Reply:
     return Members(_intersection(_sources(call, call.argv[1:]))[1])
 
 
-@command("sinterstore", arity=-3, flags=_STORE | Flag.SLICED, keys=ALL_KEYS, key_access=("OW UPDATE", "RO ACCESS"))
+@command("sinterstore", arity=-3, flags=_STORE, keys=ALL_KEYS, key_access=("OW UPDATE", "RO ACCESS"))
 def sinterstore(call: Call) -> Reply:
     smallest, members = _intersection(_sources(call, call.argv[2:]))
     return _store(call, members, _encoding_of_intersection(call.databases.limits, smallest, members), b"sinterstore")
@@ -109,7 +109,7 @@ def sinterstore(call: Call) -> Reply:
 @command(
     "sintercard",
     arity=-3,
-    flags=Flag.READONLY | Flag.LONG_READ,
+    flags=Flag.READONLY,
     find_keys=counted_keys(1),
     key_specs=(KeySpec("RO ACCESS", index=1, counted=(0, 1, 1)),),
 )
@@ -134,23 +134,23 @@ def _between(word: bytes, low: int, error: RedisError) -> int:
     return number
 
 
-@command("sunion", arity=-2, flags=Flag.READONLY | Flag.LONG_READ, keys=ALL_KEYS, key_access=("RO ACCESS",))
+@command("sunion", arity=-2, flags=Flag.READONLY, keys=ALL_KEYS, key_access=("RO ACCESS",))
 def sunion(call: Call) -> Reply:
     return Members(_union(_sources(call, call.argv[1:])))
 
 
-@command("sunionstore", arity=-3, flags=_STORE | Flag.SLICED, keys=ALL_KEYS, key_access=("OW UPDATE", "RO ACCESS"))
+@command("sunionstore", arity=-3, flags=_STORE, keys=ALL_KEYS, key_access=("OW UPDATE", "RO ACCESS"))
 def sunionstore(call: Call) -> Reply:
     members = _union(_sources(call, call.argv[2:]))
     return _store(call, members, _encoding_from_intset(call.databases.limits, members), b"sunionstore")
 
 
-@command("sdiff", arity=-2, flags=Flag.READONLY | Flag.LONG_READ, keys=ALL_KEYS, key_access=("RO ACCESS",))
+@command("sdiff", arity=-2, flags=Flag.READONLY, keys=ALL_KEYS, key_access=("RO ACCESS",))
 def sdiff(call: Call) -> Reply:
     return Members(_difference(_sources(call, call.argv[1:]))[0])
 
 
-@command("sdiffstore", arity=-3, flags=_STORE | Flag.SLICED, keys=ALL_KEYS, key_access=("OW UPDATE", "RO ACCESS"))
+@command("sdiffstore", arity=-3, flags=_STORE, keys=ALL_KEYS, key_access=("OW UPDATE", "RO ACCESS"))
 def sdiffstore(call: Call) -> Reply:
     members, initial = _difference(_sources(call, call.argv[2:]))
     return _store(call, members, _encoding_from_intset(call.databases.limits, initial), b"sdiffstore")

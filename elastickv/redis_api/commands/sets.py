@@ -72,9 +72,8 @@ def sismember(call: Call) -> Reply:
     return int(found is not None and call.argv[2] in found)
 
 
-@command("smismember", arity=-3, flags=_READ | Flag.LONG_READ, key_access=("RO ACCESS",))
+@command("smismember", arity=-3, flags=_READ, key_access=("RO ACCESS",))
 def smismember(call: Call) -> Reply:
-    call.db.will_read(len(call.argv))
     found = sets.read(call.db, call.argv[1])
     return [int(found is not None and member in found) for member in call.argv[2:]]
 
@@ -85,7 +84,7 @@ def scard(call: Call) -> Reply:
     return 0 if found is None else len(found)
 
 
-@command("smembers", arity=2, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))
+@command("smembers", arity=2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def smembers(call: Call) -> Reply:
     found = sets.read(call.db, call.argv[1])
     return Members() if found is None else found.all()
@@ -94,7 +93,7 @@ def smembers(call: Call) -> Reply:
 @command(
     "spop",
     arity=-2,
-    flags=Flag.WRITE | Flag.FAST | Flag.SLICED_IF_LONG,
+    flags=Flag.WRITE | Flag.FAST,
     key_access=("RW ACCESS DELETE",),
 )
 def spop(call: Call) -> Reply:
@@ -115,7 +114,7 @@ def spop(call: Call) -> Reply:
     if found is None or not count:
         return Members()
     before = len(found)
-    call.db.will_read(min(count, before))
+    call.view.before_change(min(count, before))
     members = found.draw_distinct(count)
     found.remove(members)
     _notify(call, emptied=len(members) == before)
@@ -129,7 +128,7 @@ def _notify(call: Call, *, emptied: bool) -> None:
         call.db.notify(events.GENERIC, b"del", name)
 
 
-@command("srandmember", arity=-2, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))
+@command("srandmember", arity=-2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def srandmember(call: Call) -> Reply:
     argv = call.argv
     if len(argv) > 3:
@@ -143,11 +142,11 @@ def srandmember(call: Call) -> Reply:
         return []
     if count < -MOST_DRAWS:
         raise OUT_OF_RANGE
-    call.db.will_read(min(count, len(found)) if count > 0 else -count)
+    call.view.will_read(min(count, len(found)) if count > 0 else -count)
     return found.draw_distinct(count) if count > 0 else found.draw_many(-count)
 
 
-@command("sscan", arity=-3, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))
+@command("sscan", arity=-3, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def sscan(call: Call) -> Reply:
     argv = call.argv
     at = scan_options.cursor(argv[2])
@@ -155,7 +154,6 @@ def sscan(call: Call) -> Reply:
     if found is None:
         return [b"0", []]
     options = scan_options.scan_options(argv[3:])
-    call.db.will_read(min(options.count, len(found)))
     following, members = found.scan_step(at, options.count)
     matches = options.matches
     return [b"%d" % following, members if matches is None else [one for one in members if matches(one)]]

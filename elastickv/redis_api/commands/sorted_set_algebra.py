@@ -150,7 +150,7 @@ def _weighted(score: float, weight: float) -> float:
 
 
 def _union(call: Call, request: _Request) -> Scores:
-    call.db.will_read(sum([source.size for source in request.sources]))
+    call.view.will_read(sum([source.size for source in request.sources]))
     result: dict[bytes, float] = {}
     aggregate = request.aggregate
     for source, weight in _by_size(request):
@@ -166,12 +166,12 @@ def _intersection(call: Call, request: _Request) -> Scores:
     aggregate = request.aggregate
     result: dict[bytes, float] = {}
     if not request.limit:
-        call.db.will_read(first.size * len(ordered))
+        call.view.will_read(first.size * len(ordered))
         if others and others[0][0].size <= _SCANNED_PER_LOOKUP * first.size:
             second = others[0][0]  # each member of the first is looked up there
             second.loaded = dict(call.view.paced(second.items()))
-    for number, (member, score) in enumerate(call.view.paced(first.items())):
-        call.db.will_read(number * len(ordered))
+    for member, score in first.items():
+        call.view.step(len(ordered))
         total = _weighted(score, first_weight)
         for source, weight in others:
             other = source.score(member)
@@ -187,7 +187,7 @@ def _intersection(call: Call, request: _Request) -> Scores:
 
 def _difference(call: Call, request: _Request) -> Scores:
     first, others = request.sources[0], request.sources[1:]
-    call.db.will_read(first.size + sum([min(first.size, other.size) for other in others]))
+    call.view.will_read(first.size + sum([min(first.size, other.size) for other in others]))
     result = dict(call.view.paced(first.items()))
     for other in others:
         if other.size <= len(result):
@@ -215,11 +215,11 @@ def _stored(call: Call, *, name: str, combine: Callable[[Call, _Request], Scores
     return store_result(call, call.argv[1], _entries(call, combine(call, request)), name.encode())
 
 
-_reads = partial(command, arity=-3, flags=Flag.READONLY | Flag.LONG_READ, find_keys=counted_keys(1), key_specs=_SPECS)
+_reads = partial(command, arity=-3, flags=Flag.READONLY, find_keys=counted_keys(1), key_specs=_SPECS)
 _stores = partial(
     command,
     arity=-4,
-    flags=Flag.WRITE | Flag.DENYOOM | Flag.SLICED,
+    flags=Flag.WRITE | Flag.DENYOOM,
     keys=ONE_KEY,
     find_keys=counted_keys(2, 1),
     key_specs=_STORE_SPECS,

@@ -45,7 +45,7 @@ def _pop(highest: bool, call: Call) -> Reply:
     found = sorted_sets.find(call.db, argv[1])
     if found is None or not count:
         return []
-    call.db.will_read(min(count, len(found)))
+    call.view.before_change(min(count, len(found)))
     entries = pop(call, argv[1], found, count, highest=highest)
     if len(argv) == 2:
         return [member_of(entries[0]), score_of(entries[0])]
@@ -56,7 +56,7 @@ for _name, _highest in (("zpopmin", False), ("zpopmax", True)):
     command(
         _name,
         arity=-2,
-        flags=Flag.WRITE | Flag.FAST | Flag.SLICED_IF_LONG,
+        flags=Flag.WRITE | Flag.FAST,
         key_access=("RW ACCESS DELETE",),
     )(partial(_pop, _highest))
 
@@ -66,7 +66,7 @@ def _pop_first(call: Call, names: list[bytes], count: int, *, highest: bool) -> 
     for name in names:
         found = sorted_sets.find(call.db, name)
         if found is not None:
-            call.db.will_read(min(count, len(found)))
+            call.view.before_change(min(count, len(found)))
             return name, pop(call, name, found, count, highest=highest)
     return None
 
@@ -103,7 +103,7 @@ def _pop_counted(call: Call, names: list[bytes], count: int, highest: bool) -> R
 counted_pops.declare("zmpop", "sorted-set", RecordType.ZSET, {b"MIN": False, b"MAX": True}, _pop_counted)
 
 
-@command("zrandmember", arity=-2, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))
+@command("zrandmember", arity=-2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def zrandmember(call: Call) -> Reply:
     argv = call.argv
     rng = call.databases.rng
@@ -120,7 +120,7 @@ def zrandmember(call: Call) -> Reply:
     if count < -MOST_DRAWS:
         raise OUT_OF_RANGE
     size = len(found)
-    call.db.will_read(min(count, size) if count > 0 else -count)
+    call.view.will_read(min(count, size) if count > 0 else -count)
     if count >= size:
         entries = found.slice(0, size)
     else:
@@ -136,7 +136,7 @@ def zrandmember(call: Call) -> Reply:
     return scored(call, entries) if with_scores else list(map(member_of, call.view.paced(entries)))
 
 
-@command("zscan", arity=-3, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))
+@command("zscan", arity=-3, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def zscan(call: Call) -> Reply:
     argv = call.argv
     at = scan_options.cursor(argv[2])
@@ -144,7 +144,6 @@ def zscan(call: Call) -> Reply:
     if found is None:
         return [b"0", []]
     options = scan_options.scan_options(argv[3:], names_option=b"NOSCORES")
-    call.db.will_read(min(options.count, len(found)))
     following, entries = found.scan_step(at, options.count)
     # Only here does Redis print the scores of skiplists with all digits.
     text = _all_digits if found.encoding == SKIPLIST else format_double

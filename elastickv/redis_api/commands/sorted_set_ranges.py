@@ -126,15 +126,13 @@ for _name, _by, _reverse in (
     ("zrangebylex", _LEX, False),
     ("zrevrangebylex", _LEX, True),
 ):
-    command(_name, arity=-4, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))(
-        partial(_range, _by, _reverse)
-    )
+    command(_name, arity=-4, flags=Flag.READONLY, key_access=("RO ACCESS",))(partial(_range, _by, _reverse))
 
 
 @command(
     "zrangestore",
     arity=-5,
-    flags=Flag.WRITE | Flag.DENYOOM | Flag.SLICED,
+    flags=Flag.WRITE | Flag.DENYOOM,
     keys=_TWO_KEYS,
     key_access=("OW UPDATE", "RO ACCESS"),
 )
@@ -174,18 +172,18 @@ def _count(call: Call, bounds: Range) -> Reply:
     return max(stop - start, 0)
 
 
-@command("zremrangebyrank", arity=4, flags=Flag.WRITE | Flag.SLICED, key_access=("RW DELETE",))
+@command("zremrangebyrank", arity=4, flags=Flag.WRITE, key_access=("RW DELETE",))
 def zremrangebyrank(call: Call) -> Reply:
     first, last = read_integer(call.argv[2]), read_integer(call.argv[3])
     return _remove(call, RankRange(first, last), b"zremrangebyrank")
 
 
-@command("zremrangebyscore", arity=4, flags=Flag.WRITE | Flag.SLICED, key_access=("RW DELETE",))
+@command("zremrangebyscore", arity=4, flags=Flag.WRITE, key_access=("RW DELETE",))
 def zremrangebyscore(call: Call) -> Reply:
     return _remove(call, score_range(*call.argv[2:]), b"zremrangebyscore")
 
 
-@command("zremrangebylex", arity=4, flags=Flag.WRITE | Flag.SLICED, key_access=("RW DELETE",))
+@command("zremrangebylex", arity=4, flags=Flag.WRITE, key_access=("RW DELETE",))
 def zremrangebylex(call: Call) -> Reply:
     return _remove(call, lex_range(*call.argv[2:]), b"zremrangebylex")
 

@@ -190,7 +190,7 @@ def _sort(call: Call, *, may_store: bool) -> Reply:
 @COMMANDS.command(
     "sort",
     arity=-2,
-    flags=Flag.WRITE | Flag.DENYOOM | Flag.SLICED,
+    flags=Flag.WRITE | Flag.DENYOOM,
     keys=ONE_KEY,
     find_keys=_find_keys,
     key_specs=(*_READ_KEYS, KeySpec("OW UPDATE", notes="STORE: the position depends on the other options")),
@@ -204,7 +204,7 @@ def sort(call: Call) -> Reply:
 @COMMANDS.command(
     "sort_ro",
     arity=-2,
-    flags=Flag.READONLY | Flag.LONG_READ,
+    flags=Flag.READONLY,
     keys=ONE_KEY,
     find_keys=_find_keys,
     key_specs=_READ_KEYS,

@@ -14,7 +14,7 @@ from elastickv.redis_api.values import events
 from elastickv.redis_api.values.stream_groups import Group, References, find_group
 from elastickv.redis_api.values.streams import Stream, open_stream
 
-command = partial(COMMANDS.command, group="stream", flags=Flag.WRITE | Flag.FAST | Flag.SLICED_IF_LONG)
+command = partial(COMMANDS.command, group="stream", flags=Flag.WRITE | Flag.FAST)
 
 _MISSING: Final = -1
 _DELETED: Final = 1
@@ -51,7 +51,7 @@ def _delete(call: Call, stream: Stream, group: Group | None, on_references: byte
     wanted = parsed_ids(call.view.paced(words))
     references = None
     if on_references != b"KEEPREF":
-        call.db.will_read(len(wanted) * stream.groups)
+        call.view.before_change(len(wanted) * stream.groups)
         references = References(stream, group)
     before = stream.count
     results = []

@@ -142,7 +142,7 @@ def xgroup_createconsumer(call: Call) -> Reply:
     return 1
 
 
-@command("xgroup|delconsumer", arity=5, flags=Flag.WRITE | Flag.SLICED, keys=_SECOND, key_access=("RW DELETE",))
+@command("xgroup|delconsumer", arity=5, flags=Flag.WRITE, keys=_SECOND, key_access=("RW DELETE",))
 def xgroup_delconsumer(call: Call) -> Reply:
     group = _group(call, _stream(call))
     consumer = group.consumer(call.argv[4])
@@ -168,7 +168,7 @@ def _read_stream(call: Call) -> Stream:
     return stream
 
 
-@command("xinfo|stream", arity=-3, flags=Flag.READONLY | Flag.SLICED, keys=_SECOND, key_access=("RO ACCESS",))
+@command("xinfo|stream", arity=-3, flags=Flag.READONLY, keys=_SECOND, key_access=("RO ACCESS",))
 def xinfo_stream(call: Call) -> Reply:
     argv = call.argv
     stream = _read_stream(call)

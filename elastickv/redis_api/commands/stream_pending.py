@@ -18,6 +18,7 @@ from elastickv.redis_api.values import events
 from elastickv.redis_api.values import stream_ids as ids
 from elastickv.redis_api.values.stream_groups import Consumer, Group, Pending, find_group
 from elastickv.redis_api.values.streams import Stream, open_stream, read_stream, require_format_2
+from elastickv.thresholds import THRESHOLDS
 
 command = partial(COMMANDS.command, group="stream")
 
@@ -123,7 +124,7 @@ def xnack(call: Call) -> Reply:
     return released
 
 
-@command("xpending", arity=-3, flags=Flag.READONLY | Flag.SLICED, key_access=("RO ACCESS",))
+@command("xpending", arity=-3, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def xpending(call: Call) -> Reply:
     argv = call.argv
     if len(argv) != 3 and not 6 <= len(argv) <= 9:
@@ -266,8 +267,9 @@ def xclaim(call: Call) -> Reply:
     return claimed
 
 
-@command("xautoclaim", arity=-6, flags=Flag.WRITE | Flag.FAST | Flag.SLICED, key_access=("RW DELETE",))
+@command("xautoclaim", arity=-6, flags=Flag.WRITE | Flag.FAST, key_access=("RW DELETE",))
 def xautoclaim(call: Call) -> Reply:
+    call.view.before_change(THRESHOLDS.many_elements + 1)  # Redis calls it fast, but it may read many large entries
     argv = call.argv
     now = call.now_ms
     min_idle = max(read_integer(argv[4], _bad(b"min-idle-time argument for XAUTOCLAIM")), 0)

@@ -130,7 +130,7 @@ def _by_stream(found: list[tuple[bytes, list[object]]], protocol: int) -> Reply:
 @COMMANDS.command(
     "xread",
     arity=-4,
-    flags=Flag.READONLY | Flag.BLOCKING | Flag.LONG_READ,
+    flags=Flag.READONLY | Flag.BLOCKING,
     find_keys=find_streams,
     group="stream",
     key_specs=(KeySpec("RO ACCESS", keyword="STREAMS", start_from=1, last=-1, limit=2),),
@@ -169,7 +169,7 @@ def xread(call: Call) -> Reply:
 @COMMANDS.command(
     "xreadgroup",
     arity=-7,
-    flags=Flag.WRITE | Flag.BLOCKING | Flag.SLICED_IF_LONG,
+    flags=Flag.WRITE | Flag.BLOCKING | Flag.AT_ONCE,
     find_keys=find_streams,
     group="stream",
     key_specs=(KeySpec("RO ACCESS", keyword="STREAMS", start_from=4, last=-1, limit=2),),
@@ -196,7 +196,7 @@ def xreadgroup(call: Call) -> Reply:
         stream, group = opened.setdefault(name, (stream, group))
         wanted.append((name, stream, group, None if last == ids.LAST else last))
         if last != ids.LAST or group.last < stream.last:
-            call.db.will_read(min(request.count or stream.count, stream.count) * _ELEMENTS_PER_DELIVERY)
+            call.view.before_change(min(request.count or stream.count, stream.count) * _ELEMENTS_PER_DELIVERY)
     waits: dict[bytes, int | None] = {}
     if request.min_idle_ms >= 0:
         waits = {name: _next_claim(call, group, request) for name, _, group, after in wanted if after is None}
@@ -237,7 +237,7 @@ def _next_claim(call: Call, group: Group, request: _Request) -> int | None:
     """
     may_wait = request.timeout_ms >= 0 and not call.session.in_exec
     if not may_wait:
-        call.db.will_read(group.pending * _ELEMENTS_PER_DELIVERY)
+        call.view.before_change(group.pending * _ELEMENTS_PER_DELIVERY)
     before = group.claim_position
     wait_ms: int | None = 1
     if group.prepare_claims(_STEPS if may_wait else 0):
@@ -253,7 +253,7 @@ def _next_claim(call: Call, group: Group, request: _Request) -> int | None:
     if group.claim_position != before:
         group.save()
     if wait_ms == 0:
-        call.db.will_read(group.pending * _ELEMENTS_PER_DELIVERY)
+        call.view.before_change(group.pending * _ELEMENTS_PER_DELIVERY)
     return wait_ms
 
 

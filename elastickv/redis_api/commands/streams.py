@@ -13,7 +13,6 @@ from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values import stream_ids as ids
-from elastickv.redis_api.values.database import BYTES_PER_ELEMENT
 from elastickv.redis_api.values.stream_appending import add_next
 from elastickv.redis_api.values.stream_backlog import Backlog
 from elastickv.redis_api.values.stream_groups import References
@@ -59,17 +58,13 @@ def shown(entry: Entry) -> list[object]:
 def shown_range(stream: Stream, start: int, end: int, count: int, *, reverse: bool = False) -> list[object]:
     """At most `count` entries (0: all), for a command that only reads."""
     found: list[object] = []
-    size = 0
     for entry in stream.range(start, end, reverse=reverse):
         found.append(shown(entry))
-        for word in entry[1]:
-            size += len(word)
-        stream.db.will_read(size // BYTES_PER_ELEMENT)
         if len(found) == count:
             break
         if len(found) == _SHORT_RANGE:
-            # What has been read is lost when the command starts again as a long read, so decide early.
-            stream.db.will_read(min(count or stream.count, stream.count) * ELEMENTS_PER_ENTRY)
+            # What has been read is lost when the command starts again as a job, so decide early.
+            stream.db.view.will_read(min(count or stream.count, stream.count) * ELEMENTS_PER_ENTRY)
     return found
 
 
@@ -99,11 +94,11 @@ class _Options:
         """Tell the database how much work `trim` may be."""
         excess = stream.count - (self.most or 0)
         if self.on_references in (b"DELREF", b"ACKED") and excess >= 0:
-            stream.db.will_read((excess + 1) * (stream.groups + 1))
+            stream.db.view.before_change((excess + 1) * (stream.groups + 1))
             if self.on_references == b"ACKED":
-                stream.db.will_read((excess + References(stream).pending) * stream.groups)
+                stream.db.view.before_change((excess + References(stream).pending) * stream.groups)
         elif not self.approximate:
-            stream.db.will_read(excess)
+            stream.db.view.before_change(excess)
 
     def trim(self, call: Call, stream: Stream) -> int:
         limit = self.limit
@@ -194,7 +189,7 @@ def _idempotence(found: _Options, argv: list[bytes], at: int) -> int:
 @command(
     "xadd",
     arity=-5,
-    flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST | Flag.MANY_VALUES | Flag.SLICED_IF_LONG,
+    flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST | Flag.MANY_VALUES,
     key_access=("RW UPDATE",),
 )
 def xadd(call: Call) -> Reply:
@@ -286,12 +281,12 @@ def _range(call: Call, *, reverse: bool) -> Reply:
     return shown_range(stream, start, end, count or 0, reverse=reverse)
 
 
-@command("xrange", arity=-4, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))
+@command("xrange", arity=-4, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def xrange(call: Call) -> Reply:
     return _range(call, reverse=False)
 
 
-@command("xrevrange", arity=-4, flags=Flag.READONLY | Flag.LONG_READ, key_access=("RO ACCESS",))
+@command("xrevrange", arity=-4, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def xrevrange(call: Call) -> Reply:
     return _range(call, reverse=True)
 
@@ -309,7 +304,7 @@ def xdel(call: Call) -> Reply:
     return deleted
 
 
-@command("xtrim", arity=-4, flags=Flag.WRITE | Flag.SLICED, key_access=("RW DELETE",))
+@command("xtrim", arity=-4, flags=Flag.WRITE, key_access=("RW DELETE",))
 def xtrim(call: Call) -> Reply:
     options = _options(call.argv, adding=False)
     stream = open_stream(call.db, call.argv[1])

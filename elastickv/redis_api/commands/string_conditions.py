@@ -27,7 +27,7 @@ _DIGEST_LENGTH: Final = 16
 
 def holds(call: Call, condition: bytes, operand: bytes, record: Record | None) -> bool:
     """Whether one of `CONDITIONS` holds for a string. A key that does not exist is not equal to anything. May raise
-    TooMany."""
+    TooLong."""
     if record is None:
         equal = False
     elif condition in (b"IFEQ", b"IFNE"):
@@ -71,20 +71,20 @@ def _delete(call: Call, record: Record) -> int:
     return 1
 
 
-@command("digest", arity=2, flags=Flag.READONLY | Flag.FAST | Flag.LONG_STRING, key_access=("RO ACCESS",))
+@command("digest", arity=2, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))
 def digest(call: Call) -> Reply:
     record = call.db.read_typed(call.argv[1], RecordType.STRING)
     return None if record is None else _digest(call, record)
 
 
-@command("delifeq", arity=3, flags=Flag.WRITE | Flag.FAST | Flag.LONG_STRING, key_access=("RM DELETE",))
+@command("delifeq", arity=3, flags=Flag.WRITE | Flag.FAST, key_access=("RM DELETE",))
 def delifeq(call: Call) -> Reply:
     _, name, value = call.argv
     record = call.db.typed(name, RecordType.STRING)
     return _delete(call, record) if record is not None and holds(call, b"IFEQ", value, record) else 0
 
 
-@command("delex", arity=-2, flags=Flag.WRITE | Flag.FAST | Flag.LONG_STRING, key_access=("RW DELETE VARIABLE_FLAGS",))
+@command("delex", arity=-2, flags=Flag.WRITE | Flag.FAST, key_access=("RW DELETE VARIABLE_FLAGS",))
 def delex(call: Call) -> Reply:
     argv = call.argv
     if len(argv) not in (2, 4):

@@ -16,7 +16,7 @@ from elastickv.redis_api.values.records import Record, RecordType
 
 command = partial(COMMANDS.command, group="string")
 
-_EDITS: Final = Flag.WRITE | Flag.DENYOOM | Flag.LONG_STRING
+_EDITS: Final = Flag.WRITE | Flag.DENYOOM
 _LCS_CELL_BYTES: Final = 4
 """The size of a cell in Redis' table, needed for the same limit on the memory of LCS."""
 _LCS_CELLS_PER_ELEMENT: Final = 256
@@ -49,7 +49,6 @@ def append(call: Call) -> Reply:
     record = call.db.typed(name, RecordType.STRING)
     length = 0 if record is None else strings.length_of(record)
     if record is None:
-        will_take(call, len(tail))
         call.db.set_string(name, tail)
     elif tail or not record.edited:
         _write(call, record, length, tail)
@@ -63,8 +62,8 @@ def strlen(call: Call) -> Reply:
     return strings.length_of(record) if record is not None else 0
 
 
-@command("getrange", arity=4, flags=Flag.READONLY | Flag.LONG_STRING, key_access=("RO ACCESS",))
-@command("substr", arity=4, flags=Flag.READONLY | Flag.LONG_STRING, key_access=("RO ACCESS",))
+@command("getrange", arity=4, flags=Flag.READONLY, key_access=("RO ACCESS",))
+@command("substr", arity=4, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def getrange(call: Call) -> Reply:
     _, name, start_text, end_text = call.argv
     start, end = read_integer(start_text), read_integer(end_text)
@@ -78,7 +77,7 @@ def getrange(call: Call) -> Reply:
     return part_reply(call, record, start, end) if record.chunked else strings.part_of(call.view, record, start, end)
 
 
-@command("setrange", arity=4, flags=_EDITS, key_access=("RW UPDATE",))
+@command("setrange", arity=4, flags=_EDITS | Flag.AT_ONCE, key_access=("RW UPDATE",))
 def setrange(call: Call) -> Reply:
     _, name, offset_text, value = call.argv
     offset = read_integer(offset_text)
@@ -93,7 +92,7 @@ def setrange(call: Call) -> Reply:
     return max(offset + len(value), length)
 
 
-@command("lcs", arity=-3, flags=Flag.READONLY | Flag.LONG_READ, keys=KeySpan(1, 2, 1), key_access=("RO ACCESS",))
+@command("lcs", arity=-3, flags=Flag.READONLY, keys=KeySpan(1, 2, 1), key_access=("RO ACCESS",))
 def lcs_(call: Call) -> Reply:
     argv = call.argv
     records = [call.db.read(name) for name in argv[1:3]]
@@ -142,6 +141,6 @@ def _compared(call: Call, records: list[Record | None]) -> list[bytes]:
         raise RedisError(b"ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len")
     if not all(lengths):
         return [b"", b""]
-    call.db.will_read(cells // _LCS_CELLS_PER_ELEMENT + sum(lengths) // _LCS_BYTES_PER_ELEMENT)
+    call.view.will_read(cells // _LCS_CELLS_PER_ELEMENT + sum(lengths) // _LCS_BYTES_PER_ELEMENT)
     found = [record for record in records if record is not None]
     return [b"".join(strings.parts_of(call.view, record, 0, strings.length_of(record))) for record in found]

@@ -1,35 +1,27 @@
-"""Lets commands that read much of a large string yield to other clients, and builds their replies in pieces."""
+"""Replies with large parts of strings, which are built in pieces."""
 
 from __future__ import annotations
 
 from collections import deque
 from typing import Final
 
-from elastickv.kv.snapshot_view import SnapshotView
+from elastickv.redis_api.codecs.pieces import Pieces
 from elastickv.redis_api.codecs.replies import Raw, encode
-from elastickv.redis_api.execution.long_reads import Pieces
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import Reply
-from elastickv.redis_api.values.database import TooMany
 from elastickv.redis_api.values.records import Record
 from elastickv.redis_api.values.string_chunks import opened
 from elastickv.redis_api.values.strings import length_of, part_of, parts_of
+from elastickv.thresholds import THRESHOLDS
 
-AT_ONCE = 4 << 20
-"""Reading this many bytes takes a few milliseconds."""
 _PAGE_COST: Final = 2048
 """Reading a page takes as long as reading this many bytes more."""
 
 
 def will_take(call: Call, size: int) -> bool:
-    """The command is about to process this many bytes. Returns whether it does so in steps. Call this before it changes
-    anything: a command with Flag.LONG_STRING may be interrupted here and start again."""
-    if size <= AT_ONCE or call.session.in_exec:
-        return False
-    view = call.view
-    if not isinstance(view, SnapshotView) and view.forming.pause is None:
-        raise TooMany
-    return True
+    """`View.before_change` for this many bytes. Returns whether the reply is to be made in pieces."""
+    call.view.before_change(size // THRESHOLDS.bytes_per_step)
+    return size > THRESHOLDS.piece_bytes and call.view.in_job and not call.session.in_exec
 
 
 def cost_of(call: Call, record: Record, size: int) -> int:
@@ -40,7 +32,7 @@ def cost_of(call: Call, record: Record, size: int) -> int:
 
 
 def part_reply(call: Call, record: Record, start: int, end: int) -> Reply:
-    """The bytes of a string from `start` up to `end`, as far as they exist. May raise TooMany."""
+    """The bytes of a string from `start` up to `end`, as far as they exist. May raise TooLong."""
     size = min(end, length_of(record)) - start
     if will_take(call, cost_of(call, record, size)):
         return Pieces(deque(_encoded(call, record, start, size)))
@@ -54,7 +46,7 @@ def whole_reply(call: Call, record: Record) -> Reply:
 
 
 def list_reply(call: Call, records: list[Record | None]) -> Reply:
-    """A list of whole strings and nils. May raise TooMany."""
+    """A list of whole strings and nils. May raise TooLong."""
     view = call.view
     if not will_take(call, sum([cost_of(call, one, length_of(one)) for one in records if one is not None])):
         return [None if one is None else part_of(view, one, 0, length_of(one)) for one in records]

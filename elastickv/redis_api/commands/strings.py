@@ -18,7 +18,7 @@ from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import NOT_A_FLOAT, SYNTAX, RedisError, wrong_arity
 from elastickv.redis_api.codecs.replies import OK
 from elastickv.redis_api.commands.string_conditions import CONDITIONS, holds
-from elastickv.redis_api.commands.string_replies import list_reply, whole_reply, will_take
+from elastickv.redis_api.commands.string_replies import list_reply, whole_reply
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import ALL_KEYS, COMMANDS, Flag, KeySpan, KeySpec, Reply, counted_keys
 from elastickv.redis_api.values import events
@@ -29,9 +29,7 @@ from elastickv.redis_api.values.strings import number_in
 command = partial(COMMANDS.command, group="string")
 
 _PAIRS: Final = KeySpan(1, -1, 2)
-_LONG_WRITE: Final = Flag.WRITE | Flag.DENYOOM | Flag.LONG_STRING
-_SHORT_BYTES: Final = 1 << 16
-"""Shorter values save the call of `will_take`."""
+_STORES: Final = Flag.WRITE | Flag.DENYOOM
 _PERSIST: Final = b"PERSIST"
 _KEEPTTL: Final = b"KEEPTTL"
 EXPIRY_WORDS: Final = {b"EX": (1000, False), b"PX": (1, False), b"EXAT": (1000, True), b"PXAT": (1, True)}
@@ -125,17 +123,15 @@ def _set(call: Call, key: bytes, value: bytes) -> None:
         call.db.notify(events.STRING, b"set", key)
 
 
-@command("get", arity=2, flags=Flag.READONLY | Flag.FAST | Flag.LONG_STRING, key_access=("RO ACCESS",))
+@command("get", arity=2, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))
 def get(call: Call) -> Reply:
     found = call.db.string_or_record(call.argv[1])
     return whole_reply(call, found) if type(found) is Record else found
 
 
-@command("set", arity=-3, flags=_LONG_WRITE, key_access=("RW ACCESS UPDATE VARIABLE_FLAGS",))
+@command("set", arity=-3, flags=_STORES | Flag.AT_ONCE, key_access=("RW ACCESS UPDATE VARIABLE_FLAGS",))
 def set_(call: Call) -> Reply:
     argv = call.argv
-    if len(argv[2]) > _SHORT_BYTES:
-        will_take(call, len(argv[2]))
     if len(argv) == 3:
         _set(call, argv[1], argv[2])
         return OK
@@ -166,42 +162,38 @@ def set_(call: Call) -> Reply:
     return previous if b"GET" in flags else OK
 
 
-@command("setnx", arity=3, flags=_LONG_WRITE | Flag.FAST, key_access=("OW INSERT",))
+@command("setnx", arity=3, flags=_STORES | Flag.FAST, key_access=("OW INSERT",))
 def setnx(call: Call) -> Reply:
     _, name, value = call.argv
-    will_take(call, len(value))
     if call.db.exists(name):
         return 0
     _set(call, name, value)
     return 1
 
 
-@command("setex", arity=4, flags=_LONG_WRITE, key_access=("OW UPDATE",))
+@command("setex", arity=4, flags=_STORES | Flag.AT_ONCE, key_access=("OW UPDATE",))
 def setex(call: Call) -> Reply:
     _, name, seconds, value = call.argv
-    will_take(call, len(value))
     _put(call, name, value, deadline_of(b"EX", seconds, call.view.now_ms, "setex"))
     return OK
 
 
-@command("psetex", arity=4, flags=_LONG_WRITE, key_access=("OW UPDATE",))
+@command("psetex", arity=4, flags=_STORES | Flag.AT_ONCE, key_access=("OW UPDATE",))
 def psetex(call: Call) -> Reply:
     _, name, milliseconds, value = call.argv
-    will_take(call, len(value))
     _put(call, name, value, deadline_of(b"PX", milliseconds, call.view.now_ms, "psetex"))
     return OK
 
 
-@command("getset", arity=3, flags=_LONG_WRITE | Flag.FAST, key_access=("RW ACCESS UPDATE",))
+@command("getset", arity=3, flags=_STORES | Flag.FAST, key_access=("RW ACCESS UPDATE",))
 def getset(call: Call) -> Reply:
     _, name, value = call.argv
-    will_take(call, len(value))
     previous = get(call)
     _set(call, name, value)
     return previous
 
 
-@command("getdel", arity=2, flags=Flag.WRITE | Flag.FAST | Flag.LONG_STRING, key_access=("RW ACCESS DELETE",))
+@command("getdel", arity=2, flags=Flag.WRITE | Flag.FAST, key_access=("RW ACCESS DELETE",))
 def getdel(call: Call) -> Reply:
     name = call.argv[1]
     value = get(call)
@@ -211,7 +203,7 @@ def getdel(call: Call) -> Reply:
     return value
 
 
-@command("getex", arity=-2, flags=Flag.WRITE | Flag.FAST | Flag.LONG_STRING, key_access=("RW ACCESS UPDATE",))
+@command("getex", arity=-2, flags=Flag.WRITE | Flag.FAST, key_access=("RW ACCESS UPDATE",))
 def getex(call: Call) -> Reply:
     name = call.argv[1]
     options = _Options(call.argv, 2, _GETEX_WORDS)
@@ -229,9 +221,8 @@ def getex(call: Call) -> Reply:
     return value
 
 
-@command("mget", arity=-2, flags=Flag.READONLY | Flag.FAST | Flag.LONG_READ, keys=ALL_KEYS, key_access=("RO ACCESS",))
+@command("mget", arity=-2, flags=Flag.READONLY | Flag.FAST, keys=ALL_KEYS, key_access=("RO ACCESS",))
 def mget(call: Call) -> Reply:
-    call.db.will_read(len(call.argv))
     records = [_string_or_none(call.db, name) for name in call.argv[1:]]
     for record in records:
         if record is not None and record.chunked:
@@ -244,30 +235,21 @@ def _string_or_none(db: Database, name: bytes) -> Record | None:
     return record if record is not None and record.type is RecordType.STRING else None
 
 
-def _will_store(call: Call) -> None:
-    size = 0
-    for word in call.argv:
-        size += len(word)
-    will_take(call, size)
-
-
-@command("mset", arity=-3, flags=_LONG_WRITE | Flag.MANY_VALUES, keys=_PAIRS, key_access=("OW UPDATE",))
+@command("mset", arity=-3, flags=_STORES | Flag.MANY_VALUES | Flag.AT_ONCE, keys=_PAIRS, key_access=("OW UPDATE",))
 def mset(call: Call) -> Reply:
     argv = call.argv
     if len(argv) % 2 == 0:
         raise wrong_arity("mset")
-    _will_store(call)
     for at in range(1, len(argv), 2):
         _set(call, argv[at], argv[at + 1])
     return OK
 
 
-@command("msetnx", arity=-3, flags=_LONG_WRITE | Flag.MANY_VALUES, keys=_PAIRS, key_access=("OW INSERT",))
+@command("msetnx", arity=-3, flags=_STORES | Flag.MANY_VALUES | Flag.AT_ONCE, keys=_PAIRS, key_access=("OW INSERT",))
 def msetnx(call: Call) -> Reply:
     argv = call.argv
     if len(argv) % 2 == 0:
         raise wrong_arity("msetnx")
-    _will_store(call)
     if any(call.db.exists(name) for name in argv[1::2]):
         return 0
     for at in range(1, len(argv), 2):
@@ -278,7 +260,7 @@ def msetnx(call: Call) -> Reply:
 @command(
     "msetex",
     arity=-4,
-    flags=_LONG_WRITE | Flag.MANY_VALUES,
+    flags=_STORES | Flag.MANY_VALUES | Flag.AT_ONCE,
     find_keys=counted_keys(1, step=2),
     key_specs=(KeySpec("OW UPDATE", index=1, counted=(0, 1, 2)),),
 )
@@ -289,7 +271,6 @@ def msetex(call: Call) -> Reply:
         raise SYNTAX
     options = _Options(argv, end, _MSETEX_WORDS)
     deadline = options.deadline(call.view.now_ms, "msetex")
-    _will_store(call)
     must_exist = b"XX" in options.flags
     if must_exist or b"NX" in options.flags:
         for name in call.view.paced(argv[2:end:2]):

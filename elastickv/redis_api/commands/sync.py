@@ -4,7 +4,7 @@
     SYNC alone, as in redis-cli --cluster backup        $<size> CR LF <file>
 
 Every node answers from its own data. It waits until it has all writes that were acknowledged before, and takes a
-snapshot of what is committed. The file is made while the client reads it, in slices like a long read. After a failure
+snapshot of what is committed. The file is made while the client reads it, as a job. After a failure
 the connection ends before the mark or the size is reached, so that no client takes a part for the whole.
 
 Decision: docs/decisions/0104-way-out.md
@@ -20,13 +20,12 @@ from contextlib import closing
 from dataclasses import replace
 from functools import partial
 from itertools import cycle
-from time import perf_counter_ns
 from typing import Final
 
-from greenlet import greenlet
-
 from elastickv.errors import Fault, KvError
+from elastickv.kv.jobs import Job
 from elastickv.kv.keyspace import prefix_end
+from elastickv.kv.view import View
 from elastickv.redis_api.acl.permissions import may_read_any_key
 from elastickv.redis_api.acl.rules import User
 from elastickv.redis_api.codecs.arguments import integer
@@ -34,7 +33,6 @@ from elastickv.redis_api.codecs.crc64 import crc64
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
 from elastickv.redis_api.codecs.replies import NO_REPLY, OK
 from elastickv.redis_api.commands.unsupported import NO_REPLICAS
-from elastickv.redis_api.execution.long_reads import PIECE_BYTES
 from elastickv.redis_api.execution.rdb_request import RdbRequest
 from elastickv.redis_api.execution.session import Call, Later, Session
 from elastickv.redis_api.execution.state import ServerState
@@ -51,7 +49,6 @@ MAX_DOWNLOADS: Final = 2
 """Each makes every turn of the event loop one slice longer, and keeps disk space from being used again."""
 STALLED_SECONDS = 60.0
 """A client that reads nothing for so long is disconnected. This is repl-timeout of Redis."""
-_UNSENT_BYTES: Final = 2 * PIECE_BYTES
 _STEPS_BETWEEN_LINES: Final = 100
 _SHORTEST_WAIT, _LONGEST_WAIT = 0.001, 0.1
 _ADMIN: Final = Flag.ADMIN | Flag.NOSCRIPT | Flag.LOCAL | Flag.SESSION
@@ -137,7 +134,7 @@ async def _send(session: Session, file: _File) -> None:
     def has_room() -> bool:
         if file.space_is_needed():
             raise KvError(Fault.DISK_FULL, "this node needs the disk space that the download holds")
-        return link.stats().output_bytes < _UNSENT_BYTES
+        return link.stats().output_bytes < 2 * THRESHOLDS.piece_bytes
 
     async def make(take: Callable[[bytes], None]) -> int:
         """Make the whole file, and return its size."""
@@ -175,52 +172,49 @@ async def _until(session: Session, ready: Callable[[], bool]) -> None:
     raise KvError(Fault.SHUTTING_DOWN, "the connection is being closed")
 
 
-class _File:
-    """The RDB file of what is committed now. It is made in a greenlet, which can pause anywhere, also while it passes a
-    million expired keys."""
+class _File(Job):
+    """Makes the RDB file of what is committed now, as often as it is read. It gets a slice when the client has room."""
 
     def __init__(self, state: ServerState, request: RdbRequest) -> None:
+        super().__init__(state.jobs, False, False)
         self._request = request
         self._dialect = request.dialect or state.rdb_dialect
-        self._view, self.space_is_needed = state.store.committed(self._pause_when_due)
+        self.snapshot, self.space_is_needed = state.store.committed(self.pause)
         self._piece = bytearray()
-        self._slice_end = 0
-        self._worker = greenlet(self._work)
+        self._files = 0
 
     def pieces(self) -> Iterator[bytes]:
         """Yield the file from its beginning. Each piece takes one slice, and may be empty."""
-        self._worker = greenlet(self._work)
-        crc = 0
-        while not self._worker.dead:
-            self._slice_end = perf_counter_ns() + THRESHOLDS.slice_ns
-            self._worker.switch()
+        crc, files = 0, self._files
+        while self._files == files:
+            self.jobs.run_slice(self)
+            if isinstance(self.result, Exception):
+                raise self.result
             piece = bytes(self._piece)
             self._piece.clear()
             crc = crc64(piece, crc)
             yield piece
         yield crc.to_bytes(8, "little")
 
-    def _pause(self) -> None:
-        assert self._worker.parent is not None
-        self._worker.parent.switch()
+    def work(self, view: View) -> object:
+        while True:
+            self._make(view)
+            self._files += 1
+            self.suspend()
 
-    def _pause_when_due(self) -> None:
-        if perf_counter_ns() > self._slice_end:
-            self._pause()
-
-    def _work(self) -> None:
-        view, request, piece = self._view, self._request, self._piece
+    def _make(self, view: View) -> None:
+        request, piece, most = self._request, self._piece, THRESHOLDS.piece_bytes
         databases = rdb_saving.databases_with_keys(view) if request.keys else []
         libraries = view.scan(functions.PREFIX, prefix_end(functions.PREFIX)) if request.functions else iter(())
         for part in view.paced(rdb_saving.file_parts(databases, (code for _, code in libraries), self._dialect)):
-            if len(piece) + len(part) <= PIECE_BYTES:
+            if len(piece) + len(part) <= most:
                 piece += part
                 continue
-            for start in range(0, len(part), PIECE_BYTES):
-                self._pause()
-                piece += part[start : start + PIECE_BYTES]
+            for start in range(0, len(part), most):
+                self.suspend()
+                piece += part[start : start + most]
 
     def close(self) -> None:
-        if not self._worker.dead:
-            self._worker.throw()
-        self._view.close()
+        if not self.done:
+            self.abort(KvError(Fault.SHUTTING_DOWN))
+            self.jobs.run_slice(self)

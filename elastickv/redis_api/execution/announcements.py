@@ -1,7 +1,7 @@
 """Publishes the messages of commands after the changes that were made with them are committed.
 
 A command (PUBLISH, or one that changes a key for which there are notifications) appends its message to
-`ServerState.outgoing`. The code that executes the command calls `settle()` and then `after(ticket)`: without a ticket
+`ServerState.outgoing`. `Blocking.conclude` calls `settle()` and then `after(ticket)`: without a ticket
 the messages are published at once, otherwise when the ticket is released. If it fails they are dropped; commands that
 are retried create them again. The messages of one client always stay in order.
 """
@@ -11,10 +11,15 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable
 
+from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Ticket
 from elastickv.redis_api.execution.state import ServerState
-from elastickv.redis_api.messages.pubsub import Event
+from elastickv.redis_api.messages.pubsub import Event, Kind
 from elastickv.redis_api.messages.tracking import with_origin
+
+
+def _may_be_logged(fault: Exception) -> bool:
+    return isinstance(fault, KvError) and fault.fault is Fault.OUTCOME_UNKNOWN
 
 
 class _Held:
@@ -32,7 +37,8 @@ class _Held:
         self.owner.flush()
 
     def fail(self, ticket: Ticket, fault: Exception) -> None:
-        self.events = []
+        # If the outcome is unknown, keys may have changed.
+        self.events = [event for event in self.events if event[0] is Kind.TRACKING] if _may_be_logged(fault) else []
         self.release(ticket)
 
 

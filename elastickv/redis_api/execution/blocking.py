@@ -20,41 +20,56 @@ When this node stops being the leader, the commands of its blocked clients go to
 from __future__ import annotations
 
 import asyncio
+from abc import abstractmethod
 from collections import OrderedDict
 from collections.abc import Iterator
-from typing import Final, Protocol
+from typing import Final
 
 from elastickv.kv.ports import Ticket
+from elastickv.kv.replicator import ReadRound
+from elastickv.marks import reached
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import NULL_ARRAY
 from elastickv.redis_api.execution.announcements import Announcements
 from elastickv.redis_api.execution.dispatch import Router, failure, finish
 from elastickv.redis_api.execution.policy import RESUMED
-from elastickv.redis_api.execution.session import Block, Call, Session
+from elastickv.redis_api.execution.session import Block, Call, Session, Unfinished
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.values.database import Database
+from elastickv.thresholds import THRESHOLDS
 
 ROLE_CHANGED: Final = RedisError(
     b"UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)"
 )
 _LONGEST_TIMER: Final = 365 * 86400.0
 """Seconds; longer timeouts are treated as no timeout."""
-_LONGEST_HANDED: Final = 65_536
-"""Bytes; longer elements may exceed what a request may write, which the general path checks."""
 
 
-class Client(Protocol):
-    """The connection of a blocked client."""
+class Recipient:
+    """Has replies that are not concluded yet (`Blocking.conclude`)."""
 
-    session: Session
+    def __init__(self, announcements: Announcements) -> None:
+        self.announcements = announcements
+        self.used_store = False
+        """If not, the replies only wait for those before them."""
 
-    def served(self, reply: object) -> None:
-        """The command has been executed with this reply, and its writes are in the forming batch."""
+    def record(self) -> None:
+        """The writes of the requests are still in the forming batch."""
 
-    def unblocked(self, argv: list[bytes], reply: object, ticket: Ticket | None) -> None:
-        """Send the reply of the blocking command, when the ticket is released."""
-        ...
+    def send(self, ticket: Ticket | None) -> None:
+        """Send the replies when the ticket is released."""
 
+
+class Client(Recipient):
+    def __init__(self, session: Session, announcements: Announcements) -> None:
+        super().__init__(announcements)
+        self.session = session
+
+    @abstractmethod
+    def resumed(self, unfinished: Unfinished, argv: list[bytes], reply: object) -> None:
+        """Take the reply of a request that has waited. `argv` is the command with which it can be repeated."""
+
+    @abstractmethod
     def leader_lost(self, blocked: Blocked) -> None:
         """End the wait on this node, which is no longer the leader."""
 
@@ -87,7 +102,8 @@ class Blocked:
         if error is not None:
             failure(session.state, session, block.route, block.original, error)
         finish(session, block.route, block.original, block.spent_ns)
-        self.client.unblocked(self.argv, error or NULL_ARRAY, None)
+        self.client.resumed(block, self.argv, error or NULL_ARRAY)
+        self.client.send(None)
 
 
 class _Queue:
@@ -139,10 +155,10 @@ class Blocking:
         self._clients: dict[Blocked, None] = {}
         self.ready: list[_Queue] = []
         """Queues whose key has changed, in this order. The list is never replaced, so that hot loops can keep it."""
-        self.served: list[tuple[Blocked, object]] = []
-        """Clients with a reply since the last `deliver`. The list is never replaced."""
+        self._served: list[Client] = []
+        """Clients that have got a reply since the last `conclude`."""
         self._scheduled = False
-        self._announcements = Announcements(state)
+        self._nobody = Recipient(Announcements(state))
         state.wake = self._wake
 
     def __len__(self) -> int:
@@ -220,29 +236,53 @@ class Blocking:
     def _serve_rest(self) -> None:
         self._scheduled = False
         state = self._state
-        if not self.ready or not state.store.serving or self._databases.script_suspended:
+        if not self.ready or not state.store.serving or self._databases.in_job:
             return
         state.view.now_ms = state.clock.wall_ms()
-        self.serve()
-        ticket = state.store.settle()
-        self.deliver(ticket)
-        if state.outgoing:
-            self._announcements.after(ticket)
+        self._nobody.used_store = True
+        self.conclude(self._nobody)
+
+    def conclude(self, recipient: Recipient) -> None:
+        """End the requests that were just executed, whether they are local, forwarded or resumed. Their replies and
+        messages, and the replies to the blocked clients that they have served, wait for the same ticket."""
+        state, served = self._state, self._served
+        while True:
+            used = recipient.used_store or bool(served)
+            if used and self.ready:
+                self.serve()
+            recipient.record()
+            recipient.used_store = False
+            ticket = state.store.settle() if used else None
+            if served and type(ticket) is ReadRound:
+                # Only an entry ensures that all these replies have the same fate (`Commits._share_proof`).
+                state.view.forming.must_log = True
+                state.view.dependency = state.view.forming
+                ticket = state.store.settle()
+            recipient.send(ticket)
+            while served:
+                served.pop(0).send(ticket)
+            if state.outgoing:  # last, so that a client that publishes to itself gets the reply before the message
+                recipient.announcements.after(ticket)
+            if not (used and self.ready) or self._databases.in_job:
+                return
+            reached("blocked clients are served in a further batch")
+            recipient = self._nobody
+            recipient.used_store = True
 
     # serving
 
     def hand_over(self, call: Call) -> bool:
         """The fast path for LPUSH and RPUSH: give the only element to the client that would pop it at once. Return
-        False, without a change, if the commands of both clients must be executed. Otherwise call `deliver` as after
-        `serve`. The replies to all earlier commands of the pushing client must be sent, or be among the present ones.
+        False, without a change, if the commands of both clients must be executed. Otherwise call `conclude`.
+        The replies to all earlier commands of the pushing client must be sent, or be among the present ones.
 
         Clients of other nodes are left out, because they need a receipt in the log."""
-        if not self._queues or len(call.argv) != 3:
+        if not self._queues or len(call.argv) != 3 or len(call.argv[2]) > call.view.most_bytes // 2:
             return False
         database, databases = call.db, self._databases
         _, key, element = call.argv
         queue = self._queues.get((database, key))
-        if queue is None or self.ready or databases.listener is not None or len(element) > _LONGEST_HANDED:
+        if queue is None or self.ready or databases.listener is not None or len(element) > THRESHOLDS.handed_bytes:
             return False
         blocked = next(iter(queue.clients))
         block, session = blocked.block, blocked.client.session
@@ -261,27 +301,36 @@ class Blocking:
                 break
         if not self._state.store.has_lease:
             return False
-        self.remove(blocked)
+        reached("an element is handed over without an entry")
         finish(session, block.route, block.original, block.spent_ns)
         if self._state.on_executed is not None:
             self._state.on_executed(session, block.original)
-        self.served.append((blocked, [key, element]))
+        self._answer(blocked, [key, element])
         return True
 
+    def _answer(self, blocked: Blocked, reply: object) -> None:
+        self.remove(blocked)
+        blocked.client.resumed(blocked.block, blocked.to_repeat(), reply)
+        blocked.client.record()
+        self._served.append(blocked.client)
+
+    def _must_conclude(self) -> bool:
+        return bool(self._served) and self._state.view.batch_is_large
+
     def serve(self) -> None:
-        """Run the commands of clients in the ready queues. Call this after each command, in the same turn of the event
-        loop, and `deliver` after `Store.settle`."""
+        """Run the commands of clients in the ready queues. Call this between requests, and `conclude` in the end."""
         ready = self.ready
-        while ready and not self._databases.script_suspended:
-            queues = ready[:]
-            ready.clear()
-            for queue in queues:
-                if queue.clients:
-                    queue.name = self._databases.watch(queue.database, queue.key, queue)
-                    self._serve_queue(queue)
+        while ready and not self._databases.in_job and not self._must_conclude():
+            queue = ready.pop(0)
+            if queue.clients:
+                queue.name = self._databases.watch(queue.database, queue.key, queue)
+                self._serve_queue(queue)
 
     def _serve_queue(self, queue: _Queue) -> None:
         for blocked in queue.each():
+            if self._must_conclude():
+                self.ready.insert(0, queue)
+                return
             record = queue.database.lookup(queue.key)
             if record is None and not queue.any_change:
                 return
@@ -289,9 +338,7 @@ class Blocking:
                 continue
             reply = self._run_again(blocked)
             if type(reply) is not Block:
-                self.remove(blocked)
-                blocked.client.served(reply)
-                self.served.append((blocked, reply))
+                self._answer(blocked, reply)
 
     def _run_again(self, blocked: Blocked) -> object:
         """Run the command of a blocked client again; return its reply, or `Block` if there is still nothing.
@@ -306,10 +353,3 @@ class Blocking:
             blocked.block = reply
             self._set_again(blocked, reply.again_ms)
         return reply
-
-    def deliver(self, ticket: Ticket | None) -> None:
-        """Send the replies of all clients that were served, when the ticket is released."""
-        served = self.served[:]
-        self.served.clear()
-        for blocked, reply in served:
-            blocked.client.unblocked(blocked.to_repeat(), reply, ticket)

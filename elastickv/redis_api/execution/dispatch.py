@@ -8,10 +8,12 @@ The rules that depend on the caller are in a `Policy`. Only `client.hot_loop` ha
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Final
 
-from elastickv.errors import KvError
+from elastickv.errors import Aborted, Fault, KvError, TooLong
+from elastickv.kv.view import NO_ATTEMPT, SHARED, WRITING
+from elastickv.marks import reached
 from elastickv.redis_api.codecs.arguments import string_to_integer
 from elastickv.redis_api.codecs.errors import (
     INTERNAL,
@@ -23,78 +25,111 @@ from elastickv.redis_api.codecs.errors import (
     wrong_arity,
 )
 from elastickv.redis_api.codecs.replies import QUEUED
+from elastickv.redis_api.execution.jobs import run_job
 from elastickv.redis_api.execution.login import log_denial
-from elastickv.redis_api.execution.long_reads import LongReads, in_slices
 from elastickv.redis_api.execution.monitor import show
-from elastickv.redis_api.execution.pending import queue_in
 from elastickv.redis_api.execution.policy import CLIENT, IN_MULTI, Policy
 from elastickv.redis_api.execution.route import Route, Routes, with_reason
 from elastickv.redis_api.execution.session import Call, Session, Unfinished
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.execution.traits import Traits, traits_of
-from elastickv.redis_api.table.registry import Command, Flag, Registry
+from elastickv.redis_api.table.registry import Flag, Registry
 from elastickv.redis_api.table.stats import CommandStats
-from elastickv.redis_api.values.database import MANY_ARGUMENTS, TooMany
+from elastickv.thresholds import THRESHOLDS
 
 log = logging.getLogger(__name__)
 
 _WHEN_OUT_OF_MEMORY: Final = frozenset(("discard", "quit", "reset"))
 """Commands that are accepted after MULTI when memory is used up; the queue must not grow."""
-_NOT_ONLY_DATA: Final = Flag.LONG_READ | Flag.BLOCKING | Flag.SCRIPT | Flag.SESSION
+_MANY_VALUES: Final[int] = Flag.MANY_VALUES.value
 
 
-def size_limited(handler: Callable[[Call], object]) -> Callable[[Call], object]:
-    """Wrap the handler of a command with Flag.MANY_VALUES: it raises KvError(TOO_LARGE) before it writes anything when
-    its arguments together exceed what one request may write."""
+def attempt(call: Call, route: Route) -> object:
+    """Run the handler of a request at once. Raises TooLong, without an effect, if the request must be a job."""
+    if not route.attempt:
+        return route.handler(call)
+    view, argv = call.view, call.argv
+    if len(argv) > THRESHOLDS.many_arguments or argv is call.too_long:
+        raise TooLong
+    if route.attempt == WRITING:
+        size = _size_of(argv)
+        if size > THRESHOLDS.many_elements * THRESHOLDS.bytes_per_step or size > view.most_bytes // SHARED:
+            raise TooLong
+    outgoing = call.session.state.outgoing
+    announced = len(outgoing)
+    view.attempt, view.steps_left = route.attempt, THRESHOLDS.many_elements
+    try:
+        return route.handler(call)
+    except TooLong:
+        reached("a command is interrupted, and starts again as a job")
+        call.too_long = argv
+        del outgoing[announced:]
+        raise
+    finally:
+        view.attempt = NO_ATTEMPT
 
-    def run(call: Call) -> object:
-        size = 0
-        for word in call.argv:
-            size += len(word)
-        if size > call.view.most_bytes:
-            call.view.check_size(size)
-        return handler(call)
 
-    return run
+def _size_of(argv: list[bytes]) -> int:
+    size = 0
+    for word in argv:
+        size += len(word)
+    return size
 
 
-def interruptible(handler: Callable[[Call], object]) -> Callable[[Call], object]:
-    """Wrap the handler of a command with Flag.LONG_READ or Flag.SLICED_IF_LONG, so that TooMany may interrupt it,
-    unless it runs in a transaction or script."""
+def _in_job(route: Route, call: Call) -> object:
+    """Run a handler as a job or as a part of one. Errors after which its writes may be incomplete abort the job."""
+    view = call.view
+    try:
+        if route.flag_bits & _MANY_VALUES:
+            view.check_size(_size_of(call.argv))
+        reply = route.handler(call)
+        if view.depth and view.forming.size_bytes > view.most_bytes:
+            view.check_size()
+    except RedisError:
+        raise
+    except Exception as error:
+        job = call.state.jobs.writer
+        if job is None or not view.depth or (isinstance(error, KvError) and error.fault is Fault.WRONG_TYPE):
+            raise
+        if not isinstance(error, KvError):
+            log.exception("command %r of client %d failed", route.name, call.session.id)
+        reached("a command aborts its job")
+        job.abort(error if isinstance(error, KvError) else KvError(Fault.INTERNAL))
+        raise Aborted from None
+    view.step(1)
+    return reply
 
-    def run(call: Call) -> object:
-        databases = call.databases
-        if call.session.in_exec or call.resumed is not None:
-            return handler(call)
-        databases.interruptible = True
+
+def _handle(call: Call, route: Route) -> object:
+    if call.session.in_exec or call.resumed is not None:
+        return _in_job(route, call)
+    if not route.job:
         try:
-            return handler(call)
-        finally:
-            databases.interruptible = False
+            return attempt(call, route)
+        except TooLong:
+            call.too_long = None
+    return run_job(call, lambda call: _in_job(route, call), route.attempt == WRITING)
 
-    return run
 
-
-def _route(command: Command) -> Route:
-    """Wrap the handlers of a command and its subcommands, as their flags require."""
-    flags = command.flags
-    body = size_limited(command.handler) if Flag.MANY_VALUES in flags else command.handler
-    handler = sliced = interruptible(body) if flags & (Flag.LONG_READ | Flag.SLICED_IF_LONG) else body
-    only_data = flags & (Flag.WRITE | Flag.READONLY) and not flags & _NOT_ONLY_DATA
-    if only_data or Flag.SLICED_IF_LONG in flags:
-        sliced = in_slices(body)
-    route = Route(command, sliced if Flag.SLICED in flags else handler, sliced)
-    for name, sub in command.subcommands.items():
-        route.subroutes[name.encode()] = route.subroutes[name.upper().encode()] = _route(sub)
-    return route
+def queue_in(argv: list[bytes]) -> list[list[bytes]] | None:
+    """Return the commands in the arguments of ELASTICKV.EXEC, which are (number-of-words word ...) for each command;
+    None if they are malformed."""
+    queue: list[list[bytes]] = []
+    at = 1
+    while at < len(argv):
+        count = string_to_integer(argv[at])
+        if count is None or count < 1 or at + count >= len(argv):
+            return None
+        queue.append(argv[at + 1 : at + 1 + count])
+        at += 1 + count
+    return queue
 
 
 class Router(Routes):
     """Executes the commands of these registries."""
 
     def __init__(self, *registries: Registry) -> None:
-        super().__init__([_route(command) for registry in registries for command in registry.values()])
-        self.long_reads = LongReads()
+        super().__init__([Route(command) for registry in registries for command in registry.values()])
 
     def _adds_data(self, session: Session, route: Route, argv: list[bytes]) -> bool:
         """Return whether the command is refused while maxmemory is exceeded or the disk is full."""
@@ -125,7 +160,7 @@ class Router(Routes):
     def perform(self, call: Call, argv: list[bytes], policy: Policy) -> object:
         """Check and execute a command, or queue it after MULTI.
 
-        Returns a reply, `Later` or `Block`. Errors are returned as RedisError, not raised.
+        Returns a reply, or `Unfinished`. Errors are returned as RedisError, not raised.
         """
         session = call.session
         route = None
@@ -180,8 +215,7 @@ class Router(Routes):
             session.queue_failed = True
         if route is None or not (route.executes_queue and policy.from_client):
             return error
-        if policy is IN_MULTI or session.queue is None:  # else this is a retry, and a later transaction is open
-            session.end_transaction()
+        session.end_transaction()
         return RedisError(b"EXECABORT Transaction discarded because of: " + error.text.removeprefix(b"ERR "))
 
     def _run(self, call: Call, route: Route, argv: list[bytes], policy: Policy) -> object:
@@ -194,16 +228,13 @@ class Router(Routes):
         if state.monitors and route.shown_first:
             show(call, route, argv, policy.shown_as)
         suspended = state.suspended_ns
-        handler = route.handler if len(argv) <= MANY_ARGUMENTS or route.blocking else route.in_slices
         started = state.stopwatch_ns()
         try:
             if session.no_touch and route.name != "touch":
                 with call.db.unrecorded():
-                    reply = handler(call)
+                    reply = _handle(call, route)
             else:
-                reply = handler(call)
-        except TooMany:
-            reply = self._restart(call, route, argv)
+                reply = _handle(call, route)
         except Exception as error:
             reply = failure(state, session, route, argv, error)
         spent = state.stopwatch_ns() - started - (state.suspended_ns - suspended)
@@ -216,7 +247,6 @@ class Router(Routes):
             spent += earlier.spent_ns
             argv = earlier.original
         if isinstance(reply, Unfinished):
-            reply.session = session
             reply.route = route
             reply.original = argv
             reply.spent_ns = spent
@@ -225,15 +255,6 @@ class Router(Routes):
             if state.on_executed is not None and policy.from_client:
                 state.on_executed(session, argv)
         return reply
-
-    def _restart(self, call: Call, route: Route, argv: list[bytes]) -> object:
-        """Start a command again that was interrupted by TooMany, this time with turns for other clients."""
-        if not route.write:
-            return self.long_reads.begin(call, route, argv)
-        try:
-            return route.in_slices(call)
-        except Exception as error:
-            return failure(call.session.state, call.session, route, argv, error)
 
 
 def finish(session: Session, route: Route, argv: list[bytes], spent_ns: int, *, in_steps: bool = False) -> None:

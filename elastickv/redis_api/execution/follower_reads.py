@@ -18,6 +18,8 @@ class FollowerReads(LocalReads):
     @property
     def allowed(self) -> bool:
         state = self._state
+        if state.databases.in_job:  # of the time as the leader; it is about to be discarded
+            return False
         return super().allowed and state.databases.eviction.policy == NO_EVICTION and not state.notifier.shows_misses
 
     def prepare(self) -> None:

@@ -16,7 +16,6 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
-from time import perf_counter_ns
 from typing import Final
 
 from elastickv.kv.keyspace import MAX_ENGINE_KEY, META, read_u64, u64
@@ -159,12 +158,12 @@ class MemoryLimit:
             self.exceeded = exceeded
             self.changed()
 
-    def evict(self) -> None:
+    def evict(self, stopwatch_ns: Callable[[], int]) -> None:
         """Execute one eviction step, as a request of its own."""
         if (
             self._bytes is None
             or not self.maximum
-            or self._databases.script_suspended
+            or self._databases.in_job
             or self._databases.clearing.purge(_MAX_PURGED_RECORDS)
         ):
             return
@@ -172,8 +171,8 @@ class MemoryLimit:
         wanted = self.used() - self.maximum + self.maximum // _MARGIN
         if wanted <= 0:
             return
-        until = perf_counter_ns() + min(MAX_STEP_NS, step_ns(self.tenacity) * max(1, self._writes))
-        freed = self.eviction.free(wanted, until)
+        until = stopwatch_ns() + min(MAX_STEP_NS, step_ns(self.tenacity) * max(1, self._writes))
+        freed = self.eviction.free(wanted, until, stopwatch_ns)
         self._freed += freed
         if freed < wanted:
             self._evict_or_refuse()

@@ -34,6 +34,7 @@ async def announce_passwords(state: ServerState) -> None:
         try:
             leader = await store.wait_for_leader()
             if store.serving:
+                await state.jobs.wait_for_turn()
                 await store.execute(partial(_apply, state, digests))
             else:
                 async with asyncio.timeout(state.facts.request_timeout):

@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
+from elastickv.kv.view import NO_ATTEMPT, READING, WRITING
 from elastickv.redis_api.codecs.errors import RedisError, unknown_command, unknown_subcommand
 from elastickv.redis_api.codecs.resp import REFUSED
 from elastickv.redis_api.table.absent import why_absent
-from elastickv.redis_api.table.registry import Command, Flag, Handler
+from elastickv.redis_api.table.registry import Command, Flag
 from elastickv.redis_api.table.stats import CommandStats
 
 _MAX_SPELLINGS: Final = 8192
@@ -21,6 +22,7 @@ class Route(CommandStats):
     __slots__ = (
         "allow_busy",
         "arity",
+        "attempt",
         "blocking",
         "command",
         "deny_oom",
@@ -28,10 +30,10 @@ class Route(CommandStats):
         "flag_bits",
         "handler",
         "immediate",
-        "in_slices",
         "internal",
+        "irreversible",
+        "job",
         "local",
-        "may_take_long",
         "no_auth",
         "plain",
         "pushes",
@@ -41,18 +43,18 @@ class Route(CommandStats):
         "runs_script",
         "shown_first",
         "skip_slow_log",
+        "steers",
         "subroutes",
+        "uses_session",
         "while_subscribed",
         "write",
     )
 
-    def __init__(self, command: Command, handler: Handler, in_slices: Handler) -> None:
+    def __init__(self, command: Command) -> None:
         super().__init__(command.name)
         flags = command.flags
         self.command = command
-        self.handler = handler
-        self.in_slices = in_slices
-        """The handler for calls with many arguments: if the command only reads and writes data, it runs in slices."""
+        self.handler = command.handler
         self.arity = command.arity
         self.write = Flag.WRITE in flags
         self.readonly = Flag.READONLY in flags
@@ -63,7 +65,6 @@ class Route(CommandStats):
         self.executes_queue = command.name in ("exec", "elastickv.exec")
         self.pushes = command.name in ("lpush", "rpush")
         self.runs_script = Flag.SCRIPT in flags
-        self.may_take_long = bool(flags & (Flag.SCRIPT | Flag.SLICED | Flag.LONG_READ | Flag.SLICED_IF_LONG))
         self.local = Flag.LOCAL in flags
         self.allow_busy = Flag.ALLOW_BUSY in flags
         self.blocking = Flag.BLOCKING in flags
@@ -76,11 +77,30 @@ class Route(CommandStats):
         self.internal = command.name.startswith("elastickv.")
         """Only nodes send it to each other."""
         self.while_subscribed = Flag.WHILE_SUBSCRIBED in flags
+        self.uses_session = Flag.SESSION in flags
+        self.irreversible = self.local and (
+            (Flag.ADMIN in flags and command.name != "config|get")
+            or (self.while_subscribed and self.uses_session)
+            or command.name == "client|tracking"
+        )
+        """It concerns the node, other clients or subscriptions. So it runs when all earlier requests are committed."""
+        self.steers = command.name in ("select", "hello", "auth")
+        """It changes how later commands are executed."""
+        self.attempt = _attempt(flags)
+        self.job = self.runs_script or (self.write and not flags & (Flag.FAST | Flag.AT_ONCE | Flag.LOCAL))
         self.plain = not (
             command.subcommands
-            or flags & (Flag.SLICED | Flag.SESSION | Flag.BLOCKING | Flag.NO_AUTH | Flag.SKIP_SLOWLOG)
+            or self.job
+            or self.irreversible
+            or flags & (Flag.SESSION | Flag.BLOCKING | Flag.NO_AUTH | Flag.SKIP_SLOWLOG)
         )
         self.subroutes: dict[bytes, Route] = {}
+        for name, sub in command.subcommands.items():
+            self.subroutes[name.encode()] = self.subroutes[name.upper().encode()] = Route(sub)
+
+    def is_final(self, argv: list[bytes]) -> bool:
+        """Return whether the command changes only the session or the node, so that it is never repeated."""
+        return (self.uses_session or self.irreversible) and self.is_local(argv)
 
     def is_local(self, argv: list[bytes]) -> bool:
         """Return whether this node answers the command even when it is not the leader."""
@@ -90,6 +110,15 @@ class Route(CommandStats):
     def accepts(self, words: int) -> bool:
         arity = self.arity
         return words == arity if arity > 0 else words >= -arity
+
+
+def _attempt(flags: Flag) -> int:
+    """How the view treats the command while it is executed at once."""
+    if Flag.LOCAL in flags:
+        return NO_ATTEMPT
+    if flags & (Flag.WRITE | Flag.MAY_REPLICATE | Flag.SCRIPT | Flag.AT_ONCE):
+        return WRITING
+    return READING if flags & (Flag.READONLY | Flag.READS_DATA) else NO_ATTEMPT
 
 
 def with_reason(unknown: RedisError, name: bytes, separator: bytes = b"") -> RedisError:
@@ -152,6 +181,12 @@ class Routes:
         """Return whether the hot loop can run this command."""
         route = self.plain.get(argv[0])
         return route is not None and route.accepts(len(argv))
+
+    def get(self, argv: list[bytes]) -> Route | None:
+        try:
+            return self.find(argv)
+        except RedisError:
+            return None
 
     def find(self, argv: list[bytes]) -> Route:
         """Return the route of a command or subcommand; raise RedisError if there is none."""

@@ -14,7 +14,6 @@ from elastickv.observability import audit
 from elastickv.redis_api.acl.permissions import Denial, denial
 from elastickv.redis_api.acl.permits import Permits
 from elastickv.redis_api.acl.rules import User
-from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import NULL_ARRAY
 from elastickv.redis_api.execution.link import Link
 from elastickv.redis_api.execution.policy import Policy
@@ -33,7 +32,7 @@ from elastickv.redis_api.values.records import FIELD_DEADLINES, RecordType, has_
 class Call:
     """A command that is being executed. Each session reuses one object for all its commands, so do not keep it."""
 
-    __slots__ = ("argv", "databases", "db", "protocol", "resumed", "script_time_us", "session", "view")
+    __slots__ = ("argv", "databases", "db", "protocol", "resumed", "script_time_us", "session", "too_long", "view")
 
     def __init__(self, session: Session, databases: Databases, view: View) -> None:
         self.argv: list[bytes] = []
@@ -47,6 +46,8 @@ class Call:
         """RESP version that the reply will be encoded in."""
         self.resumed: Unfinished | None = None
         """Set when a blocking command is run again: what it returned the last time."""
+        self.too_long: list[bytes] | None = None
+        """The command that was interrupted last, so that it is not attempted again."""
         self.script_time_us = 0
         """When the script that calls this command began, in microseconds since 1970; 0 outside scripts."""
 
@@ -87,9 +88,8 @@ class Call:
 class Unfinished:
     """Returned by a command that has no reply yet. It is counted when it ends."""
 
-    __slots__ = ("original", "route", "session", "spent_ns")
+    __slots__ = ("original", "route", "spent_ns")
 
-    session: Session
     route: Route
     original: list[bytes]
     """The command as the client sent it."""
@@ -116,6 +116,11 @@ class Block(Unfinished):
         self.confirmed = False
         """What the command has read to make `argv` was committed and up to date, so it holds for the next leader."""
 
+    def confirm_with(self, ticket: Ticket | None) -> None:
+        self.confirmed = ticket is None
+        if ticket is not None and self.argv is not self.original:
+            ticket.wait(self)
+
     def release(self, ticket: Ticket) -> None:
         self.confirmed = True
 
@@ -129,33 +134,33 @@ class Later(Unfinished):
     Only commands with Flag.SESSION or Flag.BLOCKING may return it, and not while `session.in_exec`.
     """
 
-    __slots__ = ("before_commit", "coroutine", "depends_on", "unblock")
+    __slots__ = ("coroutine",)
 
-    def __init__(
-        self,
-        coroutine: Coroutine[Any, Any, object],
-        unblock: Callable[[RedisError | None], None] | None = None,
-        *,
-        depends_on: Callable[[Ticket | None], None] | None = None,
-    ) -> None:
+    def __init__(self, coroutine: Coroutine[Any, Any, object]) -> None:
         self.coroutine = coroutine
-        self.before_commit: Callable[[object], None] | None = None
-        """Called with the reply of a command that runs in slices, while its writes are in the forming batch."""
-        self.depends_on = depends_on
-        """Called with the ticket that the reply must wait for."""
-        self.unblock = unblock
-        """Called by CLIENT UNBLOCK to end the command as if by timeout (None) or with an error; None if not
-        possible."""
 
 
-class Unblockable(Protocol):
-    """A command that its session waits for."""
+Settings = tuple[Database, int, bytes, bool, bytes, bytes, bytes, bool, bool]
+
+
+class SavedSession:
+    """All of a session that requests depend on or change, unless they are irreversible (`Route.irreversible`)."""
+
+    __slots__ = ("caching", "muted", "settings", "skipping", "watched")
+
+    def __init__(self, settings: Settings, muted: bool, skipping: bool, caching: bool, watched: bool) -> None:
+        self.settings = settings
+        self.muted = muted
+        self.skipping = skipping
+        self.caching = caching
+        self.watched = watched
 
     @property
-    def unblock(self) -> Callable[[RedisError | None], None] | None:
-        """Called by CLIENT UNBLOCK to end the command as if by timeout (None) or with an error; None if not
-        possible."""
-        ...
+    def silent(self) -> bool:
+        return self.muted or self.skipping
+
+    def with_watches(self, watched: bool) -> SavedSession:
+        return SavedSession(self.settings, self.muted, self.skipping, self.caching, watched)
 
 
 class Receiver(Protocol):
@@ -223,6 +228,7 @@ class Session:
 
     __slots__ = (
         "_user",
+        "_user_name",
         "address",
         "arrived_at",
         "authenticated",
@@ -305,9 +311,11 @@ class Session:
         self.refusal = b""
         """The token by which that node recognises a real NOTLEADER error (see `Upstream.refusal`)."""
         self._user = state.users.default
+        self._user_name = self._user.name
         self.permits: Permits | None = state.users.permits_of(self._user)
         """None if the user may do everything."""
-        self.blocked: Unblockable | None = None
+        self.blocked: object = None
+        """What the present request waits for: `Unfinished`, or `blocking.Blocked`."""
         self.waiting_in: list[bytes] | None = None
         """The last blocking command. If this very list is executed again, it only has the rest of its timeout."""
         self.waiting_since = 0.0
@@ -341,7 +349,7 @@ class Session:
     @user.setter
     def user(self, user: User) -> None:
         if user is not self._user:
-            self._user = user
+            self._user, self._user_name = user, user.name
             self.permits = self.state.users.permits_of(user)
 
     def reset(self) -> None:
@@ -374,6 +382,51 @@ class Session:
         self.state.tracking.stop(self)
         self.state.monitors.pop(self, None)
         self.update_mode()
+
+    def settings(self) -> Settings:
+        return (
+            self.call.db,
+            self.call.protocol,
+            self._user_name,
+            self.authenticated,
+            self.name,
+            self.library_name,
+            self.library_version,
+            self.no_touch,
+            self.follows_redirects,
+        )
+
+    def save(self) -> SavedSession:
+        caching = self.tracking is not None and self.tracking.caching
+        return SavedSession(self.settings(), self.muted, self.skipping, caching, self.has_watched or self.remote_watch)
+
+    def restore(self, saved: SavedSession) -> None:
+        """Undo all changes since `save`, except those of watches."""
+        self.muted, self.skipping = saved.muted, saved.skipping
+        if self.tracking is not None:
+            self.tracking.caching = saved.caching
+        self.use_settings(saved.settings)
+
+    def use_settings(self, settings: Settings) -> None:
+        self.sync_epoch += settings != self.settings()
+        (
+            self.call.db,
+            self.call.protocol,
+            user_name,
+            self.authenticated,
+            self.name,
+            self.library_name,
+            self.library_version,
+            self.no_touch,
+            self.follows_redirects,
+        ) = settings
+        user = self.state.users.get(user_name)
+        if user is None:
+            self.link.abort()
+        else:
+            self.user = user
+        self.update_mode()
+        self.link.authentication_changed()
 
     def update_mode(self) -> None:
         """Set `plain` and `ordinary`; call this after each change of the attributes below. With `plain` the hot loop
@@ -417,7 +470,7 @@ class Session:
     def record(self, action: str, details: Mapping[str, object]) -> None:
         """Write a change to the audit log."""
         client, user = self.who()
-        audit.record(action, details, client=client, user=user)
+        self.state.when_kept(lambda: audit.record(action, details, client=client, user=user))
 
     def who(self) -> tuple[str, str]:
         """Return the address and the user of the client."""

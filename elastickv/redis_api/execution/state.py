@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
-from typing import Any, Final, Protocol
+from typing import Any, Protocol
 
 from elastickv.clock import Clock
 from elastickv.config import OutputLimits, RedisSettings
 from elastickv.errors import Fault, KvError
+from elastickv.kv.jobs import Jobs
 from elastickv.kv.ports import ClusterControl, Leader, Store
 from elastickv.network.tls import Tls
 from elastickv.observability.status import MemberStatus
@@ -25,9 +26,7 @@ from elastickv.redis_api.table.stats import NEVER, CommandLog, LatencyMonitor, S
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.databases import Databases
 from elastickv.redis_api.values.shared import SharedSettings
-
-_SINGLE_COMMAND_BYTES: Final = 512
-_LONG_AGO: Final = -1.0
+from elastickv.thresholds import THRESHOLDS
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,17 +51,10 @@ class NodeFacts:
     tls: Tls | None = None
 
 
-class Slices(Protocol):
-    """Runs long work in slices, with turns for other clients in between (`scripting.slices`)."""
-
-    def run(self, work: Callable[[], object]) -> object: ...
-
-
 class ScriptHost(Protocol):
     """Scripts and functions, as other commands see them (`scripting.scripts.Scripts`)."""
 
-    @property
-    def slices(self) -> Slices: ...
+    def reset(self) -> None: ...
 
     @property
     def running(self) -> bool:
@@ -99,6 +91,12 @@ class ServerState:
         self.routes = routes
         self.commands = routes.stats
         self.view = store.view
+        self.jobs = Jobs(store, clock)
+        self.on_job_ended: Callable[[], None] = lambda: None
+        """Called when a job has ended for which other clients may have waited."""
+        self.deferred: list[Callable[[], None]] = []
+        self.users_changed = False
+        """Users have changed during a job, and the other sessions do not know it yet."""
         self.stats = Statistics()
         self.slow_log = CommandLog(10_000)
         self.large_requests = CommandLog(1 << 20)
@@ -140,7 +138,7 @@ class ServerState:
         self.percentiles: tuple[float, ...] = (50.0, 99.0, 99.9)
 
         self.suspended_ns = 0
-        """The total time that commands were suspended by `scripting.slices`; it is not part of their duration."""
+        """The total time that commands were suspended in jobs; it is not part of their duration."""
         self.slow_ns = 0
         """The lower one of the thresholds of SLOWLOG and LATENCY; the hot loop compares with it."""
         self.single_command_bytes = 0
@@ -151,7 +149,9 @@ class ServerState:
         self.push_hard_bytes = 1 << 62
         """The hard limit on the unread messages of a subscriber."""
         self.paused_until = 0.0
-        """CLIENT PAUSE, in `clock.monotonic()`; 0 when no client has to wait for any reason. See `check_pauses`."""
+        """CLIENT PAUSE, in `clock.monotonic()`."""
+        self.some_wait = False
+        """Commands must pass `client.pauses`, which resets this when no reason to wait is left."""
         self.paused_all = False
         """CLIENT PAUSE is for all commands, not only for writes."""
         self.last_save_unix = clock.wall_ms() // 1000
@@ -204,7 +204,7 @@ class ServerState:
         if self.latency.threshold_ms > 0:
             thresholds.append(self.latency.threshold_ms * 1_000_000)
         self.slow_ns = min(thresholds)
-        self.single_command_bytes = min(_SINGLE_COMMAND_BYTES, self.large_requests.least - 1)
+        self.single_command_bytes = min(THRESHOLDS.single_command_bytes, self.large_requests.least - 1)
         normal = self.output_limits.normal
         self.output_limited = bool(normal.hard_bytes or normal.soft_bytes)
         self.push_hard_bytes = self.output_limits.pubsub.hard_bytes or 1 << 62
@@ -222,11 +222,21 @@ class ServerState:
     def paused(self) -> bool:
         return self.paused_until > 0 and self.clock.monotonic() < self.paused_until
 
-    def check_pauses(self) -> None:
-        """Make connections call `passes_pause` before each command, until it finds that no client has to wait. The hot
-        loop itself only checks `paused_until`."""
-        if not self.paused_until:
-            self.paused_until = _LONG_AGO
+    def when_kept(self, effect: Callable[[], None]) -> None:
+        """Call `effect` now or, in a job, if its writes are kept."""
+        if self.view.in_job:
+            self.deferred.append(effect)
+        else:
+            effect()
+
+    def reload(self) -> None:
+        """Read everything again that is cached from the view, because writes were dropped or the leader has changed."""
+        self.databases.load()
+        self.shared.reload()
+        self.users.reload()
+        self.memory.begin()
+        self.scripts.reset()
+        self.update_growth_refusal()
 
     @property
     def node_secret(self) -> bytes:

@@ -4,7 +4,7 @@ The client's own node remembers the keys that it reads (`remember`). For keys th
 them (`announce_reads`). The leader publishes each changed key to the nodes with tracking clients after the commit, as a
 message of `Kind.TRACKING`. Two rules prevent that a client keeps an outdated value:
 
-- An invalidation never overtakes replies. While replies of the leader are expected, it waits for them.
+- An invalidation never overtakes replies. While the leader or a job owes the client replies, it waits for them.
 - When invalidations may have been missed, clients are told to drop all keys: after a change of the leader, and when a
   connection between nodes was opened or lost.
 
@@ -235,7 +235,10 @@ class Tracking:
         """Tell all tracking clients to drop all keys."""
         self.keys.clear()
         for session in self.sessions.values():
-            assert session.tracking is not None
+            self.forget(session)
+
+    def forget(self, session: TrackingClient) -> None:
+        if session.tracking is not None:
             self._send(session, session.tracking, NULL_ARRAY)
 
     def _send(self, session: TrackingClient, mode: TrackingOptions, what: object) -> None:

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from elastickv.errors import KvError
-from elastickv.redis_api.codecs.errors import RedisError, from_fault
+from elastickv.errors import Aborted
+from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import format_double
 from elastickv.redis_api.execution.dispatch import Router
 from elastickv.redis_api.execution.policy import Policy
@@ -59,7 +59,7 @@ class Bridge:
         self.wrote = False
         """The script has called a command that may write."""
         self.ended = False
-        """The script was killed or dropped and must not call commands any more."""
+        """The script was killed or aborted and must not call commands any more."""
 
     def open(self, session: Session, database: int, lua: LuaState, *, read_only: bool, allow_oom: bool) -> None:
         """A script of this session begins."""
@@ -93,6 +93,9 @@ class Bridge:
         """redis.call and redis.pcall: execute a command. `lua/sandbox.lua` evaluates the result. Never raises."""
         try:
             return self._perform(words)
+        except Aborted:
+            self.ended = True
+            return _ENDED
         except BaseException:
             return host_failed()
 
@@ -118,19 +121,13 @@ class Bridge:
         return to_lua(self._router.perform(call, argv, self._policy), self.protocol, lua)
 
     def _check(self, route: Route, argv: list[bytes]) -> None:
-        """The last check before a command is executed: flags of the script, memory, and size of the log entry."""
+        """The last check before a command is executed: flags of the script, and memory."""
         if route.replicates:
             if self.read_only:
                 raise _READ_ONLY
             refused = self._state.routes.growth_refused
             if refused is not None and route.deny_oom and not (self.wrote or self.allow_oom):
                 raise refused
-            view = self._state.view
-            if view.forming.size_bytes > view.most_bytes:
-                try:
-                    view.check_size()
-                except KvError as error:
-                    raise from_fault(error) from None
             self.wrote = True
         if self._reader is not None and route.readonly:
             self._state.tracking.announce_reads(

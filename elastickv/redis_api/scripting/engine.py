@@ -1,8 +1,8 @@
 """Runs scripts and functions on the leader, one at a time.
 
 All writes of a script are in one log entry. Writes before an error stay, as in Redis. The interpreter calls a hook
-every 10 000 instructions, and sooner when those take long (`interrupts`). The hook yields to the event loop (`slices`),
-and ends the script after SCRIPT KILL or a change of leader. Functions of Lua's libraries that could run for long in C
+every 10 000 instructions, and sooner when those take long (`interrupts`). The hook may suspend the job (`kv.jobs`),
+and ends the script after SCRIPT KILL or an abort. Functions of Lua's libraries that could run for long in C
 are replaced by functions that call the same hook (`lua/patterns.lua`, `lua/long_calls.lua`).
 """
 
@@ -13,6 +13,7 @@ import math
 from collections.abc import Callable
 from typing import Any, Final
 
+from elastickv.errors import Aborted
 from elastickv.redis_api.codecs.arguments import INT64_MAX, INT64_MIN
 from elastickv.redis_api.codecs.errors import CountedError, RedisError
 from elastickv.redis_api.codecs.replies import Raw, Simple
@@ -21,7 +22,6 @@ from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.scripting.bridge import Bridge
 from elastickv.redis_api.scripting.lua_state import ERROR, RAW, STATUS, Function, LuaState, OutOfMemory
-from elastickv.redis_api.scripting.slices import Slices
 from elastickv.redis_api.table.registry import Reply
 
 log = logging.getLogger(__name__)
@@ -74,7 +74,6 @@ class Engine:
 
     def __init__(self, state: ServerState, router: Router) -> None:
         self._state = state
-        self.slices = Slices(state)
         self._bridge = Bridge(state, router)
         self.running: Running | None = None
         self._lua: LuaState | None = None
@@ -108,8 +107,9 @@ class Engine:
         if running is None:
             return None
         if not running.stop:
-            self.slices.maybe_yield()
-            if self.slices.dropped:
+            try:
+                self._state.view.pause()
+            except Aborted:  # no exception can pass through Lua
                 self._bridge.ended = True
                 running.stop = _ENDED
         return running.stop or None
@@ -131,30 +131,8 @@ class Engine:
         read_only: bool = False,
         allow_oom: bool = False,
     ) -> Reply:
-        """Run a script and return its reply, or `Later`. RedisError when it fails, with the same text as Redis."""
-        argv = call.argv
-        return self.slices.run(
-            lambda: self._execute(
-                call,
-                function,
-                Running(name, argv, is_function, self._state.stopwatch_ns),
-                key_count,
-                words,
-                read_only,
-                allow_oom,
-            )
-        )
-
-    def _execute(
-        self,
-        call: Call,
-        function: Function,
-        running: Running,
-        key_count: int,
-        words: list[bytes],
-        read_only: bool,
-        allow_oom: bool,
-    ) -> Reply:
+        """Run a script and return its reply. RedisError when it fails, with the same text as Redis."""
+        running = Running(name, call.argv, is_function, self._state.stopwatch_ns)
         lua = self.lua
         session = call.session
         in_exec = session.in_exec
@@ -179,6 +157,9 @@ class Engine:
             self._bridge.close()
         if running.stop:
             source, line = lua.restore()
+        if self._bridge.ended:
+            call.view.pause()  # raises Aborted again
+        if running.stop:
             raise _error(_REASONS[running.stop], running.name, source, line)
         return self._reply(result, running.name)
 

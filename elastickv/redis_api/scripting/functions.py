@@ -170,6 +170,8 @@ class Functions:
         for name, library in libraries.items():
             if name not in before or before[name].code != library.code:
                 self._view.put(PREFIX + name, library.code)
+        if self._view.forming:
+            self._view.pin()  # FCALL does not read the records
         self._libraries = libraries
         self._index()
 

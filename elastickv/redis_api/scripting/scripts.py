@@ -10,7 +10,6 @@ from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.scripting.engine import Engine
 from elastickv.redis_api.scripting.functions import Functions
 from elastickv.redis_api.scripting.shebang import script_head
-from elastickv.redis_api.scripting.slices import LEADER_CHANGED, STOPPING
 from elastickv.redis_api.scripting.store import ScriptStore
 
 
@@ -25,7 +24,6 @@ class Scripts:
     def __init__(self, state: ServerState, router: Router) -> None:
         self._state = state
         self.engine = Engine(state, router)
-        self.slices = self.engine.slices
         self.store = ScriptStore(state.view, self.engine)
         self.functions = Functions(state.view, self.engine)
 
@@ -53,11 +51,6 @@ class Scripts:
         return None if function is None else function.flags
 
     def reset(self) -> None:
-        """This node became leader, or its proposals were dropped."""
-        self.slices.drop(LEADER_CHANGED)
+        """This node became leader, or writes were dropped."""
         self.store.reset()
         self.functions.reset()
-
-    def stop(self) -> None:
-        """The node stops."""
-        self.slices.drop(STOPPING)

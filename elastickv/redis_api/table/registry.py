@@ -53,15 +53,11 @@ class Flag(BitFlag):
     """Ours: runs a script, whose own flags say what it may do."""
     MANY_VALUES = auto()
     """Ours: stores any number of values from its arguments, as MSET and RPUSH do."""
-    LONG_READ = auto()
-    """Ours: may read any number of elements, and then runs in steps (`long_reads`)."""
-    LONG_STRING = auto()
-    """Ours: runs in steps if it reads or writes much of a string (`string_replies`). This costs other calls nothing."""
-    SLICED_IF_LONG = auto()
-    """Ours: usually changes few elements, but runs in slices when it is about to change many (`database.TooMany`)."""
-    SLICED = auto()
-    """Ours: may write any number of elements, or read them without `Database.will_read`. Like a script, it always runs
-    in slices (`scripting.slices`)."""
+    AT_ONCE = auto()
+    """Ours: takes time in proportion to its arguments, or calls `View.before_change` if not. A write without this flag
+    or FAST is always a job (`execution.jobs`). A read without it becomes one when the view has counted many steps."""
+    READS_DATA = auto()
+    """Ours: is executed like a read, although Redis does not mark it as one."""
     REPEATABLE = auto()
     """Ours: not a pure read, but safe to send to the leader again when the outcome is unknown."""
     AWAIT_COPY = auto()

@@ -148,7 +148,7 @@ class Clearing:
         """Remove at most `limit` keys whose deadline has passed. Returns how many were removed."""
         view = self._view
         end = EXPIRY + u64(view.now_ms + 1)
-        if self.due_from >= end or self._databases.script_suspended:
+        if self.due_from >= end or self._databases.in_job:
             return 0
         # No scan is needed before the next deadline. Scans are expensive while there are many writes.
         due, self.due_from = due_entries(view, EXPIRY, self.due_from, end, limit)
@@ -189,7 +189,7 @@ class Clearing:
 
         Each call makes one log entry, and blocks the event loop while it scans that many records.
         """
-        if self._databases.script_suspended or not self.purgeable:
+        if self._databases.in_job or not self.purgeable:
             return 0
         for purge_key, _ in self._view.scan(PURGE_PREFIX, prefix_end(PURGE_PREFIX)):
             return max(self._purge_generation(purge_key, limit), 1)

@@ -49,11 +49,6 @@ if TYPE_CHECKING:
 _KEPT_FLAGS: Final = EDITED | CHUNKED | FIELD_DEADLINES
 _LONGEST_INTEGER: Final = 20
 
-BYTES_PER_ELEMENT: Final = 1024
-"""Large values count as one element for so many bytes."""
-MANY_ARGUMENTS: Final = 1024
-"""A command with more arguments runs in steps, too. Each of them may change several records."""
-
 
 class OpenCollection(Unwritten, Protocol):
     """A collection that stays decoded while the commands of a batch change it, and is written once (`keep_open`)."""
@@ -62,10 +57,6 @@ class OpenCollection(Unwritten, Protocol):
 
 
 Kept = TypeVar("Kept", bound=OpenCollection)
-
-
-class TooMany(Exception):
-    """Interrupts a command that is about to read many elements; it starts again in steps (`long_reads`)."""
 
 
 def _sum(text: bytes, step: int) -> int:
@@ -129,7 +120,7 @@ class Database(Lookups):
 
     def set_string(self, key: bytes, value: bytes, deadline: int = 0) -> None:
         """Set the key, whatever its type was. `deadline` 0: it does not expire. This is the hot path of SET."""
-        if len(value) > self.databases.limits.string_bytes:
+        if len(value) > THRESHOLDS.string_bytes:
             self.view.check_size(len(value))
             if self.view.format_version >= string_chunks.FORMAT_VERSION:
                 self._set_chunks(key, value, deadline)
@@ -153,7 +144,7 @@ class Database(Lookups):
 
     def new_chunks(self, source: bytes, start: int = 0) -> Chunks:
         """Write `source[start:]` in chunks. The caller must store their header."""
-        chunks = string_chunks.empty(self.view, self.databases.new_incarnation(), self.databases.limits)
+        chunks = string_chunks.empty(self.view, self.databases.new_incarnation())
         chunks.replace(source, start)
         return chunks
 
@@ -164,7 +155,7 @@ class Database(Lookups):
         """For a record that is written again. If it has a large string of an older format, write this in chunks, and
         return a record that refers to them."""
         if (
-            record.length <= self.databases.limits.string_bytes
+            record.length <= THRESHOLDS.string_bytes
             or record.type is not RecordType.STRING
             or record.chunked
             or record.length > self.view.most_bytes
@@ -259,7 +250,7 @@ class Database(Lookups):
             payload = copy_elements(self.view, record, self.databases.new_incarnation)
         else:
             copy = self.new_chunks(b"")
-            copy.copy_from(chunks, self.databases.limits)
+            copy.copy_from(chunks)
             payload = copy.header()
         self.store(key, record.type, payload, record.deadline, flags=record.raw[0] & _KEPT_FLAGS)
 
@@ -404,12 +395,6 @@ class Database(Lookups):
         elif deadline:
             self.count(0, 1)
 
-    def will_read(self, count: int) -> None:
-        """The command is about to read this many elements. Call this before it changes or counts anything: the command
-        may be interrupted here and start again."""
-        if count > THRESHOLDS.many_elements and self.databases.interruptible:
-            raise TooMany
-
     # notifications
 
     def notify(self, event_class: int, event: bytes, key: bytes) -> None:
@@ -426,10 +411,8 @@ class Database(Lookups):
 
     def touched(self, physical: bytes) -> None:
         """A key changed: call back the clients that watch it."""
-        watched = self.databases.watched
-        if watched:
-            for callback in watched.pop(self.watch_name(physical), ()):
-                callback()
+        if self.databases.watched:
+            self.databases.touch(self.watch_name(physical))
 
     def touch_all(self) -> None:
         """All keys changed: call back the clients that watch an existing key of this database."""

@@ -57,10 +57,10 @@ class Databases:
         """Number of keys removed because they expired."""
         self.expired_fields = 0
         """The same for fields of hashes."""
-        self.script_suspended = False
-        """An unfinished script is suspended (`scripting.slices`): nothing else may change the data that it reads."""
-        self.interruptible = False
-        """Whether the current command can be interrupted by TooMany and executed in steps."""
+        self.in_job = False
+        """A job that may write has begun (`execution.jobs`): nothing else may change the data."""
+        self._touched: dict[bytes, None] = {}
+        """The watched keys that it has changed."""
         self.limits = EncodingLimits()
         self.decoded = DecodedCache()
         self.reservoirs = Reservoirs()
@@ -80,20 +80,40 @@ class Databases:
         return u64(self.view.timestamp())
 
     def load(self) -> None:
-        """Read the catalog and the sizes from the view: this node became leader, or its proposals were dropped."""
+        """Read the catalog and the sizes from the view: this node became leader, or writes were dropped."""
         self.dirty.clear()
         self.reservoirs.clear()
         self.clearing.reset()
         seed = self.view.get(_SEED_KEY)
-        if seed is None:
+        if seed is None and self.view.writable:
             seed = u64(self.rng.getrandbits(64))
             self.view.put(_SEED_KEY, seed)
         self._followed = None
-        self._use(seed, self.view.get(_CATALOG_KEY))
+        self._use(seed or u64(0), self.view.get(_CATALOG_KEY))
+
+    def touch(self, name: bytes) -> None:
+        """Call back those who watch a key, when its change takes effect."""
+        if name not in self.watched:
+            return
+        if self.in_job:
+            self._touched[name] = None
+            return
+        for callback in self.watched.pop(name):
+            callback()
+
+    def touch_all(self) -> None:
+        """Any key may have changed."""
         watched, self.watched = self.watched, {}
         for callbacks in watched.values():
             for callback in callbacks:
                 callback()
+
+    def end_job(self, kept: bool) -> None:
+        self.in_job = False
+        if self._touched:
+            touched, self._touched = self._touched, {}
+            for name in touched if kept else ():
+                self.touch(name)
 
     def follow(self) -> None:
         """Read the catalog again on a follower, if it has changed. Call this before commands read."""

@@ -383,7 +383,7 @@ class SplitExpiring(ExpiringHash):
         return self._deadline_at(self._place(field))
 
     def _timed_items(self) -> Iterator[tuple[bytes, bytes, int]]:
-        self._db.will_read(self._count)
+        self._db.view.will_read(self._count)
         for physical, stored in self._view.scan(self._prefix, prefix_end(self._prefix)):
             field, value = member_of(physical, stored)
             yield field, value, self._deadline_at(physical[len(self._prefix) :])
@@ -391,14 +391,13 @@ class SplitExpiring(ExpiringHash):
     def items(self) -> Iterator[Pair]:
         if self._has_expired_fields:
             return super().items()
-        self._db.will_read(self._count)
+        self._db.view.will_read(self._count)
         return members.items(self._view, self._prefix)
 
     def due(self, time_ms: int) -> int:
         return self._ordered().below(u64(time_ms + 1)) if self._timed else 0
 
     def scan_step(self, cursor: int, count: int) -> tuple[int, list[Pair]]:
-        self._db.will_read(min(count, self._count))
         following, pairs = members.scan_step(self._view, self._prefix, cursor, count)
         return following, [pair for pair in pairs if not self._is_expired(pair[0])]
 
@@ -406,10 +405,7 @@ class SplitExpiring(ExpiringHash):
         """Whether that is cheaper than to read all fields. A draw must be repeated when it finds an expired field."""
         left = len(self)
         draws = wanted * self._count // left
-        if 2 * wanted > left or draws * THRESHOLDS.expiring_draw_cost >= self._count:
-            return False
-        self._db.will_read(draws)
-        return True
+        return 2 * wanted <= left and draws * THRESHOLDS.expiring_draw_cost < self._count
 
     def _draw(self) -> Pair:
         while True:

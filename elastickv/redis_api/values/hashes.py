@@ -24,7 +24,7 @@ from elastickv.redis_api.values.collections import (
     packed_item,
     unpack,
 )
-from elastickv.redis_api.values.database import BYTES_PER_ELEMENT, Database
+from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.expiring_hashes import ExpiringHash, InlineExpiring, SplitExpiring
 from elastickv.redis_api.values.kinds import KINDS, Kind
 from elastickv.redis_api.values.members import Pair
@@ -133,12 +133,8 @@ class SplitHash(SplitMembers):
         return members.get(self._db.view, self._prefix, field)
 
     def items(self) -> Iterator[Pair]:
-        self._db.will_read(self._count)
-        size = 0
-        for field, value in members.items(self._db.view, self._prefix):
-            size += len(value)
-            self._db.will_read(size // BYTES_PER_ELEMENT)
-            yield field, value
+        self._db.view.will_read(self._count)
+        return members.items(self._db.view, self._prefix)
 
     def all(self) -> dict[bytes, bytes]:
         return dict(self.items())

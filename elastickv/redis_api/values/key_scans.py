@@ -77,16 +77,16 @@ def random_key(db: Database) -> bytes | None:
     sample: list[bytes] = []
     expired = 0
     look = None
-    if db.databases.interruptible:
+    if db.view.attempt:
         if not db.sizes()[0]:
             return None
         if db.databases.clearing.overdue:  # the keys that have just expired may be many, and are not flushed yet
-            look = partial(db.will_read, THRESHOLDS.many_elements + 1)
+            look = partial(db.view.will_read, THRESHOLDS.many_elements + 1)
     for physical, raw in _from_anywhere(db, look):
         if has_expired(raw, db.view.now_ms):
             # Many keys may have had the same deadline.
             expired += 1
-            db.will_read(_EXPIRED_COST * expired)
+            db.view.will_read(_EXPIRED_COST * expired)
             db.view.depend_on_all()
         else:
             sample.append(key_of(physical, raw))

@@ -7,7 +7,7 @@ from typing import Final
 
 from elastickv.redis_api.codecs import listpack
 from elastickv.redis_api.values import list_chunks as chunks
-from elastickv.redis_api.values.database import BYTES_PER_ELEMENT, Database
+from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.kinds import KINDS, Kind
 from elastickv.redis_api.values.lists import ChunkPosition, List, store_list
 from elastickv.redis_api.values.records import Record, RecordType
@@ -18,13 +18,10 @@ _SAFE_NODE_BYTES: Final = 8192
 
 def between(opened: List, start: int, end: int) -> list[bytes]:
     """The elements from `start` to `end`, which is excluded; 0 <= start < end <= count."""
-    opened.db.will_read(end - start)
+    opened.db.view.will_read(end - start)
     found: list[bytes] = []
-    size = 0
     for position, low, high in _parts(opened, start, end):
         chunk = opened.chunk(position)
-        size += len(chunk)
-        opened.db.will_read(size // BYTES_PER_ELEMENT)
         found += chunks.part(chunk, low, high)
     return found
 
@@ -45,14 +42,12 @@ def _parts(opened: List, start: int, end: int) -> Iterator[tuple[ChunkPosition, 
 def find(opened: List, value: bytes, *, reverse: bool = False, most: int = 0) -> Iterator[int]:
     """The indexes of equal elements, beginning at one end. At most `most` elements are compared; 0: all."""
     left = most or opened.count
-    opened.db.will_read(min(left, opened.count))
-    passed = size = 0
+    opened.db.view.will_read(min(left, opened.count))
+    passed = 0
     for position, count in opened.positions(reverse):
         if not count:
             continue
         chunk = opened.chunk(position)
-        size += len(chunk)
-        opened.db.will_read(size // BYTES_PER_ELEMENT)
         if value in chunk:
             values = chunks.split(chunk)
             if reverse:

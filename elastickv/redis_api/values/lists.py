@@ -383,7 +383,7 @@ class List:
         yield _TAIL, self._tail_count
 
     def __iter__(self) -> Iterator[bytes]:
-        self.db.will_read(self.count)
+        self.db.view.will_read(self.count)
         for position, count in self.positions():
             if count:
                 yield from chunks.split(self.chunk(position))

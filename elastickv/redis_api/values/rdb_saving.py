@@ -63,7 +63,7 @@ def file_parts(databases: Sequence[Database], libraries: Iterable[bytes], dialec
 
 
 def payload_pieces(db: Database, record: Record, dialect: str) -> list[bytes]:
-    """Return the DUMP payload of a value in pieces. May raise TooMany."""
+    """Return the DUMP payload of a value in pieces. May raise TooLong."""
     kind, parts = value_parts(db, record, dialect)
     pieces: list[bytes] = []
     piece = bytearray((kind,))
@@ -71,7 +71,7 @@ def payload_pieces(db: Database, record: Record, dialect: str) -> list[bytes]:
     for part in db.view.paced(parts):
         piece += part
         if len(piece) >= THRESHOLDS.part_bytes:
-            db.will_read(THRESHOLDS.many_elements + 1)
+            db.view.will_read(THRESHOLDS.many_elements + 1)
             db.view.pause()
             crc = crc64(piece, crc)
             pieces.append(bytes(piece))

@@ -93,7 +93,7 @@ def _producers(value: ProducersValue) -> Parts:
 
 def stored_parts(stream: Stream) -> Iterator[bytes]:
     """Like `write`, for a stream of any size: it is read while the parts are taken, and nothing is compressed."""
-    stream.db.will_read(stream.count)
+    stream.db.view.will_read(stream.count)
     yield rdb.length(sum(1 for _ in _stored_nodes(stream)))
     first = 0
     for stored in _stored_nodes(stream):

@@ -163,7 +163,7 @@ class SplitSet(SplitMembers):
         return members.get(self._db.view, self._prefix, member) is not None
 
     def members(self) -> Iterator[bytes]:
-        self._db.will_read(self._count)
+        self._db.view.will_read(self._count)
         return map(itemgetter(0), members.items(self._db.view, self._prefix))
 
     def all(self) -> Members:

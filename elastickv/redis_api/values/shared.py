@@ -35,6 +35,7 @@ class SharedRecord:
     def write(self, raw: bytes) -> None:
         """Change the record. Only the serving leader may call this, within a command."""
         self._store.view.put(self._key, raw)
+        self._store.view.pin()  # later commands use the copy, so the view cannot know that they depend on it
         self._take(raw)
 
     def reload(self) -> None:

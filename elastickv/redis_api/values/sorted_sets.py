@@ -287,7 +287,7 @@ class SplitSet(SortedSet):
                 return [self._ordered().first()]
             if stop == self._count:
                 return [self._ordered().last()]
-        self._db.will_read(stop - start)
+        self._db.view.will_read(stop - start)
         return self._ordered().slice(start, stop)
 
     def cut(self, start: int, stop: int) -> list[bytes]:
@@ -320,7 +320,7 @@ class SplitSet(SortedSet):
         return 0, found
 
     def entries(self) -> Iterator[bytes]:
-        self._db.will_read(self._count)
+        self._db.view.will_read(self._count)
         for physical, stored in self._view.scan(self._members, prefix_end(self._members)):
             member, key = member_stored(physical[1:], stored)
             yield key + member

@@ -229,9 +229,7 @@ class Stream:
 
     def range(self, start: int, end: int, *, reverse: bool = False) -> Iterator[Entry]:
         """Entries with start <= ID <= end."""
-        for number, (id, stored) in enumerate(self.stored(start, end, reverse=reverse)):
-            if number == THRESHOLDS.many_elements:
-                self.db.will_read(number + 1)
+        for id, stored in self.stored(start, end, reverse=reverse):
             yield id, words_of(stored)
 
     def stored(self, start: int, end: int, *, reverse: bool = False) -> Iterator[tuple[int, bytes]]:

@@ -7,24 +7,17 @@ from typing import Any
 
 from elastickv.redis_api.client.connection import Connection
 from elastickv.redis_api.codecs.errors import INTERNAL, RedisError
+from elastickv.redis_api.codecs.pieces import Pieces
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, Raw, Simple, Verbatim, encode
 from elastickv.redis_api.codecs.resp import encode_command
-from elastickv.redis_api.commands import COMMANDS
+from elastickv.redis_api.execution.dispatch import failure
+from elastickv.redis_api.execution.jobs import Suspended
 from elastickv.redis_api.execution.session import Block
-from elastickv.redis_api.table.registry import Flag
-from elastickv.redis_api.values.database import MANY_ARGUMENTS
+from elastickv.redis_api.execution.transaction import Incomplete
 from tests.kit.clients.resp import Word, decode, pipeline, words
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
 from tests.kit.fakes.wire import Wire
-
-_IN_STEPS = Flag.LONG_READ | Flag.LONG_STRING | Flag.SLICED | Flag.SLICED_IF_LONG
-_LONG = {
-    name.encode()
-    for name, command in COMMANDS.items()
-    if any(one.flags & _IN_STEPS for one in (command, *command.subcommands.values()))
-}
-"""The commands that the server may execute in steps."""
 
 
 class DirectClient:
@@ -76,10 +69,24 @@ class DirectClient:
 
     def reply(self, argv: list[bytes]) -> object:
         """Return the reply before it is encoded. Errors are returned, and blocking commands time out at once."""
-        # In a transaction, such a command is not divided into steps, which would need an event loop.
-        self.call.session.in_exec = argv[0].lower() in _LONG or len(argv) > MANY_ARGUMENTS
+        # As in a transaction, a command that needs no session is no job, so its reply is not encoded yet.
+        route = self.router.get(argv)
+        self.call.session.in_exec = route is not None and bool(route.attempt) and not route.uses_session
+        self.call.session.in_exec &= route is not None and (not route.blocking or route.name.startswith("x"))
+        jobs, slices = self.state.jobs, []
+        schedule, jobs.schedule = jobs.schedule, slices.append
         reply = self.router.execute(self.call, argv)
-        self.call.session.in_exec = False
+        while slices:
+            slices.pop()()
+        jobs.schedule, self.call.session.in_exec = schedule, False
+        if isinstance(reply, Suspended):
+            outcome = reply.job.outcome()
+            failed = isinstance(outcome, Exception)
+            reply = failure(self.state, self.call.session, reply.route, argv, outcome) if failed else outcome
+        if isinstance(reply, Incomplete):
+            reply = reply.complete(self.call.session)
+        if isinstance(reply, Pieces):
+            reply = Raw(encode(reply))
         assert reply is not INTERNAL, f"{argv[0]!r} has raised an exception, which is in the log"
         self._executed += 1
         if not self._executed % self._batch:

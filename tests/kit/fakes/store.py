@@ -130,6 +130,7 @@ class FakeStore:
                     if key in forming.puts:
                         observer(forming.puts[key])
             forming.clear()
+        forming.size_bytes = 0
         ticket = ManualTicket()
         if forming.receipts is not None:
             ticket.waiters = [_Logged(self, forming.receipts), *forming.waiters]

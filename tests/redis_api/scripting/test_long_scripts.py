@@ -15,7 +15,6 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Leader
 from elastickv.redis_api.codecs.errors import NO_LEADER
 from elastickv.redis_api.scripting.scripts import scripts_of
-from elastickv.redis_api.scripting.slices import LEADER_CHANGED
 from tests.kit.clients.socket_client import NoAnswer, SocketClient
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
@@ -41,7 +40,6 @@ def counting(turns: int) -> str:
 async def node() -> AsyncIterator[RedisNode]:
     async with RedisNode(settings=RedisSettings(busy_reply_threshold=60_000)) as node:
         yield node
-        scripts(node).stop()
     for connection in OPEN:
         connection.abort()
     OPEN.clear()
@@ -58,7 +56,7 @@ def scripts(node: RedisNode) -> Any:
 
 async def started(node: RedisNode) -> None:
     # Without a pause, because a fast machine may finish the script within it.
-    await eventually(lambda: scripts(node).slices.suspended is not None, pause=0)
+    await eventually(lambda: node.server.state.jobs.writer is not None, pause=0)
 
 
 async def client(node: RedisNode) -> SocketClient:
@@ -199,7 +197,7 @@ async def test_operators_on_huge_strings_do_not_block_the_event_loop(node: Redis
         began = thread_time()
         await asyncio.sleep(0)
         longest = max(longest, thread_time() - began)
-        turns += scripts(node).slices.suspended is not None
+        turns += node.server.state.jobs.writer is not None
     assert longest < bound
     assert await (await client(node)).call("SCRIPT", "KILL", timeout=60) == b"OK"
     assert "SCRIPT KILL" in str(await task)
@@ -215,8 +213,8 @@ async def test_a_script_that_wrote_cannot_be_killed(node: RedisNode) -> None:
     _, task = await run(node, "EVAL", WRITES_AND_LOOPS, 0)
     other = await client(node)
     assert str(await other.call("SCRIPT", "KILL")).startswith("UNKILLABLE Sorry the script already executed write")
-    scripts(node).slices.drop(LEADER_CHANGED)
-    assert str(await task) == LEADER_CHANGED.text.decode()
+    node.server.state.jobs.abort_all(KvError(Fault.NO_QUORUM))
+    assert str(await task) == "CLUSTERDOWN no quorum"
 
 
 async def test_functions_are_killed_by_their_own_command(node: RedisNode) -> None:
@@ -283,7 +281,7 @@ async def test_a_script_continues_when_its_client_disconnects(node: RedisNode) -
 async def test_the_reply_waits_for_the_commit(node: RedisNode) -> None:
     node.store.hold = True
     _, task = await run(node, "EVAL", counting(4_000_000), 1, "k")
-    await eventually(lambda: scripts(node).slices.suspended is None)
+    await eventually(lambda: node.server.state.jobs.writer is None)
     script_known, written = node.store.tickets
     script_known.release()
     await asyncio.sleep(0.01)
@@ -295,7 +293,7 @@ async def test_the_reply_waits_for_the_commit(node: RedisNode) -> None:
 async def test_a_failed_commit_is_reported_to_the_client(node: RedisNode) -> None:
     node.store.hold = True
     _, task = await run(node, "EVAL", counting(4_000_000), 1, "k")
-    await eventually(lambda: scripts(node).slices.suspended is None)
+    await eventually(lambda: node.server.state.jobs.writer is None)
     script_known, written = node.store.tickets
     script_known.release()
     written.fail(KvError(Fault.OUTCOME_UNKNOWN, "outcome unknown"))
@@ -333,7 +331,7 @@ async def test_stopping_the_node_ends_the_script() -> None:
     await node.server.start()
     connection, task = await run(node, "EVAL", WRITES_AND_LOOPS, 0)
     await node.server.stop(1.0)
-    assert scripts(node).slices.suspended is None
+    assert node.server.state.jobs.writer is None
     assert "the node stops" in str(await task)
     connection.abort()
     OPEN.clear()

@@ -12,12 +12,12 @@ from hypothesis import HealthCheck, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
 
-from elastickv.errors import Fault, KvError
+from elastickv.errors import Fault, KvError, TooLong
 from elastickv.kv.batch import Batch
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.keyspace import ELEMENT, EXPIRY, META, REDIS, expiry_key, prefix_end
 from elastickv.kv.layers import Layer
-from elastickv.kv.view import View
+from elastickv.kv.view import NO_ATTEMPT, READING, View
 from elastickv.redis_api.values import database as database_module
 from elastickv.redis_api.values import events, field_expiry, key_scans
 from elastickv.redis_api.values.collections import SPLIT, elements, incarnation_of, read_split, split_header
@@ -841,10 +841,10 @@ def test_randomkey_becomes_a_long_read_among_many_expired_keys(world: World, mon
     for number in range(100):
         world[0].set_string(b"%d" % number, b"", START + 1)
     world.view.now_ms += 1
-    world.databases.interruptible = True
-    with pytest.raises(database_module.TooMany):
+    world.view.attempt, world.view.steps_left = READING, 50
+    with pytest.raises(TooLong):
         key_scans.random_key(world[0])
-    world.databases.interruptible = False
+    world.view.attempt = NO_ATTEMPT
     assert key_scans.random_key(world[0]) is None
     world[0].set_string(b"alive", b"", 0)
     assert key_scans.random_key(world[0]) == b"alive"

@@ -9,7 +9,7 @@ Which commands are sent again, and for how long, follows the rules of `kv.forwar
 - If the outcome of a blocking command is unknown, the client is disconnected, as by a Redis server that dies: queue
   workers handle this, but not an error reply (docs/decisions/0035-blocked-clients.md).
 - The request timeout does not apply to blocking commands, and scripts and commands on many elements may take longer
-  (`ForwardingRules.working_seconds`).
+  (`Format1Forwarder._working_seconds`).
 
 Decision: docs/decisions/0030-forwarding.md
 """
@@ -19,36 +19,38 @@ from __future__ import annotations
 import asyncio
 import logging
 from functools import partial
+from math import inf
 from typing import Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.forwarding import FIRST_PAUSE, connect
+from elastickv.redis_api.client.format_1.unblocking import UNBLOCK
 from elastickv.redis_api.client.format_1.upstream import Upstream
 from elastickv.redis_api.client.forwarding.forwarder import (
     COPY_SECONDS,
     LEADER_SILENT,
-    MAX_UNANSWERED,
     Forwarder,
     executed_commands,
 )
 from elastickv.redis_api.client.forwarding.rules import ForwardingRules, watches
-from elastickv.redis_api.client.forwarding.transactions import answered
+from elastickv.redis_api.client.forwarding.transactions import Packed, answered
 from elastickv.redis_api.client.general_loop import GeneralLoop
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
 from elastickv.redis_api.client.owner import Owner
+from elastickv.redis_api.client.pending import Entry, first_commands
 from elastickv.redis_api.codecs.errors import UNBLOCKED, RedisError, from_fault
-from elastickv.redis_api.codecs.replies import NULL_ARRAY, encode
+from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.codecs.resp import Words, encode_command
 from elastickv.redis_api.execution.monitor import feed
-from elastickv.redis_api.execution.pending import Fixed, Transaction
+from elastickv.thresholds import THRESHOLDS
 
 log = logging.getLogger(__name__)
 
 OLD_LEADER_SECONDS: Final = 1.0
 """How long a former leader may take to answer the commands that it has received."""
-
-UNBLOCK: Final = b"ELASTICKV.UNBLOCK"
+LONG_SECONDS: Final = 60.0
+"""How long the leader may work on a command of many elements before it sends anything."""
 
 OUTCOME_UNKNOWN: Final = from_fault(
     KvError(Fault.OUTCOME_UNKNOWN, "the connection to the leader was lost after the command was sent")
@@ -72,6 +74,7 @@ class Format1Forwarder(Forwarder):
         self, hub: Hub, owner: Owner, output: Output, rules: ForwardingRules, general_loop: GeneralLoop
     ) -> None:
         super().__init__(hub, owner, output, rules, general_loop)
+        self.uses_relay = False
         self.now = hub.loop.time
         self.advance = owner.advance
         self.upstream: Upstream | None = None
@@ -102,13 +105,15 @@ class Format1Forwarder(Forwarder):
         upstream = self.upstream
         if upstream is None or not upstream.unanswered:
             return False
-        route = self.rules.route(upstream.unanswered[0])
+        route = self.hub.router.get(upstream.unanswered[0])
         return route is not None and route.blocking
 
-    @property
-    def waits_long(self) -> bool:
-        """There is nothing to do until a blocking command is answered or the leader changes."""
-        return not self.owner.backlog and not self._leader_changed_at and self.waits_for_keys
+    def keep_checking(self) -> bool:
+        if not self.owner.backlog and not self._leader_changed_at and self.waits_for_keys:
+            self.hub.wait_long(self.owner)
+        elif self.unanswered:
+            self.hub.wait(self.owner)
+        return self.unanswered
 
     def unblock(self, how: bytes) -> None:
         if self.upstream is not None:
@@ -124,7 +129,6 @@ class Format1Forwarder(Forwarder):
         return upstream is None or upstream.between_replies or not upstream.unanswered
 
     def stop_clock(self) -> None:
-        """No command waits for a leader any more, so the request timeout begins anew for the next one."""
         self._waiting_since = self._refused_since = 0.0
 
     def leave(self) -> bool:
@@ -196,7 +200,7 @@ class Format1Forwarder(Forwarder):
         if upstream is None:
             return False
         session, backlog = self.owner.session, self.owner.backlog
-        free = MAX_UNANSWERED - len(upstream.unanswered)
+        free = THRESHOLDS.forwarded_commands - len(upstream.unanswered)
         if (
             self.congested
             or free <= 0
@@ -206,7 +210,7 @@ class Format1Forwarder(Forwarder):
         ):
             self.hub.wait(self.owner)
             return False
-        if not session.ordinary or self.rules.awaits_copy(backlog[0]):
+        if not session.ordinary:
             return self._send_alone(upstream)
         if self.drop_replies:
             if upstream.unanswered:
@@ -225,7 +229,7 @@ class Format1Forwarder(Forwarder):
         if upstream.unanswered:
             return False
         argv = self.take_alone()
-        hold = argv.local_positions or argv.selects if type(argv) is Transaction else self.rules.awaits_copy(argv)
+        hold = argv.postponed or argv.selects if type(argv) is Packed else self.rules.awaits_copy(argv)
         self._held_command = argv if hold else None
         writes, may_wait = not self.rules.only_reads(argv), self.rules.may_wait(argv)
         self._send(upstream, encode_command(argv), [argv], writes=writes, may_wait=may_wait)
@@ -263,10 +267,10 @@ class Format1Forwarder(Forwarder):
         if upstream.unanswered:
             return
         data, self._held_reply = b"".join(self._held_reply), []
-        if type(self._held_command) is not Transaction:
+        if type(self._held_command) is not Packed:
             self._copy_task = self.hub.loop.create_task(self._reply_after_copy(data))
             return
-        data = answered(self.owner.session, self.hub.router, self._held_command, data)
+        data = answered(self.owner.session, self._held_command, data)
         self._held_command = None
         self._pass_on(data)
         self.general_loop.announce()
@@ -283,7 +287,7 @@ class Format1Forwarder(Forwarder):
         self._pass_on(data)
         self.advance()
 
-    def upstream_lost(self, upstream: Upstream, *, refused: bool) -> None:
+    def upstream_lost(self, upstream: Upstream, *, refused: bool, silent: bool = False) -> None:
         """Repeat or fail the unanswered commands. If the node has `refused` them, none of them was executed."""
         if self.upstream is not upstream or self._copy_task is not None:
             return  # in the second case there is a last reply, which must be passed on before later ones
@@ -305,7 +309,7 @@ class Format1Forwarder(Forwarder):
             )
             owner.abort()
             return
-        owner.backlog.extendleft([self._repeat_or_fail(argv, refused) for argv in reversed(unanswered)])
+        owner.backlog.extendleft([self._repeat_or_fail(argv, refused, silent) for argv in reversed(unanswered)])
         unanswered.clear()
         if refused and owner.backlog:
             now = self.now()
@@ -316,22 +320,16 @@ class Format1Forwarder(Forwarder):
             self.check(now)
         self.hub.loop.call_later(FIRST_PAUSE, self.advance)
 
-    def _repeat_or_fail(self, argv: Words, refused: bool) -> Words:
+    def _repeat_or_fail(self, argv: Words, refused: bool, silent: bool) -> Entry:
         """Return the unanswered command if it may be sent again, otherwise its reply."""
         stats = self.hub.state.stats
-        if type(argv) is Fixed:
-            return argv
         if not refused and not self.rules.only_reads(argv):
             stats.outcome_unknown += 1
-            stats.error(OUTCOME_UNKNOWN.text)
-            return self._failed(OUTCOME_UNKNOWN, wrote=True)
-        if type(argv) is Transaction and argv.depends_on_watch:
-            return Fixed(encode(NULL_ARRAY, self.owner.session.call.protocol), wrote=True)
+            return self.error_reply(argv, OUTCOME_UNKNOWN)
+        if silent:
+            return self.error_reply(argv, LEADER_SILENT)
         stats.forward_retries += 1
-        return argv
-
-    def _failed(self, error: RedisError, *, wrote: bool) -> Fixed:
-        return Fixed(b"" if self.drop_replies else encode(error), wrote=wrote)
+        return self.to_repeat(argv)
 
     def sync_refused(self, upstream: Upstream, text: str) -> None:
         """The leader has refused ELASTICKV.SESSION: unknown user, too many clients, or it is no longer the leader."""
@@ -344,7 +342,7 @@ class Format1Forwarder(Forwarder):
             self.hub.loop.call_later(FIRST_PAUSE, self.advance)
             return
         log.warning("the leader at %s refuses this node: %s", upstream.address, text)
-        if self.owner.backlog:
+        if first_commands(self.owner.backlog, 1):
             self._answer_head(RedisError(b"ERR the leader refuses this node: " + text.encode()))
 
     # time
@@ -372,16 +370,25 @@ class Format1Forwarder(Forwarder):
             self._leader_changed_at = self._leader_changed_at or now
         else:
             self._leader_changed_at = 0.0
-        if not self._leader_changed_at or min(waited, now - self._leader_changed_at) <= OLD_LEADER_SECONDS:
+        silent = not self._leader_changed_at or min(waited, now - self._leader_changed_at) <= OLD_LEADER_SECONDS
+        if silent:
             if waited <= timeout + 0.2 or self.waits_for_keys:
                 return
-            if leader is not None and waited <= self.rules.working_seconds(upstream.unanswered[0]):
+            if leader is not None and waited <= self._working_seconds(upstream.unanswered[0]):
                 return
-            for place, argv in enumerate(upstream.unanswered):
-                if self.rules.only_reads(argv):
-                    upstream.unanswered[place] = self._failed(LEADER_SILENT, wrote=False)
         upstream.close()
-        self.upstream_lost(upstream, refused=False)
+        self.upstream_lost(upstream, refused=False, silent=silent)
+
+    def _working_seconds(self, argv: Words) -> float:
+        """How long a healthy leader may take to answer the command; 0.0 when the request timeout is enough for it."""
+        longest = 0.0
+        for one in executed_commands([argv]):
+            route = self.hub.router.get(one)
+            if route is not None and route.job:
+                return inf
+            if (route is not None and route.command.group != "string") or len(one) > THRESHOLDS.many_arguments:
+                longest = LONG_SECONDS
+        return longest
 
     # the connection
 

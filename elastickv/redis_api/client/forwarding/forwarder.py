@@ -1,6 +1,6 @@
 """What a client's connection needs to have the leader execute its commands, however they get there.
 
-`relay_forwarder` is the usual way. `format_1_forwarder` is that of clusters which have not been finalised.
+`relay` is the usual way. `client.format_1` is that of clusters which have not been finalised.
 """
 
 from __future__ import annotations
@@ -13,21 +13,19 @@ from mypy_extensions import mypyc_attr
 
 from elastickv.errors import KvError
 from elastickv.redis_api.client.forwarding.rules import ForwardingRules
-from elastickv.redis_api.client.forwarding.transactions import prepare, take_queue
+from elastickv.redis_api.client.forwarding.transactions import Packed
 from elastickv.redis_api.client.general_loop import GeneralLoop
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
 from elastickv.redis_api.client.owner import Owner
+from elastickv.redis_api.client.pending import Answered, Entry, Restore, Transaction
 from elastickv.redis_api.codecs.errors import NO_LEADER, RedisError
-from elastickv.redis_api.codecs.replies import encode
+from elastickv.redis_api.codecs.replies import NULL_ARRAY, encode
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.dispatch import end_caching, remember_reads
-from elastickv.redis_api.execution.pending import Fixed, Transaction
 
 log = logging.getLogger(__name__)
 
-MAX_UNANSWERED: Final = 2048
-"""Forwarded commands that may be unanswered; further ones stay in the backlog."""
 COPY_SECONDS: Final = 1.0
 """How long a client waits until its own node has applied a change of users or settings."""
 
@@ -42,6 +40,7 @@ class Forwarder:
         self, hub: Hub, owner: Owner, output: Output, rules: ForwardingRules, general_loop: GeneralLoop
     ) -> None:
         self.hub = hub
+        self.uses_relay = True
         self.owner = owner
         self.session = owner.session
         self.backlog = owner.backlog
@@ -90,6 +89,22 @@ class Forwarder:
     def close(self) -> None:
         """The client has disconnected."""
 
+    def check(self, now: float) -> None:
+        """Fail commands that have waited too long. The relay needs neither this nor the next four."""
+
+    def keep_checking(self) -> bool:
+        """Have `check` called again if that is needed, and return whether it is."""
+        return False
+
+    def stop_clock(self) -> None:
+        """No command waits for a leader any more, so the request timeout begins anew for the next one."""
+
+    def pause(self) -> None:
+        """The client does not read its replies."""
+
+    def resume(self) -> None:
+        """It reads again."""
+
     def raw_input(self, run: list[Words]) -> bytes:
         """Return the bytes in which exactly these commands came; b"" if there are none."""
         raw, self.raw = self.raw, None
@@ -100,20 +115,27 @@ class Forwarder:
         transaction."""
         session = self.session
         argv = self.backlog.popleft()
+        assert isinstance(argv, list)
         self.drop_replies = session.muted or session.skipping
         if self.drop_replies:
             session.skipping = False
             session.update_mode()
-        if type(argv) is not Transaction and argv[0].lower() == b"exec":
-            argv = take_queue(session)
-        if type(argv) is Transaction:
-            prepare(self.hub.router, argv)
-        return argv
+        return Packed(session) if argv[0].lower() == b"exec" else argv
+
+    def to_repeat(self, argv: Words) -> Entry:
+        """Return the entry of the backlog for a command that was sent, but not executed."""
+        session = self.session
+        if type(argv) is Packed and argv.depends_on_watch:
+            return Answered(b"" if self.drop_replies else encode(NULL_ARRAY, session.call.protocol), wrote=True)
+        if self.drop_replies and not session.muted:
+            session.skipping = True
+            session.update_mode()
+        return Transaction(argv.queue) if type(argv) is Packed else argv
 
     def track(self, commands: list[Words]) -> None:
         """Remember the keys that a client with a cache reads, before its commands are sent."""
         for argv in commands:
-            route = self.rules.route(argv)
+            route = self.hub.router.get(argv)
             if route is not None:
                 remember_reads(self.session, route, argv)
                 end_caching(self.session, route)
@@ -125,30 +147,33 @@ class Forwarder:
         except KvError:
             log.debug("the client gets its reply before this node has applied the change")
 
-    def error_reply(self, argv: Words, error: RedisError) -> Fixed:
+    def error_reply(self, argv: Words, error: RedisError) -> Answered:
         """Return the marker that answers an unanswered command with an error."""
         self.hub.state.stats.error(error.text)
-        return Fixed(b"" if self.drop_replies else encode(error), wrote=not self.rules.only_reads(argv))
+        return Answered(b"" if self.drop_replies else encode(error), wrote=not self.rules.only_reads(argv))
 
     def refuse(self, place: int, error: RedisError) -> None:
         """Replace a command of the backlog with an error reply."""
-        argv = self.backlog[place]
+        entry = self.backlog[place]
+        argv = entry if isinstance(entry, list) else [b"exec"]
         if argv[0].lower() == b"exec":
             self.session.end_transaction()
-        self.backlog[place] = Fixed(encode(error), wrote=not self.rules.only_reads(argv))
+        self.backlog[place] = Answered(self.output.take_reply(argv, error), wrote=not self.rules.only_reads(argv))
         self.hub.state.stats.error(error.text)
 
     def fail_backlog(self) -> None:
         """There was no leader within the request timeout: refuse the commands that need one."""
         for place in range(len(self.backlog)):
-            argv = self.backlog[place]
-            if type(argv) is Transaction or (type(argv) is list and self.rules.is_for_leader(argv)):
+            entry = self.backlog[place]
+            if isinstance(entry, Transaction) or (isinstance(entry, list) and self.rules.is_for_leader(entry)):
                 self.refuse(place, NO_LEADER)
-            elif type(argv) is list:
+            elif isinstance(entry, list) or (
+                isinstance(entry, Restore) and (entry.open is not None or entry.saved.silent or self.session.muted)
+            ):
                 break  # it may change the meaning of later commands (MULTI, SELECT)
 
 
 def executed_commands(commands: list[Words]) -> list[Words]:
     """Return the commands of a transaction instead of it."""
     first = commands[0]
-    return first.queue if type(first) is Transaction else commands
+    return first.queue if type(first) is Packed else commands

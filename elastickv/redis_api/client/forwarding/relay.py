@@ -18,29 +18,28 @@ from collections import deque
 from typing import Final
 
 from elastickv.errors import Fault, KvError
-from elastickv.redis_api.client.forwarding.forwarder import LEADER_SILENT, MAX_UNANSWERED, Forwarder, executed_commands
+from elastickv.redis_api.client.forwarding.forwarder import LEADER_SILENT, Forwarder, executed_commands
 from elastickv.redis_api.client.forwarding.rules import ForwardingRules, watches
-from elastickv.redis_api.client.forwarding.transactions import answered
+from elastickv.redis_api.client.forwarding.transactions import Packed, answered
 from elastickv.redis_api.client.general_loop import GeneralLoop
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
 from elastickv.redis_api.client.owner import Owner
+from elastickv.redis_api.client.pending import Answered, Entry
 from elastickv.redis_api.codecs.errors import UNBLOCKED, from_fault
+from elastickv.redis_api.codecs.pieces import Pieces
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, encode
 from elastickv.redis_api.codecs.resp import Parser, Words, encode_command
-from elastickv.redis_api.execution.long_reads import Pieces
 from elastickv.redis_api.execution.monitor import feed
-from elastickv.redis_api.execution.pending import Fixed, Transaction
 from elastickv.relay.client import Request
 from elastickv.relay.frames import REDIS
+from elastickv.thresholds import THRESHOLDS
 
 WATCHING: Final = 1
 """A mode: the leader was asked to watch keys. If it does not, EXEC must answer nil."""
 NO_TOUCH: Final = 2
 TRACKING: Final = 4
 
-REQUEST_BYTES: Final = 1 << 20
-"""A request gets no further command when it has this size."""
 FEWEST_COMMANDS: Final = 16
 
 
@@ -55,7 +54,7 @@ class RelayForwarder(Forwarder):
         """The cluster-wide name of the client; empty before its first request."""
         self._commands: list[Words] = []
         """Those of the request."""
-        self._most = MAX_UNANSWERED
+        self._most = THRESHOLDS.forwarded_commands
         """The limit of commands for a request. It follows what the leader executes at once."""
         self._plain = True
         """The commands need nothing but their replies."""
@@ -91,7 +90,7 @@ class RelayForwarder(Forwarder):
         else:
             argv = self.take_alone()
             commands, request.write, self._plain = [argv], not rules.only_reads(argv), False
-            watching = argv.depends_on_watch if type(argv) is Transaction else watching
+            watching = argv.depends_on_watch if type(argv) is Packed else watching
             body = encode_command(argv)
         self._commands = commands
         self._arrived_at = session.arrived_at
@@ -118,10 +117,10 @@ class RelayForwarder(Forwarder):
         return True
 
     def _encode(self, commands: list[Words]) -> bytes:
-        """Encode the commands. Those beyond REQUEST_BYTES return to the backlog."""
+        """Encode the commands. Those beyond `forwarded_bytes` return to the backlog."""
         parts: list[bytes] = []
         size = 0
-        while len(parts) < len(commands) and size < REQUEST_BYTES:
+        while len(parts) < len(commands) and size < THRESHOLDS.forwarded_bytes:
             parts.append(encode_command(commands[len(parts)]))
             size += len(parts[-1])
         while len(commands) > len(parts):
@@ -172,8 +171,10 @@ class RelayForwarder(Forwarder):
             return
         self._commands = []
         self._unblock = b""
-        if done < len(commands) or self._most < MAX_UNANSWERED:
-            self._most = min(max(FEWEST_COMMANDS, 2 * (done if done < len(commands) else self._most)), MAX_UNANSWERED)
+        if done < len(commands) or self._most < THRESHOLDS.forwarded_commands:
+            self._most = min(
+                max(FEWEST_COMMANDS, 2 * (done if done < len(commands) else self._most)), THRESHOLDS.forwarded_commands
+            )
             while len(commands) > done:
                 self.backlog.appendleft(commands.pop())
         if not self._request.patient:
@@ -192,8 +193,10 @@ class RelayForwarder(Forwarder):
             return
         if watches(commands):
             self.session.remote_watch = self._has_watched = True
-        if type(first) is Transaction and (first.local_positions or first.selects):
-            parts = [answered(self.session, self.hub.router, first, b"".join(parts))]
+        if type(first) is Packed and (first.postponed or first.selects):
+            self.output.reply_owed = True  # for the invalidations of its postponed commands
+            parts = [answered(self.session, first, b"".join(parts))]
+            self.output.reply_owed = False
         if self.drop_replies:
             parts = []
         awaits_copy = self.rules.awaits_copy(first)
@@ -214,7 +217,6 @@ class RelayForwarder(Forwarder):
         session = self.session
         commands, self._commands = self._commands, []
         how, self._unblock = self._unblock, b""
-        first = commands[0]
         if self._request.losses:
             self.hub.state.stats.forward_retries += len(commands)
         if session.tracking is not None:
@@ -222,13 +224,11 @@ class RelayForwarder(Forwarder):
         if self._wait_ended and how:
             self.owner.end_without_reply()
             return
-        if how or (type(first) is Transaction and first.depends_on_watch):
+        if how:
             reply = encode(UNBLOCKED if how == b"ERROR" else NULL_ARRAY, session.call.protocol)
-            commands = [Fixed(b"" if self.drop_replies else reply, wrote=True)]
-        elif self.drop_replies and not session.muted:
-            session.skipping = True
-            session.update_mode()
-        self._continue_with(commands)
+            self._continue_with([Answered(b"" if self.drop_replies else reply, wrote=True)])
+        else:
+            self._continue_with([self.to_repeat(argv) for argv in commands])
 
     def failed(self, error: KvError) -> None:
         commands, self._commands = self._commands, []
@@ -241,13 +241,13 @@ class RelayForwarder(Forwarder):
             return
         if error.fault is Fault.NO_QUORUM:
             self.fail_backlog()
-        replies: list[Words] = []
+        replies: list[Entry] = []
         for argv in commands:
             harmless = unknown and self.rules.only_reads(argv)
             self.hub.state.stats.outcome_unknown += unknown and not harmless
             replies.append(self.error_reply(argv, LEADER_SILENT if harmless else from_fault(error)))
         self._continue_with(replies)
 
-    def _continue_with(self, commands: list[Words]) -> None:
+    def _continue_with(self, commands: list[Entry]) -> None:
         self.backlog.extendleft(reversed(commands))
         self.owner.advance()

@@ -3,20 +3,13 @@
 from __future__ import annotations
 
 from collections import deque
-from math import inf
-from typing import Final
 
-from elastickv.redis_api.codecs.errors import RedisError
+from elastickv.redis_api.client.forwarding.transactions import Packed
+from elastickv.redis_api.client.pending import Entry
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.dispatch import Router
-from elastickv.redis_api.execution.pending import Transaction
-from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Session
 from elastickv.redis_api.table.registry import Flag
-from elastickv.redis_api.values.database import MANY_ARGUMENTS
-
-LONG_SECONDS: Final = 60.0
-"""How long the leader may work on a command of many elements before it sends anything."""
 
 
 def watches(commands: list[Words]) -> bool:
@@ -32,19 +25,12 @@ class ForwardingRules:
         self._session = session
         self._router = router
 
-    def route(self, argv: Words) -> Route | None:
-        """Return None if there is no such command."""
-        try:
-            return self._router.find(argv)
-        except RedisError:
-            return None
-
     def is_for_leader(self, argv: Words) -> bool:
         """Return False if this node executes, queues or refuses the command itself."""
         session = self._session
         route = self._router.plain.get(argv[0]) if session.ordinary else None
         if route is None:
-            route = self.route(argv)
+            route = self._router.get(argv)
         if route is None or not route.accepts(len(argv)) or not session.authenticated:
             return False
         if route.name == "exec":
@@ -53,11 +39,11 @@ class ForwardingRules:
             # Only the leader knows whether the keys that it watches have changed, so it also gets an empty queue.
             needed = bool(session.queue) or session.remote_watch
             return needed and session.queue is not None and not session.queue_failed and not session.dirty
-        if session.queue is not None:
+        if session.queue is not None or (route.internal and not session.forwarded_from):
             return False
         return not route.is_local(argv) and session.call.denial(route.command, argv) is None
 
-    def take_run(self, backlog: deque[Words], most: int) -> tuple[list[Words], bool, bool]:
+    def take_run(self, backlog: deque[Entry], most: int) -> tuple[list[Words], bool, bool]:
         """Remove the commands from the head of the backlog that can be sent together; a blocking one is sent alone.
         Return them, whether one of them must not be repeated, and whether all are commands for the hot loop."""
         run: list[Words] = []
@@ -66,24 +52,28 @@ class ForwardingRules:
         writes, all_plain = False, True
         while backlog and len(run) < most:
             argv = backlog[0]
-            if type(argv) is not list:
+            if not isinstance(argv, list):
                 break
             route = plain.get(argv[0])
             if route is None or route.local or not route.accepts(len(argv)) or call.denial(route.command, argv):
                 if (run and not self.is_for_leader(argv)) or self.awaits_copy(argv):
                     break
                 if self.blocks(argv):
-                    return (run, writes, all_plain) if run else ([backlog.popleft()], not self.only_reads(argv), False)
+                    if run:
+                        break
+                    backlog.popleft()
+                    return [argv], not self.only_reads(argv), False
                 writes = writes or not self.only_reads(argv)
                 all_plain = all_plain and route is not None
             else:
                 writes = writes or not route.readonly
-            run.append(backlog.popleft())
+            run.append(argv)
+            backlog.popleft()
         return run, writes, all_plain
 
     def blocks(self, argv: Words) -> bool:
         """Whether this is a blocking command, including WAIT."""
-        route = self.route(argv)
+        route = self._router.get(argv)
         return route is not None and route.blocking and (self.may_wait(argv) or route.name == "wait")
 
     def awaits_copy(self, argv: Words) -> bool:
@@ -91,38 +81,24 @@ class ForwardingRules:
         when this node has applied the change, so that its next command is executed with it."""
         if type(argv) is not list or argv[0].lower() not in (b"acl", b"config"):
             return False
-        route = self.route(argv)
+        route = self._router.get(argv)
         return route is not None and Flag.AWAIT_COPY in route.command.flags
 
     def only_reads(self, argv: Words) -> bool:
         """Whether the command may be sent again when its reply was lost."""
-        if type(argv) is Transaction:
+        if type(argv) is Packed:
             return all(self.only_reads(one) for one in argv.queue)
-        route = self.route(argv)
+        route = self._router.get(argv)
         return route is not None and (route.readonly or route.is_local(argv) or Flag.REPEATABLE in route.command.flags)
 
     def may_wait(self, argv: Words) -> bool:
         """Whether this is a blocking command, which may wait for data."""
-        if type(argv) is Transaction:
+        if type(argv) is Packed:
             return False
-        route = self.route(argv)
+        route = self._router.get(argv)
         if route is None or not route.blocking or Flag.REPEATABLE in route.command.flags:
             return False
         if route.name not in ("xread", "xreadgroup"):
             return True
         options = [word.upper() for word in argv[1:]]
         return b"BLOCK" in options[: options.index(b"STREAMS") if b"STREAMS" in options else None]
-
-    def working_seconds(self, argv: Words) -> float:
-        """How long a healthy leader may take to answer the command; 0.0 when the request timeout is enough for it."""
-        longest = 0.0
-        for one in argv.queue if type(argv) is Transaction else (argv,):
-            route = self.route(one)
-            if route is None:
-                continue
-            flags = route.command.flags
-            if flags & (Flag.SCRIPT | Flag.SLICED):
-                return inf
-            if flags & (Flag.LONG_READ | Flag.SLICED_IF_LONG) or len(one) > MANY_ARGUMENTS:
-                longest = LONG_SECONDS
-        return longest

@@ -6,72 +6,52 @@ reply of the leader.
 
 from __future__ import annotations
 
-from elastickv.redis_api.codecs.errors import RedisError
-from elastickv.redis_api.codecs.replies import encode, reply_end
-from elastickv.redis_api.execution.dispatch import Router
-from elastickv.redis_api.execution.pending import Transaction
-from elastickv.redis_api.execution.policy import IN_EXEC
+from mypy_extensions import mypyc_attr
+
+from elastickv.redis_api.codecs.replies import reply_end
+from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.session import Session
+from elastickv.redis_api.execution.transaction import Incomplete
 
 
-def take_queue(session: Session) -> Transaction:
-    """Return the queued commands as one command, and end the transaction in the session."""
-    assert session.queue is not None
-    transaction = Transaction(session.queue, session.remote_watch)
-    session.remote_watch = False
-    session.end_transaction()
-    return transaction
+@mypyc_attr(native_class=False)
+class Packed(Words):
+    """The command ELASTICKV.EXEC. It takes the transaction out of the session."""
+
+    def __init__(self, session: Session) -> None:
+        super().__init__((b"ELASTICKV.EXEC",))
+        assert session.queue is not None
+        self.queue: list[Words] = session.queue
+        self.depends_on_watch = session.remote_watch
+        """If it is sent to another node than the one that watches the keys, it answers nil."""
+        self.postponed: set[int] = set()
+        self.selects: set[int] = set()
+        """Positions in the queue."""
+        session.remote_watch = False
+        session.end_transaction()
+        words: Words = []
+        for place, argv in enumerate(self.queue):
+            route = session.state.routes.get(argv)
+            if route is not None and route.name == "select":
+                self.selects.add(place)
+            elif route is not None and route.is_local(argv):
+                self.postponed.add(place)
+                continue
+            words.append(b"%d" % len(argv))
+            words += argv
+        self.extend(words)
 
 
-def prepare(router: Router, transaction: Transaction) -> None:
-    """Fill in the words to send, without the commands that this node answers."""
-    transaction[1:] = []
-    transaction.local_positions.clear()
-    transaction.selects.clear()
-    sent = 0
-    for place, argv in enumerate(transaction.queue):
-        try:
-            route = router.find(argv)
-        except RedisError:
-            route = None  # the leader answers with the error
-        if route is not None and route.name != "select" and route.is_local(argv):
-            transaction.local_positions.append(place)
-            continue
-        if route is not None and route.name == "select":
-            transaction.selects.append((sent, argv[1]))
-        transaction.append(b"%d" % len(argv))
-        transaction += argv
-        sent += 1
-
-
-def answered(session: Session, router: Router, transaction: Transaction, data: bytes) -> bytes:
+def answered(session: Session, transaction: Packed, data: bytes) -> bytes:
     """Return the reply for the client; `data` is that of the leader. If the transaction has selected a database, the
     session uses it from now on."""
     if not data.startswith(b"*") or data.startswith(b"*-1"):
         return data  # it was not executed
-    at, passed = data.index(b"\r\n") + 2, 0
-    for place, number in transaction.selects:
-        for _ in range(place - passed):
-            at = reply_end(data, at)
-        passed = place
-        if not data.startswith(b"-", at):
-            session.call.db = session.state.databases.numbered[int(number)]
-    return _splice(session, router, transaction, data) if transaction.local_positions else data
-
-
-def _splice(session: Session, router: Router, transaction: Transaction, data: bytes) -> bytes:
-    """Insert the replies of this node into those of the leader."""
-    call = session.call
     at = data.index(b"\r\n") + 2
-    parts = [b"*%d\r\n" % len(transaction.queue)]
-    here = set(transaction.local_positions)
-    session.in_exec = True
+    replies: list[bytes] = []
     for place, argv in enumerate(transaction.queue):
-        if place in here:
-            parts.append(encode(router.perform(call, argv, IN_EXEC), call.protocol))
-        else:
-            end = reply_end(data, at)
-            parts.append(data[at:end])
-            at = end
-    session.in_exec = False
-    return b"".join(parts)
+        start, at = at, at if place in transaction.postponed else reply_end(data, at)
+        replies.append(data[start:at])
+        if place in transaction.selects and not data.startswith(b"-", start):
+            session.call.db = session.state.databases.numbered[int(argv[1])]
+    return Incomplete(transaction.queue, replies).complete(session).encoded

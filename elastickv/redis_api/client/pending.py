@@ -1,0 +1,73 @@
+"""What waits in a client's connection: the entries of its backlog, and the replies in its outbox."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Sequence
+from typing import TypeAlias
+
+from elastickv.kv.ports import Ticket
+from elastickv.redis_api.codecs.resp import Words
+from elastickv.redis_api.execution.session import SavedSession
+
+
+class Answered:
+    """A command whose reply is known."""
+
+    __slots__ = ("last", "reply", "wrote")
+
+    def __init__(self, reply: bytes, *, wrote: bool = False, last: bool = False) -> None:
+        self.reply = reply
+        self.wrote = wrote
+        """The command is one that writes."""
+        self.last = last
+        """The connection is closed after this reply."""
+
+
+class Transaction:
+    """An EXEC that is repeated."""
+
+    def __init__(self, queue: list[Words]) -> None:
+        self.queue = queue
+
+
+class Restore:
+    """Gives the session the state in which the client sent the following commands."""
+
+    def __init__(self, saved: SavedSession) -> None:
+        self.saved = saved
+        self.open: tuple[list[Words], bool, int] | None = None
+        """`queue`, `queue_failed` and `database_in_queue` of a MULTI that has no EXEC yet."""
+
+
+Entry: TypeAlias = Words | Answered | Transaction | Restore
+
+
+def first_commands(backlog: deque[Entry], most: int) -> list[Words]:
+    commands: list[Words] = []
+    for entry in backlog:
+        if not isinstance(entry, list) or len(commands) == most:
+            break
+        commands.append(entry)
+    return commands
+
+
+class PendingReplies:
+    """Replies that are sent together, and the ticket that they wait for."""
+
+    __slots__ = ("arrived_at", "before", "parts", "requests", "retry", "ticket", "wrote")
+
+    def __init__(self, parts: list[bytes], arrived_at: int = 0, wrote: bool = False) -> None:
+        self.parts = parts
+        """One encoded reply for each command; b"" if the client has turned it off."""
+        self.arrived_at = arrived_at
+        """When the commands arrived, in `stopwatch_ns()`; 0 if their duration is not measured."""
+        self.wrote = wrote
+        """One of the commands writes."""
+        self.ticket: Ticket | None = None
+        """None if they only wait for the replies before them."""
+        self.requests: Sequence[Entry] = ()
+        """For each reply, what to execute again if they turn out not to be in the log."""
+        self.before: SavedSession | None = None
+        """The session before the first of these."""
+        self.retry = False

@@ -1,0 +1,163 @@
+"""Redis requests as jobs (`kv.jobs`). This is the one place that keeps or discards all that a request has done.
+
+| what a job changes or causes                | until its end                           | if it is discarded |
+|---------------------------------------------|-----------------------------------------|--------------------|
+| records                                     | in its layer                            | dropped            |
+| messages, invalidations, the audit log      | collected                               | dropped            |
+| signals to WATCH and to blocked clients     | collected                               | dropped            |
+| key counts, settings, users, scripts        | only the job uses the changed copies    | read again         |
+| its session                                 | changed; the client waits               | restored           |
+| the node and other connections (`Route.irreversible`) | not executed (`transaction`)  | never executed     |
+
+Statistics, the slow log and MONITOR show attempts, too.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable
+from random import Random
+
+from elastickv.kv.jobs import Job
+from elastickv.kv.view import View
+from elastickv.redis_api.codecs.pieces import Pieces, pieces
+from elastickv.redis_api.execution.session import Call, Unfinished
+from elastickv.redis_api.messages.pubsub import Event
+from elastickv.redis_api.values.database import Database
+from elastickv.redis_api.values.databases import Databases
+from elastickv.thresholds import THRESHOLDS
+
+
+class Suspended(Unfinished):
+    """The reply is the result of a job."""
+
+    def __init__(self, job: RequestJob) -> None:
+        self.job = job
+
+
+def run_job(call: Call, handler: Callable[[Call], object], writes: bool) -> object:
+    """Return or raise what the handler does, or return `Suspended`. As in Redis, writes before an error stay."""
+    job = Writing(call, handler) if writes else Reading(call, handler)
+    job.jobs.start(job)
+    if not job.done:
+        return Suspended(job)
+    outcome = job.outcome()
+    if isinstance(outcome, Exception):
+        raise outcome
+    return outcome
+
+
+class RequestJob(Job):
+    def __init__(self, call: Call, handler: Callable[[Call], object], writes: bool) -> None:
+        super().__init__(call.session.state.jobs, writes)
+        self.state = call.session.state
+        self.call = call
+        self.argv = call.argv
+        self.handler = handler
+        self.on_end: Callable[[object], None] | None = None
+        self._events: list[Event] = []
+        """Between slices its messages, and during a slice those of others."""
+
+    def outcome(self) -> object:
+        """Return the reply or the exception, and hand over the messages. The request must be concluded now."""
+        if self.fault is not None:
+            return self.fault
+        if self._events:
+            self.state.outgoing += self._events
+        return self.result
+
+    def work(self, view: View) -> object:
+        reply = self.handler(self.call)
+        if not isinstance(reply, (list, dict, bytes)):
+            return reply
+        if self.writes and not self.slices and (isinstance(reply, bytes) or len(reply) <= THRESHOLDS.piece_items):
+            return reply
+        parts: deque[bytes] = deque()
+        for piece in pieces(reply, self.call.protocol):
+            parts.append(piece)
+            self.pause()
+        return Pieces(parts)
+
+    def enter(self) -> None:
+        self._events, self.state.outgoing = self.state.outgoing, self._events
+
+    def leave(self) -> None:
+        self._events, self.state.outgoing = self.state.outgoing, self._events
+
+    def ended(self) -> None:
+        on_end, self.on_end = self.on_end, None
+        if self.writes:
+            self.state.on_job_ended()
+        if on_end is not None:
+            on_end(self.outcome())
+
+
+class Reading(RequestJob):
+    def __init__(self, call: Call, handler: Callable[[Call], object]) -> None:
+        super().__init__(call, handler, False)
+
+    def enter(self) -> None:
+        state = self.state
+        if not self.slices and self.fault is None:
+            state.databases.save_sizes()
+            if state.on_executed is not None:
+                state.on_executed(self.call.session, self.argv)
+        super().enter()
+
+    def work(self, view: View) -> object:
+        live = self.call
+        databases = Databases(view, len(live.databases.numbered), Random(live.databases.rng.getrandbits(64)))
+        databases.limits, databases.listener = live.databases.limits, live.databases.listener
+        databases.load()
+        call = self.call = Call(live.session, databases, view)
+        call.db, call.protocol, call.argv = databases.numbered[live.db.number], live.protocol, self.argv
+        return super().work(view)
+
+
+class Writing(RequestJob):
+    """Has the databases to itself: other clients, expiry and eviction wait."""
+
+    def __init__(self, call: Call, handler: Callable[[Call], object]) -> None:
+        super().__init__(call, handler, True)
+        assert self.jobs.writer is None, "requests wait for the job that writes"
+        call.databases.save_sizes()  # those that earlier requests have changed
+        self._now_ms = call.view.now_ms
+        self._before = call.session.save()
+        self._dirty: list[Database] = []
+        self._left_at = 0
+
+    def enter(self) -> None:
+        super().enter()
+        state = self.state
+        state.databases.in_job = True
+        if self.slices:
+            state.view.now_ms = self._now_ms
+            state.suspended_ns += state.stopwatch_ns() - self._left_at
+            state.databases.dirty.update(self._dirty)
+            state.users.reload()
+
+    def leave(self) -> None:
+        super().leave()
+        state = self.state
+        if not self.done:
+            # The other APIs propose batches meanwhile, and clients log in.
+            self._dirty = list(state.databases.dirty)
+            state.databases.dirty.clear()
+            dependency = state.view.dependency
+            state.users.reload()
+            state.view.dependency = dependency
+            state.some_wait = True
+            self._left_at = state.stopwatch_ns()
+            return
+        state.databases.end_job(self.fault is None)
+        if self.fault is not None:
+            self.discard()
+        while state.deferred:
+            state.deferred.pop(0)()
+        if state.users_changed:
+            state.users.announce(self.call.session)
+
+    def discard(self) -> None:
+        self.state.deferred.clear()
+        self.state.reload()
+        self.call.session.restore(self._before)

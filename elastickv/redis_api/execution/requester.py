@@ -1,0 +1,93 @@
+"""What all clients whose requests this node executes have in common: a request may wait, and then it is resumed."""
+
+from __future__ import annotations
+
+import asyncio
+from abc import abstractmethod
+from functools import partial
+
+from elastickv.errors import Fault, KvError
+from elastickv.marks import reached
+from elastickv.redis_api.execution.announcements import Announcements
+from elastickv.redis_api.execution.blocking import Blocked, Blocking, Client
+from elastickv.redis_api.execution.dispatch import failure, finish
+from elastickv.redis_api.execution.jobs import Suspended
+from elastickv.redis_api.execution.session import Block, Later, Session, Unfinished
+
+
+class Requester(Client):
+    def __init__(self, session: Session, blocking: Blocking, announcements: Announcements) -> None:
+        super().__init__(session, announcements)
+        self.blocking = blocking
+        self.state = session.state
+        self.task: asyncio.Task[None] | None = None
+
+    @abstractmethod
+    def repeat(self, argv: list[bytes]) -> None:
+        """Have the next leader execute the request that has waited. It has had no effect."""
+
+    def block(self, block: Block) -> None:
+        self.blocking.add(self, block)
+
+    def wait(self, unfinished: Unfinished) -> None:
+        """Conclude the earlier requests, and wait for this one."""
+        self.session.blocked = unfinished
+        self.blocking.conclude(self)
+        if isinstance(unfinished, Suspended):
+            unfinished.job.on_end = partial(self._resume, unfinished)
+        elif isinstance(unfinished, Later):
+            self.task = asyncio.get_running_loop().create_task(self._await(unfinished))
+        elif isinstance(unfinished, Block):
+            self.block(unfinished)
+
+    async def _await(self, later: Later) -> None:
+        try:
+            outcome = await later.coroutine
+        except Exception as error:
+            outcome = error
+        except asyncio.CancelledError:
+            finish(self.session, later.route, later.original, later.spent_ns, in_steps=True)
+            raise
+        self._resume(later, outcome)
+
+    def _resume(self, unfinished: Unfinished, outcome: object) -> None:
+        session, state, argv = self.session, self.state, unfinished.original
+        if session.blocked is not unfinished:
+            return
+        session.blocked = self.task = None
+        if isinstance(outcome, KvError) and outcome.fault is Fault.NOT_LEADER:
+            reached("a request that has waited is repeated at the next leader")
+            self.repeat(argv)
+            return
+        if isinstance(unfinished, Suspended):
+            unfinished.spent_ns = unfinished.job.spent_ns
+            self.used_store = unfinished.job.writes and unfinished.job.fault is None
+            if isinstance(outcome, Block):
+                self._block_after_job(unfinished, outcome)
+                return
+            if state.on_executed is not None and self.used_store:
+                state.on_executed(session, argv)
+        if isinstance(outcome, Exception):
+            outcome = failure(state, session, unfinished.route, argv, outcome)
+        finish(session, unfinished.route, argv, unfinished.spent_ns, in_steps=True)
+        self.resumed(unfinished, argv, outcome)
+        self.blocking.conclude(self)
+
+    def _block_after_job(self, job: Suspended, block: Block) -> None:
+        reached("a job ends by waiting for keys")
+        block.route, block.original, block.spent_ns = job.route, job.original, job.spent_ns
+        self.wait(block)
+        for key in block.keys:  # they may have changed since its snapshot
+            self.state.wake(self.session.call.db, key)
+
+    def cancel(self) -> None:
+        """End the request that waits, without a reply or an effect."""
+        blocked = self.session.blocked
+        if isinstance(blocked, Blocked):
+            self.blocking.remove(blocked)
+        elif isinstance(blocked, Suspended):
+            reached("the client of a job has gone")
+            blocked.job.abort(KvError(Fault.SHUTTING_DOWN))
+        if self.task is not None:
+            self.task.get_loop().call_soon(self.task.cancel)  # it must have begun, so that it cleans up
+        self.session.blocked = self.task = None
