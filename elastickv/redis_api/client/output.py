@@ -268,8 +268,7 @@ class Output:
         if self._state.output_limited:
             self.check_output(sum(map(len, left)))
         while left and self.transport is not None:
-            if self.outbox or self.paused:
-                # Earlier replies wait for a commit, or the client does not read.
+            if self.paused:
                 await asyncio.sleep(PAUSE_SECONDS)
                 continue
             self._mid_reply = True

@@ -31,7 +31,7 @@ _NOT_IN_GROUP: Final = (
 )
 _ELEMENTS_PER_DELIVERY: Final = 2 * ELEMENTS_PER_ENTRY
 _STEPS = 1000
-"""A command that waits cannot run in slices. So CLAIM then reads at most this many pending entries at a time."""
+"""A command that waits cannot be a job. So CLAIM then reads at most this many pending entries at a time."""
 _NEW_IN_XREAD: Final = RedisError(
     b"ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option."
 )

@@ -85,11 +85,9 @@ def _in_job(route: Route, call: Call) -> object:
         reply = route.handler(call)
         if view.depth and view.forming.size_bytes > view.most_bytes:
             view.check_size()
-    except RedisError:
-        raise
     except Exception as error:
         job = call.state.jobs.writer
-        if job is None or not view.depth or (isinstance(error, KvError) and error.fault is Fault.WRONG_TYPE):
+        if job is None or not view.depth or _is_harmless(route, error):
             raise
         if not isinstance(error, KvError):
             log.exception("command %r of client %d failed", route.name, call.session.id)
@@ -98,6 +96,12 @@ def _in_job(route: Route, call: Call) -> object:
         raise Aborted from None
     view.step(1)
     return reply
+
+
+def _is_harmless(route: Route, error: Exception) -> bool:
+    if isinstance(error, KvError):
+        return error.fault is Fault.WRONG_TYPE or not route.replicates
+    return isinstance(error, RedisError)
 
 
 def _handle(call: Call, route: Route) -> object:
@@ -147,11 +151,8 @@ class Router(Routes):
             yield traits_of(session.state, route, argv)
             return
         for queued in (session.queue if route.name == "exec" else queue_in(argv)) or ():
-            try:
-                found = self.find(queued)
-            except RedisError:
-                continue  # queued by a node with another version; EXEC answers it with an error
-            yield traits_of(session.state, found, queued)
+            if found := self.get(queued):  # else a node with another version has queued it
+                yield traits_of(session.state, found, queued)
 
     def execute(self, call: Call, argv: list[bytes]) -> object:
         """Execute a command that the client has sent."""

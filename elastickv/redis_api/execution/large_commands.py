@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.session import Session
 from elastickv.redis_api.table.stats import CommandLog
@@ -33,9 +32,6 @@ def _log(session: Session, log: CommandLog, argv: Words, size: int) -> None:
     if size < log.least:
         return
     state = session.state
-    try:
-        route = state.routes.find(argv)
-    except RedisError:
-        return
-    if route.accepts(len(argv)) and not route.skip_slow_log:
+    route = state.routes.get(argv)
+    if route is not None and route.accepts(len(argv)) and not route.skip_slow_log:
         log.add(route.name, argv, size, state.clock.wall_ms() // 1000, session.address, session.name)

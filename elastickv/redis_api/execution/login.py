@@ -5,7 +5,7 @@ from __future__ import annotations
 from elastickv.redis_api.acl.permissions import Denial, may_subscribe
 from elastickv.redis_api.acl.rules import User
 from elastickv.redis_api.acl.users import DEFAULT
-from elastickv.redis_api.codecs.errors import WRONG_PASSWORD, RedisError
+from elastickv.redis_api.codecs.errors import WRONG_PASSWORD
 from elastickv.redis_api.execution.client_info import describe
 from elastickv.redis_api.execution.session import Session
 from elastickv.redis_api.messages.pubsub import Kind
@@ -31,11 +31,8 @@ def log_in(session: Session, name: bytes, password: bytes, command: bytes) -> No
 def would_refuse(session: Session, argv: list[bytes]) -> bool:
     """Return whether this node would refuse the command for lack of permissions, or the password of AUTH and HELLO.
     A follower asks this because it may not have the newest users yet."""
-    try:
-        route = session.state.routes.find(argv)
-    except RedisError:
-        return False
-    if not route.accepts(len(argv)):
+    route = session.state.routes.get(argv)
+    if route is None or not route.accepts(len(argv)):
         return False
     if route.name in ("auth", "hello"):
         login = _login(argv)

@@ -9,7 +9,6 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import Final
 
-from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Call, Session
 from elastickv.redis_api.table.registry import Flag
@@ -85,11 +84,8 @@ def feed(session: Session, commands: Sequence[list[bytes]]) -> None:
     head = _head(session, session.call.db.number, session.address)
     lines = []
     for argv in commands if clients else commands[:: len(commands) // _SAMPLED_OF_PIPELINE + 1]:
-        try:
-            route = session.state.routes.find(argv)
-        except RedisError:
-            continue
-        if route.accepts(len(argv)) and not _is_hidden(route):
+        route = session.state.routes.get(argv)
+        if route is not None and route.accepts(len(argv)) and not _is_hidden(route):
             for sample in samples:
                 sample.see(session, route, argv)
             if clients:

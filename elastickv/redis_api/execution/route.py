@@ -173,10 +173,6 @@ class Routes:
                 else:
                     self.plain[spelling] = route
 
-    def knows(self, name: bytes) -> bool:
-        """Return whether there is a command of this name."""
-        return name in self._spelled or name.lower() in self._known
-
     def is_plain(self, argv: list[bytes]) -> bool:
         """Return whether the hot loop can run this command."""
         route = self.plain.get(argv[0])
