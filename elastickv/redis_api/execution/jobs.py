@@ -123,7 +123,7 @@ class Writing(RequestJob):
         call.databases.save_sizes()  # those that earlier requests have changed
         self._now_ms = call.view.now_ms
         self._before = call.session.save()
-        self._dirty: list[Database] = []
+        self._dirty: dict[Database, None] | None = None
         self._left_at = 0
 
     def enter(self) -> None:
@@ -133,7 +133,7 @@ class Writing(RequestJob):
         if self.slices:
             state.view.now_ms = self._now_ms
             state.suspended_ns += state.stopwatch_ns() - self._left_at
-            state.databases.dirty.update(self._dirty)
+            state.databases.dirty = self._dirty or {}
             state.users.reload()
 
     def leave(self) -> None:
@@ -141,8 +141,7 @@ class Writing(RequestJob):
         state = self.state
         if not self.done:
             # The other APIs propose batches meanwhile, and clients log in.
-            self._dirty = list(state.databases.dirty)
-            state.databases.dirty.clear()
+            self._dirty, state.databases.dirty = state.databases.dirty, {}
             dependency = state.view.dependency
             state.users.reload()
             state.view.dependency = dependency

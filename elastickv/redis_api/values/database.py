@@ -106,7 +106,7 @@ class Database(Lookups):
         """Add to the number of keys and to the number of keys with a deadline."""
         self.size += keys
         self.expiring += deadlines
-        self.databases.dirty.add(self)
+        self.databases.dirty[self] = None
 
     def sizes(self) -> tuple[int, int]:
         """`size` and `expiring` for a reply, which then waits for the batch that last changed them."""
@@ -196,7 +196,7 @@ class Database(Lookups):
         databases = self.databases
         if old is None:
             self.size += 1
-            databases.dirty.add(self)
+            databases.dirty[self] = None
             if databases.listener is not None:
                 self.notify(events.NEW, b"new", key)
         self.view.put(physical, raw)
@@ -377,7 +377,7 @@ class Database(Lookups):
     def _index_fields(self, physical: bytes, old: bytes | None, new: bytes | None) -> None:
         if growth := self.databases.clearing.index_fields(physical, old, new):
             self.with_field_deadlines += growth
-            self.databases.dirty.add(self)
+            self.databases.dirty[self] = None
 
     def _index(self, index_key: bytes) -> None:
         self.view.put(index_key, b"")

@@ -49,7 +49,7 @@ class Databases:
         """The records that `follow` has read last; None when others were in use since then."""
         self.watched: dict[bytes, set[Callable[[], None]]] = {}
         """Callbacks for WATCH, called when the key changes, by `Database.watch_name`."""
-        self.dirty: set[Database] = set()
+        self.dirty: dict[Database, None] = {}
         """Databases whose counts have changed since they were last written."""
         self.hits = 0
         self.misses = 0
@@ -135,10 +135,10 @@ class Databases:
 
     def save_sizes(self) -> None:
         """Add the counts that changed to the batch; called right before it is proposed."""
-        for database in self.dirty:
+        while self.dirty:  # a job may be suspended in between
+            database = self.dirty.popitem()[0]
             sizes = pack_sizes(database.size, database.expiring, database.with_field_deadlines)
             self.view.put(SIZE_PREFIX + u32(database.generation), sizes)
-        self.dirty.clear()
 
     def flush(self, numbers: Iterable[int]) -> None:
         """Empty these databases. The old generations are purged in the background."""
@@ -151,7 +151,7 @@ class Databases:
             database.touch_all()
             self.clearing.drop_generation(database.generation)
             self.view.delete(SIZE_PREFIX + u32(database.generation))
-            self.dirty.discard(database)
+            self.dirty.pop(database, None)
             database.use_generation(self.next_generation)
             self.next_generation += 1
         if changed:
