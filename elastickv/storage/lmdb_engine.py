@@ -38,6 +38,8 @@ DATA = b"data"
 MARK = b"mark"
 APPLIED_KEY = b"applied"
 
+_RESERVED_READERS = 8
+
 
 class LmdbEngine:
     """Implements `Engine`."""
@@ -88,7 +90,9 @@ class LmdbEngine:
         self._get = fresh.get
 
     def snapshot(self) -> LmdbSnapshot:
-        return LmdbSnapshot(self._environment.begin(DATA), seek, seek_before, self._environment, DATA)
+        """Raises KvError(OVERLOAD) unless some readers remain, because `refresh` must not fail."""
+        transactions = [self._environment.begin(DATA) for _ in range(1 + _RESERVED_READERS)]
+        return LmdbSnapshot(transactions[0], seek, seek_before, self._environment, DATA)
 
     def _scan_up(self, start: bytes, end: bytes) -> Iterator[tuple[bytes, bytes]]:
         last: bytes | None = None

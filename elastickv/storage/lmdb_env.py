@@ -149,7 +149,10 @@ class LmdbEnvironment:
         """Return a compact copy of the latest state. It ends when the environment is closed or replaced."""
         with self._replacing:
             self._ensure_open()
-            copy = LmdbCopy(self._environment, self._copies.discard)
+            try:
+                copy = LmdbCopy(self._environment, self._copies.discard)
+            except lmdb.Error as error:
+                raise self.translated(error, "a read") from error
             self._copies.add(copy)
             return copy
 
@@ -301,6 +304,8 @@ class LmdbEnvironment:
             raise KvError(Fault.SHUTTING_DOWN, f"the database in {self.directory} is closed")
         try:
             self._environment.begin().abort()
+        except lmdb.ReadersFullError:
+            pass  # the environment is intact, and its readers must go on
         except lmdb.PanicError:
             logger.warning("reopening the database in %s after a failed write of its meta page", self.directory)
             self._replace_locked(self._environment.info()["map_size"], fallback=None)
@@ -339,6 +344,8 @@ class LmdbEnvironment:
             return Corruption(f"the database in {self.directory} is damaged: {error}")
         if isinstance(error, lmdb.PanicError):
             return KvError(Fault.DISK_FULL, f"the disk refused {what} ({self.directory}): {error}")
+        if isinstance(error, lmdb.ReadersFullError):
+            return KvError(Fault.OVERLOAD, "too many reads of the database are open; try again later")
         return error
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+from contextlib import closing, suppress
 from pathlib import Path
 
 import lmdb
@@ -120,3 +121,23 @@ def test_reading_a_closed_engine_raises(tmp_path: Path) -> None:
     with pytest.raises(KvError) as caught:
         engine.get(b"k")
     assert caught.value.fault is Fault.SHUTTING_DOWN
+
+
+def test_a_full_table_of_readers_only_refuses_further_ones(tmp_path: Path) -> None:
+    mark = Applied(12, 3, ConfState(voters=("n1",)), 9)
+    with closing(LmdbEngine(tmp_path)) as engine:
+        engine.write(WriteBatch(mark, {b"k": b"old"}))
+        copy, snapshots = engine.copy(), []
+        with suppress(KvError):
+            while len(snapshots) < 2000:
+                snapshots.append(engine.snapshot())
+        with pytest.raises(KvError, match="too many reads") as caught:
+            engine.snapshot()
+        assert caught.value.fault is Fault.OVERLOAD
+        engine.write(WriteBatch(mark, {b"k": b"new"}))
+        engine.refresh()
+        assert engine.get(b"k") == b"new"
+        assert {snapshot.get(b"k") for snapshot in snapshots} == {b"old"}
+        assert b"old" in copy.read(0, 1 << 20, threading.Event())
+        snapshots.pop().close()
+        assert engine.snapshot().get(b"k") == b"new"
