@@ -75,6 +75,8 @@ class Membership:
 
     def set_peers(self) -> None:
         peers = self._replica.peers
+        if self._excluded != (peers.exclusion is not None, peers.refused_by_peers):
+            self._excluded = None  # the next tick must follow, even if this state has ended by then
         self._transport.set_peers({} if peers.refused_by_peers else peers.members)
 
     def refused_us(self, node_id: NodeId, refusal: Refusal) -> None:

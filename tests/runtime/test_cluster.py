@@ -11,9 +11,10 @@ import pytest
 from elastickv.errors import Fault, KvError
 from elastickv.runtime import disk_faults
 from elastickv.runtime.membership import Membership
+from elastickv.runtime.peers import REMOVED
 from elastickv.storage.codec import decode_conf_change
 from elastickv.transport import handshake
-from elastickv.transport.base import Hello
+from elastickv.transport.base import Hello, Refusal
 from elastickv.transport.packets import connect
 from elastickv.transport.peer_client import MESSAGES
 from elastickv.transport.settings import TransportSettings
@@ -481,3 +482,19 @@ async def test_a_leader_does_not_step_down_because_its_event_loop_was_blocked(tm
         await nodes.put(b"k", b"v")
         assert group.executor.serving
         assert group.replica.node.term == term
+
+
+async def test_a_node_gets_its_peers_back_after_a_refusal_that_ends_within_one_tick(tmp_path: Path) -> None:
+    async with cluster(tmp_path) as nodes:
+        await nodes.start()
+        await nodes.put(b"k", b"before")
+        leader = await nodes.leader()
+        await eventually(lambda: all(one.instance for one in leader.group.replica.peers.members.values()), timeout=15)
+        await nodes.converged()
+        group = next(node.group for node in nodes.running.values() if node is not leader)
+        peers = group.replica.peers
+        peers._set_exclusion(1000, Refusal(REMOVED, "as told"), by_peer=True)
+        group.membership.configured()
+        peers._set_exclusion(1001, None)
+        await nodes.put(b"k", b"after")
+        await nodes.converged()
