@@ -291,6 +291,18 @@ def test_a_new_timeline_claims_no_time_before_it_has_a_backup(follower, archive,
     ]
 
 
+def test_a_failed_backup_is_repeated_soon_and_then_less_often(follower):
+    follower.begin_timeline("of a test")
+    follower.connect()
+    follower.receive(encode_entries(20, 1, [stamped(21, 3.5)]))
+    attempts = []
+    for second in range(200):
+        if backup := follower.caught_up(4 * DAY_MS + 1000 * second):
+            attempts.append(second)
+            backup.ended = True
+    assert attempts == [0, 1, 3, 7, 15, 31, 63, 123, 183]
+
+
 def test_a_backup_is_not_used_if_the_nodes_may_have_been_set_back_when_it_began(follower, archive):
     follower.connect()
     follower.receive(encode_entries(11, 1, [stamped(12, 2.5)]))

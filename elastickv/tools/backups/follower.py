@@ -24,7 +24,9 @@ _log = logging.getLogger(__name__)
 
 _FILE_BYTES: Final = 64 << 20
 _CHECK_MS: Final = 60_000
-"""How often the backups are checked, and a failed one is repeated."""
+"""How often the backups are checked."""
+_FIRST_RETRY_MS: Final = 1000
+"""A failed backup is repeated so long after it began. Each further failure doubles this, up to `_CHECK_MS`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,6 +79,8 @@ class Follower:
         self._newest: Header | None = None
         """The newest backup that the entries continue."""
         self._check_at = 0
+        self._backup_began_ms = 0
+        self._retry_ms = _FIRST_RETRY_MS
 
     @property
     def restorable_ms(self) -> int:
@@ -179,6 +183,7 @@ class Follower:
         if unix_ms < due:
             self._check_at = min(self._check_at, due)
             return None
+        self._backup_began_ms = unix_ms
         self.backup = NewBackup(self.archive.directory.with_suffix(".next"), self._connection)
         return self.backup
 
@@ -189,13 +194,14 @@ class Follower:
             return
         header = backup.header
         if header is None:
-            self.backup = None
+            self.backup, self._check_at = None, min(self._check_at, self._backup_began_ms + self._retry_ms)
+            self._retry_ms = min(2 * self._retry_ms, _CHECK_MS)
         elif (
             header.cluster_id == self.archive.cluster_id
             and header.index <= backup.reached_index
             and header.unix_ms <= backup.reached_ms
         ):
-            self.backup, self._check_at = None, 0
+            self.backup, self._check_at, self._retry_ms = None, 0, _FIRST_RETRY_MS
             rename(backup.path, self.archive.path(header.index, BACKUP))
             _log.info("new backup at index %d", header.index)
             self._prune(header.unix_ms / 1000)
