@@ -201,7 +201,8 @@ async def test_clients_have_the_role_of_their_token_or_certificate(
         paths = ("RawKV/RawGet", "RawKV/RawPut", "RaftAdmin/Snapshot")
         found = [path.partition("/")[2] for path in paths if await code_of(node, path, token) is not refused]
         assert found == allowed.split()
-        assert await code_of(node, "RaftAdmin/Leader", token) is grpc.StatusCode.OK
+        for path in ("RaftAdmin/Leader", "Distribution/GetTimestamp"):
+            assert await code_of(node, path, token) is grpc.StatusCode.OK
 
 
 @pytest.mark.parametrize(

@@ -206,6 +206,19 @@ def test_a_string_of_format_1_stays_whole_until_it_is_edited_in_format_2(redis: 
         assert redis.run(*question.split()) == old.run(*question.split())
 
 
+def test_only_the_first_edit_of_a_string_of_format_1_writes_all_of_it() -> None:
+    redis = DirectClient.alone(batch=100)
+    view = redis.store.view
+    view.format_version = 1
+    redis.run("SET", "k", VALUE)
+    view.format_version, written = 2, []
+    for tail in ("", "x"):
+        redis.store.settle()
+        redis.run("APPEND", "k", tail)
+        written.append(sum(map(len, view.forming.puts.values())))
+    assert written[0] > len(VALUE) > 100 * written[1]
+
+
 def test_other_readers_of_strings(redis: DirectClient) -> None:
     value = VALUE[:100_000]
     redis.run("SET", "k1", value)
@@ -288,7 +301,8 @@ async def test_a_long_value_is_written_in_slices(node: RedisNode, command: str) 
 @pytest.mark.usefixtures("small_steps")
 async def test_a_transaction_with_a_long_value_runs_in_slices(node: RedisNode) -> None:
     writer = DirectClient(node)
-    assert writer.ask("MULTI") + writer.ask("SET", "k", VALUE[:300_000]) == b"+OK\r\n+QUEUED\r\n"
+    assert (writer.ask("MULTI") or await writer.later()) == b"+OK\r\n"
+    assert (writer.ask("SET", "k", VALUE[:300_000]) or await writer.later()) == b"+QUEUED\r\n"
     assert writer.ask("EXEC") == b""
     assert await writer.later() == b"*1\r\n+OK\r\n"
 
