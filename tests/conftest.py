@@ -25,6 +25,12 @@ def restored_thresholds() -> Iterator[None]:
         yield
 
 
+@pytest.fixture
+def report_time(request: pytest.FixtureRequest) -> Callable[..., None]:
+    """Hands seconds and their limit to `tests.bench.time_limits`. They never make the test fail."""
+    return lambda seconds, *, limit, what="": request.node.user_properties.append((what, (seconds, limit)))
+
+
 def pytest_asyncio_loop_factories() -> dict[str, Callable[[], asyncio.AbstractEventLoop]]:
     return {"asyncio": EventLoop}
 

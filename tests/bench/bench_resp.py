@@ -10,10 +10,12 @@ import asyncio
 import time
 from collections.abc import Callable
 
+from elastickv.clock import SystemClock
 from elastickv.redis_api.client.connection import Connection
 from elastickv.redis_api.codecs.resp import Parser, encode_command
 from tests.bench.nowhere import Nowhere
 from tests.kit.clusters.redis_node import RedisNode
+from tests.kit.fakes.store import FakeStore
 
 BURSTS = 4000
 ROUNDS = 7
@@ -39,7 +41,7 @@ def burst(name: str, depth: int) -> bytes:
 
 
 async def main() -> None:
-    node = RedisNode()
+    node = RedisNode(store=FakeStore(SystemClock()))
     transport = Nowhere()
     connection = Connection(node.server.hub)
     connection.connection_made(transport)

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from elastickv.console import server
+from elastickv.thresholds import THRESHOLDS
 from tests.console.conftest import Browser, Open
 
 STATIC = Path(server.__file__).parent / "static"
@@ -158,6 +159,7 @@ async def test_commands_end_when_their_replies_are_too_large(browser: Browser) -
     await browser.administer(b"ACL", b"SETUSER", b"ann", b"on", b">pw", b"~own:*", b"+@read", b"+select")
     await browser.administer(b"SET", b"own:1", bytes(1 << 20))
     await browser.log_in("ann", "pw")
+    browser.node.store.clock.step_ns = THRESHOLDS.slice_ns // 8
     answer = await browser.post("redis", database=0, commands=[["getrange", "own:1", "0", "-1"]] * 400)
     assert answer == (400, {"error": "the value has more than 8 MB"})
     assert await browser.redis("strlen", "own:1") == 1 << 20, "the session continues"

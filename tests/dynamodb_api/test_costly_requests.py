@@ -1,6 +1,7 @@
 """The most expensive requests that a client can send must not block the event loop for long. The limits are many times
 what they take now, but much less than algorithms with quadratic time would take."""
 
+from collections.abc import Iterator
 from time import thread_time
 from typing import Any
 
@@ -8,7 +9,6 @@ import pytest
 
 from elastickv.dynamodb_api.expressions import evaluate, update
 from elastickv.dynamodb_api.items import reads, transactions
-from elastickv.dynamodb_api.model.errors import ApiError
 from elastickv.dynamodb_api.operations import batches
 from tests.kit.clients.dynamo_store import DynamoStore, S
 
@@ -24,13 +24,11 @@ def store() -> DynamoStore:
     return store
 
 
-def cost(store: DynamoStore, operation: str, **request: Any) -> float:
+@pytest.fixture
+def measured(report_time) -> Iterator[None]:
     began = thread_time()
-    try:
-        store.call(operation, **request)
-    except ApiError:
-        pass  # the error must not take long either
-    return thread_time() - began
+    yield
+    report_time(thread_time() - began, limit=SECONDS)
 
 
 @pytest.mark.parametrize(
@@ -43,19 +41,21 @@ def cost(store: DynamoStore, operation: str, **request: Any) -> float:
     ],
     ids=["SS", "BS", "NS", "N"],
 )
+@pytest.mark.usefixtures("measured")
 def test_an_invalid_value_is_refused_quickly(store: DynamoStore, value: dict[str, Any]) -> None:
-    assert cost(store, "PutItem", TableName="some", Item={"pk": S("a"), "value": value}) < SECONDS
+    assert store.refuse("PutItem", TableName="some", Item={"pk": S("a"), "value": value}).startswith(
+        "ValidationException"
+    )
 
 
+@pytest.mark.usefixtures("measured")
 def test_many_members_are_deleted_from_a_large_set(store: DynamoStore) -> None:
     store.call("PutItem", TableName="some", Item={"pk": S("a"), "value": {"SS": NUMBERS[:70_000]}})
     request = {"UpdateExpression": "DELETE #v :v", "ExpressionAttributeNames": {"#v": "value"}}
     absent = {"SS": [f"x{number}" for number in NUMBERS]}
     values = {":v": absent}
-    assert (
-        cost(store, "UpdateItem", TableName="some", Key={"pk": S("a")}, ExpressionAttributeValues=values, **request)
-        < SECONDS
-    )
+    store.call("UpdateItem", TableName="some", Key={"pk": S("a")}, ExpressionAttributeValues=values, **request)
+    assert len(store.call("GetItem", TableName="some", Key={"pk": S("a")})["Item"]["value"]["SS"]) == 70_000
 
 
 def test_a_transaction_reads_a_limited_size(store: DynamoStore, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -158,13 +158,13 @@ def test_a_slow_batch_get_item_has_unprocessed_keys(store: DynamoStore) -> None:
 
 
 @pytest.mark.parametrize("operand", ["bits", "list_append(bits, bits)", ":v"])
+@pytest.mark.usefixtures("measured")
 def test_hundreds_of_copies_of_a_long_list(store: DynamoStore, operand: str) -> None:
     bits = {"L": [{"NULL": True}] * 150_000}
     store.call("PutItem", TableName="some", Item={"pk": S("a"), "bits": bits})
     copies = ", ".join(f"b{number} = {operand}" for number in range(120))
     values = {"ExpressionAttributeValues": {":v": bits}} if operand == ":v" else {}
     request = {"TableName": "some", "Key": {"pk": S("a")}, "UpdateExpression": f"SET {copies}", **values}
-    assert cost(store, "UpdateItem", **request) < SECONDS
     assert store.refuse("UpdateItem", **request).endswith("Item size to update has exceeded the maximum allowed size")
 
 

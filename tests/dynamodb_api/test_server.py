@@ -447,6 +447,7 @@ def test_requests_wait_while_the_client_does_not_read_responses(node: DynamoNode
         dynamodb.put_item(TableName="table", Item={"id": {"S": key}, "text": {"S": "x" * 390_000}})
     scan = post(b'{"TableName":"table"}', target="DynamoDB_20120810.Scan")
     route = node.server.context.router.routes[b"DynamoDB_20120810.Scan"]
+    node.store.clock.step_ns = THRESHOLDS.slice_ns // 2
     count = 200
 
     async def turns() -> None:

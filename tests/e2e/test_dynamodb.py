@@ -345,7 +345,7 @@ def test_signatures_are_checked_on_every_node(make_cluster: ClusterFactory, tmp_
         assert "correct-horse" not in node.log_text()
 
 
-def test_requests_fail_quickly_without_a_majority(make_cluster: ClusterFactory) -> None:
+def test_requests_fail_quickly_without_a_majority(make_cluster: ClusterFactory, report_time) -> None:
     cluster = make_cluster(3, extra_flags=["--requestTimeout", "1s"])
     leader = cluster.wait_for_leader()
     client(leader).create_table(TableName="alone", **TABLE)
@@ -355,7 +355,7 @@ def test_requests_fail_quickly_without_a_majority(make_cluster: ClusterFactory) 
     with pytest.raises(ClientError, match="InternalServerError") as caught:
         client(leader).put_item(TableName="alone", Item={"a": {"S": "k"}})
     assert caught.value.response["ResponseMetadata"]["HTTPStatusCode"] == 500
-    assert time.monotonic() - started < 10
+    report_time(time.monotonic() - started, limit=10)
     for _ in range(100):
         if not answers(lambda: client(leader).get_item(TableName="alone", Key={"a": {"S": "k"}})):
             break

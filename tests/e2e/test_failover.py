@@ -20,18 +20,20 @@ WORST_GAP_SECONDS = 5 * 0.15
 """Limit between two acknowledged writes during a planned transfer."""
 
 
-def test_nothing_is_lost_and_writes_continue(make_cluster: ClusterFactory, capsys: pytest.CaptureFixture[str]) -> None:
+def test_nothing_is_lost_and_writes_continue(
+    make_cluster: ClusterFactory, capsys: pytest.CaptureFixture[str], report_time
+) -> None:
     figures, findings = run(make_cluster(5), kills=KILLS, transfers=TRANSFERS)
     with capsys.disabled():
         print("\n" + table(figures, findings))
     findings.assert_sound()
     assert len(figures.until_acknowledged) == KILLS
-    assert max(figures.until_acknowledged) < WORST_SECONDS
+    report_time(max(figures.until_acknowledged), limit=WORST_SECONDS)
     assert figures.failed_at_survivors == []
     assert figures.failed_by_transfer == []
     for client in (ON_FOLLOWER, ON_LEADER):
         assert len(figures.gaps[client]) == TRANSFERS
-        assert max(figures.gaps[client]) < WORST_GAP_SECONDS
+        report_time(max(figures.gaps[client]), limit=WORST_GAP_SECONDS)
     assert figures.refused == 0, "a follower waits for the next leader; nothing is refused while a majority is up"
 
 

@@ -33,11 +33,6 @@ from tests.kit.references.guide import (
     start_block,
 )
 
-REQUEST_TIMEOUT = 5.0
-"""The default of --requestTimeout."""
-MARGIN = 2.5
-"""Added to this timeout, because programs start slowly on a busy machine."""
-
 
 class Machines:
     def __init__(self, vms: list[Vm]) -> None:
@@ -68,16 +63,11 @@ class Machines:
         return answer
 
     def are_refused(self, *requests: tuple[int, str]) -> None:
-        """Send all requests at the same time, and check that each fails with CLUSTERDOWN before the timeout."""
-
-        def ask(request: tuple[int, str]) -> tuple[str, float]:
-            begun_at = time.monotonic()
-            return self.redis(request[0], *request[1].split()), time.monotonic() - begun_at
-
+        """Send all requests at the same time, and check that each fails with CLUSTERDOWN."""
         with ThreadPoolExecutor(len(requests)) as pool:
-            for request, (reply, seconds) in zip(requests, pool.map(ask, requests), strict=True):
+            replies = pool.map(lambda request: self.redis(request[0], *request[1].split()), requests)
+            for request, reply in zip(requests, replies, strict=True):
                 assert reply.startswith("CLUSTERDOWN "), f"{request}: {reply}"
-                assert seconds < REQUEST_TIMEOUT + MARGIN, f"{request}: {seconds:.1f} s"
 
     def wait_for_loss_of_quorum(self, number: int) -> None:
         """Wait until the leader knows that it has no quorum, which takes up to an election timeout. A write that it

@@ -112,7 +112,7 @@ def test_a_node_starts_although_the_default_metrics_port_is_in_use(make_cluster:
     assert "--metricsAddress" in warning["message"]
 
 
-def test_clients_do_not_notice_an_orderly_stop_of_the_leader(make_cluster: ClusterFactory) -> None:
+def test_clients_do_not_notice_an_orderly_stop_of_the_leader(make_cluster: ClusterFactory, report_time) -> None:
     cluster = make_cluster(3, extra_flags=["--drainTime", "1s"])
     leader = cluster.wait_for_leader()
     others = [node for node in cluster.nodes if node is not leader]
@@ -122,10 +122,11 @@ def test_clients_do_not_notice_an_orderly_stop_of_the_leader(make_cluster: Clust
         load.wait_for_write("w0", asked_after=time.monotonic() + 0.3)
         stopped_at = time.monotonic()
         assert leader.stop() == 0
-        assert 1 < time.monotonic() - stopped_at < 8.5, "the contract says 1 s and at most 5 s"
+        assert time.monotonic() - stopped_at > 1
+        report_time(time.monotonic() - stopped_at, limit=8.5, what="the stop")
         load.wait_for_write("w0", asked_after=time.monotonic())
         gap = load.longest_gap("w0", stopped_at - 0.2, time.monotonic())
-    assert gap < 3, "the aim is 1 s"
+    report_time(gap, limit=3, what="between two writes")
     assert load.troubles == []
     lines = [json.loads(line) for line in leader.log_text().splitlines()]
     assert lines[-1]["message"] == "node stopped"

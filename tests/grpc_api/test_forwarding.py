@@ -168,13 +168,14 @@ async def test_a_call_waits_for_a_leader(leader: Node) -> None:
 
 
 @pytest.mark.parametrize("timeout", [None, 0.5])
-async def test_without_a_leader_a_call_fails_at_its_deadline(timeout: float | None) -> None:
+async def test_without_a_leader_a_call_fails_at_its_deadline(timeout: float | None, report_time) -> None:
     async with grpc_node(store=follower_of(None), request_timeout=0.5) as follower:
         for method in ("RawPut", "RawGet"):
             started = time.monotonic()
             error = await refused(follower.call(f"RawKV/{method}", key=b"k", timeout=timeout))
             assert error.code() is grpc.StatusCode.UNAVAILABLE
-            assert 0.3 < time.monotonic() - started < 5
+            assert time.monotonic() - started > 0.3
+            report_time(time.monotonic() - started, limit=5)
 
 
 async def test_a_leader_that_cannot_be_reached_is_no_quorum() -> None:

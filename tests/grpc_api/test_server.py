@@ -86,14 +86,15 @@ async def test_stop_lets_calls_in_progress_finish() -> None:
         await asyncio.wait_for(stop, 8)
 
 
-async def test_stop_cancels_calls_after_the_grace_period() -> None:
+async def test_stop_cancels_calls_after_the_grace_period(report_time) -> None:
     async with grpc_node() as node:
         node.store.gate = asyncio.Event()
         call = asyncio.create_task(node.call("RawKV/RawPut", key=b"k", value=b"v"))
         await asyncio.sleep(0.1)
         started = time.monotonic()
         await node.server.stop(0.3)
-        assert 0.2 < time.monotonic() - started < 8
+        assert time.monotonic() - started > 0.2
+        report_time(time.monotonic() - started, limit=8)
         with pytest.raises(grpc.aio.AioRpcError):
             await call
 

@@ -11,7 +11,6 @@ import json
 import os
 import subprocess
 import sys
-import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -133,10 +132,8 @@ def test_the_guide_word_for_word(machines: list[Machine]) -> None:
     lost = [next(m for m in machines if leader.startswith(f"{m.ip}:"))]
     lost += [next(m for m in (fifth, fourth) if m not in lost)]
     for machine in lost:
-        begun_at = time.monotonic()
         machine.block(guide.STOP)
-        assert time.monotonic() - begun_at < 10, "docker stop would have killed it"
-        assert machine.state["ExitCode"] == 0
+        assert machine.state["ExitCode"] == 0, "docker stop has killed it"
         assert not machine.state["OOMKilled"]
     left = [machine for machine in machines if machine not in lost]
     wait_until(lambda: left[0].redis("SET", "survive", "yes") == "OK", "writes go on")

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import socket
+import threading
+from collections.abc import Iterator
+from contextlib import AbstractAsyncContextManager, contextmanager
 from typing import Any
 
 
@@ -21,3 +24,29 @@ class EventLoop(asyncio.SelectorEventLoop):
         for _ in range(0 if self.is_closed() else 5):
             self.run_until_complete(asyncio.sleep(0))
         super().close()
+
+
+@contextmanager
+def in_thread(servers: AbstractAsyncContextManager[Any]) -> Iterator[Any]:
+    """Enter `servers` on an event loop in another thread, so that the caller can use blocking clients."""
+    loop = EventLoop()
+    thread = threading.Thread(target=loop.run_forever, name="servers", daemon=True)
+    thread.start()
+    try:
+        entered = asyncio.run_coroutine_threadsafe(servers.__aenter__(), loop).result(60)
+        try:
+            yield entered
+        finally:
+            asyncio.run_coroutine_threadsafe(servers.__aexit__(None, None, None), loop).result(60)
+    finally:
+        loop.call_soon_threadsafe(loop.stop)
+        thread.join(60)
+        loop.close()
+
+
+async def until_idle() -> None:
+    """Wait until the servers on this event loop only wait for timers or for other processes."""
+    loop, idle_turns = asyncio.get_running_loop(), 0
+    while idle_turns < 3:
+        await asyncio.sleep(0)
+        idle_turns = 0 if loop._ready else idle_turns + 1

@@ -5,7 +5,6 @@ from collections.abc import AsyncIterator, Iterator
 import pytest
 
 from elastickv.formats import SUPPORTED
-from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
@@ -26,8 +25,7 @@ async def node() -> AsyncIterator[RedisNode]:
 
 
 @pytest.fixture
-async def client(node: RedisNode, endless_turns: None) -> DirectClient:
-    """It only gets the replies of the same turn, so turns must not end."""
+async def client(node: RedisNode) -> DirectClient:
     return DirectClient(node)
 
 
@@ -42,9 +40,3 @@ async def cluster(format_version: int) -> AsyncIterator[RedisCluster]:
     await cluster.start()
     yield cluster
     await cluster.stop()
-
-
-@pytest.fixture
-def endless_turns(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Remove the time limits of a client's turn, because the result would depend on the load of the machine."""
-    monkeypatch.setattr(THRESHOLDS, "slice_ns", 60_000_000_000)

@@ -11,8 +11,6 @@ from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually, turns
 
-pytestmark = pytest.mark.usefixtures("endless_turns")
-
 NIL = b"*-1\r\n"
 
 

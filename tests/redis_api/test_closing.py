@@ -25,7 +25,15 @@ async def client(node: RedisNode) -> AsyncIterator[SocketClient]:
 @asynccontextmanager
 async def stopping(node: RedisNode, grace: float = 60.0) -> AsyncIterator[None]:
     """Begin to stop the node; at the end, wait until it has stopped."""
-    task = asyncio.create_task(node.server.stop(grace))
+
+    async def stop_while_time_passes() -> None:
+        stop = asyncio.create_task(node.server.stop(grace))
+        while not stop.done():
+            await asyncio.sleep(0.005)
+            node.store.clock.advance(0.005)
+        await stop
+
+    task = asyncio.create_task(stop_while_time_passes())
     await asyncio.sleep(0.1)
     yield
     await task

@@ -20,8 +20,6 @@ from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually, turns
 
-pytestmark = pytest.mark.usefixtures("endless_turns")
-
 
 async def test_a_pipeline_is_answered_with_one_write(client: DirectClient) -> None:
     assert client.send("SET a 1", "GET a", "INCR a", "PING", "NOPE", "GET") == (

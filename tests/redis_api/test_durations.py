@@ -1,41 +1,20 @@
 """How long clients wait for their replies, as the metrics show it. The test sets the clock."""
 
-import pytest
-
 from elastickv.errors import Fault, KvError
 from elastickv.observability.durations import Durations
-from elastickv.redis_api.client import (
-    connection,
-    format_1_forwarder,
-    general_loop,
-    hot_loop,
-    input,
-    output,
-    relay_forwarder,
-)
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import OK
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
+from tests.kit.fakes.clock import ManualClock
 
 SECOND = 1_000_000_000
 
 
-class Stopwatch:
-    def __init__(self) -> None:
-        self.ns = SECOND
-
-    def __call__(self) -> int:
-        return self.ns
-
-
-@pytest.fixture
-def clock(monkeypatch: pytest.MonkeyPatch) -> Stopwatch:
-    clock = Stopwatch()
-    for module in (connection, format_1_forwarder, relay_forwarder, general_loop, hot_loop, input, output):
-        monkeypatch.setattr(module, "perf_counter_ns", clock)
-    return clock
+def stopped_clock(node: RedisNode) -> ManualClock:
+    node.store.clock.step_ns = 0
+    return node.store.clock
 
 
 def shown(durations: Durations) -> tuple[int, int]:
@@ -43,20 +22,21 @@ def shown(durations: Durations) -> tuple[int, int]:
     return durations.count, durations.ns
 
 
-async def test_a_write_waits_for_its_commit(clock: Stopwatch) -> None:
+async def test_a_write_waits_for_its_commit() -> None:
     node = RedisNode()
+    clock = stopped_clock(node)
     stats = node.server.state.stats
     client = DirectClient(node)
     node.store.hold = True
     assert client.send("SET a 1") == b""
-    clock.ns += SECOND
+    clock.advance(1)
     assert shown(stats.writes) == (0, 0)
     node.store.tickets.pop().release()
     assert shown(stats.writes) == (1, SECOND)
     assert shown(stats.reads) == (0, 0)
 
 
-async def test_a_pipeline_with_a_write_is_answered_together(clock: Stopwatch) -> None:
+async def test_a_pipeline_with_a_write_is_answered_together() -> None:
     node = RedisNode()
     stats = node.server.state.stats
     client = DirectClient(node)
@@ -66,7 +46,7 @@ async def test_a_pipeline_with_a_write_is_answered_together(clock: Stopwatch) ->
     assert (stats.reads.count, stats.writes.count) == (2, 3)
 
 
-async def test_transactions_and_scripts_that_write(clock: Stopwatch) -> None:
+async def test_transactions_and_scripts_that_write() -> None:
     node = RedisNode()
     stats = node.server.state.stats
     client = DirectClient(node)
@@ -78,32 +58,35 @@ async def test_transactions_and_scripts_that_write(clock: Stopwatch) -> None:
     assert (stats.reads.count, stats.writes.count) == (4, 4)
 
 
-async def test_the_time_that_a_command_waits_for_data_does_not_count(clock: Stopwatch) -> None:
+async def test_the_time_that_a_command_waits_for_data_does_not_count() -> None:
     node = RedisNode()
+    clock = stopped_clock(node)
     stats = node.server.state.stats
     waiting, client = DirectClient(node), DirectClient(node)
     assert waiting.send("BLPOP list 0") == b""
-    clock.ns += SECOND
+    clock.advance(1)
     client.send("RPUSH list x")
     assert b"list" in await waiting.later()
     assert shown(stats.writes) == (1, 0)
 
 
-async def test_a_command_that_is_executed_again_has_waited_since_its_arrival(clock: Stopwatch) -> None:
+async def test_a_command_that_is_executed_again_has_waited_since_its_arrival() -> None:
     node = RedisNode()
+    clock = stopped_clock(node)
     client = DirectClient(node)
     client.send("PING")
-    clock.ns += SECOND
+    clock.advance(1)
     node.store.hold = True
     client.send("SET a 1")
-    clock.ns += SECOND
+    clock.advance(1)
     node.store.hold = False
     node.store.tickets.pop().fail(KvError(Fault.NOT_LEADER))
     assert await client.later() == OK
     assert shown(node.server.state.stats.writes) == (1, SECOND)
 
 
-async def test_a_forwarded_command_counts_once(cluster: RedisCluster, clock: Stopwatch) -> None:
+async def test_a_forwarded_command_counts_once(cluster: RedisCluster) -> None:
+    clock = stopped_clock(cluster.nodes["n2"])
     leader, follower = (cluster.nodes[name].server.state.stats for name in ("n1", "n2"))
     leader.reset()  # the connections between the nodes count
     store = cluster.store("n1")
@@ -111,7 +94,7 @@ async def test_a_forwarded_command_counts_once(cluster: RedisCluster, clock: Sto
     async with cluster.client("n2") as client:
         client.send("SET a 1", "GET a")
         await eventually(lambda: bool(store.tickets))
-        clock.ns += SECOND
+        clock.advance(1)
         store.tickets.pop().release()
         await client.expect("+OK $1 1")
         assert shown(follower.writes) == (2, 2 * SECOND)
@@ -125,14 +108,15 @@ async def test_a_forwarded_command_counts_once(cluster: RedisCluster, clock: Sto
     assert shown(follower.writes) == (3, 2 * SECOND)
 
 
-async def test_commands_that_fail_without_a_leader_count(cluster: RedisCluster, clock: Stopwatch) -> None:
+async def test_commands_that_fail_without_a_leader_count(cluster: RedisCluster) -> None:
+    clock = stopped_clock(cluster.nodes["n2"])
     stats = cluster.nodes["n2"].server.state.stats
     stats.reset()
     cluster.lead(None)
     async with cluster.client("n2") as client:
         client.send("SET a 1", "GET a")
         await eventually(lambda: cluster.nodes["n2"].relay.client._waiting)
-        clock.ns += SECOND
+        clock.advance(1)
         down = "-CLUSTERDOWN no leader, or no majority of the members can be reached\r\n"
         await client.expect_only(down.encode() * 2)
     assert (shown(stats.writes), shown(stats.reads)) == ((1, SECOND), (1, SECOND))

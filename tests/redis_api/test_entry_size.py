@@ -12,8 +12,6 @@ from tests.kit.clients.resp import OK, QUEUED
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
 
-pytestmark = pytest.mark.usefixtures("endless_turns")
-
 MOST = 100_000
 REFUSED = b"are allowed (--raftMaxEntryBytes); nothing was done\r\n"
 WRITES = b"for n = 1, 5 do redis.call('set', 'k' .. n, string.rep('x', 30000)) end return 'done'"

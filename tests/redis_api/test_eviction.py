@@ -13,8 +13,6 @@ from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
 
-pytestmark = pytest.mark.usefixtures("endless_turns")
-
 EVICTING = [policy for policy in POLICIES if policy != "noeviction"]
 VALUE = "x" * 100
 

@@ -125,8 +125,8 @@ def test_not_literal(pattern: bytes) -> None:
     assert literal(pattern) is None
 
 
-def test_many_stars_cost_no_more_than_pattern_times_string() -> None:
+def test_many_stars_cost_no_more_than_pattern_times_string(report_time) -> None:
     started = time.process_time()
     assert not matches(b"a*" * 60 + b"b", b"a" * 5000)
     assert not matches(b"*a" * 60 + b"?" * 40 + b"b", b"a" * 5000)
-    assert time.process_time() - started < 10
+    report_time(time.process_time() - started, limit=10)

@@ -12,8 +12,6 @@ from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually, turns
 from tests.kit.fakes.store import FakeStore
 
-pytestmark = pytest.mark.usefixtures("endless_turns")
-
 POPPED = b"*2\r\n$1\r\nq\r\n$3\r\njob\r\n"
 
 

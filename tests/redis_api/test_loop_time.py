@@ -1,11 +1,13 @@
 """No command blocks the event loop, however large its keys are.
 
-Every command that reads or writes data is run on large keys, and the longest time between two turns of the loop is
-measured, in CPU time of this thread. The limit depends on the speed of the machine.
+Every command that reads or writes data is run on large keys, and the work between two turns of the loop is
+counted: the records that are read, and the objects that are created. Work that shows in neither, such as sorting, only
+shows in the CPU time, which `tests.bench.time_limits` judges.
 """
 
 import asyncio
 import gc
+import sys
 from collections.abc import AsyncIterator, Callable, Iterator
 from itertools import chain, islice
 from time import thread_time
@@ -24,6 +26,7 @@ from tests.kit.clients.large_calls import Words, all_commands, large_calls, larg
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.fakes.engine import DictEngine
 from tests.kit.fakes.store import FakeStore
+from tests.kit.thresholds import set_thresholds
 
 ELEMENTS = 10_000
 
@@ -33,6 +36,11 @@ class SortedEngine(DictEngine):
 
     def __init__(self) -> None:
         self.data: Any = SortedDict()
+        self.reads = 0
+
+    def get(self, key: bytes) -> bytes | None:
+        self.reads += 1
+        return self.data.get(key)
 
     def scan(self, start: bytes, end: bytes, *, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]:
         inclusive = (True, False)
@@ -40,6 +48,7 @@ class SortedEngine(DictEngine):
         while keys := list(islice(self.data.irange(low, high, inclusive, reverse), 500)):
             for key in keys:
                 if key in self.data:
+                    self.reads += 1
                     yield key, self.data[key]
             if reverse:
                 high, inclusive = keys[-1], (True, False)
@@ -48,16 +57,18 @@ class SortedEngine(DictEngine):
 
 
 class MeasuredStore(FakeStore):
-    """Measures the CPU time of the fake store itself, and can undo the writes of a command."""
+    """Measures the work of the fake store itself, and can undo the writes of a command."""
 
     def __init__(self) -> None:
         super().__init__(engine=SortedEngine())
+        self.clock.step_ns = THRESHOLDS.slice_ns // 2
         self.spent = 0.0
+        self.created = 0
         self.reload: Callable[[], None] = lambda: None
         self.before: list[tuple[bytes, bytes | None]] = []
 
     def settle(self) -> Ticket | None:
-        began = thread_time()
+        began, objects = thread_time(), sys.getallocatedblocks()
         for step in self.hooks.before_proposal:
             step()
         self.view.write_out()
@@ -76,6 +87,7 @@ class MeasuredStore(FakeStore):
         forming.clear()
         self.view.applied = Layer()
         self.view.dependency = None
+        self.created += sys.getallocatedblocks() - objects
         self.spent += thread_time() - began
         return None
 
@@ -94,18 +106,23 @@ class MeasuredStore(FakeStore):
 
 
 class Meter:
-    """The longest time between two turns of the loop."""
+    """The most reads, new objects and CPU time between two turns of the loop."""
 
     def __init__(self, store: MeasuredStore) -> None:
         self.store = store
-        self.longest = 0.0
+        self.most = [0, 0, 0.0]
         self._task = asyncio.create_task(self._measure())
 
+    def _totals(self) -> tuple[int, int, float]:
+        store = self.store
+        return store.engine.reads, sys.getallocatedblocks() - store.created, thread_time() - store.spent
+
     async def _measure(self) -> None:
+        after = self._totals()
         while True:
-            began, fake = thread_time(), self.store.spent
             await asyncio.sleep(0)
-            self.longest = max(self.longest, thread_time() - began - (self.store.spent - fake))
+            before, after = after, self._totals()
+            self.most = [max(most, end - start) for most, start, end in zip(self.most, before, after, strict=True)]
 
     def stop(self) -> None:
         self._task.cancel()
@@ -118,8 +135,8 @@ class Client:
     async def run(self, wire: bytes) -> bytes:
         """Return the beginning of the reply."""
         mark = b"$7\r\nthe-end\r\n"
-        for at in range(0, len(wire), 1 << 16):
-            self.writer.write(wire[at : at + (1 << 16)])
+        for at in range(0, len(wire), 4096):
+            self.writer.write(wire[at : at + 4096])
             await asyncio.sleep(0)
         self.writer.write(encode_command([b"ECHO", b"the-end"]))
         first = b""
@@ -140,6 +157,8 @@ def encoded(words: Words) -> bytes:
 def count_few_elements_as_many(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     """With a low limit, thousands of elements are processed in steps as a million would be. There are no GC pauses."""
     monkeypatch.setattr(THRESHOLDS, "many_elements", 200)
+    set_thresholds(steps_between_pauses=8, chunk_elements=16, leaf_entries=32)
+    set_thresholds(sorted_at_once=500, step_writes=500, waiting_members=100, whole_reservoir=500, trimmed_singly=500)
     gc.disable()
     yield
     gc.enable()
@@ -176,22 +195,23 @@ def count_to(number: int) -> float:
     return thread_time() - began
 
 
-async def test_no_command_blocks_the_event_loop(client: Client, store: MeasuredStore) -> None:
+async def test_no_command_blocks_the_event_loop(client: Client, store: MeasuredStore, report_time) -> None:
     meter = Meter(store)
-    # What takes this long for a few thousand elements takes longer than an election timeout for a million.
-    bound = 40 * min(count_to(100_000) for _ in range(5))
-    too_long = []
+    too_much, times = [], []
     for calls in large_calls(ELEMENTS).values():
-        held = {str(words[:4]): float("inf") for words in calls}
-        for _ in range(4):  # a busy machine has slow moments
-            for words in calls:
-                await asyncio.sleep(0)
-                meter.longest = 0.0
-                await client.run(encoded(words))
-                held[str(words[:4])] = min(held[str(words[:4])], meter.longest)
-            store.undo_writes()
-            if all(longest <= bound for longest in held.values()):
-                break
-        too_long += [(round(longest / bound, 1), words) for words, longest in held.items() if longest > bound]
+        for words in calls:
+            wire, name = encoded(words), str(words[:4])[:80]
+            await asyncio.sleep(0)
+            meter.most = [0, 0, 0.0]
+            await client.run(wire)
+            reads, objects, seconds = meter.most
+            times.append((seconds, name))
+            if max(reads, objects) > ELEMENTS // 2:
+                too_much.append(f"{name}: {reads} reads, {objects} objects")
+        store.undo_writes()
     meter.stop()
-    assert not too_long, "\n".join(map(str, too_long))
+    assert not too_much, "\n".join(too_much)
+    # What takes this long for a few thousand elements takes longer than an election timeout for a million.
+    limit = 40 * min(count_to(100_000) for _ in range(5))
+    for seconds, name in sorted(times)[-5:]:
+        report_time(seconds, limit=limit, what=name)

@@ -13,7 +13,7 @@ READS = b"return redis.call('get', 'k')"
 
 
 @pytest.fixture
-def client(node: RedisNode, endless_turns: None) -> DirectClient:
+def client(node: RedisNode) -> DirectClient:
     client = DirectClient(node)
     assert client.ask("SET", "k", "v") == OK
     return client

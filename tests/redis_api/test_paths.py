@@ -30,8 +30,6 @@ from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
 from tests.kit.references.redis_server import RedisReference
 
-pytestmark = pytest.mark.usefixtures("endless_turns")
-
 CHANGE_THE_REST: Final = {
     "flushall": "removes the keys of the others",
     "flushdb": "removes the keys of the others",

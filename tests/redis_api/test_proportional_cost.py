@@ -178,7 +178,7 @@ async def test_the_reply_about_all_commands_is_made_in_steps(monkeypatch: pytest
     redis = DirectClient(RedisNode())
     assert redis.send("COMMAND") == b""
     reply = await redis.later()
-    THRESHOLDS.slice_ns = 1 << 60
+    monkeypatch.undo()
     assert redis.send("MULTI", "COMMAND", "EXEC") == b"+OK\r\n+QUEUED\r\n*1\r\n" + reply
 
 

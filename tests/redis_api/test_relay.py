@@ -1,15 +1,12 @@
 """Commands that go over the relay take effect once, and their clients notice neither a lost stream nor a new leader."""
 
 import asyncio
-import itertools
-import time
 
 import pytest
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.batch import Batch
 from elastickv.kv.executor import ReadRound
-from elastickv.redis_api.client import connection
 from elastickv.relay.client import MOST_LOSSES
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.socket_client import SocketClient
@@ -349,10 +346,9 @@ async def test_a_client_whose_stream_ends_while_it_begins_to_block_is_forgotten(
 
 
 @pytest.mark.parametrize("starved", [False, True])
-async def test_only_the_first_losses_of_a_stream_renew_the_timeout(cluster, peer, monkeypatch, starved):
+async def test_only_the_first_losses_of_a_stream_renew_the_timeout(cluster, peer, starved):
     if starved:  # the process is interrupted for longer than a turn, again and again
-        clock = itertools.count(time.perf_counter_ns(), 2 * THRESHOLDS.slice_ns)
-        monkeypatch.setattr(connection, "perf_counter_ns", lambda: next(clock))
+        cluster.store("n2").clock.step_ns = 2 * THRESHOLDS.slice_ns
     deadlines = []
     (session,) = cluster.nodes["n2"].server.hub.clients.values()
     request, dial = session.link.forwarder._request, relay_of(cluster)._dial

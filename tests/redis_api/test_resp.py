@@ -221,7 +221,7 @@ def test_a_header_with_a_large_length_allocates_no_memory() -> None:
     assert (len(parser._argv), len(parser._chunks)) == (0, 1)
 
 
-def test_big_values_take_linear_time() -> None:
+def test_big_values_take_linear_time(report_time) -> None:
     size = 32 << 20
     chunk = b"v" * 16384
     parser = Parser()
@@ -230,15 +230,15 @@ def test_big_values_take_linear_time() -> None:
     for _ in range(size // len(chunk)):
         assert parser.feed(chunk) == []
     [[name, value]] = parser.feed(b"\r\n")
-    assert time.process_time() - started < 10
+    report_time(time.process_time() - started, limit=10)
     assert (name, len(value)) == (b"ECHO", size)
 
 
-def test_values_with_line_ends_take_linear_time() -> None:
+def test_values_with_line_ends_take_linear_time(report_time) -> None:
     command = encode_command([b"SET", b"key", b"line\r\nline"])
     started = time.process_time()
     assert len(Parser().feed(command * 20_000)) == 20_000
-    assert time.process_time() - started < 10
+    report_time(time.process_time() - started, limit=10)
 
 
 @settings(max_examples=30)

@@ -16,7 +16,7 @@ SET = encode_command([b"SET", b"a", b"2"])
 
 
 @pytest.fixture
-async def client(node: RedisNode, endless_turns: None) -> DirectClient:
+async def client(node: RedisNode) -> DirectClient:
     client = DirectClient(node)
     client.send("SET a 1")
     client.wire.writes = 0

@@ -10,8 +10,6 @@ from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import decode
 from tests.kit.clusters.redis_node import RedisNode
 
-pytestmark = pytest.mark.usefixtures("endless_turns")
-
 
 def test_fast_calls_in_a_row_are_counted_with_the_same_duration() -> None:
     stats = CommandStats("get")

@@ -97,7 +97,7 @@ def _pop_counted(call: Call, names: list[bytes], count: int, highest: bool) -> R
     if popped is None:
         return None
     name, entries = popped
-    return [name, [[member_of(entry), score_of(entry)] for entry in entries]]
+    return [name, [[member_of(entry), score_of(entry)] for entry in call.view.paced(entries)]]
 
 
 counted_pops.declare("zmpop", "sorted-set", RecordType.ZSET, {b"MIN": False, b"MAX": True}, _pop_counted)

@@ -5,9 +5,8 @@ from __future__ import annotations
 
 import asyncio
 import socket
-import threading
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import AsyncIterator, Callable, Iterator, Mapping
+from contextlib import asynccontextmanager, contextmanager
 from types import MappingProxyType
 from typing import Any, TypeVar
 
@@ -19,7 +18,7 @@ from elastickv.dynamodb_api.http.forwarding import Carrier
 from elastickv.dynamodb_api.server import DynamoServer
 from elastickv.kv.view import View
 from tests.kit.clients.dynamo_client import CREDENTIALS, client, parse, post, read_all
-from tests.kit.event_loop import EventLoop
+from tests.kit.event_loop import in_thread
 from tests.kit.fakes.relay import lone_relay
 from tests.kit.fakes.store import FakeStore
 
@@ -80,11 +79,8 @@ def running_node(
     carrier: Carrier | None = None,
     request_timeout: float = 2.0,
 ) -> Iterator[DynamoNode]:
-    loop = EventLoop()
-    thread = threading.Thread(target=loop.run_forever, name="DynamoDB node", daemon=True)
-    thread.start()
-
-    async def start() -> DynamoNode:
+    @asynccontextmanager
+    async def running() -> AsyncIterator[DynamoNode]:
         used = store or FakeStore()
         used.view.format_version = 1  # so that it forwards to `dynamo_map` or `carrier`
         chosen = settings or DynamoSettings(address=Address("127.0.0.1", 0))
@@ -92,13 +88,8 @@ def running_node(
             chosen, used, lone_relay(used), used.clock, carrier, dynamo_map=dynamo_map, request_timeout=request_timeout
         )
         await server.start()
-        return DynamoNode(loop, used, server)
+        yield DynamoNode(asyncio.get_running_loop(), used, server)
+        await server.stop()
 
-    node = asyncio.run_coroutine_threadsafe(start(), loop).result(10)
-    try:
+    with in_thread(running()) as node:
         yield node
-    finally:
-        asyncio.run_coroutine_threadsafe(node.server.stop(), loop).result(10)
-        loop.call_soon_threadsafe(loop.stop)
-        thread.join(10)
-        loop.close()

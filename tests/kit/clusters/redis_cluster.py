@@ -24,14 +24,24 @@ RAFT = {"n1": "10.0.0.1:50051", "n2": "10.0.0.2:50051", "n3": "10.0.0.3:50051"}
 class RedisCluster:
     """At first n1 is the leader."""
 
-    def __init__(self, settings: RedisSettings | None = None, format_version: int = SUPPORTED.newest) -> None:
+    def __init__(
+        self,
+        settings: RedisSettings | None = None,
+        format_version: int = SUPPORTED.newest,
+        request_timeout: float = 1.0,
+    ) -> None:
         self._relay_ports = {}
         self._listeners = {}
         self.ports = {name: free_port() for name in RAFT}
         redis_map = {RAFT[name]: f"127.0.0.1:{port}" for name, port in self.ports.items()}
         self.nodes = {
             name: RedisNode(
-                node_id=name, redis_map=redis_map, settings=settings, port=port, relay_ports=self._relay_ports
+                node_id=name,
+                redis_map=redis_map,
+                settings=settings,
+                port=port,
+                request_timeout=request_timeout,
+                relay_ports=self._relay_ports,
             )
             for name, port in self.ports.items()
         }

@@ -268,7 +268,7 @@ def test_combine(strings: list[bytes]) -> None:
     assert bits.combine(b"NOT", strings[:1], len(strings[0])) == bytes(255 - byte for byte in strings[0])
 
 
-def test_large_strings_are_quick(redis: DirectClient) -> None:
+def test_large_strings_are_quick(redis: DirectClient, report_time) -> None:
     size = 16 << 20
     redis.call.db.store(b"k", RecordType.STRING, bytes(size - 1) + b"\x01")
     redis.call.db.store(b"ones", RecordType.STRING, b"\xff" * size)
@@ -279,7 +279,7 @@ def test_large_strings_are_quick(redis: DirectClient) -> None:
     assert redis.run("BITOP", "XOR", "d", "k", "ones") == size
     assert redis.run("BITOP", "NOT", "d", "d") == size
     assert redis.run("BITFIELD", "ones", "GET", "u8", 80) == [255]
-    assert time.process_time() - started < 20
+    report_time(time.process_time() - started, limit=20)
 
 
 def test_long_strings_of_different_lengths() -> None:

@@ -3,8 +3,6 @@
 import re
 from dataclasses import replace
 
-import pytest
-
 from elastickv.redis_api.execution.session import Later
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import words
@@ -13,8 +11,6 @@ from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
 from tests.kit.fakes.control import healthy_status
-
-pytestmark = pytest.mark.usefixtures("endless_turns")
 
 
 async def bulk_reply(client: SocketClient, command: str) -> bytes:

@@ -1,15 +1,11 @@
 """INFO has the fields that dashboards use, with correct values."""
 
-import pytest
-
 from elastickv.kv.ports import Leader
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
 from tests.kit.references.redis_server import RedisReference
-
-pytestmark = pytest.mark.usefixtures("endless_turns")
 
 EXPORTED = """
     uptime_in_seconds process_id io_threads_active

@@ -1,6 +1,7 @@
 """The string group, command by command. What it has in common with Redis is also compared in tests/conformance."""
 
 import time
+import tracemalloc
 
 import pytest
 from hypothesis import given
@@ -416,12 +417,12 @@ def test_lcs_returns_the_same_positions_as_redis(first: bytes, second: bytes) ->
 
 
 @pytest.mark.parametrize(("one", "other"), [(11_000, 11_000), (2_000_000, 60), (60, 2_000_000)])
-def test_lcs_of_the_largest_strings_is_fast(one: int, other: int) -> None:
+def test_lcs_of_the_largest_strings_is_fast(one: int, other: int, report_time) -> None:
     first = (b"abcdefgh" * (one // 8 + 1))[:one]
     second = (b"hgfedcba" * (other // 8 + 1))[:other]
     started = time.process_time()
     pieces = lcs.pieces(first, second)
-    assert time.process_time() - started < 10
+    report_time(time.process_time() - started, limit=10)
     assert sum(piece.length for piece in pieces) == lcs.length(first, second)
 
 
@@ -432,9 +433,11 @@ def test_reading_a_part_of_a_large_string_does_not_copy_it(redis: DirectClient) 
     size = 64 << 20
     redis.call.view.most_bytes = 2 * size
     redis.call.db.store(b"k", RecordType.STRING, bytes(size))
-    started = time.process_time()
-    for _ in range(200):
+    tracemalloc.start()
+    try:
         assert redis.run("STRLEN", "k") == size
         assert redis.run("GETRANGE", "k", size // 2, size // 2 + 5) == bytes(6)
         assert redis.run("GETBIT", "k", size) == 0
-    assert time.process_time() - started < 5
+        assert tracemalloc.get_traced_memory()[1] < size // 16
+    finally:
+        tracemalloc.stop()

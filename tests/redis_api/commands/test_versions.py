@@ -16,8 +16,6 @@ from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import wait_until
 from tests.kit.references.redis_server import RedisReference, Server, running_redis_server
 
-pytestmark = pytest.mark.usefixtures("endless_turns")
-
 CONSTANTS = "return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM, server.SERVER_NAME, server.VALKEY_VERSION}"
 
 

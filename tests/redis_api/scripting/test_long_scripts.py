@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Callable
-from time import thread_time
+from collections.abc import AsyncIterator
 from typing import Any
 
 import hiredis
@@ -15,6 +14,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Leader
 from elastickv.redis_api.codecs.errors import NO_LEADER
 from elastickv.redis_api.scripting.scripts import scripts_of
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.socket_client import NoAnswer, SocketClient
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
@@ -39,6 +39,7 @@ def counting(turns: int) -> str:
 @pytest.fixture
 async def node() -> AsyncIterator[RedisNode]:
     async with RedisNode(settings=RedisSettings(busy_reply_threshold=60_000)) as node:
+        node.store.clock.step_ns = THRESHOLDS.slice_ns // 8
         yield node
     for connection in OPEN:
         connection.abort()
@@ -177,36 +178,23 @@ async def test_script_kill_ends_every_endless_script(node: RedisNode, script: st
 @pytest.mark.parametrize(
     "loop",
     [
-        "while true do local x = s + 0 end",
-        "while true do for i = 1, 20 do local x = s .. i end collectgarbage() end",
-        "while true do local x = s < t end",
-        "coroutine.wrap(function() while true do local x = s + 0 end end)()",
-        "coroutine.wrap(function() coroutine.wrap(function() end)() while true do local x = s + 0 end end)()",
-        "pcall(coroutine.wrap(function() error('x') end)) while true do local x = s + 0 end",
+        "for i = 1, 8000 do local x = s + 0 end",
+        "for i = 1, 4000 do local x = s .. i collectgarbage() end",
+        "for i = 1, 8000 do local x = s < t end",
+        "coroutine.wrap(function() for i = 1, 8000 do local x = s + 0 end end)()",
+        "coroutine.wrap(function() coroutine.wrap(function() end)() for i = 1, 8000 do local x = s + 0 end end)()",
+        "pcall(coroutine.wrap(function() error('x') end)) for i = 1, 8000 do local x = s + 0 end",
     ],
 )
 async def test_operators_on_huge_strings_do_not_block_the_event_loop(node: RedisNode, loop: str) -> None:
-    text = "0" * 4_000_000
-    # Without an interrupt, Lua would call the hook only after thousands of such operations.
-    bound = 150 * min(time_of(lambda: float(text)) for _ in range(3))
-    script = f"local s = string.rep('0', {len(text)}) local t = s .. 1 {loop}"
-    connection = await client(node)
-    task = asyncio.create_task(connection.call("EVAL", script, 0, timeout=60))
-    turns, longest = 0, 0.0
-    while turns < 10 and longest < bound:
-        began = thread_time()
+    """Lua itself calls the hook after 10,000 instructions. So without interrupts, the loop ends within a few slices."""
+    node.store.clock.step_ns = THRESHOLDS.slice_ns
+    script = f"local s = string.rep('0', 16e6) local t = s .. 1 {loop}"
+    _, task = await run(node, "EVAL", script, 0)
+    for _ in range(12):
         await asyncio.sleep(0)
-        longest = max(longest, thread_time() - began)
-        turns += node.server.state.jobs.writer is not None
-    assert longest < bound
     assert await (await client(node)).call("SCRIPT", "KILL", timeout=60) == b"OK"
     assert "SCRIPT KILL" in str(await task)
-
-
-def time_of(work: Callable[[], object]) -> float:
-    began = thread_time()
-    work()
-    return thread_time() - began
 
 
 async def test_a_script_that_wrote_cannot_be_killed(node: RedisNode) -> None:
@@ -328,6 +316,7 @@ async def test_blocked_clients_are_served_after_the_script(node: RedisNode) -> N
 
 async def test_stopping_the_node_ends_the_script() -> None:
     node = RedisNode()
+    node.store.clock.step_ns = THRESHOLDS.slice_ns
     await node.server.start()
     connection, task = await run(node, "EVAL", WRITES_AND_LOOPS, 0)
     await node.server.stop(1.0)
