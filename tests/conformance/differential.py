@@ -18,12 +18,13 @@ from elastickv.redis_api.commands.parameters import PARAMETERS
 from elastickv.redis_api.table.registry import COMMANDS, Flag
 from tests.conformance.group import Group
 from tests.conformance.groups import GROUPS, groups_of
+from tests.conformance.least_thresholds import running_least_cluster
 from tests.conformance.words import KEYS, Words
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import ErrorLine, decode
 from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.references.redis_server import Server, running_redis_server
-from tests.kit.thresholds import SMALL_TREES, set_thresholds, thresholds
+from tests.kit.thresholds import SMALL_TREES, thresholds
 
 _CLOCK_TOLERANCE_MS = 5000
 _TIMES: Final = {
@@ -36,6 +37,9 @@ _END: Final = b"end of the command"
 """The channel of a message that separates the events of two commands."""
 Event = tuple[bytes, bytes]
 """The database and the key, as in the channel of a keyspace notification, and the name of the event."""
+Answer = tuple[bytes, list[Event]]
+_WITH_EVENTS: Final = 3
+"""Events are only compared in this protocol, because some commands take a shorter way when nobody listens."""
 BATCHES: Final = (1, 5, 60)
 _SMALL: Final = dict(SMALL_TREES, inline_bytes=120, string_bytes=4, edited_string_bytes=2, page_bytes=2, block_pages=9)
 
@@ -57,42 +61,33 @@ def _shown(argv: Words) -> str:
     return "  " + " ".join(repr(word if len(word) < 200 else word[:20] + b"...")[1:] for word in argv)
 
 
-class Pair:
-    """Both servers. `play` empties them first."""
+class Remote:
+    """A server behind a socket."""
 
-    def __init__(self, port: int, server: Server) -> None:
-        self._theirs = BlockingClient(port)
-        self._theirs.one(b"CONFIG", b"SET", b"notify-keyspace-events", b"KAn")
+    def __init__(self, port: int, rules: Rules) -> None:
+        self.client = BlockingClient(port)
         self._subscriber = BlockingClient(port)
         self._subscriber.one(b"PSUBSCRIBE", b"*")
-        self._rules = Rules(server)
-        self.compared = 0
+        self._rules = rules
         self._default: dict[str, bytes] = {}
-        """The default limits of the reference, without parameters that it does not know."""
+        """The default limits, without parameters that the server does not know."""
         for name in _LIMITS:
-            found = decode(self._theirs.one(b"CONFIG", b"GET", name.encode()))
+            found = decode(self.client.one(b"CONFIG", b"GET", name.encode()))
             if isinstance(found, list) and found:
                 self._default[name] = found[1]
 
     def close(self) -> None:
-        self._theirs.close()
+        self.client.close()
         self._subscriber.close()
 
-    def _configure(self, ours: DirectClient, small: bool) -> list[Words]:
-        """Set the limits of this server, and return the commands that set those of the reference."""
-        if small:
-            set_thresholds(**_SMALL)
-            for name, value in _LIMITS.items():
-                store = PARAMETERS[name].store
-                assert store is not None
-                store(ours.call.state, value)
-        return [
-            [b"CONFIG", b"SET", name.encode(), b"%d" % _LIMITS[name] if small else default]
-            for name, default in self._default.items()
-        ]
+    def reset(self, protocol: int, small: bool) -> None:
+        parameters = {name: b"%d" % _LIMITS[name] if small else default for name, default in self._default.items()}
+        parameters["notify-keyspace-events"] = b"KAn" if protocol == _WITH_EVENTS else b""
+        changes = [[b"CONFIG", b"SET", name.encode(), value] for name, value in parameters.items()]
+        self.client.many([[b"HELLO", b"%d" % protocol], [b"SELECT", b"0"], [b"FLUSHALL"], *changes])
 
-    def _replies_of_reference(self, asked: Sequence[Words]) -> list[tuple[bytes, list[Event]]]:
-        """Return the reply of the reference to each command, and its events."""
+    def answers(self, asked: Sequence[Words]) -> Iterator[Answer]:
+        """Yield the reply to each command, and its events."""
         sent: list[Words] = []
         counted: list[int] = []
         for argv in asked:
@@ -103,8 +98,9 @@ class Pair:
             sent += [argv, [b"PUBLISH", _END, b""]]
         # After a command has waited, Valkey 9.1.0 may leave the rest of a pipeline unanswered until more input arrives.
         ends = [at + 1 for at in counted if sent[at][0].lower() in _BLOCKING]
-        replies = [one for start, end in pairwise([0, *ends, len(sent)]) for one in self._theirs.many(sent[start:end])]
-        return [(replies[at], list(iter(self._next_event, None))) for at in counted]
+        replies = [one for start, end in pairwise([0, *ends, len(sent)]) for one in self.client.many(sent[start:end])]
+        for at in counted:
+            yield replies[at], list(iter(self._next_event, None))
 
     def _next_event(self) -> Event | None:
         """Return None after the last event of a command."""
@@ -113,30 +109,55 @@ class Pair:
         *_, channel, event = message
         return None if channel == _END else (channel.removeprefix(b"__keyspace@"), event)
 
-    @thresholds()
+
+def _direct_answers(asked: Sequence[Words], protocol: int, small: bool, batch: int) -> Iterator[Answer]:
+    ours = DirectClient.alone(batch=batch)
+    ours.store.view.now_ms = time.time_ns() // 1_000_000
+    for name, value in _LIMITS.items() if small else ():
+        PARAMETERS[name].store(ours.call.state, value)
+    events: list[Event] = []
+    if protocol == _WITH_EVENTS:
+        ours.databases.listener = lambda db, _, event, key: events.append((b"%d__:%b" % (db.number, key), event))
+    for argv in asked:
+        events.clear()
+        yield ours.encoded(argv, protocol), events
+
+
+class Pair:
+    """Both servers. `play` empties them first."""
+
+    def __init__(self, port: int, server: Server) -> None:
+        self._rules = Rules(server)
+        self._theirs = Remote(port, self._rules)
+        self.compared = 0
+
+    def close(self) -> None:
+        self._theirs.close()
+
     def play(
-        self, commands: Sequence[Words], protocol: int, *, small: bool = False, batch: int = 1
+        self, commands: Sequence[Words], protocol: int, *, small: bool = False, batch: int = 1, least: str = ""
     ) -> Difference | None:
-        """Return the first difference in a reply or, at the end, in the stored data. This server commits after each
-        `batch` commands."""
-        ours = DirectClient.alone(batch=batch)
-        ours.store.view.now_ms = time.time_ns() // 1_000_000
+        """Return the first difference in a reply or, at the end, in the stored data.
+
+        The commands go straight to the router, which commits after each `batch` of them. Or they go to the node with
+        the role `least` in a cluster with the least thresholds.
+        """
         # COPY and MOVE put keys into database 1.
-        rules = self._rules
-        asked = [*commands, *rules.questions, [b"SELECT", b"1"], *rules.questions]
-        self._theirs.many(
-            [[b"HELLO", b"%d" % protocol], [b"SELECT", b"0"], [b"FLUSHALL"], *self._configure(ours, small)]
-        )
-        theirs = self._replies_of_reference(asked)
+        asked = [*commands, *self._rules.questions, [b"SELECT", b"1"], *self._rules.questions]
+        self._theirs.reset(protocol, small)
+        if not least:
+            with thresholds(**_SMALL if small else {}):
+                return self._compare(commands, asked, _direct_answers(asked, protocol, small, batch))
+        with running_least_cluster(least) as ports, closing(Remote(ports.redis, self._rules)) as ours:
+            ours.reset(protocol, small)
+            return self._compare(commands, asked, ours.answers(asked))
+
+    def _compare(self, commands: Sequence[Words], asked: list[Words], ours: Iterator[Answer]) -> Difference | None:
+        rules, theirs = self._rules, list(self._theirs.answers(asked))
         floats = any(argv[0].upper() == b"INCRBYFLOAT" for argv in commands)
-        events: list[Event] = []
-        listens = protocol == 3  # not always, because some commands take a shorter way when nobody listens
-        if listens:
-            ours.databases.listener = lambda db, _, event, key: events.append((b"%d__:%b" % (db.number, key), event))
         for at, (argv, (their_wire, their_events)) in enumerate(zip(asked, theirs, strict=True)):
-            events.clear()
             try:
-                our_wire = ours.encoded(argv, protocol)
+                our_wire, events = next(ours)
             except Exception as error:
                 return Difference(list(commands[:at]), argv, repr(error), their_wire)
             self.compared += 1
@@ -144,7 +165,7 @@ class Pair:
                 mine, reference = (rules.normalised(argv, wire, floats) for wire in (our_wire, their_wire))
                 if mine != reference and not close_enough(argv, mine, reference):
                     return Difference(list(commands[:at]), argv, mine, reference)
-            if listens and not _same_events(argv, events, their_events):
+            if not _same_events(argv, events, their_events):
                 return Difference(list(commands[:at]), argv, events, their_events)
         return None
 

@@ -7,9 +7,12 @@ from random import Random
 import pytest
 
 from elastickv.redis_api.codecs.resp import encode_command
+from elastickv.thresholds import THRESHOLDS
+from tests.conformance.least_thresholds import NODES, least_cluster
 from tests.conformance.words import Words
 from tests.kit.clients.socket_client import SocketClient
 from tests.kit.clusters.redis_node import RedisNode
+from tests.kit.event_loop import until_idle
 from tests.kit.references.redis_server import running_redis_server
 
 CLIENTS = 5
@@ -45,6 +48,7 @@ class Stage:
         for _ in range(2):
             assert await self._clients[CLIENTS].call("PING") == b"PONG"
         await asyncio.sleep(0.002)
+        await until_idle()
         return [self._take(one.reader) for one in self._clients[:CLIENTS]]
 
     def _take(self, reader: asyncio.StreamReader) -> bytes:
@@ -54,11 +58,11 @@ class Stage:
         return taken
 
 
-@pytest.fixture
-async def stages() -> AsyncIterator[tuple[Stage, Stage]]:
+@pytest.fixture(params=["", *NODES], ids=lambda role: f"least-{role}" if role else "default")
+async def stages(request: pytest.FixtureRequest) -> AsyncIterator[tuple[Stage, Stage]]:
     with running_redis_server() as reference:
-        async with RedisNode() as node:
-            ours, theirs = Stage(node.port), Stage(reference.port)
+        async with least_cluster(request.param) if request.param else RedisNode() as node:
+            ours, theirs = Stage(node.redis if request.param else node.port), Stage(reference.port)
             await ours.open()
             await theirs.open()
             yield ours, theirs
@@ -114,11 +118,15 @@ async def test_blocked_clients_get_the_same_replies_as_in_redis(stages: tuple[St
     rng = Random(seed)
     history: list[str] = []
     woken = 0
+    waiting: set[int] = set()
     for number in range(1, 150):
         client = rng.randrange(FREE) if rng.random() < 0.55 else FREE
+        if client in waiting and not THRESHOLDS.slice_ns:
+            client = FREE  # pipelines of clients that wake together would take turns, which they do not in Redis
         words = _moves(rng, number) if client == FREE else _waits(rng)
         history.append(f"{client}: {b' '.join(words)!r}")
-        ours, theirs = await asyncio.gather(*(stage.send(client, words) for stage in stages))
+        ours, theirs = [await stage.send(client, words) for stage in stages]
         assert ours == theirs, "\n".join(history[-40:])
+        waiting = {at for at in (*waiting, client) if not ours[at]}
         woken += sum(bool(reply) for at, reply in enumerate(ours) if at != client)
     assert woken, "no client was unblocked, so the test checks nothing"

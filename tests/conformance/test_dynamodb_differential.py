@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 import pytest
+from moto.dynamodb.models import dynamodb_backends
 from moto.server import ThreadedMotoServer
 
 from tests.conformance.dynamodb_calls import (
@@ -17,6 +18,7 @@ from tests.conformance.dynamodb_calls import (
     TABLES,
     Call,
 )
+from tests.conformance.least_thresholds import NODES, running_least_cluster
 from tests.kit.clients.dynamo_client import Response, send
 from tests.kit.clusters.dynamo_node import running_node
 from tests.kit.references.dynalite_server import running_dynalite
@@ -48,11 +50,15 @@ def make_tables(url: str) -> str:
     return url
 
 
-@pytest.fixture
-def ours() -> Iterator[str]:
+@pytest.fixture(params=["", *NODES], ids=lambda role: f"least-{role}" if role else "default")
+def ours(request: pytest.FixtureRequest) -> Iterator[str]:
     """The address of this server. Each test has a new one, because the requests depend on earlier ones."""
-    with running_node() as node:
-        yield make_tables(node.url)
+    if request.param:
+        with running_least_cluster(request.param) as ports:
+            yield make_tables(f"http://127.0.0.1:{ports.dynamodb}")
+    else:
+        with running_node() as node:
+            yield make_tables(node.url)
 
 
 @pytest.fixture
@@ -68,6 +74,7 @@ def moto() -> Iterator[str]:
     host, port = server.get_host_and_port()
     yield make_tables(f"http://{host}:{port}/")
     server.stop()
+    dynamodb_backends.reset()
 
 
 Pair = tuple[Response, Response]

@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 
 from tests.conformance.differential import BATCHES, Pair, running_pair
 from tests.conformance.groups import GROUPS
+from tests.conformance.least_thresholds import NODES
 from tests.conformance.redis_commands import commands
 from tests.conformance.words import Words
 from tests.kit.references.redis_server import Server
@@ -57,6 +58,15 @@ def test_long_lists_about_one_group(pairs: Callable[[Server], Pair], name: str) 
         plan = commands(Random(name + str(number)), 150, [name])
         difference = pair.play(plan, 2 + number % 2, small=number % 4 >= 2, batch=BATCHES[number % len(BATCHES)])
         assert difference is None, f"\nseed {name}{number}\n{difference}"
+
+
+@pytest.mark.parametrize("role", NODES)
+@pytest.mark.parametrize("name", GROUPS)
+def test_with_the_least_thresholds(pairs: Callable[[Server], Pair], name: str, role: str) -> None:
+    for protocol in (2, 3):
+        plan = commands(Random(f"{name}{role}{protocol}"), 300, [name])
+        difference = pairs(GROUPS[name].server).play(plan, protocol, least=role)
+        assert difference is None, f"\n{difference}"
 
 
 @pytest.mark.parametrize(

@@ -6,12 +6,14 @@ To run it for a longer time: python -m tests.conformance.test_scripts_differenti
 import re
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from contextlib import closing
 from random import Random
 
 import pytest
 
 from tests.conformance.differential import Rules, close_enough
+from tests.conformance.least_thresholds import NODES, running_least_cluster
 from tests.conformance.script_commands import Asked, play
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.socket_client import BlockingClient
@@ -46,14 +48,21 @@ def same(asked: Asked, ours: bytes, theirs: bytes) -> bool:
     return mine == reference or close_enough(asked.inner, mine, reference)
 
 
-def difference(theirs: BlockingClient, plan: list[Asked], protocol: int) -> str:
-    """Describe the first reply that differs. Returns "" if all are equal."""
+def direct(protocol: int) -> Callable[[list[bytes]], bytes]:
     ours = DirectClient.alone()
     ours.call.protocol = protocol
     ours.store.view.now_ms = time.time_ns() // 1_000_000
+    return ours.encoded
+
+
+def difference(
+    theirs: BlockingClient, plan: list[Asked], protocol: int, ask: Callable[[list[bytes]], bytes] | None = None
+) -> str:
+    """Describe the first reply that differs. Returns "" if all are equal."""
+    ask = ask or direct(protocol)
     theirs.many([[b"HELLO", b"%d" % protocol], [b"FLUSHALL"], [b"SCRIPT", b"FLUSH"]])
     for asked, their_wire in zip(plan, theirs.many([asked.argv for asked in plan]), strict=True):
-        our_wire = ours.encoded(asked.argv)
+        our_wire = ask(asked.argv)
         if not same(asked, our_wire, their_wire):
             return f"RESP{protocol} {asked.argv!r}\n  ours:   {our_wire!r}\n  theirs: {their_wire!r}"
     return ""
@@ -62,6 +71,15 @@ def difference(theirs: BlockingClient, plan: list[Asked], protocol: int) -> str:
 @pytest.mark.parametrize("seed", range(12))
 def test_random_scripts(theirs: BlockingClient, seed: int) -> None:
     assert difference(theirs, play(Random(seed), 150), 2 + seed % 2) == ""
+
+
+@pytest.mark.parametrize("role", NODES)
+@pytest.mark.parametrize("seed", range(6))
+def test_with_the_least_thresholds(theirs: BlockingClient, seed: int, role: str) -> None:
+    protocol = 2 + seed % 2
+    with running_least_cluster(role) as ports, closing(BlockingClient(ports.redis)) as ours:
+        ours.one("HELLO", protocol)
+        assert difference(theirs, play(Random(seed), 150), protocol, lambda argv: ours.one(*argv)) == ""
 
 
 def main() -> int:
