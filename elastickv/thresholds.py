@@ -132,11 +132,29 @@ class Thresholds:
     """PFADD hashes up to this many elements together."""
     fewest_hashed_together: int = _threshold(8, least=1)
     """Fewer elements of the same length are hashed one by one."""
+    cleared_records: int = _threshold(1000, least=2)
+    """One step of housekeeping removes so many expired keys, or records of deleted ones."""
+    cleared_hashes: int = _threshold(200, least=1)
+    """It removes the expired fields of so many hashes."""
     cleared_bytes: int = _threshold(2 << 20, least=1)
     """A step that removes deleted data ends when it has read so much, because each value is copied."""
 
     # DynamoDB and gRPC
 
+    large_item_bytes: int = _threshold(16 << 10, least=0)
+    """A smaller item needs no checkpoints of its own."""
+    many_values: int = _threshold(32, least=0)
+    """The same for the number of elements of a list or map."""
+    checkpoint_values: int = _threshold(256, least=1)
+    """So many of them are handled between two checkpoints."""
+    checkpoint_bytes: int = _threshold(1 << 16, least=0)
+    """Query and Scan read so much between two checkpoints."""
+    copied_bytes: int = _threshold(1 << 20, least=16)
+    """So much of a request or response is copied in one step."""
+    long_answer_bytes: int = _threshold(2 << 20, least=0)
+    """A BatchGetItem with a larger response is a job."""
+    long_record_bytes: int = _threshold(256 << 10, least=0)
+    """The same for a GetRecords with a larger record."""
     large_body_bytes: int = _threshold(1 << 18, least=0)
     """A larger request is parsed in steps, and a follower forwards a larger write without parsing it."""
     json_piece_bytes: int = _threshold(64 << 10, least=1)

@@ -144,7 +144,3 @@ def decode(data: bytes) -> Effects:
     origins = message.receipt_origins
     receipts = dict(zip(origins, message.receipts, strict=True)) if origins else None
     return Effects(puts, ranges, message.timestamp, receipts)
-
-
-STEP_BYTES = THRESHOLDS.step_bytes
-STEP_WRITES = THRESHOLDS.step_writes

@@ -5,20 +5,15 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from typing import Final
 
 from elastickv.errors import KvError
 from elastickv.kv.view import View
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages.pubsub import Event
 from elastickv.redis_api.values import field_expiry
+from elastickv.thresholds import THRESHOLDS
 
 log = logging.getLogger(__name__)
-
-_KEYS_PER_STEP: Final = 1000
-"""A step takes some milliseconds, and the next one waits for its commit."""
-_HASHES_PER_STEP: Final = 200
-_RECORDS_PER_STEP: Final = 1000
 
 
 class Housekeeping:
@@ -38,8 +33,8 @@ class Housekeeping:
             await asyncio.sleep(self.idle_seconds)
             try:
                 while store.accepts_writes:
-                    expired = await self.expire(_KEYS_PER_STEP)
-                    purged = await store.execute(lambda view: clearing.purge(_RECORDS_PER_STEP))
+                    expired = await self.expire(THRESHOLDS.cleared_records)
+                    purged = await store.execute(lambda view: clearing.purge(THRESHOLDS.cleared_records))
                     if not purged and not (expired and clearing.overdue):
                         break
                     await asyncio.sleep(0)
@@ -58,7 +53,9 @@ class Housekeeping:
         def cycle(_: View) -> tuple[int, list[Event]]:
             started = state.stopwatch_ns()
             removed = databases.clearing.expire_due(limit)
-            removed += field_expiry.expire_due(databases, min(limit, _HASHES_PER_STEP), _RECORDS_PER_STEP)
+            removed += field_expiry.expire_due(
+                databases, min(limit, THRESHOLDS.cleared_hashes), THRESHOLDS.cleared_records
+            )
             spent = state.stopwatch_ns() - started
             state.stats.expiry_ns += spent
             state.latency_of("expire-cycle", spent)

@@ -172,6 +172,3 @@ def _cut(kind: int, request_id: int, head: bytes, parts: list[bytes]) -> Iterato
         for start in range(0, len(part), THRESHOLDS.relay_piece_bytes):
             yield PIECE, request_id, b"", part[start : start + THRESHOLDS.relay_piece_bytes]
     yield kind, request_id, head, b""
-
-
-PIECE_BYTES = THRESHOLDS.relay_piece_bytes

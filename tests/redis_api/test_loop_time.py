@@ -1,13 +1,12 @@
 """No command blocks the event loop, however large its keys are.
 
 Every command that reads or writes data is run on large keys, and the work between two turns of the loop is
-counted: the records that are read, and the objects that are created. Work that shows in neither, such as sorting, only
-shows in the CPU time, which `tests.bench.time_limits` judges.
+counted: the records that are read, and new objects that the garbage collector tracks. Other work, such as sorting,
+only shows in the CPU time, which `tests.bench.time_limits` judges.
 """
 
 import asyncio
 import gc
-import sys
 from collections.abc import AsyncIterator, Callable, Iterator
 from itertools import chain, islice
 from time import thread_time
@@ -68,7 +67,7 @@ class MeasuredStore(FakeStore):
         self.before: list[tuple[bytes, bytes | None]] = []
 
     def settle(self) -> Ticket | None:
-        began, objects = thread_time(), sys.getallocatedblocks()
+        began, objects = thread_time(), gc.get_count()[0]
         for step in self.hooks.before_proposal:
             step()
         self.view.write_out()
@@ -87,7 +86,7 @@ class MeasuredStore(FakeStore):
         forming.clear()
         self.view.applied = Layer()
         self.view.dependency = None
-        self.created += sys.getallocatedblocks() - objects
+        self.created += gc.get_count()[0] - objects
         self.spent += thread_time() - began
         return None
 
@@ -115,7 +114,7 @@ class Meter:
 
     def _totals(self) -> tuple[int, int, float]:
         store = self.store
-        return store.engine.reads, sys.getallocatedblocks() - store.created, thread_time() - store.spent
+        return store.engine.reads, gc.get_count()[0] - store.created, thread_time() - store.spent
 
     async def _measure(self) -> None:
         after = self._totals()
@@ -157,7 +156,7 @@ def encoded(words: Words) -> bytes:
 def count_few_elements_as_many(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     """With a low limit, thousands of elements are processed in steps as a million would be. There are no GC pauses."""
     monkeypatch.setattr(THRESHOLDS, "many_elements", 200)
-    set_thresholds(steps_between_pauses=8, chunk_elements=16, leaf_entries=32)
+    set_thresholds(chunk_elements=8, largest_window=64)
     set_thresholds(sorted_at_once=500, step_writes=500, waiting_members=100, whole_reservoir=500, trimmed_singly=500)
     gc.disable()
     yield
@@ -206,7 +205,7 @@ async def test_no_command_blocks_the_event_loop(client: Client, store: MeasuredS
             await client.run(wire)
             reads, objects, seconds = meter.most
             times.append((seconds, name))
-            if max(reads, objects) > ELEMENTS // 2:
+            if reads > ELEMENTS // 10 or objects > ELEMENTS // 2:
                 too_much.append(f"{name}: {reads} reads, {objects} objects")
         store.undo_writes()
     meter.stop()

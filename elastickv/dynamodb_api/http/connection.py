@@ -17,7 +17,6 @@ from elastickv.dynamodb_api.http.dispatch import Exchange, Verify, set_error
 from elastickv.dynamodb_api.http.forwarding import misdirected_response
 from elastickv.dynamodb_api.http.http1 import CONTINUE, MAX_BODY_BYTES, RequestReader
 from elastickv.dynamodb_api.http.relaying import Relayed
-from elastickv.dynamodb_api.model.pacing import STEP_BYTES
 from elastickv.dynamodb_api.model.request import Request
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Ticket
@@ -229,7 +228,7 @@ class Connection(asyncio.Protocol):
             self._serve(requests)
         if reader.buffered_bytes or self._buffered_bytes:
             self._count_bytes(len(data), new_request=bool(requests))
-            if reader.buffered_bytes > STEP_BYTES and len(data) > THRESHOLDS.http_piece_bytes:
+            if reader.buffered_bytes > THRESHOLDS.copied_bytes and len(data) > THRESHOLDS.http_piece_bytes:
                 self._rest(resting=True)
                 context.loop.call_soon(partial(self._rest, resting=False))
 

@@ -151,7 +151,7 @@ class RequestReader:
             self._body = data
         elif isinstance(body, Builder):
             body.add(data)
-        elif len(body) > pacing.STEP_BYTES:  # only now, so that a header alone reserves no memory
+        elif len(body) > THRESHOLDS.copied_bytes:  # only now, so that a header alone reserves no memory
             self._body = builder = Builder(self._announced_bytes)
             builder.add(bytes(body) + data)
         elif isinstance(body, bytearray):
@@ -267,11 +267,11 @@ def ok_response(body: bytes, request: Request, content_type: bytes) -> bytes:
     if body == EMPTY_JSON:
         return b"%b%012X\r\n\r\n{}" % (_OK_EMPTY[content_type, request.keep_alive], next(_numbers))
     head = _OK[content_type, request.keep_alive]
-    if len(body) <= pacing.STEP_BYTES:
+    if len(body) <= THRESHOLDS.copied_bytes:
         return _OK_RESPONSE % (head, len(body), zlib.crc32(body), _PREFIX, next(_numbers), body)
     checksum = 0
-    for start in range(0, len(body), pacing.STEP_BYTES):
-        checksum = zlib.crc32(memoryview(body)[start : start + pacing.STEP_BYTES], checksum)
+    for start in range(0, len(body), THRESHOLDS.copied_bytes):
+        checksum = zlib.crc32(memoryview(body)[start : start + THRESHOLDS.copied_bytes], checksum)
         pacing.pause()
     return pacing.join([_OK_RESPONSE % (head, len(body), checksum, _PREFIX, next(_numbers), b""), body])
 

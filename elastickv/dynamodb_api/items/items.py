@@ -108,7 +108,7 @@ def store(
     if table.versions is not None:
         versions.keep(view, table, table.versions, engine_key, before)
     view.put(engine_key, records.encode(new, size))
-    if size > pacing.LARGE_BYTES:
+    if size > THRESHOLDS.large_item_bytes:
         pacing.pause()
     if table.deadlines:
         deadlines.update(view, table, engine_key, before, deadlines.of_item(table, new))

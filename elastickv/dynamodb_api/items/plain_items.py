@@ -18,6 +18,7 @@ from elastickv.dynamodb_api.model.shapes import TABLE_NAME
 from elastickv.dynamodb_api.tables import tables
 from elastickv.dynamodb_api.tables.tables import KeyAttribute, Table
 from elastickv.kv.view import View
+from elastickv.thresholds import THRESHOLDS
 
 _LONGEST_NAME: Final = 255
 _LONGEST_KEY: Final = 255
@@ -31,7 +32,7 @@ def plain_size(item: Any, depth: int = 0) -> int:
     it."""
     if item.__class__ is not dict:
         return -1
-    size, due = 0, pacing.LARGE_BYTES
+    size, due = 0, THRESHOLDS.large_item_bytes
     for name, value in item.items():
         if size > due:
             due = pacing.pause_at(size)
@@ -69,7 +70,7 @@ def _plain_document(value: dict[str, Any], depth: int) -> int:
         size = plain_size(data, depth + 1)
         return 3 + len(data) + size if size >= 0 else -1
     if kind == "L" and data.__class__ is list:
-        total, due = 3 + len(data), pacing.LARGE_BYTES
+        total, due = 3 + len(data), THRESHOLDS.large_item_bytes
         for one in data:
             if total > due:
                 due = pacing.pause_at(total)

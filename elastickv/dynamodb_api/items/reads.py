@@ -23,11 +23,11 @@ from elastickv.dynamodb_api.model.time_limit import TimeLimit
 from elastickv.dynamodb_api.tables.item_checks import MISMATCH, check_key, check_key_value
 from elastickv.dynamodb_api.tables.tables import Index, KeyAttribute, Table
 from elastickv.kv.view import View
+from elastickv.thresholds import THRESHOLDS
 
 PAGE_BYTES: Final = 1 << 20
 PAGE_SECONDS = 0.25
 """A page with a filter or projection ends after this CPU time."""
-_BETWEEN_CHECKPOINTS: Final = 1 << 16
 _ITEM_COST: Final = 500
 """Besides its size, each item takes as long as so many bytes."""
 
@@ -262,7 +262,7 @@ class Page:
         for _, stored in entries:
             record = stored if index is None else source.record(stored)
             unpaced += len(record) + _ITEM_COST
-            if unpaced > _BETWEEN_CHECKPOINTS:
+            if unpaced > THRESHOLDS.checkpoint_bytes:
                 unpaced = 0
                 pacing.checkpoint()
             if plain:

@@ -30,7 +30,7 @@ def encode(item: Item, size: int) -> bytes:
 
 def decode(record: bytes) -> Item:
     item: Item
-    if len(record) <= pacing.LARGE_BYTES:
+    if len(record) <= THRESHOLDS.large_item_bytes:
         item = orjson.loads(record[BODY:])
     else:
         item = sliced_json.loads(record[BODY:]) if _has_many_values(record) else orjson.loads(record[BODY:])
@@ -44,7 +44,7 @@ def _has_many_values(record: bytes) -> bool:
 
 def decode_first(record: bytes) -> Item:
     """Like `decode`, where the request may still be postponed (`pacing.checkpoint`)."""
-    if len(record) <= pacing.LARGE_BYTES:
+    if len(record) <= THRESHOLDS.large_item_bytes:
         return decode(record)
     pacing.checkpoint(long=_has_many_values(record))
     item = decode(record)

@@ -16,6 +16,7 @@ from typing import Any, Final
 
 from elastickv.dynamodb_api.model import decimals, pacing
 from elastickv.dynamodb_api.model.errors import InvalidValue, NotOneType, ValidationException
+from elastickv.thresholds import THRESHOLDS
 
 Value = dict[str, Any]
 Item = dict[str, Value]
@@ -101,7 +102,7 @@ def check(value: Value, depth: int = 0) -> int:
     if kind == "M":
         if depth >= MAX_DEPTH:
             raise ValidationException(TOO_DEEP)
-        size, due = 3 + len(data), pacing.LARGE_BYTES
+        size, due = 3 + len(data), THRESHOLDS.large_item_bytes
         for name, one in data.items():
             if size > due:
                 due = pacing.pause_at(size)
@@ -114,7 +115,7 @@ def check(value: Value, depth: int = 0) -> int:
     if kind == "L":
         if depth >= MAX_DEPTH:
             raise ValidationException(TOO_DEEP)
-        size, due = 3 + len(data), pacing.LARGE_BYTES
+        size, due = 3 + len(data), THRESHOLDS.large_item_bytes
         for one in data:
             if size > due:
                 due = pacing.pause_at(size)
@@ -189,7 +190,7 @@ def check_item(item: Item) -> int:
     """Validate an item or key, normalise its values, and return its size in bytes."""
     if "" in item:
         raise ValidationException(EMPTY_NAME)
-    size, due = 0, pacing.LARGE_BYTES
+    size, due = 0, THRESHOLDS.large_item_bytes
     for name, value in item.items():
         if size > due:
             due = pacing.pause_at(size)
@@ -204,7 +205,7 @@ def check_item(item: Item) -> int:
                 if any(depth_of(one) > MAX_DEPTH for one in item.values()):
                     raise ValidationException(TOO_DEEP) from None
                 raise
-    if size > pacing.LARGE_BYTES:
+    if size > THRESHOLDS.large_item_bytes:
         pacing.checkpoint()
     return size
 
@@ -224,7 +225,7 @@ def value_size(value: Value) -> int:
     if kind == "M":
         return 3 + len(data) + item_size(data)
     if kind == "L":
-        size, due = 3 + len(data), pacing.LARGE_BYTES
+        size, due = 3 + len(data), THRESHOLDS.large_item_bytes
         for one in data:
             if size > due:
                 due = pacing.pause_at(size)
@@ -240,7 +241,7 @@ def value_size(value: Value) -> int:
 
 
 def item_size(item: Mapping[str, Value]) -> int:
-    size, due = 0, pacing.LARGE_BYTES
+    size, due = 0, THRESHOLDS.large_item_bytes
     for name, value in item.items():
         if size > due:
             due = pacing.pause_at(size)

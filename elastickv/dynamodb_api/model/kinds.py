@@ -19,6 +19,7 @@ from typing import Any, Final
 
 from elastickv.dynamodb_api.model import pacing
 from elastickv.dynamodb_api.model.errors import SerializationException
+from elastickv.thresholds import THRESHOLDS
 
 MAX_ERRORS: Final = 10
 MAX_QUOTED: Final = 1 << 16
@@ -280,7 +281,7 @@ class ListOf(_Sized):
             raise SerializationException(_PARAMETERIZED if element else "Unexpected field type")
         convert = self.member.convert
         from_null = self.member.from_null
-        elements = pacing.paced(value) if len(value) > pacing.MANY else value
+        elements = pacing.paced(value) if len(value) > THRESHOLDS.many_values else value
         return [from_null() if one is None else convert(one, element=True) for one in elements]
 
     def check(self, value: Any, path: str, errors: list[str]) -> None:
@@ -327,7 +328,7 @@ class MapOf(_Sized):
                 raise SerializationException(f"Unrecognized collection type {self.name}")
             raise SerializationException(_PARAMETERIZED if element else "Unexpected field type")
         convert = self.value.convert
-        for key, one in pacing.paced(value.items()) if len(value) > pacing.MANY else value.items():
+        for key, one in pacing.paced(value.items()) if len(value) > THRESHOLDS.many_values else value.items():
             value[key] = self.value.from_null() if one is None else convert(one, element=True)
         return value
 

@@ -18,14 +18,6 @@ from elastickv.thresholds import THRESHOLDS
 
 T = TypeVar("T")
 
-LARGE_BYTES: Final = 16 << 10
-"""Smaller items need no checkpoints of their own."""
-MANY: Final = 32
-"""The same for the number of elements of a list or map."""
-STEP_BYTES: Final = 1 << 20
-"""So many bytes are copied in one step."""
-_BETWEEN_CHECKPOINTS: Final = 256
-
 
 class Pace:
     def __init__(self, stopwatch_ns: Callable[[], int]) -> None:
@@ -75,7 +67,7 @@ def is_in_slices() -> bool:
 def paced(elements: Iterable[T]) -> Iterator[T]:
     """Iterate with checkpoints."""
     for number, element in enumerate(elements):
-        if not number % _BETWEEN_CHECKPOINTS:
+        if not number % THRESHOLDS.checkpoint_values:
             checkpoint()
         yield element
 
@@ -83,15 +75,15 @@ def paced(elements: Iterable[T]) -> Iterator[T]:
 def pause_at(size: int) -> int:
     """Pause in a loop that has added up this size of an item. Return the size at which it should do so again."""
     pause()
-    return size + LARGE_BYTES
+    return size + THRESHOLDS.large_item_bytes
 
 
 def join(pieces: list[bytes]) -> bytes:
     """Like `b"".join`, with pauses."""
     builder = Builder(sum([len(piece) for piece in pieces]))
     for piece in pieces:
-        for start in range(0, len(piece), STEP_BYTES):
-            builder.add(memoryview(piece)[start : start + STEP_BYTES])
+        for start in range(0, len(piece), THRESHOLDS.copied_bytes):
+            builder.add(memoryview(piece)[start : start + THRESHOLDS.copied_bytes])
             pause()
     return builder.finish()
 

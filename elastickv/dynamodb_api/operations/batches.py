@@ -29,11 +29,10 @@ from elastickv.dynamodb_api.model.time_limit import TimeLimit
 from elastickv.dynamodb_api.model.validation_messages import ONE_ERROR, newer_messages
 from elastickv.dynamodb_api.tables import item_checks, tables
 from elastickv.dynamodb_api.tables.tables import Table
+from elastickv.thresholds import THRESHOLDS
 
 MAX_KEYS: Final = 100
 MAX_ANSWER_BYTES: Final = 16 << 20
-LONG_ANSWER_BYTES: Final = 2 << 20
-"""A larger response takes too long to be encoded in one step."""
 MAX_SECONDS: Final = 0.25
 """The limit of CPU time. The remaining keys are returned as UnprocessedKeys, like those after 16 MB."""
 DUPLICATES: Final = "Provided list of item keys contains duplicates"
@@ -88,7 +87,7 @@ def batch_get_item(call: Call) -> dict[str, Any]:
         cost = Consumed(table.name)
         consistent = bool(block.get("ConsistentRead"))
         for number, key in enumerate(block["Keys"]):
-            pacing.checkpoint(long=total > LONG_ANSWER_BYTES)
+            pacing.checkpoint(long=total > THRESHOLDS.long_answer_bytes)
             record = call.view.get(item_key(table, key))
             size = records.size(record) if record is not None else 0
             if total + size > MAX_ANSWER_BYTES or time_limit.is_exceeded():

@@ -33,8 +33,6 @@ MODIFY: Final = "MODIFY"
 REMOVE: Final = "REMOVE"
 
 RETENTION_MS: Final = 24 * 3600 * 1000
-_LONG_RECORD_BYTES: Final = 256 << 10
-"""A larger record may take milliseconds to decode."""
 
 Item = Mapping[str, Any]
 """Attribute names and their values in DynamoDB JSON."""
@@ -188,7 +186,7 @@ def read(
     for key, raw in view.scan(prefix + u64(position), prefix_end(prefix)):
         if len(found) >= limit or (found and size + len(raw) > max_bytes):
             return found, False
-        pacing.checkpoint(long=len(raw) > _LONG_RECORD_BYTES)
+        pacing.checkpoint(long=len(raw) > THRESHOLDS.long_record_bytes)
         size += len(raw)
         found.append((read_u64(key, len(prefix)), sliced_json.loads(raw)))
     return found, True

@@ -35,7 +35,6 @@ from elastickv.redis_api.values.records import (
     RecordType,
     parse,
 )
-from elastickv.thresholds import THRESHOLDS
 
 INLINE: Final = 0
 SPLIT: Final = 1
@@ -70,10 +69,6 @@ class EncodingLimits:
     stream_idmp_seconds: int = 100
     stream_idmp_size: int = 100
     hll_sparse_bytes: int = 3000
-
-    @property
-    def string_bytes(self) -> int:
-        return THRESHOLDS.string_bytes
 
 
 def elements(incarnation: bytes) -> bytes:

@@ -12,7 +12,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from itertools import islice
-from time import perf_counter_ns
 from typing import TYPE_CHECKING, Final
 
 from elastickv.kv.keyspace import EXPIRY, prefix_end, u64
@@ -110,7 +109,7 @@ class Eviction:
             return False
         return any(one.expiring if self._volatile else one.size for one in self._databases.numbered)
 
-    def free(self, wanted: int, until_ns: int, stopwatch_ns: Callable[[], int] = perf_counter_ns) -> int:
+    def free(self, wanted: int, until_ns: int, stopwatch_ns: Callable[[], int]) -> int:
         """Evict keys until about `wanted` bytes are freed, no key is left, or `stopwatch_ns` reaches `until_ns`.
 
         Returns the number of bytes freed.

@@ -234,7 +234,7 @@ class Chunks:
                 self._view.delete(self._block_key(at))
             self._view.pause()
 
-    def copy_from(self, source: Chunks, _limits: object = None) -> None:
+    def copy_from(self, source: Chunks) -> None:
         """Make an empty string equal to `source`. Raises KvError(TOO_LARGE) as `fill` does."""
         size = self._block_bytes
         if source.pages or source._block_bytes != size or source.stored + size > self._view.most_bytes:
@@ -283,7 +283,7 @@ def opened(view: View, record: Record) -> Chunks:
     return Chunks(view, record.raw, record.start)
 
 
-def empty(view: View, incarnation: bytes, _limits: object = None) -> Chunks:
+def empty(view: View, incarnation: bytes) -> Chunks:
     return Chunks(view, _HEADER.pack(SPLIT, incarnation, 0, THRESHOLDS.page_bytes, THRESHOLDS.block_pages, 0, 0, 0))
 
 
