@@ -64,11 +64,16 @@ def _shown(argv: Words) -> str:
 class Remote:
     """A server behind a socket."""
 
-    def __init__(self, port: int, rules: Rules) -> None:
+    def __init__(self, port: int, rules: Rules, leader_port: int = 0) -> None:
         self.client = BlockingClient(port)
+        self._leader = BlockingClient(leader_port or port)
         self._subscriber = BlockingClient(port)
         self._subscriber.one(b"PSUBSCRIBE", b"*")
         self._rules = rules
+        self._listens = False
+        self._separator = [b"PUBLISH", _END, b""]
+        if leader_port not in (0, port):  # a follower's own message may overtake the events of the leader
+            self._separator = [b"EVAL", b"redis.call(unpack(ARGV))", b"0", *self._separator]
         self._default: dict[str, bytes] = {}
         """The default limits, without parameters that the server does not know."""
         for name in _LIMITS:
@@ -78,13 +83,15 @@ class Remote:
 
     def close(self) -> None:
         self.client.close()
+        self._leader.close()
         self._subscriber.close()
 
     def reset(self, protocol: int, small: bool) -> None:
         parameters = {name: b"%d" % _LIMITS[name] if small else default for name, default in self._default.items()}
-        parameters["notify-keyspace-events"] = b"KAn" if protocol == _WITH_EVENTS else b""
-        changes = [[b"CONFIG", b"SET", name.encode(), value] for name, value in parameters.items()]
-        self.client.many([[b"HELLO", b"%d" % protocol], [b"SELECT", b"0"], [b"FLUSHALL"], *changes])
+        self._listens = protocol == _WITH_EVENTS
+        parameters["notify-keyspace-events"] = b"KAn" if self._listens else b""
+        self._leader.many([[b"CONFIG", b"SET", name.encode(), value] for name, value in parameters.items()])
+        self.client.many([[b"HELLO", b"%d" % protocol], [b"SELECT", b"0"], [b"FLUSHALL"]])
 
     def answers(self, asked: Sequence[Words]) -> Iterator[Answer]:
         """Yield the reply to each command, and its events."""
@@ -95,12 +102,12 @@ class Remote:
             if corrective is not None:
                 sent.append(corrective)
             counted.append(len(sent))
-            sent += [argv, [b"PUBLISH", _END, b""]]
+            sent += [argv, self._separator] if self._listens else [argv]
         # After a command has waited, Valkey 9.1.0 may leave the rest of a pipeline unanswered until more input arrives.
         ends = [at + 1 for at in counted if sent[at][0].lower() in _BLOCKING]
         replies = [one for start, end in pairwise([0, *ends, len(sent)]) for one in self.client.many(sent[start:end])]
         for at in counted:
-            yield replies[at], list(iter(self._next_event, None))
+            yield replies[at], list(iter(self._next_event, None)) if self._listens else []
 
     def _next_event(self) -> Event | None:
         """Return None after the last event of a command."""
@@ -148,7 +155,10 @@ class Pair:
         if not least:
             with thresholds(**_SMALL if small else {}):
                 return self._compare(commands, asked, _direct_answers(asked, protocol, small, batch))
-        with running_least_cluster(least) as ports, closing(Remote(ports.redis, self._rules)) as ours:
+        with (
+            running_least_cluster(least) as ports,
+            closing(Remote(ports.redis, self._rules, ports.redis_of_leader)) as ours,
+        ):
             ours.reset(protocol, small)
             return self._compare(commands, asked, ours.answers(asked))
 

@@ -20,6 +20,7 @@ _TIMEOUT = 60.0
 class Ports(NamedTuple):
     redis: int
     dynamodb: int
+    redis_of_leader: int
 
 
 @asynccontextmanager
@@ -38,7 +39,7 @@ async def least_cluster(role: str) -> AsyncIterator[Ports]:
             server = DynamoServer(settings, node.store, node.relay, clock, dynamo_map={}, request_timeout=_TIMEOUT)
             await server.start()
             stack.push_async_callback(server.stop)
-            ports[name] = Ports(node.port, server.port)
+            ports[name] = Ports(node.port, server.port, cluster.ports[NODES["leader"]])
         yield ports[NODES[role]]
 
 
