@@ -291,6 +291,8 @@ async def test_a_defect_in_a_command_aborts_its_transaction(cluster, other):
     assert await other.call("MGET", "from", "to") == [b"100", b"100"]
 
 
-async def test_a_paused_write_does_not_follow_a_read_through(client):
+@pytest.mark.parametrize("name", ["n1", "n2"])
+async def test_a_paused_write_does_not_follow_a_read_through(cluster, name):
+    client = DirectClient(cluster.nodes[name])
     assert client.send("CLIENT PAUSE 10000 WRITE") == b"+OK\r\n"
-    assert client.send("GET a", "SET a 1") == b"$-1\r\n"
+    assert (client.send("GET a", "SET a 1") or await client.later()) == b"$-1\r\n"

@@ -344,7 +344,7 @@ class Connection(asyncio.Protocol):
     def _continue(self) -> None:
         self._continuing = False
         if not self.input.closed:
-            if self.output.outbox:
+            if self.output.outbox and self.output.outbox[0].retry:
                 self._commits.proceed()
             if data := self.input.take_held():
                 self._receive(data, self.input.parse(data))

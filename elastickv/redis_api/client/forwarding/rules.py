@@ -50,6 +50,8 @@ class ForwardingRules:
         call = self._session.call
         plain = self._router.plain
         writes, all_plain = False, True
+        if self._session.state.some_wait:
+            most = min(most, 1)  # each command must be admitted
         while backlog and len(run) < most:
             argv = backlog[0]
             if not isinstance(argv, list):
