@@ -174,6 +174,7 @@ scenario-%:
 soak: $(READY) ## run the simulation with new seeds for MINUTES_OF_SOAK=30 minutes, then a long failover test
 	@$(PYTHON) -m tests.kit.sim --seeds 100000000 --start "$$(date +%s)" --minutes $(MINUTES_OF_SOAK)
 	@$(PYTHON) -m tests.e2e.failover --kills 100 --transfers 100
+	@$(PYTHON) -m tests.e2e.failover --drill --kills 100
 
 .PHONY: bench
 bench: $(READY) ## compare clusters with Valkey and dynalite for docs/performance.md; ROUNDS=5, SHORT=1

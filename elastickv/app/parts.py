@@ -139,6 +139,7 @@ class Parts:
             "certificate_expires": expires,
             "backup_verified": self.backup_ms / 1000,
             "archive_restorable": None if archived_ms is None else archived_ms / 1000,
+            "atomic_transactions": True,
         }
 
     def _note_backup(self, value: bytes | None) -> None:

@@ -33,6 +33,7 @@ from elastickv.drill.history import Pending, Recorder, Value
 from elastickv.drill.recording import FINAL, Node
 
 REGISTERS, COUNTERS = 3, 2
+NO_PERMISSION = "NOPERM"
 CONNECT_SECONDS = 2.0
 PAUSE_AFTER_FAILURE = 0.05
 AVOID_SECONDS = 5.0
@@ -75,6 +76,11 @@ class Keys:
     @property
     def all(self) -> list[tuple[str, str]]:
         return [key for epoch in range(self.epoch + 1) for key in self.of(epoch)]
+
+    @property
+    def stored(self) -> list[str]:
+        """What must be deleted at the end."""
+        return [key for key, _ in self.all]
 
 
 @dataclass(slots=True)
@@ -208,12 +214,27 @@ class Client:
             raise OutcomeUnknown(f"no answer within {self._shared.timeout:g} s") from None
         except (OSError, RedisError) as error:
             reply = error
-        if isinstance(reply, list) and reply and isinstance(reply[0], RedisError):
-            reply = reply[0]  # the error of the only command in a transaction
+        if isinstance(reply, list) and (errors := [each for each in reply if isinstance(each, RedisError)]):
+            if len(reply) > 1:
+                raise OutcomeUnknown(_error_text(errors[0]))  # it says nothing about the rest of the transaction
+            reply = errors[0]
         if isinstance(reply, Exception):
             text = _error_text(reply)
             raise NotExecuted(text) if certainly_had_no_effect(text) else OutcomeUnknown(text)
         return reply
+
+    async def _prepare(self, connection: Connection, *arguments: str) -> Reply:
+        """Send a command of a transaction before EXEC, when nothing is executed yet. Raises NotExecuted."""
+        try:
+            return await self._send(connection, *arguments)
+        except OutcomeUnknown as error:
+            raise NotExecuted(str(error)) from None
+
+    async def _execute(self, connection: Connection, commands: Sequence[Sequence[str]]) -> Reply:
+        """Send a transaction and return the reply of EXEC. Raises NotExecuted or OutcomeUnknown."""
+        for command in (("MULTI",), *commands):
+            await self._prepare(connection, *command)
+        return await self._send(connection, "EXEC")
 
     async def call(self, *arguments: str) -> Reply:
         """Send a command over the connection of this client. Raises NotExecuted or OutcomeUnknown."""
@@ -266,14 +287,9 @@ class Client:
     async def compare_and_set(self, pending: Pending, key: str, value: str) -> Value:
         """Change the value in a transaction, unless another client changes it at the same time."""
         connection = await self._connect()
-        try:
-            await self._send(connection, "WATCH", key)
-            pending.argument = (await self._send(connection, "GET", key), value)
-            await self._send(connection, "MULTI")
-            await self._send(connection, "SET", key, value)
-        except OutcomeUnknown as error:
-            raise NotExecuted(str(error)) from None  # nothing is executed before EXEC
-        if await self._send(connection, "EXEC") is None:
+        await self._prepare(connection, "WATCH", key)
+        pending.argument = (await self._prepare(connection, "GET", key), value)
+        if await self._execute(connection, [("SET", key, value)]) is None:
             pending.withdraw()
         return True
 
@@ -303,7 +319,7 @@ class Closer(Client):
         return True
 
     async def delete_all(self) -> bool:
-        keys = [key for key, _ in self._shared.keys.all]
+        keys = self._shared.keys.stored
         for start in range(0, len(keys), 500):
             if not await self._repeat(partial(self.call, "DEL", *keys[start : start + 500])):
                 return False
@@ -323,7 +339,10 @@ class Closer(Client):
             try:
                 await send()
                 return True
-            except (NotExecuted, OutcomeUnknown):
+            except (NotExecuted, OutcomeUnknown) as error:
+                if str(error).startswith(NO_PERMISSION):
+                    self._shared.errors[self._node.id, str(error)] += 1
+                    return False
                 await self._use_another_node()
                 await asyncio.sleep(PAUSE_AFTER_FAILURE)
         return False

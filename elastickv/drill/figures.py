@@ -23,6 +23,7 @@ from typing import Any
 from elastickv.drill.checker import Report, Verdict
 from elastickv.drill.history import Operation, Outcome
 from elastickv.drill.recording import END, FINAL, REMOVED, Mark, Recording, Sample
+from elastickv.drill.transaction_checker import transaction_failures, transaction_figures
 
 FORMAT = 2
 READS = frozenset({"get", "total", "list"})
@@ -59,6 +60,7 @@ def figures(recording: Recording, report: Report, limits: Sequence[Limit] = ()) 
         "complete": recording.run.ended_at is not None,
         "options": recording.run.options,
         "verdict": _verdict(report),
+        "transactions": transaction_figures(recording),
         "requests": {
             "first_attempt": sum(each.outcome is Outcome.OK and not each.failed_nodes for each in worked),
             "second_attempt": sum(each.outcome is Outcome.OK and bool(each.failed_nodes) for each in worked),
@@ -82,6 +84,7 @@ def figures(recording: Recording, report: Report, limits: Sequence[Limit] = ()) 
             if report.verdict is Verdict.LINEARIZABLE
             else [f"the history was not shown to be linearizable: {report.verdict.value}"]
         ),
+        *transaction_failures(summary["transactions"]),
         *([] if served else ["no read or no write was acknowledged, so the drill proves nothing"]),
         *(
             f"{limit.words}: {_amount(figure['measured'], limit)}, allowed {_amount(limit.most, limit)}"

@@ -1,9 +1,10 @@
 """The files in a drill's directory. They can be read while the drill runs and after it was killed.
 
-    run.json        the nodes of the cluster, the options, and when the drill began and ended
-    history.jsonl   the requests of the clients and their replies (`history`)
-    samples.jsonl   the status that each node reported, several times a second
-    events.jsonl    faults, repairs and notes, appended by `elastickv drill mark`
+    run.json            the nodes of the cluster, the options, and when the drill began and ended
+    history.jsonl       the requests of the clients and their replies (`history`)
+    transactions.jsonl  the same for the transactions (`transaction_checker`)
+    samples.jsonl       the status that each node reported, several times a second
+    events.jsonl        faults, repairs and notes, appended by `elastickv drill mark`
 
 Times are seconds since the drill began, except in events.jsonl: other processes write it, so it has wall-clock times,
 which are converted when the file is read. Standard library only, so that a report can be made on any machine.
@@ -18,10 +19,12 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any
 
-from elastickv.drill.history import Operation, from_json
+from elastickv.drill import history
+from elastickv.drill.history import Operation
 from elastickv.files import writing
 
 RUN, HISTORY, SAMPLES, EVENTS = "run.json", "history.jsonl", "samples.jsonl", "events.jsonl"
+TRANSACTIONS = "transactions.jsonl"
 REPORT_JSON, REPORT_HTML = "report.json", "report.html"
 
 NOT_RECORDED = "the web console does not show this report"
@@ -83,6 +86,9 @@ class Run:
     """When the clients finished; None while they run, or when the drill was killed."""
     errors: list[tuple[str, str, int]] = field(default_factory=list)
     """Node, error that its clients received, how often."""
+    transaction_errors: list[tuple[str, str, int]] = field(default_factory=list)
+    transactions_unchecked: str = ""
+    """Why the drill does not check transactions; empty if it does."""
 
 
 @dataclass(slots=True)
@@ -91,6 +97,7 @@ class Recording:
     operations: list[Operation]
     samples: list[Sample]
     marks: list[Mark]
+    transactions: list[Operation] = field(default_factory=list)
 
     @property
     def seconds(self) -> float:
@@ -145,10 +152,12 @@ def load(directory: Path) -> Recording:
         options=fields["options"],
         ended_at=fields["ended_at"],
         errors=[(node, text, count) for node, text, count in fields["errors"]],
+        transaction_errors=[(node, text, count) for node, text, count in fields.get("transaction_errors", ())],
+        transactions_unchecked=fields.get("transactions_unchecked", "an earlier release has recorded this drill"),
     )
-    operations = sorted(map(from_json, _lines(directory / HISTORY)), key=lambda operation: operation.invoked_at)
+    operations, transactions = (history.load(_lines(directory / name)) for name in (HISTORY, TRANSACTIONS))
     samples = [Sample(**json.loads(line)) for line in _lines(directory / SAMPLES)]
-    return Recording(run, operations, samples, marks_of(list(_lines(directory / EVENTS)), run.began))
+    return Recording(run, operations, samples, marks_of(list(_lines(directory / EVENTS)), run.began), transactions)
 
 
 def _lines(path: Path) -> Iterator[str]:

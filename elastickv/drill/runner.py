@@ -13,16 +13,17 @@ import os
 import secrets
 import signal
 import time
+from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, TextIO
 
 from elastickv.admin.client import AdminClient, AdminError, Report
 from elastickv.admin.cluster import ask_members, summary
 from elastickv.config.kinds import Address, parse_address
-from elastickv.drill.clients import Client, Closer, Keys, Shared, SteadyClient
+from elastickv.drill.clients import NO_PERMISSION, Client, Closer, Keys, Shared, SteadyClient
 from elastickv.drill.history import Recorder
 from elastickv.drill.recording import (
     END,
@@ -32,6 +33,7 @@ from elastickv.drill.recording import (
     NOTE,
     REMOVED,
     SAMPLES,
+    TRANSACTIONS,
     Mark,
     Node,
     Recording,
@@ -42,6 +44,7 @@ from elastickv.drill.recording import (
     sample_line,
     save_run,
 )
+from elastickv.drill.transaction_clients import Counters, TransactionClient, TransactionCloser
 from elastickv.process.tasks import cancel
 
 REDIS_PORT = 6379
@@ -75,6 +78,9 @@ class Plan:
     sample_interval: float
     key_lifetime: float
     keep_keys: bool
+    transactions: str
+    """The value of --transactions: on, off or auto."""
+    long_transaction: float
     user: str | None
     """The Redis user; None is the default user."""
     passwords: Sequence[str | None]
@@ -118,9 +124,10 @@ async def drill(plan: Plan, directory: Path, show: Callable[[str], object]) -> R
         raise DrillError(f"{', '.join(unknown)}: not a member; members are {', '.join(node.id for node in nodes)}")
     with (
         (directory / HISTORY).open("x", buffering=1, encoding="utf-8") as history,
+        (directory / TRANSACTIONS).open("x", buffering=1, encoding="utf-8") as transactions,
         (directory / SAMPLES).open("x", buffering=1, encoding="utf-8") as samples,
     ):
-        return await _Drill(plan, directory, nodes, history, samples, show).run()
+        return await _Drill(plan, directory, nodes, history, transactions, samples, show).run()
 
 
 class _Drill:
@@ -130,6 +137,7 @@ class _Drill:
         directory: Path,
         nodes: list[Node],
         history: TextIO,
+        transactions: TextIO,
         samples: TextIO,
         show: Callable[[str], object],
     ) -> None:
@@ -164,6 +172,16 @@ class _Drill:
             tls=plan.tls,
             stopping=self._stopping,
         )
+        self._transactions = replace(
+            self._shared,
+            recorder=Recorder(self._now, transactions.write),
+            keys=Counters(self._shared.keys.prefix),
+            errors=Counter(),
+        )
+        self._sampled: set[str] = set()
+        """The nodes that were asked for their status."""
+        if plan.transactions == "off":
+            self._run.transactions_unchecked = "--transactions is off"
 
     def _now(self) -> float:
         return time.monotonic() - self._began
@@ -188,9 +206,10 @@ class _Drill:
             await self._close()
         finally:
             await cancel(*followers, *self._watchers.values())
-            self._run.errors = [(node, text, count) for (node, text), count in sorted(self._shared.errors.items())]
+            self._run.errors, self._run.transaction_errors = _errors(self._shared), _errors(self._transactions)
             save_run(self._directory, self._run)
-        return Recording(self._run, self._recorder.history(), self._samples, self._marks)
+        transactions = self._transactions.recorder.history()
+        return Recording(self._run, self._recorder.history(), self._samples, self._marks, transactions)
 
     def _start(self, kind: type[Client], node: Node) -> None:
         name = f"{'s' if kind is SteadyClient else 'r'}{next(self._numbers)}"
@@ -213,9 +232,29 @@ class _Drill:
         chosen = self._plan.chosen
         usable = [node for node in members if (node.id in chosen if chosen else node.suffrage == "voter")]
         added = [node for node in usable if node not in self._shared.nodes]
-        self._shared.nodes = usable or self._shared.nodes
+        self._shared.nodes = self._transactions.nodes = usable or self._shared.nodes
         for node in added * self._plan.steady:
             self._start(SteadyClient, node)
+        for node in added * (2 if len(usable) == 1 else 1):  # a conflict needs two clients
+            name, seconds = f"t{next(self._numbers)}", self._plan.long_transaction
+            client = TransactionClient(self._transactions, name, node, seconds, self._may_send_transactions)
+            self._group.create_task(client.run())
+
+    def _may_send_transactions(self) -> bool:
+        releases_known = self._plan.transactions != "auto" or all(node.id in self._sampled for node in self._members)
+        return self._checks_transactions() and releases_known
+
+    def _checks_transactions(self) -> bool:
+        for _, text in self._transactions.errors:
+            if text.startswith(NO_PERMISSION):
+                self._give_up_transactions(f"the user lacks a permission: {text}")
+        return not self._run.transactions_unchecked
+
+    def _give_up_transactions(self, reason: str) -> None:
+        """Send no more transactions, and do not judge those so far: an old node may have got some unnoticed."""
+        if not self._run.transactions_unchecked:
+            self._run.transactions_unchecked = reason
+            save_run(self._directory, self._run)
 
     def _until(self) -> str:
         if self._plan.duration:
@@ -235,13 +274,18 @@ class _Drill:
 
     async def _close(self) -> None:
         closer = Closer(self._shared, FINAL, self._shared.nodes[0])
+        counters = TransactionCloser(self._transactions, FINAL, self._shared.nodes[0])
         try:
             if not await closer.read_all():
                 self._show("no node answers: the final values were not read, and the drill's keys were not deleted")
-            elif not self._plan.keep_keys and not await closer.delete_all():
+                return
+            if self._checks_transactions() and not await counters.read_all() and self._checks_transactions():
+                self._show("no node answers: the final values of the transactions were not read")
+            if not self._plan.keep_keys and not (await closer.delete_all() and await counters.delete_all()):
                 self._show(f"the keys {self._shared.keys.prefix}:* could not be deleted")
         finally:
             await closer.close()
+            await counters.close()
 
     # ---- background tasks -------------------------------------------------------------------------------------------
 
@@ -250,6 +294,7 @@ class _Drill:
             await asyncio.sleep(self._plan.key_lifetime)
             if not self._stopping.is_set():
                 self._shared.keys.epoch += 1
+                self._transactions.keys.epoch += 1
 
     async def _follow_process(self) -> None:
         while self._plan.pid:
@@ -290,6 +335,8 @@ class _Drill:
                     self._record(Sample(at, node.id, error=str(error)))
                 else:
                     self._record(_sample(at, node.id, report))
+                    if self._plan.transactions == "auto" and not report.get("atomic_transactions"):
+                        self._give_up_transactions(f"{node.id} has run a release with known faults in transactions")
                     if report["configuration_index"] > self._configuration:
                         self._configuration = report["configuration_index"]
                         self._configuration_source = parse_address(node.address)
@@ -298,6 +345,7 @@ class _Drill:
 
     def _record(self, sample: Sample) -> None:
         self._samples.append(sample)
+        self._sampled.add(sample.node)
         self._samples_file.write(sample_line(sample))
 
     async def _follow_events(self) -> None:
@@ -317,6 +365,10 @@ class _Drill:
                     elif mark.kind != NOTE or mark.text:
                         self._show(f"{mark.at:8.2f} s  {mark.kind}: {mark.text}")
             await asyncio.sleep(EVENTS_POLL_SECONDS)
+
+
+def _errors(shared: Shared) -> list[tuple[str, str, int]]:
+    return [(node, text, count) for (node, text), count in sorted(shared.errors.items())]
 
 
 def _exists(pid: int) -> bool:

@@ -27,6 +27,8 @@ class Facts(TypedDict, total=False):
     """The newest time that the archive can restore, in Unix time; 0 when there is none, None without an archive."""
     backup_verified: float | None
     """When the newest verified backup was made, in Unix time; 0 when there is none, None when it is unknown."""
+    atomic_transactions: bool
+    """False for earlier releases, which can commit half a transaction, and lose updates in spite of WATCH."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -123,4 +125,5 @@ def from_stats(stats: Mapping[str, str]) -> Facts:
         "certificate_expires": time("certificate_expires"),
         "archive_restorable": time("archive_restorable"),
         "backup_verified": time("backup_verified"),
+        "atomic_transactions": stats.get("atomic_transactions") == "True",
     }

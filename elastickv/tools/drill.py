@@ -42,6 +42,7 @@ from elastickv.drill.recording import (
     Node,
     Recording,
 )
+from elastickv.drill.transaction_checker import FINDINGS
 from elastickv.tools.frame import Action, Call, Show, Tool, error_text
 from elastickv.tools.settings import TRUSTED_CREDENTIALS, password_flag, passwords_in, secret_dir
 
@@ -58,9 +59,12 @@ linearizable: that one machine that never failed could have given the same repli
 another node if it certainly had no effect, and they follow nodes that join or leave the cluster. The keys of a drill
 begin with "drill:" and are deleted at the end.
 
+Further clients run transactions over several keys, long ones, and some with WATCH. The drill reports half transactions,
+lost updates and extra updates. The limits do not apply to these clients.
+
 The drill writes report.html and report.json to the directory --out. If it runs on the machine of a member, the web
-console shows the report, too. The exit code is 0 when the history is linearizable and no limit is exceeded,
-otherwise 1.
+console shows the report, too. The exit code is 0 when the history is linearizable, no transaction was wrong and no
+limit is exceeded, otherwise 1.
 
 """
 
@@ -179,6 +183,19 @@ class RunSettings(TlsClientSettings, ReportSettings):
         "how long clients use the same keys; a shorter time makes the check faster, a longer one finds more",
     )
     keep_keys: bool = flag("keepKeys", BOOLEAN, "false", "do not delete the drill's keys at the end")
+    transactions: str = flag(
+        "transactions",
+        choice("on", "off", "auto"),
+        "on",
+        "whether transactions are checked, too; auto leaves them out if a node runs a release with known faults in "
+        "transactions, as during an upgrade",
+    )
+    long_transaction: float = flag(
+        "longTransaction",
+        duration(least=0, most=1),
+        "10ms",
+        "how long a long transaction computes; a fault hits a longer one more often, but all Redis clients wait for it",
+    )
 
     @property
     def secret_dir(self) -> Path | None:
@@ -241,6 +258,8 @@ def _run(call: Call[RunSettings]) -> int:
         sample_interval=settings.sample_interval,
         key_lifetime=settings.key_lifetime,
         keep_keys=settings.keep_keys,
+        transactions=settings.transactions,
+        long_transaction=settings.long_transaction,
         user=settings.redis_user or None,
         passwords=passwords or [None],
         tls=settings.for_redis_py,
@@ -314,9 +333,22 @@ def summary_text(summary: Mapping[str, Any]) -> str:
             f"{kind}: {traffic['acknowledged']} acknowledged ({traffic['per_second']}/s); "
             f"longest interruption {worst['seconds']:.2f} s at {worst['from']:.1f} s"
         )
+    if "transactions" in summary:  # `stop` may show the report of an earlier release
+        lines += _transaction_lines(summary["transactions"])
     lines += verdict["violations"]
     lines += [f"failed: {each}" for each in summary["failures"]]
     return "\n".join(lines if summary["failures"] else [*lines, "passed"])
+
+
+def _transaction_lines(found: Mapping[str, Any]) -> list[str]:
+    if found["unchecked"]:
+        return [f"transactions: not checked, because {found['unchecked']}"]
+    return [
+        f"transactions: {found['committed']} committed ({found['long']} long, {found['watched']} with WATCH); "
+        f"{found['failed']} failed, {found['unknown']} with unknown outcome",
+        "found: " + ", ".join(f"{found[name]} {words}" for name, words in FINDINGS.items()),
+        *found["violations"],
+    ]
 
 
 drill = Tool(

@@ -41,14 +41,20 @@ def alert(marks: Sequence[Mapping[str, Any]]) -> str:
     return "-"
 
 
+def transactions(found: Result | None) -> str:
+    if found is None or found["unchecked"]:
+        return "-"
+    return f"{found['committed']}, {found['half']} half, {found['lost_updates']} lost"
+
+
 def table(results: Sequence[Result]) -> list[str]:
     """One line per drill; the gaps are the longest times without a successful request."""
-    rows = [("DRILL", "FAULT", "NO WRITES FOR", "NO READS FOR", "OPERATIONS", "VERDICT", "ALERT")]
+    rows = [("DRILL", "FAULT", "NO WRITES FOR", "NO READS FOR", "OPERATIONS", "TRANSACTIONS", "VERDICT", "ALERT")]
     for result in results:
         gaps = [f"{result[gap]:.2f} s" if gap in result else "-" for gap in ("write_gap_seconds", "read_gap_seconds")]
-        operations = str(result.get("operations", "-"))
+        counts = str(result.get("operations", "-")), transactions(result.get("transactions"))
         rows.append(
-            (result["drill"], result["fault"], *gaps, operations, result["verdict"], alert(result.get("marks", [])))
+            (result["drill"], result["fault"], *gaps, *counts, result["verdict"], alert(result.get("marks", [])))
         )
     widths = [max(len(row[column]) for row in rows) for column in range(len(rows[0]))]
     return ["  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]

@@ -73,7 +73,9 @@ def test_a_cluster_of_processes(checkout: Checkout) -> None:
     assert "unset it to use this machine's own engine. The nodes run as processes.\n" in output
     assert "3 of 3 nodes answer; 1 more may fail" in output
     redis_cli(f"{NETWORK}11", 6379, "SET", "kept", "yes")
-    assert "passed" in checkout.make("cluster-drill")
+    output = checkout.make("cluster-drill")
+    assert "passed" in output
+    assert "found: 0 half transactions, 0 lost updates" in output
     checkout.make("cluster-stop")
 
     output = checkout.make("cluster")

@@ -31,3 +31,10 @@ def recording(
 
 def every(kind: str, begin: float, end: float, step: float = 0.1) -> list[Operation]:
     return [op(kind, begin + n * step) for n in range(round((end - begin) / step))]
+
+
+def transaction(begin: float, end: float, result: Value | Outcome, kind: str = "watched") -> Operation:
+    """`result` is the numbers of an acknowledged transaction, or another outcome."""
+    if isinstance(result, Outcome):
+        return Operation("t0@n1", kind, "k", None, None, result, begin, math.inf if result is Outcome.UNKNOWN else end)
+    return Operation("t0@n1", kind, "k", None, result, Outcome.OK, begin, end)

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+import itertools
 import math
 import random
-import time
 from dataclasses import replace
 from itertools import permutations
 
@@ -394,11 +394,10 @@ def test_malformed_arguments_are_refused(kind: str, argument: Value) -> None:
 
 
 @pytest.mark.parametrize("model", [Register(), Counter()], ids=lambda model: model.name)
-def test_twenty_thousand_operations_take_seconds(model: Model) -> None:
+def test_twenty_thousand_operations_take_few_steps(model: Model) -> None:
     history = simulate(random.Random(7), model, 20_000, 10, 50, unknown=0.02)
-    started = time.process_time()
-    assert check(history).verdict is Verdict.LINEARIZABLE
-    assert time.process_time() - started < 10
+    # The search reads its clock once for each key, and then every 1024 steps.
+    assert check(history, timeout_seconds=1000, now=itertools.count().__next__).verdict is Verdict.LINEARIZABLE
 
 
 def test_one_stale_read_in_twenty_thousand_operations_is_found_and_explained() -> None:

@@ -164,6 +164,13 @@ async def test_a_transaction_has_no_effect_before_exec() -> None:
             assert (operation.outcome, operation.argument) == (outcome, (None, "new"))
 
 
+async def test_a_transaction_is_not_repeated_because_of_the_error_of_one_command() -> None:
+    async with two_nodes(lambda command: b"*2\r\n-BUSY x\r\n:1\r\n") as fixture:
+        await fixture.client.request("short", "k", None, lambda _: fixture.client.call("EXEC"))
+        assert fixture.recorder.history()[0].outcome is Outcome.UNKNOWN
+        assert fixture.second.received == []
+
+
 async def test_the_history_of_clients_without_a_cluster_can_be_checked(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(clients, "PAUSE_AFTER_FAILURE", 0)
 

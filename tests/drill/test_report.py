@@ -17,7 +17,7 @@ from elastickv.drill.figures import figures
 from elastickv.drill.history import dump
 from elastickv.drill.page import page
 from elastickv.drill.recording import Mark, Recording, Sample, append_event, load, sample_line, save_run
-from tests.drill.recordings import every, recording
+from tests.drill.recordings import every, recording, transaction
 from tests.kit.tools import node
 
 HOSTILE = "</script><script>alert(1)</script> & <b>\u2028{{figures}}"
@@ -28,12 +28,15 @@ def example(text: str = "n1 stopped") -> Recording:
     samples += [Sample(n / 4, "n2", error="UNAVAILABLE") for n in range(40)]
     found = recording([*every("set", 0, 10), *every("get", 0, 10)], samples=samples, marks=[Mark(4.0, text)])
     found.run.errors.append(("n2", text, 7))
+    found.run.transaction_errors.append(("n2", text, 2))
+    found.transactions = [transaction(1, 2, (1, 1))]
     return found
 
 
 def save(directory: Path, recorded: Recording) -> None:
     save_run(directory, recorded.run)
     (directory / files.HISTORY).write_text("".join(dump(recorded.operations)))
+    (directory / files.TRANSACTIONS).write_text("".join(dump(recorded.transactions)))
     (directory / files.SAMPLES).write_text("".join(map(sample_line, recorded.samples)))
 
 
@@ -87,6 +90,7 @@ def test_what_is_saved_is_what_is_loaded(tmp_path: Path) -> None:
     loaded = load(tmp_path)
     assert loaded.run == recorded.run
     assert loaded.operations == sorted(recorded.operations, key=lambda operation: operation.invoked_at)
+    assert loaded.transactions == recorded.transactions
     assert loaded.samples == recorded.samples
     assert [mark.text for mark in loaded.marks] == ["n2 stopped"]
 
@@ -103,6 +107,20 @@ def test_a_drill_that_was_killed_can_be_reported(tmp_path: Path) -> None:
     assert not summary["complete"]
     assert summary["seconds"] == pytest.approx(9.9, abs=0.01)
     assert (tmp_path / "report.html").read_text().startswith("<!doctype html>")
+
+
+def test_the_files_of_an_earlier_release_can_be_reported(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    def remove_transactions(path: Path) -> None:
+        fields = json.loads(path.read_text())
+        path.write_text(json.dumps({key: value for key, value in fields.items() if "transaction" not in key}))
+
+    save(tmp_path, example())
+    (tmp_path / files.TRANSACTIONS).unlink()
+    remove_transactions(tmp_path / files.RUN)
+    assert cli.main(["drill", "report", "--out", str(tmp_path)]) == 0
+    assert "transactions: not checked, because an earlier release" in capsys.readouterr().out
+    remove_transactions(tmp_path / files.REPORT_JSON)
+    assert cli.main(["drill", "stop", "--out", str(tmp_path)]) == 0
 
 
 def test_stop_shows_the_results_of_the_drill(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

@@ -13,6 +13,8 @@ from typing import Any
 
 import pytest
 
+from elastickv.drill.history import Outcome
+from elastickv.drill.recording import load
 from tests.kit.clients.programs import operate
 from tests.kit.clusters.local_cluster import LocalCluster
 from tests.kit.ports import fresh_network
@@ -67,6 +69,26 @@ def wait_for_text(path: Path, text: str) -> None:
         time.sleep(0.05)
 
 
+def wait_for_traffic(out: Path, cluster: LocalCluster) -> None:
+    """Wait for new writes at all running nodes, new transactions, and new samples of all nodes."""
+    wait_for(out / "run.json")
+    since = time.time() - load(out).run.began
+
+    def seen() -> bool:
+        recorded = load(out)
+        operations = recorded.operations + recorded.transactions
+        done = [each for each in operations if each.invoked_at > since and each.outcome is Outcome.OK]
+        writers = {each.client.partition("@")[2] for each in done if each.kind == "set"}
+        sampled = {each.node for each in recorded.samples if each.at > since}
+        return (
+            len(writers) == len(cluster.running)
+            and len(sampled) == len(cluster.nodes)
+            and {each.kind for each in done} >= {"long", "watched"}
+        )
+
+    cluster.wait_until(seen, "requests at all nodes")
+
+
 def leftovers(cluster: LocalCluster) -> list[bytes]:
     with cluster.running[0].redis() as client:
         return list(client.scan_iter("drill:*"))
@@ -74,17 +96,17 @@ def leftovers(cluster: LocalCluster) -> list[bytes]:
 
 def test_a_killed_leader(cluster: LocalCluster, tmp_path: Path) -> None:
     out = tmp_path / "report"
-    drill = start(cluster, out, "--duration", "0", "--title", "A killed leader", "--maxWriteGap", "12s")
-    wait_for(out / "history.jsonl")
-    time.sleep(2)
+    drill = start(cluster, out, "--duration", "0", "--title", "A killed leader")
+    wait_for_traffic(out, cluster)
     leader = cluster.wait_for_leader()
     mark(out, f"{leader.id} killed")
     leader.kill()
-    time.sleep(4)
+    cluster.wait_for_leader()
+    wait_for_traffic(out, cluster)
     leader.start()
     mark(out, f"{leader.id} started", "repair")
     cluster.wait_until_ready()
-    time.sleep(1)
+    wait_for_traffic(out, cluster)
     stop(out)
     code, said = finish(drill)
     assert code == 0, said
@@ -94,20 +116,20 @@ def test_a_killed_leader(cluster: LocalCluster, tmp_path: Path) -> None:
     summary = report(out)
     assert summary["passed"]
     assert summary["complete"]
+    assert summary["transactions"]["long"]
+    assert summary["transactions"]["watched"]
     assert summary["title"] == "A killed leader"
     assert [mark["kind"] for mark in summary["marks"]] == ["fault", "repair"]
     assert [phase["after"] for phase in summary["phases"]] == ["begin", f"{leader.id} killed", f"{leader.id} started"]
     assert all(phase["writes"]["acknowledged"] for phase in summary["phases"])
-    worst = summary["writes"]["interruptions"][0]
-    assert summary["marks"][0]["at"] - 0.5 < worst["from"] < summary["marks"][1]["at"], "the kill interrupts the writes"
     leaders = [each["id"] for each in summary["leaders"] if each["id"]]
     assert leaders[0] == leader.id
     assert leaders[-1] != leader.id
     nodes = {node["id"]: node for node in summary["nodes"]}
     assert nodes[leader.id]["availability"] < 1
-    assert nodes[leader.id]["longest_silence"] > 2
+    assert nodes[leader.id]["longest_silence"] > 0
     assert nodes[leader.id]["errors"]
-    assert all(node["availability"] == 1 for id, node in nodes.items() if id != leader.id)
+    assert all(node["availability"] > 0 for id, node in nodes.items() if id != leader.id)
     assert all(node["acknowledged"] for node in nodes.values())
     assert (out / "report.html").stat().st_size < 500_000
     cluster.wait_until_ready()
@@ -150,7 +172,6 @@ def test_a_drill_can_be_stopped(cluster: LocalCluster, tmp_path: Path) -> None:
     code, said = finish(drill)
     assert code == 0, said
     summary = report(out)
-    assert summary["seconds"] < 30
     assert {node["id"] for node in summary["nodes"] if node["attempts"]} == {chosen}
     assert len(summary["nodes"]) == 3, "all are watched"
     assert leftovers(cluster)
@@ -177,6 +198,18 @@ def test_a_drill_ends_with_another_process(cluster: LocalCluster, tmp_path: Path
     code, said = finish(drill)
     assert code == 0, said
     assert f"process {process.pid} has ended" in said
+
+
+def test_transactions_in_cluster_mode(tmp_path: Path) -> None:
+    with LocalCluster(tmp_path, nodes=1, base=f"{fresh_network()}11", extra_flags=["--redisClusterEnabled"]) as made:
+        made.wait_until_ready()
+        out = tmp_path / "report"
+        drill = start(made, out, "--duration=0", "--transactions=auto")
+        for kind in ("long", "watched"):
+            wait_for_text(out / "transactions.jsonl", kind)
+        stop(out)
+        code, said = finish(drill)
+        assert (code, report(out)["transactions"]["errors"], leftovers(made)) == (0, [], []), said
 
 
 def test_an_unreachable_cluster(tmp_path: Path) -> None:

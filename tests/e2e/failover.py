@@ -1,31 +1,42 @@
 """Measures how long writes stop when the leader is killed or transfers its leadership, and whether writes are lost.
 
     python -m tests.e2e.failover --kills 30 --transfers 20
+    python -m tests.e2e.failover --drill --kills 100
 
 The cluster has five nodes with the guide's flags and the default timeouts. Several clients write, read, count and
 compare-and-set. When a node is killed, the measured writer is connected to another one. test_failover.py runs the same
 functions with fewer rounds.
+
+With --drill, the clients are those of `elastickv drill`, leaders and followers are killed in turn, and the results and
+the exit code are those of the drill.
 """
 
 from __future__ import annotations
 
 import argparse
+import itertools
 import random
 import statistics
+import subprocess
 import sys
 import tempfile
 import time
 from collections.abc import Callable, Sequence
+from contextlib import ExitStack
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from elastickv.admin.client import AdminClient
+from elastickv.drill import history, recording
+from elastickv.drill.transaction_checker import LONG
+from elastickv.drill.transaction_clients import round_seconds, sender_of_long
 from elastickv.pb import raftadmin_pb2 as pb
 from tests.kit.clients.load import Findings, Load
-from tests.kit.clusters.local_cluster import LocalCluster, Node
+from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster, Node
 
 ON_FOLLOWER, ON_LEADER = "follower", "leader"
 """The measured writers are named after the node to which they are connected."""
+DRILL_PAUSE = 0.012
 
 
 @dataclass(slots=True)
@@ -159,6 +170,48 @@ def run(
     return figures, findings
 
 
+def kill_under_drill(cluster: LocalCluster, out: Path, kills: int, chance: random.Random) -> int:
+    """Kill leaders and followers in turn while a drill runs, and return its exit code.
+
+    Few kills at random times would interrupt a transaction, so each is aimed at a long one. The follower is the one
+    that forwards it. Before the next kill, the node is ready again, and another long transaction was committed.
+    """
+    cluster.wait_until_ready()
+    flags = [f"--address={cluster.wait_for_leader().address}", f"--out={out}", f"--pause={DRILL_PAUSE}s"]
+    flags += ["--duration=0", "--roaming=0", "--sampleInterval=1s", "--checkTimeout=5m", "--longTransaction=80ms"]
+    with subprocess.Popen([sys.executable, "-m", "elastickv", "drill", *flags]) as drill:
+        try:
+            cluster.wait_until((out / recording.RUN).exists, "the drill runs")
+            nodes, seconds = recording.load(out).run.nodes, round_seconds(DRILL_PAUSE)
+            durations: list[float] = []
+            for kill in range(kills):
+                cluster.wait_until(lambda seen=durations: _long_durations(out) != seen, "a long transaction")
+                leader, durations = cluster.wait_for_leader(), _long_durations(out)
+                for number in itertools.count(int(time.monotonic() / seconds) + 1):
+                    sender = sender_of_long(number, nodes)
+                    if sender is not None and (kill % 2 == 0 or sender.id != leader.id):
+                        break
+                victim = cluster[sender.id] if kill % 2 else leader
+                at = number * seconds + chance.uniform(0.1, 0.9) * statistics.median(durations[-9:])
+                time.sleep(max(0.0, at - time.monotonic()))
+                victim.kill()
+                text = f"kill {kill + 1}: {'leader' if victim is leader else 'follower'} {victim.id}"
+                recording.append_event(out, text, recording.FAULT)
+                durations = _long_durations(out)
+                victim.start()
+                cluster.wait_until_ready()
+                assert cluster.running == cluster.nodes, "a node has ended by itself"
+        finally:
+            drill.terminate()  # it writes its report first
+    return drill.returncode
+
+
+def _long_durations(out: Path) -> list[float]:
+    *lines, _incomplete = (out / recording.TRANSACTIONS).read_text().split("\n")
+    operations = history.load(line for line in lines if f'"{LONG}"' in line)
+    return [each.returned_at - each.invoked_at for each in operations if each.outcome is history.Outcome.OK]
+
+
 def main(argv: Sequence[str] | None = None) -> int:
     parser = argparse.ArgumentParser(prog="python -m tests.e2e.failover", description=(__doc__ or "").split("\n")[0])
     parser.add_argument("--kills", type=int, default=30)
@@ -166,11 +219,17 @@ def main(argv: Sequence[str] | None = None) -> int:
     parser.add_argument("--nodes", type=int, default=5)
     parser.add_argument("--base", default="127.5.0.11", help="IP of the first node")
     parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--drill", action="store_true", help="kill leaders and followers under `elastickv drill`")
+    parser.add_argument("--release", type=Path, help="another checkout, whose code the nodes run")
     arguments = parser.parse_args(argv)
-    with (
-        tempfile.TemporaryDirectory(prefix="elastickv-failover-") as root,
-        LocalCluster(Path(root), nodes=arguments.nodes, base=arguments.base) as cluster,
-    ):
+    with tempfile.TemporaryDirectory(prefix="elastickv-failover-") as root, ExitStack() as stack:
+        cluster = LocalCluster(Path(root), nodes=arguments.nodes, base=arguments.base)
+        for node in cluster.nodes:
+            node.release = arguments.release or node.release
+        stack.enter_context(cluster)
+        if arguments.drill:
+            out = REPOSITORY / "build" / "failover" / time.strftime("%Y%m%dT%H%M%S")
+            return kill_under_drill(cluster, out, arguments.kills, random.Random(arguments.seed))
         figures, findings = run(
             cluster, kills=arguments.kills, transfers=arguments.transfers, seed=arguments.seed, say=_say
         )

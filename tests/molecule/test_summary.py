@@ -26,6 +26,7 @@ def summary() -> ModuleType:
 def directory(tmp_path: Path) -> Path:
     (tmp_path / "results").mkdir()
     lost = {"drill": "lose-one", "fault": "n1 stopped", "verdict": "linearizable", "operations": 1200,
+            "transactions": {"unchecked": "", "committed": 90, "half": 0, "lost_updates": 0},
             "write_gap_seconds": 1.234, "read_gap_seconds": 0.5, "marks": [
                 {"at": 2.0, "kind": "fault", "text": "n1 stopped"},
                 {"at": 68.9, "kind": "note", "text": "ElastickvNodeDown raised"},
@@ -41,10 +42,11 @@ def directory(tmp_path: Path) -> Path:
 def test_complete(summary: ModuleType, directory: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert summary.main([str(directory), "lose-one", "no-stop"]) == 0
     assert capsys.readouterr().out.splitlines() == [
-        "DRILL     FAULT               NO WRITES FOR  NO READS FOR  OPERATIONS  VERDICT       ALERT",
-        "lose-one  n1 stopped          1.23 s         0.50 s        1200        linearizable  "
+        "DRILL     FAULT               NO WRITES FOR  NO READS FOR  OPERATIONS  TRANSACTIONS        VERDICT       "
+        "ALERT",
+        "lose-one  n1 stopped          1.23 s         0.50 s        1200        90, 0 half, 0 lost  linearizable  "
         "ElastickvNodeDown after 67 s, cleared after 4 s",
-        "no-stop   stop.yml must fail  -              -             -           refused       -",
+        "no-stop   stop.yml must fail  -              -             -           -                   refused       -",
     ]
     written = json.loads((directory / "summary.json").read_text())
     assert written["complete"] is True

@@ -13,13 +13,18 @@
   become: false
   run_once: true
 
-- name: Check that requests succeeded and that their history is linearizable
+- name: Check that requests succeeded, that their history is linearizable, and that transactions were atomic
   vars:
     molecule_figures: "{{ molecule_report_file.content | b64decode | from_json }}"
   ansible.builtin.assert:
     that:
       - molecule_figures.complete
       - molecule_figures.verdict.verdict == 'linearizable'
+      - molecule_figures.transactions.violations == []
+      # day2 begins with the last release.
+      - >-
+        (molecule_figures.transactions.long > 0 and molecule_figures.transactions.watched > 0)
+        or (molecule_scenario == 'day2' and 'known faults' in molecule_figures.transactions.unchecked)
       - molecule_figures.writes.acknowledged > 100
       - molecule_figures.reads.acknowledged > 100
       - molecule_figures.marks | map(attribute='kind') | select('in', ['fault', 'repair']) | list == molecule_marks
@@ -50,6 +55,7 @@
       {{ {'drill': molecule_drill, 'fault': molecule_fault_text | default(molecule_targets | default([]) | join(', ') ~ ' stopped'),
       'verdict': molecule_figures.verdict.verdict,
       'operations': molecule_figures.verdict.operations,
+      'transactions': molecule_figures.transactions,
       'write_gap_seconds': (molecule_figures.writes.interruptions | first).seconds,
       'read_gap_seconds': (molecule_figures.reads.interruptions | first).seconds,
       'writes': molecule_figures.writes.acknowledged, 'reads': molecule_figures.reads.acknowledged,

@@ -3,6 +3,7 @@ elastickv_proof_max_failed: 0
 elastickv_proof_max_unknown: 0
 elastickv_proof_max_write_seconds: 3
 elastickv_proof_max_read_seconds: 3
+elastickv_proof_transactions: true
 elastickv_proof_title: Change of the cluster
 elastickv_proof_seconds: 3
 elastickv_proof_pause_ms: 50

@@ -24,6 +24,12 @@ argument_specs:
         type: float
         default: 3
         description: For how many seconds no read may succeed. 0 is no limit.
+      elastickv_proof_transactions:
+        type: bool
+        default: true
+        description: >-
+          Whether clients also run transactions, to find half transactions and lost updates. They never do if a node runs a release
+          with known faults in transactions.
       elastickv_proof_title:
         type: str
         default: Change of the cluster

@@ -21,6 +21,8 @@
 - name: Check the results
   ansible.builtin.assert:
     that: __elastickv_proof_results.rc == 0
-    fail_msg: "Clients noticed more than the limits allow, or the history is not linearizable; see {{ _elastickv_proof_report }}/report.html"
+    fail_msg: >-
+      Clients noticed more than the limits allow, a half transaction or a lost or extra update, or the history is not linearizable;
+      see {{ _elastickv_proof_report }}/report.html
     quiet: true
   run_once: true

@@ -11,6 +11,12 @@
       no_log: true
       changed_when: false
 
+    - name: Ask for the flags of the program, which may be of an earlier release
+      ansible.builtin.command:
+        argv: "{{ _elastickv_proof_drill + ['--help'] }}"
+      register: __elastickv_proof_help
+      changed_when: false
+
     - name: Start the clients
       vars:
         # Before they end, the clients check their history and delete their keys.
@@ -18,6 +24,7 @@
       ansible.builtin.command:
         argv: >-
           {{ _elastickv_proof_drill + ['run'] + _elastickv_proof_flags.items() | map('join', '=') | list
+          + (['--transactions=' ~ _elastickv_proof_transactions] if '--transactions' in __elastickv_proof_help.stdout else [])
           + (_elastickv_proof_local_flags if _elastickv_proof_local else []) }}
       async: "{{ elastickv_proof_most_seconds | int + 300 }}"
       poll: 0

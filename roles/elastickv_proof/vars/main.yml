@@ -22,6 +22,8 @@ _elastickv_proof_drill: >-
   + _elastickv_proof_mounts + __elastickv_proof_docker_options | default([]) + [elastickv_image, 'drill'] }}
 # Clients do not use members that are dead already. Otherwise, those that begin there would fail when their next node restarts.
 _elastickv_proof_dead: "{{ _elastickv_status.members | map(attribute='id') | intersect(_elastickv_status.silent) }}"
+# With auto, the faults of an old release cannot fail the upgrade that ends them.
+_elastickv_proof_transactions: "{{ 'auto' if elastickv_proof_transactions | bool else 'off' }}"
 _elastickv_proof_flags:
   --out: "{{ _elastickv_proof_out }}"
   --title: "{{ elastickv_proof_title }}"

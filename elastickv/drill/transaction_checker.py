@@ -1,0 +1,112 @@
+"""Finds half transactions, lost updates and extra updates in the transactions of a drill.
+
+Each transaction adds 1 to all copies of a counter, or reads them. Its result is the numbers that it has left in the
+copies. So all numbers of a result are equal, no two updates have the same number, and the numbers never fall.
+
+Only acknowledged results are evidence. An update of unknown outcome may take effect at any later time or never, so it
+only raises the highest number that is possible. Damage stays in a counter and is seen many times, but counts once.
+Two faults can hide each other, so the counts are lower bounds.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections import Counter, defaultdict
+from collections.abc import Sequence
+from itertools import accumulate
+from typing import Any, cast
+
+from elastickv.drill.history import Operation, Outcome
+from elastickv.drill.recording import Recording
+
+READ, SHORT, LONG, WATCHED = "get", "short", "long", "watched"
+"""The kinds of transactions. All but the first are updates."""
+
+FINDINGS = {"half": "half transactions", "lost_updates": "lost updates", "extra_updates": "extra updates"}
+SHOWN_OF_EACH = 3
+ENOUGH_ATTEMPTS = 20
+"""A drill fails if so many updates were tried and none was committed."""
+
+
+def transaction_figures(recording: Recording) -> dict[str, Any]:
+    """Return the part `transactions` of report.json."""
+    run = recording.run
+    operations = [] if run.transactions_unchecked else recording.transactions
+    counters: dict[str, list[Operation]] = defaultdict(list)
+    for each in operations:
+        counters[each.key].append(each)
+    found: dict[str, list[str]] = {name: [] for name in FINDINGS}
+    for history in counters.values():
+        answered = sorted((each for each in history if each.outcome is Outcome.OK), key=lambda each: each.returned_at)
+        found["half"] += _halves(answered)
+        found["lost_updates"] += _lost(answered)
+        if run.ended_at is not None:  # a drill that was killed has not recorded the updates that it waited for
+            found["extra_updates"] += _extra(answered, history)
+    updates = [each for each in operations if each.kind != READ]
+    committed = Counter(each.kind for each in updates if each.outcome is Outcome.OK)
+    return {
+        "unchecked": run.transactions_unchecked,
+        "committed": committed.total(),
+        "long": committed[LONG],
+        "watched": committed[WATCHED],
+        "failed": sum(each.outcome is Outcome.FAIL for each in updates),
+        "unknown": sum(each.outcome is Outcome.UNKNOWN for each in updates),
+        **{name: len(texts) for name, texts in found.items()},
+        "violations": [text for texts in found.values() for text in texts[:SHOWN_OF_EACH]],
+        "errors": [{"node": node, "text": text, "count": count} for node, text, count in run.transaction_errors],
+    }
+
+
+def transaction_failures(figures: dict[str, Any]) -> list[str]:
+    """Return why these figures make a drill fail."""
+    failures = [f"{words}: {figures[name]}" for name, words in FINDINGS.items() if figures[name]]
+    if not figures["committed"] and figures["failed"] + figures["unknown"] >= ENOUGH_ATTEMPTS:
+        failures.append("no transaction was committed")
+    return failures
+
+
+def _numbers(operation: Operation) -> tuple[int, ...]:
+    return cast("tuple[int, ...]", operation.result)
+
+
+def _number(operation: Operation) -> int:
+    return _numbers(operation)[0]
+
+
+def _higher(one: Operation, other: Operation) -> Operation:
+    return max(one, other, key=_number)
+
+
+def _halves(answered: Sequence[Operation]) -> list[str]:
+    first: dict[int, Operation] = {}
+    for each in answered:
+        if difference := _numbers(each)[-1] - _number(each):
+            first.setdefault(difference, each)
+    return [f"half transaction: two keys that only change together differ\n  {each}" for each in first.values()]
+
+
+def _lost(answered: Sequence[Operation]) -> list[str]:
+    times = [each.returned_at for each in answered]
+    highest = list(accumulate(answered, _higher))
+    writers: dict[int, Operation] = {}
+    lost: dict[int, tuple[Operation, Operation]] = {}
+    for each in answered:
+        number = _number(each)
+        if each.kind != READ and writers.setdefault(number, each) is not each:
+            lost.setdefault(number, (writers[number], each))
+        seen = number if each.kind == READ else number - 1
+        earlier = bisect_left(times, each.invoked_at)
+        if earlier and seen < _number(highest[earlier - 1]):
+            lost.setdefault(seen + 1, (highest[earlier - 1], each))
+    return [f"lost update: one transaction has missed the other\n  {one}\n  {other}" for one, other in lost.values()]
+
+
+def _extra(answered: Sequence[Operation], history: Sequence[Operation]) -> list[str]:
+    sent = sorted(each.invoked_at for each in history if each.kind != READ and each.outcome is not Outcome.FAIL)
+    texts, excess = [], 0
+    for each in answered:
+        possible = bisect_right(sent, each.returned_at)
+        if _number(each) - possible > excess:
+            excess = _number(each) - possible
+            texts.append(f"extra update: at most {possible} transactions may have taken effect\n  {each}")
+    return texts
