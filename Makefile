@@ -130,14 +130,15 @@ e2e: $(READY) ## test real processes with real clients: the guide, kill -9, lost
 	@pytest -q -m e2e -n 3 --dist loadfile --no-loadscope-reorder tests/ansible tests/images tests/drill tests/docs tests/e2e
 
 .PHONY: simulate
-simulate: $(READY) ## run the simulation with SEEDS=600 seeds
+simulate: $(READY) ## run the simulation with SEEDS=600 seeds, and a third as many of the whole server
 	@ELASTICKV_SIM_SEEDS=$(SEEDS) pytest -q -m slow tests/simulation
 
 .PHONY: compiled
-compiled: $(READY) ## compile the hot modules, and run their tests and 200 seeds of the simulation
+compiled: $(READY) ## compile the hot modules, and run their tests and 300 seeds of the simulation
 	@.ci/compiled pytest -q -n 3 tests/test_compiled.py tests/{runtime,transport,contract,raft,kv} tests/storage/*engine*.py $(API_TESTS)
 	@.ci/compiled python -m tests.kit.sim --seeds 100
 	@.ci/compiled python -m tests.kit.sim --seeds 100 --forwarding
+	@.ci/compiled python -m tests.kit.sim --seeds 100 --server
 
 .PHONY: compiled-all
 compiled-all: $(READY) ## run unit, e2e and simulate with the hot modules compiled
@@ -171,8 +172,9 @@ scenario-%:
 		echo "$*: passed after $$SECONDS s"
 
 .PHONY: soak
-soak: $(READY) ## run the simulation with new seeds for MINUTES_OF_SOAK=30 minutes, then a long failover test
+soak: $(READY) ## run the simulation with new seeds for MINUTES_OF_SOAK=30 minutes, 5000 of the whole server, and a long failover test
 	@$(PYTHON) -m tests.kit.sim --seeds 100000000 --start "$$(date +%s)" --minutes $(MINUTES_OF_SOAK)
+	@$(PYTHON) -m tests.kit.sim --server --seeds 5000 --start "$$(date +%s)"
 	@$(PYTHON) -m tests.e2e.failover --kills 100 --transfers 100
 	@$(PYTHON) -m tests.e2e.failover --drill --kills 100
 

@@ -14,6 +14,7 @@ from typing import Final
 
 from elastickv.clock import Clock
 from elastickv.kv.ports import Store
+from elastickv.marks import reached
 
 FORWARD_SECONDS: Final = 1.0
 """For how long reads are forwarded after a question that was not confirmed in time."""
@@ -53,6 +54,7 @@ class LocalReads:
         if not confirmed:
             # This node may have to catch up, so clients should not wait for it each time.
             self._forward_until = self._clock.monotonic() + FORWARD_SECONDS
+            reached("a follower forwards reads that it could not confirm")
             waiting += self._waiting
             self._waiting = []
         self._asked = False

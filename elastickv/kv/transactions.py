@@ -31,6 +31,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv import raw
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.keyspace import META, TRANSACTION, prefix_end, read_u64, u32, u64
+from elastickv.marks import reached
 from elastickv.thresholds import THRESHOLDS
 
 if TYPE_CHECKING:
@@ -148,8 +149,10 @@ def commit(view: View, start_ts: int, keys: Collection[bytes], retention_ms: int
             return Failure(
                 Reason.MISMATCH, f"the transaction with this start_ts was committed with other keys; {_SHARED}"
             )
+        reached("a gRPC transaction is committed a second time")
         return record.time
     if record.state != _State.PENDING:
+        reached("a gRPC transaction has ended before its commit")
         return _ENDED[record.state]
     mutations = _mutations(view, start_ts)
     if keys and (different := mutations.keys() ^ set(keys)):

@@ -23,6 +23,7 @@ from typing import Final, Protocol
 from elastickv.errors import Fault, KvError
 from elastickv.kv.forwarding import FIRST_PAUSE, LONGEST_PAUSE
 from elastickv.kv.ports import Leader, Store
+from elastickv.marks import reached
 from elastickv.pb import relay_pb2 as pb
 from elastickv.relay import frames
 from elastickv.relay.frames import Link
@@ -187,6 +188,7 @@ class RelayClient:
         request.caller.failed(error)
 
     def _give_up(self, request: Request, reason: str) -> None:
+        reached("the outcome of a forwarded write stays unknown")
         self.unknown[reason] += 1
         self._fail(request, KvError(Fault.OUTCOME_UNKNOWN, UNKNOWN[reason]))
 
@@ -228,11 +230,13 @@ class RelayClient:
             if kind == frames.ANSWER:
                 del self._sent[request_id]
                 if request_id <= self._last_lost:
+                    reached("a forwarded write is answered from the log")
                     self.recovered += 1
                 self._answer(request, head, parts)
             elif kind == frames.INTERIM:
                 request.interim = head, parts
             elif kind == frames.EXECUTED:
+                reached("a reply is too large for its receipt")
                 request.executed = True
             elif kind == frames.FAILURE:
                 del self._sent[request_id]
@@ -320,6 +324,7 @@ class RelayClient:
         if request.interim is None:
             self._waiting[request] = None
         else:
+            reached("a lost request is answered with its interim replies")
             self._answer(request, request.interim[0], request.interim[1])
 
     def _continue_waiting(self, now: float) -> None:
@@ -398,6 +403,7 @@ class RelayClient:
         self._answered_to = welcome.index
         for doubt in self._doubts:
             if doubt.term == welcome.term and doubt.index < 0:
+                reached("a new stream to the same leader ends a doubt")
                 doubt.index = welcome.index
         stream.closed.add_done_callback(lambda _: self._lose(link))
         stream.receive(self._received, link.flush_soon)

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Final
 
 from elastickv.kv.executor import SLOW_BYTES_PER_SECOND
+from elastickv.marks import reached
 from elastickv.runtime.flushing import Flushing
 from elastickv.runtime.replica import Replica
 from elastickv.storage.log_writer import LogWriter
@@ -95,5 +96,6 @@ class DiskFaults:
         target = max(candidates, key=lambda one: (candidates[one], one))
         fault = "has stalled" if self.stalled else "is full"
         _log.warning("the disk %s: transferring the leadership", fault, extra={"member": target})
+        reached("a leader hands over because of its disk")
         replica.node.transfer_leadership(target)
         self._process_soon()

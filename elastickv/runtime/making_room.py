@@ -13,6 +13,7 @@ from typing import Final
 
 from elastickv.errors import KvError
 from elastickv.kv.keyspace import META
+from elastickv.marks import reached
 from elastickv.process.tasks import on_thread
 from elastickv.raft.types import Message, SnapshotMeta
 from elastickv.runtime.flushing import Flushing
@@ -44,6 +45,7 @@ async def make_room(replica: Replica, flushing: Flushing, offer: Message, lackin
                 replica.engine.refresh()
     except (KvError, OSError) as error:
         return f"its old state cannot be deleted: {error}"
+    reached("a state is deleted to make room for a snapshot")
     _log.warning("deleted the old state to make room for a snapshot", extra={"index": meta.index})
     return ""
 

@@ -19,6 +19,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from elastickv.errors import Fault, KvError
+from elastickv.marks import reached
 from elastickv.raft.ready import Ready
 from elastickv.raft.types import Message, NodeId, Role, SnapshotMeta
 from elastickv.runtime.disk_space import unallocated
@@ -285,6 +286,7 @@ class Snapshots:
             self._report(peer, True)
         else:
             # Each transfer begins by reading the whole state. The core asks for no other one before it has the result.
+            reached("the transfer of a snapshot fails")
             self._pausing.add(peer)
             self._replica.loop.call_later(
                 _pause(attempts.count, _LONGEST_SEND_PAUSE_SECONDS), self._report, peer, False
@@ -311,6 +313,7 @@ class Snapshots:
         # The core did not accept the snapshot: this node already has its entries, or the sender is no longer the
         # leader.
         if self._installing is None and key in self._arrived:
+            reached("a snapshot arrives that is no longer needed")
             shutil.rmtree(self._arrived.pop(key), ignore_errors=True)
 
     def install(self, ready: Ready) -> None:
@@ -329,6 +332,7 @@ class Snapshots:
                 await asyncio.to_thread(install, directory, replica.data_dir.state_dir)
                 replica.state_replaced()
                 self._flushing.restored(meta.index)
+            reached("a snapshot is installed")
             self.installed += 1
             _log.info("installed a snapshot", extra={"index": meta.index, "term": meta.term})
             self._on_installed(ready)

@@ -1,8 +1,7 @@
 """Checks that the simulation detects bugs that real implementations of Raft have had.
 
-Each test injects one bug into a node, and runs the simulation until a seed fails. The kind of the failure does not
-matter: it may be a broken invariant, a history that is not linearizable, a node that stops, or a cluster that does not
-recover.
+Each test injects one bug into a node, and runs the simulation until a seed ends with a `Violation`: a broken invariant,
+a history that is not linearizable, a node that stops, or a cluster that does not recover.
 """
 
 import os
@@ -48,7 +47,7 @@ from elastickv.transport.base import Hello, Refusal
 from tests.kit.sim.cluster import Cluster
 from tests.kit.sim.loop import NodeClock
 from tests.kit.sim.profile import draw
-from tests.kit.sim.runner import SECONDS, founders
+from tests.kit.sim.runner import SECONDS, first_violation, founders
 
 Injection = Callable[[pytest.MonkeyPatch], None]
 BUGS: dict[str, tuple[Injection, int, dict[str, Any]]] = {}
@@ -528,14 +527,15 @@ def a_digest_does_not_consider_a_flush_in_progress(monkeypatch: pytest.MonkeyPat
 # -- the test ---------------------------------------------------------------------------------------------------------
 
 
-def first_failure(seeds: Iterable[int], changes: dict[str, Any]) -> int | None:
-    for seed in seeds:
-        profile = replace(draw(random.Random(seed), founders(seed), SECONDS), **changes)
-        try:
-            Cluster(seed, profile=profile).run()
-        except Exception:
-            return seed
-    return None
+def build(seed: int, changes: dict[str, Any]) -> Cluster:
+    cluster = Cluster(seed, profile=replace(draw(random.Random(seed), founders(seed), SECONDS), **changes))
+    # With drawn values, each new threshold would change which seeds find the bugs.
+    cluster.thresholds, cluster.entry_bytes = {}, 16 << 10
+    return cluster
+
+
+def first_failure(seeds: Iterable[int], changes: dict[str, Any]) -> tuple[int, str] | None:
+    return first_violation(build(seed, changes) for seed in seeds)
 
 
 @pytest.mark.timeout(1800)

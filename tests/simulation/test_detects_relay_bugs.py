@@ -12,7 +12,7 @@ from elastickv.relay.client import RelayClient
 from elastickv.relay.frames import Link
 from elastickv.relay.server import Incoming, RelayServer, _Receipts
 from tests.kit.sim.forwarding.cluster import ForwardingCluster
-from tests.kit.sim.violation import Violation
+from tests.kit.sim.runner import first_violation
 
 BUGS = {}
 SEEDS = range(500)
@@ -166,14 +166,8 @@ def pieces_are_joined_in_the_wrong_order(monkeypatch):
 # -- the test ---------------------------------------------------------------------------------------------------------
 
 
-def first_violation(seeds, changes):
-    """Return the first seed that fails, and why. Other exceptions would mean that the injection is broken."""
-    for seed in seeds:
-        try:
-            ForwardingCluster(seed, **changes).run()
-        except Violation as violation:
-            return seed, str(violation).partition("\n")[0]
-    return None
+def first_failure(seeds, changes):
+    return first_violation(ForwardingCluster(seed, **changes) for seed in seeds)
 
 
 @pytest.mark.timeout(600)
@@ -182,17 +176,17 @@ def first_violation(seeds, changes):
 def test_the_simulation_finds_the_bug(name, monkeypatch):
     function, seed, changes = BUGS[name]
     function(monkeypatch)
-    assert first_violation([seed, *SEEDS], changes) is not None, f"{name} was not noticed in {len(SEEDS)} seeds"
+    assert first_failure([seed, *SEEDS], changes) is not None, f"{name} was not noticed in {len(SEEDS)} seeds"
 
 
 @pytest.mark.parametrize("name", BUGS)
 def test_without_the_bug_the_same_seed_passes(name):
     _, seed, changes = BUGS[name]
-    assert first_violation([seed], changes) is None
+    assert first_failure([seed], changes) is None
 
 
 if __name__ == "__main__":
     for name, (function, _, changes) in BUGS.items():
         with pytest.MonkeyPatch.context() as patch:
             function(patch)
-            sys.stdout.write(f"{name}: {first_violation(SEEDS, changes)}\n")
+            sys.stdout.write(f"{name}: {first_failure(SEEDS, changes)}\n")

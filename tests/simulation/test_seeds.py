@@ -8,19 +8,21 @@ python -m tests.kit.sim --seeds 10000 --start 100000        any number of seeds
 import os
 import subprocess
 import sys
+from functools import cache
 
 import pytest
 
 from tests.kit.sim.cluster import Result
-from tests.kit.sim.runner import Failure, run_seed, run_seeds
+from tests.kit.sim.runner import Failure, build, first_violation, run_seed, run_seeds
 
 QUICK = 60
 SLOW = int(os.environ.get("ELASTICKV_SIM_SEEDS", "600"))
+run_once = cache(run_seed)
 
 
 @pytest.mark.parametrize("seed", range(QUICK))
 def test_seed(seed: int) -> None:
-    outcome = run_seed(seed)
+    outcome = run_once(seed)
     assert isinstance(outcome, Result), str(outcome)
 
 
@@ -43,7 +45,7 @@ def test_many_seeds() -> None:
 
 def test_the_simulated_clusters_make_progress() -> None:
     """The other tests would also pass if all requests failed."""
-    results = [each for each in map(run_seed, range(30)) if isinstance(each, Result)]
+    results = [each for each in map(run_once, range(30)) if isinstance(each, Result)]
     assert sum(each.acknowledged for each in results) > 2000
     assert sum(each.lease_reads for each in results) > 500
     assert sum(each.terms for each in results) > 50
@@ -52,11 +54,12 @@ def test_the_simulated_clusters_make_progress() -> None:
     assert sum(each.snapshots for each in results) > 1
 
 
-def test_the_same_seed_is_the_same_run_in_any_process() -> None:
+@pytest.mark.parametrize(("kind", "seeds"), [("", [7]), ("server", range(10))])
+def test_the_same_seed_is_the_same_run_in_any_process(kind, seeds) -> None:
     """Strings have other hashes there, so the run must not depend on the order of a set."""
-    here = run_seed(7)
-    assert isinstance(here, Result)
-    program = "from tests.kit.sim.runner import run_seed; print(run_seed(7))"
+    here = [run_seed(seed, kind) for seed in seeds]
+    assert all(isinstance(each, Result) for each in here)
+    program = f"from tests.kit.sim.runner import run_seed; print([run_seed(seed, {kind!r}) for seed in {seeds}])"
     for salt in ("1", "2"):
         there = subprocess.run(
             [sys.executable, "-c", program],
@@ -80,3 +83,10 @@ def test_a_failure_contains_the_command_that_repeats_it(monkeypatch: pytest.Monk
     assert "planted" in text
     assert "the last events" in text
     assert "append" in text
+
+
+@pytest.mark.parametrize("method", ["started", "applies", "sent"])
+def test_an_injection_that_does_not_fit_is_no_found_bug(method: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(f"tests.kit.sim.invariants.Invariants.{method}", lambda: None)
+    with pytest.raises(TypeError):
+        first_violation([build(0)])

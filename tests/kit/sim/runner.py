@@ -18,7 +18,9 @@ from multiprocessing import get_context
 from tests.kit.sim.cluster import Cluster, Result, without_collections
 from tests.kit.sim.forwarding.cluster import ForwardingCluster
 from tests.kit.sim.server.cluster import ServerCluster
+from tests.kit.sim.violation import Violation
 
+MISFITS = (TypeError, AttributeError, NameError, ImportError)
 KINDS = {"forwarding": ForwardingCluster, "server": ServerCluster}
 SECONDS = 10.0
 """Virtual seconds with faults in one run."""
@@ -62,6 +64,20 @@ def run_seed(seed: int, kind: str = "") -> Result | Failure:
             f"--- {traceback.format_exc()}"
             f"--- replay: python -m tests.kit.sim{kind and ' --' + kind} --start {seed} --seeds 1 --show",
         )
+
+
+def first_violation(clusters: Iterable[Cluster]) -> tuple[int, str] | None:
+    """Return the seed of the first run that finds an injected bug, and what it has found.
+
+    An injection that no longer fits the code raises other exceptions, or makes a node raise one of MISFITS."""
+    for cluster in clusters:
+        try:
+            cluster.run()
+        except Violation as violation:
+            if isinstance(violation.__cause__, MISFITS):
+                raise violation.__cause__ from None
+            return cluster.seed, str(violation).partition("\n")[0]
+    return None
 
 
 def run_seeds(

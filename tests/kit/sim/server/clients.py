@@ -8,15 +8,17 @@ stream `events`, and the strings `large0` to `large5`.
 from __future__ import annotations
 
 import asyncio
+from itertools import chain
 from typing import TYPE_CHECKING
 
 from tests.conformance.words import Words, key
 from tests.kit.clients.resp import decode, words
 from tests.kit.references.redis_server import Server
 from tests.kit.sim.node import SimNode
-from tests.kit.sim.server.commands import LOADED, Script, load_library, parse
+from tests.kit.sim.server.commands import LOADED, SMALL_ENCODINGS, Script, load_library, parse
 from tests.kit.sim.server.connection import Connection
 from tests.kit.sim.server.history import Request
+from tests.kit.sim.server.replies import NILS
 
 if TYPE_CHECKING:
     from tests.kit.sim.server.cluster import ServerCluster
@@ -129,6 +131,8 @@ class Client:
             body += [self._of_databases() for _ in range(rng.randint(0, 2))]
         if "large" in self._features and rng.random() < 0.3:
             body += [self._large() for _ in range(rng.randint(1, 3))]
+        if "messages" in self._features:
+            body.append(words("PUBLISH", "news", self._cluster.next_command()))
         rng.shuffle(body)
         return [self._change(), *body, self._change()]
 
@@ -195,12 +199,11 @@ class Client:
         watch = Request([b"WATCH", name, *[key(rng)] * (rng.random() < 0.3)])
         queue = [self._change(name), *(self._queue() if rng.random() < 0.3 else [])]
         read = Request(parse(READ_OF[name]))
-        for step in rng.choice([[[watch], [read]], [[watch], [read]], [[watch, read]]]):
-            if not await self._send(*step):
-                self.connection.close()
         commit = transaction(queue, watch=watch, small=len(queue) == 1)
-        if not await self._send(commit) and commit.reply is not None and commit.reply.startswith(b"-"):
-            self.connection.close()  # it may still watch
+        steps = rng.choice([*[[[watch], [read], [commit]]] * 3, [[watch, read], [commit]], [[watch, read, commit]]])
+        for step in steps:
+            if not await self._send(*step) and commit.reply not in NILS:
+                self.connection.close()  # it may still watch
 
     async def wait(self) -> None:
         cluster, ms = self._cluster, self._rng.choice([0, 0, 5, 50])
@@ -226,6 +229,8 @@ class Client:
 
     async def prepare(self) -> None:
         commands = [parse(f"SET text {TEXT}"), parse("HSET fields f1 0 f2 0 f3 0 f4 0 f5 0 f6 0")]
+        if "encodings" in self._features:
+            commands.insert(0, words("CONFIG", "SET", *chain(*SMALL_ENCODINGS.items())))
         if "blocking" in self._features and "GROUP" in self._cluster.wait[0]:
             commands += [parse("XGROUP CREATE events all 0 MKSTREAM"), parse("XGROUP CREATECONSUMER events all one")]
         if "functions" in self._features:
@@ -233,6 +238,9 @@ class Client:
         if "large" in self._features:
             commands.append(words("SET", "large0", self._large_value()))
         await self.connection.send(*map(Request, commands))
+
+    async def subscribe(self) -> None:
+        await self.connection.send(Request(parse("HELLO 3")), Request(parse("SUBSCRIBE news")))
 
     async def read_everything(self) -> bool:
         """Add all data to the history. Return False if the node could not answer."""

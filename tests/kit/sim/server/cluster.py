@@ -31,6 +31,8 @@ FEATURES = {
     "flushes": 0.5,
     "blocking": 0.25,
     "tracking": 0.25,
+    "messages": 0.12,
+    "encodings": 0.3,
     "disconnects": 0.35,
     "dynamodb": 0.12,
     "grpc": 0.12,
@@ -65,7 +67,7 @@ class ServerCluster(ShortRun):
             self.entry_bytes = ROOMY_BYTES
         self.network.largest_entry_bytes = max(self.network.largest_entry_bytes, 4 * self.entry_bytes)
         self.large_bytes = int(self.entry_bytes * rng.uniform(0.2, 0.9))
-        self.connects_redis_servers = "tracking" in self.features
+        self.connects_redis_servers = "tracking" in self.features or "messages" in self.features
         self.server = Server.REDIS_8 if rng.random() < 0.08 else Server.VALKEY
         """The reference. Some commands are only in Redis."""
         self.commands = Commands(rng, self.server, self.entry_bytes)
@@ -115,6 +117,9 @@ class ServerCluster(ShortRun):
         for node in (leader, self.running_node()):
             if "tracking" in self.features:
                 tasks.append(self._start_client(node, ["cached_read"]))
+            if "messages" in self.features:
+                self._clients.append(Client(self, node))
+                tasks.append(self.spawn(self._clients[-1].subscribe()))
             if "blocking" in self.features:
                 self._start_client(node, ["wait"])  # it may wait for ever
         await asyncio.wait(tasks)
@@ -150,6 +155,9 @@ class ServerCluster(ShortRun):
         for journals in self._journals:
             check_journals(journals.writes, journals.reads)
         judge.check(self.history.requests)
+        for client in self._clients:
+            judge.check_messages(client.connection.messages)
+            self.counts["messages"] += len(client.connection.messages)
         connections = [client.connection for client in self._clients if client.connection.open]
         cached = [request for one in connections for request in (one.cache or {}).values()]
         self.counts["cached replies at the end"] = len(cached)

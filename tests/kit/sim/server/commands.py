@@ -25,6 +25,8 @@ local function run(KEYS, ARGV) %b end
 redis.register_function('run', run)
 redis.register_function{function_name='version', callback=function() return %d end, flags={'no-writes'}}"""
 
+SMALL_ENCODINGS = {name: value for group in GROUPS.values() for name, value in group.small.items()}
+"""Parameters with which a few elements are too many for a compact encoding."""
 ROOMY_BYTES = 1 << 20
 """A limit of entries that no request reaches. A HyperLogLog is larger than the other limits."""
 MOST_COMMAND_BYTES = 1000
@@ -36,12 +38,16 @@ def parse(text: str) -> Words:
     return text.encode().split()
 
 
+def flattened(commands: list[Words]) -> Words:
+    return [word for argv in commands for word in (b"%d" % len(argv), *argv)]
+
+
 class Script(list[bytes]):
     """A call of BODY, which returns the replies to these commands."""
 
     def __init__(self, name: str, commands: list[Words], function: str) -> None:
         script = "run" if name == "FCALL" else sha1(LOADED).hexdigest() if "SHA" in name else BODY
-        super().__init__(words(name, script, 0, function, *(word for one in commands for word in (len(one), *one))))
+        super().__init__(words(name, script, 0, function, *flattened(commands)))
         self.commands = commands
 
 

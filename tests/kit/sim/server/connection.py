@@ -24,6 +24,7 @@ class Connection(asyncio.Protocol):
         self.database = 0
         self.cache: dict[bytes, Request] | None = None
         """With CLIENT TRACKING: the last read of each key that was not invalidated since its reply."""
+        self.messages: list[bytes] = []
         self._cluster = cluster
         self._input = b""
         self._expected: deque[tuple[Request, bytes | None]] = deque()
@@ -76,8 +77,11 @@ class Connection(asyncio.Protocol):
         self._input += data
         while self.open and (end := end_of(self._input)):
             reply, self._input = self._input[:end], self._input[end:]
-            if reply.startswith(b">"):
-                self._invalidate(decode(reply)[1])
+            push = decode(reply) if reply.startswith(b">") else [b""]
+            if push[0] == b"invalidate":
+                self._invalidate(push[1])
+            elif push[0] == b"message":
+                self.messages.append(push[2])
             else:
                 self._take(reply)
 

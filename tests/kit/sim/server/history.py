@@ -11,6 +11,7 @@ from elastickv.redis_api.commands import COMMANDS
 from elastickv.redis_api.table.registry import Flag
 from tests.conformance.words import Words
 from tests.kit.sim.node import SimNode
+from tests.kit.sim.server.commands import flattened
 from tests.kit.sim.server.replies import is_refusal, is_unknown
 
 READS = {name.upper().encode() for name, command in COMMANDS.items() if Flag.READONLY in command.flags}
@@ -59,7 +60,8 @@ class Request:
     def is_reported_as(self, argv: Words) -> bool:
         if self.queue is None or argv[0].upper() != b"ELASTICKV.EXEC":
             return argv == self.argv or argv[0].upper() == self.name in (b"XREAD", b"EXEC")
-        return argv[1:] in ([], [word for one in self.queue for word in (b"%d" % len(one), *one)])
+        forwarded = [one for one in self.queue if one[0] != b"PUBLISH"]
+        return any(argv[1:] == flattened(queue) for queue in ([], forwarded, self.queue))
 
     def __str__(self) -> str:
         commands = [self.argv] if self.queue is None else [[b"MULTI"], *self.queue, self.argv]

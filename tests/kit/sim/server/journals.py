@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 from abc import ABC, abstractmethod
+from contextlib import suppress
 from dataclasses import dataclass
 from graphlib import CycleError, TopologicalSorter
 from itertools import pairwise
@@ -203,6 +204,7 @@ class TransactionalKV(Journals):
                 return Trouble.REFUSED
             if self._cluster.rng.random() < 0.1:
                 await self._call(node, "TransactionalKV/Rollback", pb.RollbackRequest(start_ts=ts))
+                await self._call(node, "TransactionalKV/Commit", pb.CommitRequest(start_ts=ts))
                 return Trouble.REFUSED
         except KvError:
             return Trouble.REFUSED
@@ -212,6 +214,10 @@ class TransactionalKV(Journals):
             )
         except KvError as error:
             return Trouble.UNKNOWN if error.fault is Fault.OUTCOME_UNKNOWN else Trouble.REFUSED
+        with suppress(KvError):
+            if self._cluster.rng.random() < 0.3:
+                again = await self._call(node, "TransactionalKV/Commit", pb.CommitRequest(start_ts=ts))
+                expect(again.commit_ts == done.commit_ts, f"Commit has answered {done}, and then {again}")
         return None if done.success else Trouble.REFUSED
 
     async def _read(self, node: SimNode) -> Lists | None:

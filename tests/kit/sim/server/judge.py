@@ -7,9 +7,11 @@ likeliest choices do not explain the replies, the judge tries others.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+from tests.kit.sim.server.commands import Script
 from tests.kit.sim.server.history import BLOCKING, Execution, Request
 from tests.kit.sim.server.order import hand_over, in_order, precedes, surviving
 from tests.kit.sim.server.reference import Reference
@@ -17,7 +19,7 @@ from tests.kit.sim.server.replies import NILS, Comparison, elements, is_too_larg
 from tests.kit.sim.violation import Violation, expect
 
 MOST_REPLAYS = 200
-LOCAL = (b"SELECT", b"HELLO", b"CLIENT", b"UNWATCH")
+LOCAL = (b"SELECT", b"HELLO", b"CLIENT", b"SUBSCRIBE")
 """Commands whose effect shows in the later requests of their connection."""
 
 Choices = dict[Request, Execution | None]
@@ -47,6 +49,7 @@ class Judge:
     def __init__(self, reference: Reference, committed: Mapping[int, int]) -> None:
         self._reference = reference
         self._committed = committed
+        self._executed: list[Request] = []
         self.comparison = Comparison(reference.rules)
 
     def check(self, requests: list[Request]) -> None:
@@ -59,6 +62,7 @@ class Judge:
             order = in_order(filter(None, (choices.get(request, some[0]) for request, some in options.items())))
             objection = self._replay(order)
             if objection is None:
+                self._executed = [one.request for one in order]
                 return
             if first is None or objection.progress > first.progress:
                 first = objection
@@ -124,6 +128,13 @@ class Judge:
         else:
             same = self.comparison.same(request.argv, ours, theirs)
         return "" if same else f"the replies differ: {request}\n  ours:   {ours!r:.1500}\n  theirs: {theirs!r:.1500}"
+
+    def check_messages(self, messages: list[bytes]) -> None:
+        """After `check`: a subscriber may miss messages, but gets none twice, and none of a request without effect."""
+        commands = [argv for request in self._executed for argv in request.queue or [request.argv]]
+        commands += [argv for script in commands if isinstance(script, Script) for argv in script.commands]
+        surplus = Counter(messages) - Counter(argv[2] for argv in commands if argv[0] == b"PUBLISH")
+        expect(not surplus, f"a subscriber has got messages that no committed request explains: {list(surplus)}")
 
     def overdue(self, cached: list[Request], waiting: list[Request]) -> str:
         """After `check`: name a cached reply that is outdated, or a waiting command that could be served."""

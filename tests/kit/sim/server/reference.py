@@ -8,8 +8,10 @@ from multiprocessing.util import Finalize
 
 from tests.conformance.differential import Rules
 from tests.conformance.words import Words
+from tests.kit.clients.resp import decode
 from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.references.redis_server import Server, running_redis_server
+from tests.kit.sim.server.commands import SMALL_ENCODINGS
 from tests.kit.sim.server.history import BLOCKING, Request
 from tests.kit.sim.server.replies import elements
 
@@ -22,6 +24,7 @@ class Reference:
         self._port = self._stack.enter_context(running_redis_server(server=server)).port
         self._shared = {protocol: self._connect() for protocol in (2, 3)}
         self._shared[3].one("HELLO", 3)
+        self._defaults = decode(self._shared[2].one("CONFIG", "GET", *SMALL_ENCODINGS))
         self._watching: dict[Request, BlockingClient] = {}
         """A connection for each WATCH."""
         self._spare: list[BlockingClient] = []
@@ -30,7 +33,9 @@ class Reference:
         return self._stack.enter_context(closing(BlockingClient(self._port)))
 
     def clear(self) -> None:
-        self._shared[2].many([[b"FLUSHALL"], [b"FUNCTION", b"FLUSH"], [b"SCRIPT", b"FLUSH"]])
+        self._shared[2].many(
+            [[b"FLUSHALL"], [b"FUNCTION", b"FLUSH"], [b"SCRIPT", b"FLUSH"], [b"CONFIG", b"SET", *self._defaults]]
+        )
         self._spare += self._watching.values()
         self._watching.clear()
 
