@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from functools import cache
 from typing import Final
 
 from elastickv.kv.view import NO_ATTEMPT, READING, WRITING
@@ -14,6 +15,8 @@ from elastickv.redis_api.table.stats import CommandStats
 
 _MAX_SPELLINGS: Final = 8192
 """Spellings of command names (GET, get, Get) that are remembered."""
+_NO_JOB: Final[int] = (Flag.FAST | Flag.AT_ONCE | Flag.LOCAL).value
+_NOT_PLAIN: Final[int] = (Flag.SESSION | Flag.BLOCKING | Flag.NO_AUTH | Flag.SKIP_SLOWLOG).value
 
 
 class Route(CommandStats):
@@ -52,14 +55,14 @@ class Route(CommandStats):
 
     def __init__(self, command: Command) -> None:
         super().__init__(command.name)
-        flags = command.flags
+        flags = _members(command.flags)
         self.command = command
         self.handler = command.handler
         self.arity = command.arity
         self.write = Flag.WRITE in flags
         self.readonly = Flag.READONLY in flags
         self.reads_keys = self.readonly and Flag.MAY_REPLICATE not in flags and bool(command.keys.first)
-        self.replicates = bool(flags & (Flag.WRITE | Flag.MAY_REPLICATE))
+        self.replicates = self.write or Flag.MAY_REPLICATE in flags
         """CLIENT PAUSE WRITE delays it."""
         self.deny_oom = Flag.DENYOOM in flags
         self.executes_queue = command.name in ("exec", "elastickv.exec")
@@ -69,7 +72,7 @@ class Route(CommandStats):
         self.allow_busy = Flag.ALLOW_BUSY in flags
         self.blocking = Flag.BLOCKING in flags
         self.no_auth = Flag.NO_AUTH in flags
-        self.flag_bits: int = flags.value
+        self.flag_bits: int = command.flags.value
         self.skip_slow_log = Flag.SKIP_SLOWLOG in flags
         self.shown_first = Flag.SKIP_MONITOR in flags
         """MONITOR shows it before it runs, so that a script comes before the commands that it calls."""
@@ -86,14 +89,9 @@ class Route(CommandStats):
         """It concerns the node, other clients or subscriptions. So it runs when all earlier requests are committed."""
         self.steers = command.name in ("select", "hello", "auth")
         """It changes how later commands are executed."""
-        self.attempt = _attempt(flags)
-        self.job = self.runs_script or (self.write and not flags & (Flag.FAST | Flag.AT_ONCE | Flag.LOCAL))
-        self.plain = not (
-            command.subcommands
-            or self.job
-            or self.irreversible
-            or flags & (Flag.SESSION | Flag.BLOCKING | Flag.NO_AUTH | Flag.SKIP_SLOWLOG)
-        )
+        self.attempt = _attempt(command.flags)
+        self.job = self.runs_script or (self.write and not self.flag_bits & _NO_JOB)
+        self.plain = not (command.subcommands or self.job or self.irreversible or self.flag_bits & _NOT_PLAIN)
         self.subroutes: dict[bytes, Route] = {}
         for name, sub in command.subcommands.items():
             self.subroutes[name.encode()] = self.subroutes[name.upper().encode()] = Route(sub)
@@ -112,6 +110,13 @@ class Route(CommandStats):
         return words == arity if arity > 0 else words >= -arity
 
 
+@cache
+def _members(flags: Flag) -> tuple[Flag, ...]:
+    """The operators of flags are so slow that they would be half of the work of creating a node."""
+    return tuple(flags)
+
+
+@cache
 def _attempt(flags: Flag) -> int:
     """How the view treats the command while it is executed at once."""
     if Flag.LOCAL in flags:

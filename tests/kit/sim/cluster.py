@@ -17,6 +17,7 @@ from elastickv.drill.checker import Report, Verdict, check
 from elastickv.drill.history import Outcome, Recorder
 from elastickv.marks import REACHED
 from elastickv.raft.types import Entry, EntryKind, HardState, Message, NodeId
+from elastickv.redis_api.scripting.interrupts import Interrupts
 from tests.kit.fakes.in_memory_transport import Faults
 from tests.kit.sim.client import Client
 from tests.kit.sim.faults import FaultSchedule
@@ -201,7 +202,8 @@ class Cluster:
         commands = nullcontext() if self.profile.redis else patch("elastickv.redis_api.server.COMMANDS", {})
         with without_collections(), logged_errors(self.world.fail), thresholds(**self.thresholds):
             try:
-                with slow_disk(), commands:
+                # A real thread would interrupt scripts at moments that no seed determines.
+                with slow_disk(), commands, patch.object(Interrupts, "start", lambda *_: None):
                     return self._run()
             finally:
                 self._clear_away()

@@ -86,10 +86,10 @@ class Client:
             greeting = ["HELLO 3", "CLIENT TRACKING ON" + self._rng.choice(["", "", " BCAST"])]
         elif self._rng.random() < 0.2:
             greeting = ["HELLO 3"]
-        if greeting:
-            connection.protocol = 3
-            if not await connection.send(*[Request(parse(one)) for one in greeting]):
-                connection.close()
+        if "format 1" in self._features:
+            greeting.append(f"CLIENT SETNAME {connection.name}")  # the leader is not told the address
+        if greeting and not await connection.send(*[Request(parse(one)) for one in greeting]):
+            connection.close()
 
     async def _send(self, *requests: Request) -> bool:
         # The reports of the nodes could not tell equal requests apart.
@@ -185,6 +185,14 @@ class Client:
         read = Script(self._rng.choice(["EVAL_RO", "EVALSHA_RO"]), [parse("GET from"), parse("GET text")], "call")
         await self._send(Request(parse("FCALL_RO version 0")), Request(read))
 
+    async def modes(self) -> None:
+        """Change within a pipeline how replies are sent."""
+        rng = self._rng
+        change = rng.choice(
+            [Request(words("HELLO", 5 - self.connection.protocol)), Request(self._change(), silent=True)]
+        )
+        await self._send(*self._singles(0, 2), change, Request(parse("HMGET fields f1 none")), *self._singles(0, 1))
+
     async def large(self) -> None:
         """Send requests that fit into an entry alone, but not together."""
         requests = [Request(self._large()) for _ in range(self._rng.randint(2, 5))]
@@ -244,6 +252,7 @@ class Client:
 
     async def read_everything(self) -> bool:
         """Add all data to the history. Return False if the node could not answer."""
+        await self._greet([])
         for number in DATABASES:
             keys = Request(parse("KEYS *"))
             if not await self.connection.send(Request(words("SELECT", number)), Request([b"DBSIZE"]), keys):

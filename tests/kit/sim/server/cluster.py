@@ -7,6 +7,7 @@ from dataclasses import replace
 from random import Random
 from zlib import crc32
 
+from elastickv.formats import Formats
 from tests.kit.references.redis_server import Server
 from tests.kit.sim.cluster import Result
 from tests.kit.sim.forwarding import cluster as forwarding
@@ -34,6 +35,8 @@ FEATURES = {
     "messages": 0.12,
     "encodings": 0.3,
     "disconnects": 0.35,
+    "modes": 0.2,
+    "format 1": 0.08,
     "dynamodb": 0.12,
     "grpc": 0.12,
 }
@@ -62,15 +65,17 @@ class ServerCluster(ShortRun):
         rng = Random(f"server/{seed}")
         super().__init__(seed, draw(rng), rng)
         self.features = [name for name, share in FEATURES.items() if rng.random() < share]
+        if "format 1" in self.features:  # it forwards these over gRPC
+            self.features = [name for name in self.features if name not in ("dynamodb", "grpc")]
         self.world.turn_seconds = rng.choice([0.00005, 0.0002])
         if "large" not in self.features and rng.random() < 0.6:
             self.entry_bytes = ROOMY_BYTES
         self.network.largest_entry_bytes = max(self.network.largest_entry_bytes, 4 * self.entry_bytes)
         self.large_bytes = int(self.entry_bytes * rng.uniform(0.2, 0.9))
-        self.connects_redis_servers = "tracking" in self.features or "messages" in self.features
-        self.server = Server.REDIS_8 if rng.random() < 0.08 else Server.VALKEY
+        self.connects_redis_servers = any(one in self.features for one in ("tracking", "messages", "format 1"))
+        self.server = Server.REDIS_8 if rng.random() < 0.08 and "format 1" not in self.features else Server.VALKEY
         """The reference. Some commands are only in Redis."""
-        self.commands = Commands(rng, self.server, self.entry_bytes)
+        self.commands = Commands(rng, self.server, self.entry_bytes, "format 1" in self.features)
         self.hot_keys = rng.sample(list(READ_OF), rng.randint(1, 3))
         self.wait = rng.choice(WAITS)
         self.history = History()
@@ -110,7 +115,9 @@ class ServerCluster(ShortRun):
             await journals.prepare(leader)
         kinds = ["command", "change", "pipeline", "pipeline", "multi", "multi"]
         kinds += [
-            kind for kind in ("scripts", "scripts", "functions", "watch", "watch", "large") if kind in self.features
+            kind
+            for kind in ("scripts", "scripts", "functions", "watch", "watch", "large", "modes")
+            if kind in self.features
         ]
         tasks = [self._start_client(node, kinds) for node in (leader, *self.nodes.values())]
         tasks += [self.spawn(journals.work()) for journals in self._journals * 2]
@@ -129,7 +136,10 @@ class ServerCluster(ShortRun):
     def _run(self) -> Result:
         judge = Judge(reference(self.server), self.invariants.committed)
         for id in self.founders:
-            self.add_node(id).start()
+            node = self.add_node(id)
+            if "format 1" in self.features:
+                node.formats = Formats(1, 1)
+            node.start()
         self._finish(self._work(), "a client gets no reply")
         self._repair()
         if self._judge(judge):

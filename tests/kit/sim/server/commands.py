@@ -58,10 +58,12 @@ def load_library(version: int) -> Words:
 class Commands:
     """The commands of one seed. Most are of two groups, so that they meet values of their own types."""
 
-    def __init__(self, rng: Random, server: Server, entry_bytes: int) -> None:
+    def __init__(self, rng: Random, server: Server, entry_bytes: int, format_1: bool) -> None:
         self._rng = rng
         roomy = entry_bytes >= ROOMY_BYTES
         self._groups = [group for group in groups_of(server) if roomy or group is not GROUPS["hyperloglog"]]
+        if format_1:
+            self._groups.remove(GROUPS["hash"])  # its fields cannot have deadlines
         self._topics = rng.choices(self._groups, k=2)
 
     def _draw(self, *, may_be_malformed: bool) -> Words:

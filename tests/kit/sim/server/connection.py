@@ -34,6 +34,8 @@ class Connection(asyncio.Protocol):
         self._done: asyncio.Future[None] | None = None
         self._transport = cluster.streams.connect(cluster.client_loop, self, node.redis_port)
         self.open = self._transport is not None
+        self.name = f"127.0.0.1:{self._transport.own_port}" if self.open else ""
+        """Its address, as the nodes report it."""
 
     @property
     def unanswered(self) -> list[Request]:
@@ -41,15 +43,17 @@ class Connection(asyncio.Protocol):
 
     async def send(self, *requests: Request) -> bool:
         """Send a pipeline of different requests, and return whether all were executed. A transaction with SELECT must
-        be the last one."""
+        be the last one, and a silent request must not."""
         if not self.open:
             return False
         cluster, commands = self._cluster, []
         for request in requests:
-            request.client, request.protocol = f"127.0.0.1:{self._transport.own_port}", self.protocol
-            request.database = self.database
+            request.client, request.protocol, request.database = self.name, self.protocol, self.database
             cluster.history.add(request)
             cluster.note(self.node.id, "is asked", request)
+            if request.silent:
+                commands += [[b"CLIENT", b"REPLY", b"SKIP"], request.argv]
+                continue
             if request.queue is not None:
                 commands += [[b"MULTI"], *request.queue]
                 self._expected += [(request, OK), *[(request, QUEUED)] * len(request.queue)]
@@ -59,19 +63,21 @@ class Connection(asyncio.Protocol):
         self._transport.write(b"".join(map(encode_command, commands)))
         await self._done
         for request in requests:
-            request.database = self.database
-            self._follow_selects(request)
+            request.protocol, request.database = self.protocol, self.database
+            self._follow_session(request)
         if any(request.unknown for request in requests):
             self.close()  # the state of its session is unknown, too
         executed = sum(not (request.unknown or request.refused) for request in requests)
         cluster.replied(executed)
         return executed == len(requests)
 
-    def _follow_selects(self, request: Request) -> None:
+    def _follow_session(self, request: Request) -> None:
         if not request.refused and (request.queue is None or request.unknown or elements(request.reply)):
             for argv in request.queue or [request.argv]:
                 if argv[0] == b"SELECT":
                     self.database = int(argv[1])
+                elif argv[0] == b"HELLO":
+                    self.protocol = int(argv[1])
 
     def data_received(self, data: bytes) -> None:
         self._input += data
@@ -111,7 +117,7 @@ class Connection(asyncio.Protocol):
     def close(self) -> None:
         """Disconnect. What is on its way to the node may or may not arrive."""
         if self.open:
-            self._cluster.note(self.node.id, "loses the client", self._transport.own_port)
+            self._cluster.note(self.node.id, "loses the client", self.name)
             self._cluster.rng.choice([self._transport.close, self._transport.abort])()
             self.connection_lost(None)
 

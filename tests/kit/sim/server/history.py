@@ -14,7 +14,11 @@ from tests.kit.sim.node import SimNode
 from tests.kit.sim.server.commands import flattened
 from tests.kit.sim.server.replies import is_refusal, is_unknown
 
-READS = {name.upper().encode() for name, command in COMMANDS.items() if Flag.READONLY in command.flags}
+READS = {
+    name.upper().encode()
+    for name, command in COMMANDS.items()
+    if command.flags & (Flag.READONLY | Flag.MAY_REPLICATE) == Flag.READONLY
+}
 BLOCKING = {name.upper().encode() for name, command in COMMANDS.items() if Flag.BLOCKING in command.flags}
 
 
@@ -27,6 +31,8 @@ class Request:
     """The commands between MULTI and EXEC."""
     small: bool = False
     """Whatever the data are, it writes less than any limit."""
+    silent: bool = False
+    """It follows CLIENT REPLY SKIP."""
     cached_as: bytes = b""
     """The key whose invalidation removes the reply from the cache of its client."""
     client: str = ""
@@ -114,9 +120,10 @@ class History:
         unsettled = Settlement()
 
         def executed(session, argv: Words) -> None:
-            requests = self._by_client.get(session.address.decode(), ())
+            requests = self._by_client.get((session.name or session.address).decode(), ())
             request = next((one for one in reversed(requests) if one.is_reported_as(argv)), None)
-            if request is not None:
+            # A follower reports a transaction only when it refuses it.
+            if request is not None and (request.queue is None or node.store.serving):
                 node.cluster.note(node.id, "executes", f"#{request.sent}")
                 unsettled.executions.append(Execution(request, self.moment(), unsettled))
 

@@ -84,7 +84,7 @@ class Judge:
         if request.unknown:
             found = [one for one in found if (one.settlement.logged or hand_over(one)) and not request.only_reads]
             return [*found, None]
-        found = [one for one in found if one.moment < request.ended]
+        found = [one for one in found if one.moment < request.ended and not request.reply.startswith(b"-EXECABORT")]
         if not found and not (request.name in BLOCKING and request.reply in NILS):
             malformed = request.reply.startswith((b"-ERR", b"-EXECABORT")) and not self._difference(request)
             expect(malformed, f"a reply comes from no committed execution: {request} -> {request.reply!r:.200}")

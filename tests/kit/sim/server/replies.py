@@ -54,7 +54,7 @@ def is_too_large(reply: bytes) -> bool:
 
 
 def is_refusal(reply: bytes) -> bool:
-    return reply.startswith((b"-CLUSTERDOWN", b"-BUSY ")) or is_too_large(reply)
+    return reply.startswith((b"-CLUSTERDOWN", b"-BUSY ", b"-UNBLOCKED")) or is_too_large(reply)
 
 
 class Comparison:
