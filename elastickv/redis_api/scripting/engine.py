@@ -134,13 +134,13 @@ class Engine:
         """Run a script and return its reply. RedisError when it fails, with the same text as Redis."""
         running = Running(name, call.argv, is_function, self._state.stopwatch_ns)
         lua = self.lua
+        lua.begin(call.protocol)  # before the script counts as running, because the hook may end it from then on
         session = call.session
         in_exec = session.in_exec
         # Nothing may block, as inside EXEC.
         session.in_exec = True
         self.running = running
         self._bridge.open(session, call.db.number, lua, read_only=read_only, allow_oom=allow_oom)
-        lua.begin(call.protocol)
         try:
             result = lua.run(function, key_count, words, is_function=running.is_function)
         except OutOfMemory:

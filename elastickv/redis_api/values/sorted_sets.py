@@ -129,6 +129,7 @@ class InlineSet(SortedSet):
             self._own()
         self._keys[member] = new
         if len(self._keys) > THRESHOLDS.inserted_members:
+            self._entries.clear()  # `save` sorts them
             return
         if old is not None:
             del self._entries[bisect_left(self._entries, old + member)]

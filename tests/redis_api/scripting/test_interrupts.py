@@ -9,7 +9,10 @@ from unittest.mock import Mock
 
 import pytest
 
+from elastickv.errors import Fault, KvError
 from elastickv.redis_api.scripting.lua_state import LuaState
+from elastickv.redis_api.scripting.scripts import scripts_of
+from tests.kit.clients.direct_client import DirectClient
 
 
 def threads() -> set[threading.Thread]:
@@ -64,3 +67,19 @@ def test_scripts_run_with_a_lupa_that_hides_the_function(
     assert run(lua, b"local x = 0 for i = 1, 1e5 do x = x + 1 end return x") == 100_000
     assert [record.levelname for record in caplog.records] == ["WARNING"]
     assert threads() <= before
+
+
+def test_the_hook_ends_no_script_that_has_not_begun(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Nothing would catch its error, and the script would count as running for ever."""
+    redis = DirectClient.alone()
+    state, reasons = redis.call.state, []
+
+    def begin(lua: LuaState, protocol: int) -> None:
+        state.jobs.writer.abort(KvError(Fault.NO_QUORUM))
+        reasons.append(scripts_of(state).engine.tick())
+
+    with monkeypatch.context() as patch:
+        patch.setattr(LuaState, "begin", begin)
+        assert redis.eval_error("return 1", 0).startswith(b"CLUSTERDOWN")
+    assert reasons == [None]
+    assert redis.eval("return 2", 0) == 2

@@ -176,3 +176,10 @@ def test_a_reply_from_a_cached_tree_waits_for_the_last_change(redis: DirectClien
     redis.call.argv = [b"ZRANGE", b"z", b"90", b"99"]
     redis.router.find(redis.call.argv).command.handler(redis.call)
     assert view.dependency is view.forming
+
+
+def test_a_score_changes_in_a_record_whose_members_are_sorted_at_the_end(redis: DirectClient) -> None:
+    set_thresholds(inserted_members=1)
+    redis.run("ZADD", "z", 1, "a", 2, "b")
+    redis.run("ZADD", "z", 3, "a")
+    assert members(redis, "z") == [b"b", b"a"]

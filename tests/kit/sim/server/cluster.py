@@ -7,7 +7,6 @@ from dataclasses import replace
 from random import Random
 from zlib import crc32
 
-from elastickv.formats import Formats
 from tests.kit.references.redis_server import Server
 from tests.kit.sim.cluster import Result
 from tests.kit.sim.forwarding import cluster as forwarding
@@ -21,6 +20,7 @@ from tests.kit.sim.server.journals import DynamoDB, Journals, TransactionalKV, c
 from tests.kit.sim.server.judge import Judge
 from tests.kit.sim.server.reference import reference
 from tests.kit.sim.short_run import ShortRun
+from tests.kit.sim.upgrades import OLD
 from tests.kit.sim.violation import expect
 
 FEATURES = {
@@ -138,7 +138,7 @@ class ServerCluster(ShortRun):
         for id in self.founders:
             node = self.add_node(id)
             if "format 1" in self.features:
-                node.formats = Formats(1, 1)
+                node.formats = OLD
             node.start()
         self._finish(self._work(), "a client gets no reply")
         self._repair()

@@ -16,9 +16,11 @@ while ARGV[at] do
   local last = at + ARGV[at]
   replies[#replies + 1] = redis[ARGV[1]](unpack(ARGV, at + 1, last))
   at = last + 1
+  for _ = 1, 3000 do end
 end
 return replies"""
-"""Its arguments are call or pcall, and for each command the number of its words and the words."""
+"""Its arguments are call or pcall, and for each command the number of its words and the words. It computes for
+long enough that it is also suspended between commands."""
 LOADED = BODY + b" -- loaded"
 LIBRARY = b"""#!lua name=sim
 local function run(KEYS, ARGV) %b end

@@ -1,0 +1,165 @@
+"""Checks that the seeds of the whole server find bugs that this server has had. Each test takes a repair out.
+
+The seeds are the ordinary ones: nothing in them is chosen for a bug.
+"""
+
+import os
+import sys
+from unittest.mock import patch
+
+import pytest
+
+from elastickv.errors import Aborted, KvError
+from elastickv.kv.executor import Executor
+from elastickv.kv.jobs import Job
+from elastickv.kv.view import View
+from elastickv.redis_api.client import pauses
+from elastickv.redis_api.client.output import Output
+from elastickv.redis_api.client.relay_service import RemoteClient
+from elastickv.redis_api.execution import dispatch
+from elastickv.redis_api.execution.jobs import Suspended
+from elastickv.redis_api.execution.route import Route
+from elastickv.redis_api.execution.session import Session
+from elastickv.redis_api.values.databases import Databases
+from tests.kit.sim.runner import first_violation
+from tests.kit.sim.server.cluster import ServerCluster
+
+BUGS = {}
+SEEDS = range(1000)
+
+
+def inject(seed):
+    """Declare a function that injects a bug. `seed` has found it and is tried first.
+
+    `python -m tests.simulation.test_detects_server_bugs [NAME ...]` prints the seeds that find the bugs now."""
+
+    def declare(function):
+        BUGS[function.__name__] = function, seed
+        return function
+
+    return declare
+
+
+def unaware_of(flag, owner, function, *arguments):
+    """Call a function while an attribute is False."""
+    with patch.object(owner, flag, False):
+        return function(*arguments)
+
+
+def wrap_watch(monkeypatch, wrapper):
+    original = Route.__init__
+
+    def init(route, command):
+        original(route, command)
+        if command.name == "watch":
+            route.handler = lambda call: wrapper(command.handler, call)
+
+    monkeypatch.setattr(Route, "__init__", init)
+
+
+@inject(0)
+def an_aborted_job_loses_its_writes_so_far_and_goes_on(monkeypatch):
+    original = Job.suspend
+
+    def suspend(job):
+        view = job.jobs.view
+        try:
+            original(job)
+        except Aborted:
+            if not (job.writes and view.writable):
+                raise
+            while view.depth:
+                view.undo()
+            view.pause_with(None)
+            raise KvError(job.fault.fault) from None
+
+    monkeypatch.setattr(Job, "suspend", suspend)
+
+
+@inject(0)
+def watch_waits_only_for_writes_to_the_record_of_its_key(monkeypatch):
+    def watch(handler, call):
+        with patch.object(View, "depend_on_all"):
+            return handler(call)
+
+    wrap_watch(monkeypatch, watch)
+
+
+@inject(0)
+def watch_misses_the_writes_of_a_suspended_job(monkeypatch):
+    beside_job, touch = pauses._beside_job, Databases.touch
+    monkeypatch.setattr(
+        pauses, "_beside_job", lambda session, route: route.name == "watch" or beside_job(session, route)
+    )
+    monkeypatch.setattr(Databases, "touch", lambda self, name: unaware_of("in_job", self, touch, self, name))
+    wrap_watch(monkeypatch, lambda handler, call: unaware_of("in_job", call.databases, handler, call))
+
+
+@inject(0)
+def a_client_that_dies_takes_the_arguments_of_its_suspended_command(monkeypatch):
+    original = RemoteClient.cancel
+
+    def cancel(client):
+        blocked = client.session.blocked
+        if isinstance(blocked, Suspended) and blocked.job.writes and not client.follower.link.closed:
+            client.session.call.argv = []
+        else:
+            original(client)
+
+    is_harmless = dispatch._is_harmless
+    monkeypatch.setattr(RemoteClient, "cancel", cancel)
+    monkeypatch.setattr(
+        dispatch, "_is_harmless", lambda route, error: not isinstance(error, KvError) or is_harmless(route, error)
+    )
+
+
+@inject(0)
+def a_batch_is_refused_for_the_size_of_all_its_requests(monkeypatch):
+    original = Executor._propose
+
+    def propose(executor, batch):
+        if batch.size_bytes > 2 * executor.view.most_bytes:
+            executor.view.check_size(batch.exact_bytes() // 2)
+        original(executor, batch)
+
+    monkeypatch.setattr(Executor, "_propose", propose)
+    # Only the executor looks at the size, after a whole turn.
+    is_large = View.batch_is_large.fget
+    by_executor = property(lambda view: is_large(view) and sys._getframe(1).f_code is Executor.settle.__code__)
+    monkeypatch.setattr(View, "batch_is_large", by_executor)
+
+
+@inject(0)
+def an_invalidation_overtakes_the_reply_of_a_job(monkeypatch):
+    original = Output.push_after_replies
+    monkeypatch.setattr(
+        Output, "push_after_replies", lambda self, data: unaware_of("reply_owed", self, original, self, data)
+    )
+
+
+@inject(0)
+def a_job_that_is_dropped_leaves_its_client_in_another_database(monkeypatch):
+    original = Session.use_settings
+    monkeypatch.setattr(Session, "use_settings", lambda self, settings: original(self, (self.call.db, *settings[1:])))
+
+
+# -- the test ---------------------------------------------------------------------------------------------------------
+
+
+@pytest.mark.timeout(1800)
+@pytest.mark.skipif(os.environ.get("USE_MYPYC") == "1", reason="compiled code does not call replaced functions")
+@pytest.mark.parametrize("name", BUGS)
+def test_the_simulation_finds_the_bug(name):
+    function, seed = BUGS[name]
+    with pytest.MonkeyPatch.context() as monkeypatch:
+        function(monkeypatch)
+        found = first_violation(map(ServerCluster, [seed, *SEEDS]))
+    assert found is not None, f"{name} was not noticed in {len(SEEDS)} seeds"
+    assert first_violation([ServerCluster(found[0])]) is None, "the seed also fails without the bug"
+
+
+if __name__ == "__main__":
+    for name in sys.argv[1:] or BUGS:
+        with pytest.MonkeyPatch.context() as monkeypatch:
+            BUGS[name][0](monkeypatch)
+            sys.stdout.write(f"{name}: {first_violation(map(ServerCluster, SEEDS))}\n")
