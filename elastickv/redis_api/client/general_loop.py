@@ -83,10 +83,9 @@ class GeneralLoop(Requester):
         route = self._hub.router.get(argv)
         reply = self._hub.router.execute(session.call, argv)
         session.last_command = argv
-        self._transaction = None
-        if route is not None and queue is not None and route.name == "exec" and len(argv) == 1 and not failed:
-            self._transaction = Transaction(queue)
-        if route is not None and (self._transaction or (queue is None and not route.is_local(argv))):
+        is_exec = route is not None and route.name == "exec" and len(argv) == 1 and not failed
+        self._transaction = Transaction(queue) if is_exec and queue is not None else None
+        if route is not None and (not route.is_local(argv) if queue is None else is_exec):
             self.used_store |= self.state.store.serving and not isinstance(reply, Suspended)
         return reply
 
