@@ -139,7 +139,7 @@ async def test_a_forwarded_transaction_cannot_change_the_shared_session(client, 
 async def test_large_reads_that_wait_have_no_snapshot(node):
     readers = [DirectClient(node) for _ in range(20)]
     readers[0].run("SADD", "s", *range(2000))
-    THRESHOLDS.many_elements, THRESHOLDS.slice_ns = 10, 10_000
+    THRESHOLDS.many_elements, THRESHOLDS.slice_ns = 10, 0
     snapshot, ahead = node.store.snapshot, []
 
     def counted(pause):
@@ -195,7 +195,7 @@ async def test_an_invalidation_follows_a_large_reply(node, client):
     client.run("SADD", "s", *range(2000))
     reader = DirectClient(node)
     reader.send("HELLO 3", "CLIENT TRACKING ON")
-    THRESHOLDS.many_elements, THRESHOLDS.slice_ns, THRESHOLDS.piece_bytes = 1000, 10_000, 100
+    THRESHOLDS.many_elements, THRESHOLDS.slice_ns, THRESHOLDS.piece_bytes = 1000, 0, 100
     received = reader.send("SMEMBERS s")
     await asyncio.sleep(0)
     client.send("DEL s")
