@@ -46,6 +46,8 @@ class Thresholds:
     unsent_writes: int = _threshold(16, least=0)
     unsent_bytes: int = _threshold(64 << 10, least=0)
     """More writes to one client, and larger ones, do not wait for the end of the turn."""
+    socket_buffer_bytes: int = _threshold(256 << 10, least=1)
+    """While a client has not read so much, its next commands wait."""
     handed_bytes: int = _threshold(65_536, least=0)
     """A longer element is not handed to a blocked client without a log entry."""
     forwarded_commands: int = _threshold(2048, least=1)

@@ -52,7 +52,6 @@ from elastickv.thresholds import THRESHOLDS
 
 CLOSE_CHECK_SECONDS: Final = 0.1
 """How often a connection that is being closed checks whether its last replies have been sent."""
-SOCKET_BUFFER_HIGH: Final = 256 * 1024
 
 
 class State(Enum):
@@ -127,7 +126,7 @@ class Connection(asyncio.Protocol):
         session.address = address_of(transport.get_extra_info("peername"))
         session.local_address = address_of(transport.get_extra_info("sockname"))
         hub.clients[session.id] = session
-        transport.set_write_buffer_limits(high=SOCKET_BUFFER_HIGH)
+        transport.set_write_buffer_limits(high=THRESHOLDS.socket_buffer_bytes)
         raw_socket = transport.get_extra_info("socket")
         if raw_socket is not None:
             set_socket_options(raw_socket, state.keepalive_seconds)

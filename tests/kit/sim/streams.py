@@ -7,6 +7,7 @@ connections are reset. A `Break` ends a connection at any byte.
 from __future__ import annotations
 
 import asyncio
+import math
 from collections.abc import Callable
 from dataclasses import dataclass
 from itertools import count
@@ -56,13 +57,13 @@ class Stream(asyncio.Transport):
         self._closing = False
         """Whether this side has stopped writing."""
         self._lost = False
-        self._unbuffered = False
+        self._high = math.inf
         self._full = False
 
     def write(self, data: Any) -> None:
         if not self._closing:
             self._out += bytes(data)
-            if self._unbuffered and not self._full and len(self._out) > BUFFER_BYTES:
+            if not self._full and len(self._out) > self._high:
                 self._full = True
                 self._protocol.pause_writing()
             self._travel()
@@ -162,7 +163,7 @@ class Stream(asyncio.Transport):
         self.loop.call_soon(self._deliver)
 
     def set_write_buffer_limits(self, high: int | None = None, low: int | None = None) -> None:
-        self._unbuffered = high == 0
+        self._high = high or BUFFER_BYTES
 
     def get_write_buffer_size(self) -> int:
         return len(self._out)

@@ -140,6 +140,10 @@ class ServerCluster(ShortRun):
             if "format 1" in self.features:
                 node.formats = OLD
             node.start()
+        self.world.run_until(0.05)
+        # The first election begins before the nodes are connected. Waiting for the next would be a tenth of the run.
+        first = self.nodes[self.founders[0]]
+        first.loop.call_soon(first.group.replica.node.campaign)
         self._finish(self._work(), "a client gets no reply")
         self._repair()
         if self._judge(judge):
