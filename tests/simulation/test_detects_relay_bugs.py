@@ -51,7 +51,13 @@ def dynamodb_writes_have_no_receipts(monkeypatch):
 
 @inject(1, "take_job")
 def a_blocked_client_that_is_served_has_no_receipt(monkeypatch):
-    monkeypatch.setattr(RemoteClient, "served", lambda client, reply: None)
+    original = RemoteClient.record
+
+    def record(client):
+        if client.session.call.argv[:1] != [b"BLMOVE"]:
+            original(client)
+
+    monkeypatch.setattr(RemoteClient, "record", record)
 
 
 @inject(0, "large_reply")

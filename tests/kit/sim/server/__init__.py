@@ -15,7 +15,7 @@ respects real time, and replays them on a real Valkey. All replies, and the data
     faults      faults that are aimed at running requests
     cluster     the settings of a seed, and its run
 
-Where clocks or chance decide:
+What cannot simply be compared:
 
 | what | how it is judged |
 |---|---|
@@ -24,5 +24,6 @@ Where clocks or chance decide:
 | Idle times of consumers and pending entries | Not compared. |
 | A blocking command whose time is up | It has had no effect. |
 | Deadlines that pass during a run, XADD with *, XREAD BLOCK with $ | Left out; the other kinds of runs have them. |
+| CLUSTERSCAN, DEBUG, LOLWUT, MEMORY USAGE, MIGRATE, RESTORE-ASKING | Left out, because Valkey has other replies. |
 | SPOP of a part of a set, eviction, scans of several pages | Left out. |
 """

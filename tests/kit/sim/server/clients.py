@@ -1,13 +1,12 @@
 """The Redis clients. Each kind of request is a method, and a seed uses a few of them.
 
 Besides the keys of the generators, they use some whose types never change, so that no write goes unnoticed: the
-counters `from` and `to`, the string `text`, the hash `fields`, the lists `jobs` and `done`, the sorted set `ranks`, the
-stream `events`, and the strings `large0` to `large5`.
+counters `from`, `to` and `ends`, the string `text`, the hash `fields`, the lists `jobs` and `done`, the sorted set
+`ranks`, the stream `events`, and the strings `large0` to `large5`.
 """
 
 from __future__ import annotations
 
-import asyncio
 from itertools import chain
 from typing import TYPE_CHECKING
 
@@ -71,7 +70,7 @@ class Client:
     async def work(self, kinds: list[str]) -> None:
         cluster, rng = self._cluster, self._rng
         await self._greet(kinds)
-        while await cluster.next_request():
+        while await cluster.next_request(counted="cached_read" not in kinds):
             if not self.connection.open:
                 self.connection = Connection(cluster, cluster.running_node())
                 await self._greet(kinds)
@@ -94,9 +93,8 @@ class Client:
     async def _send(self, *requests: Request) -> bool:
         # The reports of the nodes could not tell equal requests apart.
         different = {one.name if one.name == b"XREAD" else tuple(one.argv): one for one in requests}
-        if any(one.queue or isinstance(one.argv, Script) for one in requests):
-            self._cluster.aimed_faults.long_request(self.connection)
-        self._cluster.aimed_faults.maybe_disconnect(self.connection)
+        long = any(one.queue or isinstance(one.argv, Script) for one in requests)
+        self._cluster.aimed_faults.aim_at(self.connection, long)
         return await self.connection.send(*different.values())
 
     # -- parts of requests --------------------------------------------------------------------------------------------
@@ -134,7 +132,7 @@ class Client:
         if "messages" in self._features:
             body.append(words("PUBLISH", "news", self._cluster.next_command()))
         rng.shuffle(body)
-        return [self._change(), *body, self._change()]
+        return [self._change(), *body, rng.choice([self._change(), parse("INCR ends")])]
 
     def _script(self) -> Script:
         name = self._rng.choice(["EVAL", "EVALSHA", "FCALL"] if "functions" in self._features else ["EVAL"])
@@ -223,7 +221,7 @@ class Client:
         rng, connection = self._rng, self.connection
         missing = [name for name in self._cluster.hot_keys if name not in connection.cache]
         if not missing:
-            await asyncio.sleep(4 * self._cluster.profile.think_seconds)
+            await connection.wait_for_invalidation(0.1)
             return
         name = rng.choice(missing)
         read = parse(READ_OF[name])

@@ -67,7 +67,9 @@ class ServerCluster(ShortRun):
         self.features = [name for name, share in FEATURES.items() if rng.random() < share]
         if "format 1" in self.features:  # it forwards these over gRPC
             self.features = [name for name in self.features if name not in ("dynamodb", "grpc")]
-        self.world.turn_seconds = rng.choice([0.00005, 0.0002])
+        self.world.turn_seconds = rng.choice([0.0001, 0.0003])
+        if rng.random() < 0.4:  # short jobs are only suspended if both are tiny
+            self.thresholds |= {"slice_ns": 0, "steps_between_pauses": rng.choice([1, 2, 4])}
         if "large" not in self.features and rng.random() < 0.6:
             self.entry_bytes = ROOMY_BYTES
         self.network.largest_entry_bytes = max(self.network.largest_entry_bytes, 4 * self.entry_bytes)
@@ -98,10 +100,10 @@ class ServerCluster(ShortRun):
         nodes = list(self.nodes.values())
         return self.rng.choice([node for node in nodes if node.running] or nodes)
 
-    async def next_request(self) -> bool:
+    async def next_request(self, counted: bool = True) -> bool:
         """Let a client think, and return whether it may send another request."""
         await asyncio.sleep(self.rng.random() * self.profile.think_seconds)
-        self._exchanges_left -= 1
+        self._exchanges_left -= counted
         return self._exchanges_left >= 0
 
     def _start_client(self, node: SimNode, kinds: list[str]) -> asyncio.Task[None]:
@@ -140,10 +142,7 @@ class ServerCluster(ShortRun):
             if "format 1" in self.features:
                 node.formats = OLD
             node.start()
-        self.world.run_until(0.05)
-        # The first election begins before the nodes are connected. Waiting for the next would be a tenth of the run.
-        first = self.nodes[self.founders[0]]
-        first.loop.call_soon(first.group.replica.node.campaign)
+        self._elect_early()
         self._finish(self._work(), "a client gets no reply")
         self._repair()
         if self._judge(judge):
@@ -162,6 +161,14 @@ class ServerCluster(ShortRun):
             decided=True,
             commands=tuple(sorted(name.decode().lower() for name in judge.comparison.succeeded)),
         )
+
+    def _elect_early(self) -> None:
+        """Waiting for the first election would be a tenth of the run. In a new cluster, nobody has a lease."""
+        self.world.run_until(0.05)
+        first = self.nodes[self.founders[0]]
+        raw = first.group.replica.node
+        raw._core.ticks_since_leader = raw._core.config.election_ticks
+        first.loop.call_soon(raw.campaign)
 
     def _judge(self, judge: Judge) -> str:
         """Check the history and the data. Return what must still happen before the cluster is quiet."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from elastickv.redis_api.codecs.resp import encode_command
@@ -26,6 +27,7 @@ class Connection(asyncio.Protocol):
         """With CLIENT TRACKING: the last read of each key that was not invalidated since its reply."""
         self.messages: list[bytes] = []
         self._cluster = cluster
+        self._invalidated = asyncio.Event()
         self._input = b""
         self._expected: deque[tuple[Request, bytes | None]] = deque()
         """For each command that has no reply yet: its request, and the usual reply if it is not the last one of it."""
@@ -91,8 +93,15 @@ class Connection(asyncio.Protocol):
             else:
                 self._take(reply)
 
+    async def wait_for_invalidation(self, seconds: float) -> None:
+        self._invalidated.clear()
+        with suppress(TimeoutError):
+            async with asyncio.timeout(seconds):
+                await self._invalidated.wait()
+
     def _invalidate(self, keys: list[bytes] | None) -> None:
         self._cluster.note(self.node.id, "invalidates", keys)
+        self._invalidated.set()
         for key in list(self.cache) if keys is None else keys:
             self.cache.pop(key, None)
 

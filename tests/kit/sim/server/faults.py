@@ -37,12 +37,11 @@ class AimedFaults:
         turns = self._rng.choice([10, 30, 60])
         return self._rng.random() * (cluster.profile.delay_seconds + turns * cluster.world.turn_seconds)
 
-    def maybe_disconnect(self, connection: Connection) -> None:
-        if "disconnects" in self._cluster.features and self._rng.random() < 0.25:
+    def aim_at(self, connection: Connection, long: bool) -> None:
+        """Called before each pipeline. It is `long` if it has a transaction or a script."""
+        if "disconnects" in self._cluster.features and self._rng.random() < (0.4 if long else 0.08):
             self._cluster.world.after(self._soon(), connection.close)
-
-    def long_request(self, connection: Connection) -> None:
-        if self._left and self._rng.random() < 0.35:
+        if long and self._left and self._rng.random() < 0.35:
             kind = self._left.pop()
             self._cluster.world.after(self._soon(), lambda: self._cause(kind, connection.node))
 
