@@ -57,7 +57,7 @@ def wrap_watch(monkeypatch, wrapper):
     monkeypatch.setattr(Route, "__init__", init)
 
 
-@inject(0)
+@inject(11)
 def an_aborted_job_loses_its_writes_so_far_and_goes_on(monkeypatch):
     original = Job.suspend
 
@@ -85,7 +85,7 @@ def watch_waits_only_for_writes_to_the_record_of_its_key(monkeypatch):
     wrap_watch(monkeypatch, watch)
 
 
-@inject(0)
+@inject(3)
 def watch_misses_the_writes_of_a_suspended_job(monkeypatch):
     beside_job, touch = pauses._beside_job, Databases.touch
     monkeypatch.setattr(
@@ -95,7 +95,7 @@ def watch_misses_the_writes_of_a_suspended_job(monkeypatch):
     wrap_watch(monkeypatch, lambda handler, call: unaware_of("in_job", call.databases, handler, call))
 
 
-@inject(0)
+@inject(70)
 def a_client_that_dies_takes_the_arguments_of_its_suspended_command(monkeypatch):
     original = RemoteClient.cancel
 
@@ -129,7 +129,7 @@ def a_batch_is_refused_for_the_size_of_all_its_requests(monkeypatch):
     monkeypatch.setattr(View, "batch_is_large", by_executor)
 
 
-@inject(0)
+@inject(56)
 def an_invalidation_overtakes_the_reply_of_a_job(monkeypatch):
     original = Output.push_after_replies
     monkeypatch.setattr(
@@ -137,7 +137,7 @@ def an_invalidation_overtakes_the_reply_of_a_job(monkeypatch):
     )
 
 
-@inject(0)
+@inject(29)
 def a_job_that_is_dropped_leaves_its_client_in_another_database(monkeypatch):
     original = Session.use_settings
     monkeypatch.setattr(Session, "use_settings", lambda self, settings: original(self, (self.call.db, *settings[1:])))

@@ -193,7 +193,7 @@ class Client:
 
     async def large(self) -> None:
         """Send requests that fit into an entry alone, but not together."""
-        requests = [Request(self._large()) for _ in range(self._rng.randint(2, 5))]
+        requests = [Request(self._large()) for _ in range(self._rng.randint(3, 8))]
         requests += [Request(self._change(), small=True), Request(parse("GET large1"))]
         self._rng.shuffle(requests)
         await self._send(*requests)

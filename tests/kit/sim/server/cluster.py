@@ -118,7 +118,7 @@ class ServerCluster(ShortRun):
         kinds = ["command", "change", "pipeline", "pipeline", "multi", "multi"]
         kinds += [
             kind
-            for kind in ("scripts", "scripts", "functions", "watch", "watch", "large", "modes")
+            for kind in ("scripts", "scripts", "functions", "watch", "watch", "large", "large", "modes")
             if kind in self.features
         ]
         tasks = [self._start_client(node, kinds) for node in (leader, *self.nodes.values())]
