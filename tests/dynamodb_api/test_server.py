@@ -10,6 +10,7 @@ import time
 import zlib
 from collections.abc import Callable
 from contextlib import ExitStack
+from random import Random
 from typing import Any
 
 import orjson
@@ -23,6 +24,8 @@ from elastickv.kv.ports import Ticket
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.dynamo_client import parse, post, read_all
 from tests.kit.clusters.dynamo_node import DynamoNode, running_node
+from tests.kit.fakes.wire import Wire
+from tests.kit.thresholds import LEAST, set_thresholds
 
 LIST = post(b"{}", target="DynamoDB_20120810.ListTables")
 TABLES = b'{"TableNames":[]}'
@@ -257,7 +260,9 @@ def test_a_node_that_stops_closes_connections_between_two_requests(monkeypatch: 
         incomplete.sendall(LIST[:-1])
         wait_until(node, lambda: len(node.server.context.connections) == 4)
         stopped = asyncio.run_coroutine_threadsafe(node.server.stop(60), node.loop)
-        wait_until(node, lambda: all(one.last_request_next for one in node.server.context.connections))
+        wait_until(
+            node, lambda: all(one.phase == connection_module.STOPPING for one in node.server.context.connections)
+        )
         active.sendall(LIST)
         assert b"\r\nConnection: close\r\n" in read_all(active)
         incomplete.sendall(LIST[-1:])
@@ -484,3 +489,39 @@ def test_a_client_that_writes_too_much_before_it_reads_is_disconnected(node: Dyn
     with pytest.raises(ConnectionError):
         exchange(node, SCAN * 50 + PADDED * 4000)
     wait_until(node, lambda: node.server.context.budget.used == 0)
+
+
+@pytest.mark.parametrize("stopping", [False, True])
+def test_pipelines_in_any_pieces_from_a_client_that_reads_now_and_then(stopping: bool) -> None:
+    async def play(node: DynamoNode, rng: Random) -> None:
+        set_thresholds(
+            **{
+                name: rng.choice((LEAST[name], 500))
+                for name in ("http_piece_bytes", "http_pipelined", "held_piece_bytes", "copied_bytes", "slice_ns")
+            }
+        )
+        wire, connection = Wire(), connection_module.Connection(node.server.context)
+        connection.connection_made(wire)
+        left, congested = LIST * 10, False
+        for turn in range(2000):
+            if wire.closed:
+                break
+            if rng.random() < 0.2:
+                congested = not congested
+                (connection.pause_writing if congested else connection.resume_writing)()
+            if stopping and turn > 2:
+                connection.close_between_requests()
+            if wire.reading and left:
+                size = rng.randint(1, 3 * len(LIST))
+                connection.data_received(left[:size])
+                left = left[size:]
+            elif wire.reading:
+                connection.eof_received()
+            await asyncio.sleep(0)
+        connection.connection_lost(None)
+        assert wire.closed
+        assert wire.written.count(TABLES) == 10 or b"Connection: close" in wire.written.split(TABLES)[-2]
+
+    with running_node() as node:
+        for seed in range(100):
+            asyncio.run_coroutine_threadsafe(play(node, Random(seed)), node.loop).result(60)

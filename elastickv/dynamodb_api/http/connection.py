@@ -2,6 +2,27 @@
 
 All requests that arrive together are executed together. Their writes are in one log entry, and their responses wait for
 one ticket.
+
+A connection has three independent states. `phase` only moves down:
+
+    OPEN       It accepts requests.
+    STOPPING   The node stops. The next response says "Connection: close", unless a node has forwarded the request.
+    ENDED      The client has closed its side, but some of its input is still held.
+    CLOSING    Input is ignored, and the connection is closed after the last response. If that refuses a request, the
+               client gets time to close it first.
+    FINISHING  The same, without waiting for the client.
+
+`_input` says whether the socket is read (`_adjust_reading`):
+
+    READING    Yes. While the client does not read its responses, its input is only held.
+    PAUSED     Not until the connection takes requests again.
+    RESTING    Not until the next turn of the event loop, which first continues with the held input.
+
+`_backlog` is about requests that were received, but not executed in their turn:
+
+    EMPTY      There are none. Only then further ones are taken.
+    SCHEDULED  They continue in the next turn.
+    STALLED    They wait until some responses have been sent and read.
 """
 
 from __future__ import annotations
@@ -30,43 +51,41 @@ MAX_DISCARDED: Final = 64 << 20
 """The server reads and ignores up to this many bytes after it has refused a request. If it closed the connection while
 the client is sending, the client would not read the response but repeat the request."""
 
+# Numbers, because the members of an enum are slow in code that is not compiled.
+OPEN: Final = 0
+STOPPING: Final = 1
+ENDED: Final = 2
+CLOSING: Final = 3
+FINISHING: Final = 4
+
+READING: Final = 5
+PAUSED: Final = 6
+RESTING: Final = 7
+
+EMPTY: Final = 8
+SCHEDULED: Final = 9
+STALLED: Final = 10
+
 
 class Connection(asyncio.Protocol):
     def __init__(self, context: Context) -> None:
         self._context = context
+        self.phase = OPEN
+        self._input = READING
+        self._backlog = EMPTY
         self._client = ""
         self._reader = RequestReader()
         self._outbox: deque[Exchange] = deque()
         """Requests whose responses are not sent yet, oldest first."""
-        self._has_postponed = False
-        """Some received requests are executed later. The server does not read from the connection until then."""
         self._postponed: list[Request] = []
         """Postponed requests that are parsed already. The others are in the reader."""
         self._long = 0
         """How many requests wait for `LongRequests`. The following ones join them, to keep their order."""
-        self._stalled = False
-        """The postponed requests wait until the client has read some responses."""
         self._transport: asyncio.Transport | None = None
-        self._reading = True
         self._congested = False
         """The client does not read its responses fast enough."""
         self.held = HeldInput()
         """What the client has sent while it did not read. It may read only after it has written everything."""
-        self._holding = False
-        """New input goes to `held`."""
-        self._resting = False
-        """Nothing is read until the next turn, because the event loop would read up to 8 MB in one."""
-        self._parsing_held = False
-        """`_parse_held` will be called in the next turn."""
-        self._ended = False
-        """The client has closed its side after the held input."""
-        self._closing = False
-        """No more requests are accepted. The connection is closed when all responses are sent."""
-        self._close_at_once = False
-        """After the last response, close the connection without waiting for the client to do so."""
-        self.last_request_next = False
-        """The node is stopping: the response to the next request has the header "Connection: close", unless another
-        node has forwarded the request."""
         self._discarded = 0
         self._buffered_bytes = 0
         """The bytes of incomplete requests, and of large requests that wait for their responses, for the memory
@@ -98,8 +117,8 @@ class Connection(asyncio.Protocol):
         self._outbox.clear()
 
     def eof_received(self) -> bool:
-        if self.held.size:
-            self._ended = True
+        if self.held.size and self.phase < CLOSING:
+            self.phase = ENDED
         else:
             self.finish()
         # Keep the connection open for outstanding responses. TLS always closes both sides.
@@ -111,55 +130,62 @@ class Connection(asyncio.Protocol):
 
     def resume_writing(self) -> None:
         self._congested = False
-        if self._stalled:
+        if self._backlog == STALLED:
             self._resume()
         self._adjust_reading()
 
     def _resume(self) -> None:
         """Continue with the postponed requests, because the client has read some responses."""
-        self._stalled = False
+        self._backlog = SCHEDULED
         self._context.loop.call_soon(self._execute_postponed)
 
     def _adjust_reading(self) -> None:
         transport = self._transport
         if transport is None or transport.is_closing():
             return
-        if self._closing:
+        if self.phase >= CLOSING:
             self.held.clear()
+        if self._input == RESTING:
+            return
         wanted = self._takes_requests()
-        if self.held.size:
-            if wanted and not self._parsing_held:
-                self._parsing_held = True
-                self._context.loop.call_soon(self._parse_held)
-            wanted = False
-        self._holding = self._congested or self.held.size > 0
-        wanted = (wanted or self._congested) and not (self._ended or self._resting)
-        if wanted != self._reading:
-            self._reading = wanted
-            if wanted:
-                transport.resume_reading()
-            else:
-                transport.pause_reading()
+        if wanted and self.held.size:
+            self._rest()
+        else:
+            self._set_input(READING if (wanted or self._congested) and self.phase != ENDED else PAUSED)
+
+    def _set_input(self, state: int) -> None:
+        before, self._input, transport = self._input, state, self._transport
+        if state == before or transport is None or transport.is_closing():
+            return
+        if state == READING:
+            transport.resume_reading()
+        elif before == READING:
+            transport.pause_reading()
 
     def _takes_requests(self) -> bool:
         outbox = self._outbox
         return not (
-            self._has_postponed
+            self._backlog != EMPTY
             or self._congested
             or len(outbox) >= THRESHOLDS.http_pipelined
             or (outbox and self._buffered_bytes > MAX_BODY_BYTES)
         )
 
-    def _parse_held(self) -> None:
+    def _rest(self) -> None:
+        if self._input != RESTING:
+            self._set_input(RESTING)
+            self._context.loop.call_soon(self._end_rest)
+
+    def _end_rest(self) -> None:
         """Continue with one piece of the held input, as if it had been read now."""
-        self._parsing_held = False
-        if self.held.size and self._takes_requests():
-            self._holding = False
-            self.data_received(self.held.take())
+        self._input = PAUSED
+        if self.held.size and self.phase < CLOSING and self._takes_requests():
+            self.last_active = self._context.loop.time()
+            self._parse(self.held.take())
             self._update_budget()
-            if self._ended and not self.held.size:
+            if self.phase == ENDED and not self.held.size:
                 self.finish()
-            self._adjust_reading()
+        self._adjust_reading()
 
     @property
     def busy(self) -> bool:
@@ -168,8 +194,11 @@ class Connection(asyncio.Protocol):
 
     def finish(self) -> None:
         """Accept no more requests, and close the connection when all responses are sent."""
-        self._closing = self._close_at_once = True
+        self.phase = FINISHING
         self._close_if_done()
+
+    def _refuse_input(self) -> None:
+        self.phase = FINISHING if self.phase in (ENDED, FINISHING) else CLOSING
 
     def close_between_requests(self) -> bool:
         """Close the connection after the next request, whose response says so, or because the client sends none. Return
@@ -177,15 +206,15 @@ class Connection(asyncio.Protocol):
         transport = self._transport
         if transport is None or transport.is_closing():
             return True
-        is_busy = bool(self._outbox or self._has_postponed or self._reader.buffered_bytes or self.held.size)
+        is_busy = bool(self._outbox or self._backlog != EMPTY or self._reader.buffered_bytes or self.held.size)
         if is_busy:
             self.last_active = self._context.loop.time()
-        if self._closing:
+        if self.phase >= CLOSING:
             return not (is_busy or transport.get_write_buffer_size())
-        self.last_request_next = True
+        self.phase = max(self.phase, STOPPING)
         is_idle = self._context.loop.time() - self.last_active > IDLE_SECONDS
         if is_idle and not is_busy and not has_unread_input(transport):
-            self._closing = True
+            self._refuse_input()
             end_output(transport)
         return False
 
@@ -195,8 +224,8 @@ class Connection(asyncio.Protocol):
 
     def _close_if_done(self) -> None:
         transport = self._transport
-        if self._closing and not (self._outbox or self._has_postponed) and transport is not None:
-            if self._reader.failed and not self._close_at_once:
+        if self.phase >= CLOSING and not self._outbox and self._backlog == EMPTY and transport is not None:
+            if self._reader.failed and self.phase == CLOSING:
                 # The client may still be sending. It gets time to read the response and to close the connection.
                 self.receiving_since = self._context.loop.time()
                 end_output(transport)
@@ -206,18 +235,20 @@ class Connection(asyncio.Protocol):
     # requests
 
     def data_received(self, data: bytes) -> None:
-        if self._closing:
+        if self.phase >= CLOSING:
             self._discarded += len(data)
             if self._discarded > MAX_DISCARDED:
                 self.abort()
             return
-        context = self._context
-        self.last_active = context.loop.time()
-        if self._holding:
+        self.last_active = self._context.loop.time()
+        if self._congested or self.held.size:
             self.receiving_since = 0.0
             self.held.add(data)
             self._update_budget()
-            return
+        else:
+            self._parse(data)
+
+    def _parse(self, data: bytes) -> None:
         reader = self._reader
         requests = reader.feed(data)
         if reader.wants_continue:
@@ -229,19 +260,14 @@ class Connection(asyncio.Protocol):
         if reader.buffered_bytes or self._buffered_bytes:
             self._count_bytes(len(data), new_request=bool(requests))
             if reader.buffered_bytes > THRESHOLDS.copied_bytes and len(data) > THRESHOLDS.http_piece_bytes:
-                self._rest(resting=True)
-                context.loop.call_soon(partial(self._rest, resting=False))
-
-    def _rest(self, *, resting: bool) -> None:
-        self._resting = resting
-        self._adjust_reading()
+                self._rest()  # the event loop would read up to 8 MB in one turn
 
     def _serve(self, requests: list[Request]) -> None:
         """Execute the requests together, but postpone the rest when they take long, so that other clients need not
         wait."""
         executed: list[Exchange] = []
         turn_end = 0
-        if self.last_request_next and not (self._reader.unparsed or requests[-1].forwarded):
+        if self.phase == STOPPING and requests and not (self._reader.unparsed or requests[-1].forwarded):
             requests[-1].keep_alive = False
         for position, request in enumerate(requests):
             if position:
@@ -252,22 +278,22 @@ class Connection(asyncio.Protocol):
                     break
             self._handle(request, executed)
             if not request.keep_alive:
-                self._closing = True
+                self._refuse_input()
                 self._reader.unparsed = b""
                 break
         if executed:
             self._settle(executed)
         if self._postponed or self._reader.unparsed:
-            self._has_postponed = True
+            self._backlog = SCHEDULED
             self._context.loop.call_soon(self._execute_postponed)
             self._adjust_reading()
         self._flush()
 
     def _execute_postponed(self) -> None:
         if self._congested or len(self._outbox) >= THRESHOLDS.http_pipelined:
-            self._stalled = True
+            self._backlog = STALLED
         elif self._transport is not None:
-            self._has_postponed = False
+            self._backlog = EMPTY
             requests, self._postponed = self._postponed, []
             self._serve(requests or self._reader.feed(b""))
             if self._reader.buffered_bytes:
@@ -276,7 +302,7 @@ class Connection(asyncio.Protocol):
     def _count_bytes(self, received: int, *, new_request: bool) -> None:
         """Update the memory budget and the time since when the client has been sending a request."""
         incomplete = self._reader.buffered_bytes
-        if not incomplete or self._has_postponed:
+        if not incomplete or self._backlog != EMPTY:
             self.receiving_since = 0.0
         elif new_request or not self.receiving_since:
             self.receiving_since = self.last_active
@@ -295,7 +321,7 @@ class Connection(asyncio.Protocol):
         exchange = Exchange(self._reader.refuse_incomplete())
         set_error(exchange, KvError(Fault.OVERLOAD))
         self._outbox.append(exchange)
-        self._closing = True
+        self._refuse_input()
         self._buffered_bytes = 0
         self._flush()
 
@@ -384,7 +410,7 @@ class Connection(asyncio.Protocol):
     def release(self, ticket: Ticket) -> None:
         outbox = self._outbox
         one_request = len(outbox) == 1 and outbox[0].ticket is ticket
-        if one_request and self._reading and not (self._closing or self._buffered_bytes):
+        if one_request and self._input == READING and self.phase < CLOSING and not self._buffered_bytes:
             # A fast path for clients that send one request at a time, such as SDKs.
             self._respond(outbox.popleft())
             return
@@ -464,11 +490,11 @@ class Connection(asyncio.Protocol):
                 self._respond_to_several()
         if self._buffered_bytes and not outbox:
             self._count_bytes(0, new_request=False)
-        if self._stalled:
+        if self._backlog == STALLED:
             self._resume()
-        if not self._reading:
+        if self._input == PAUSED:
             self._adjust_reading()
-        if self._closing:
+        if self.phase >= CLOSING:
             self._close_if_done()
 
     def _respond_to_several(self) -> None:
