@@ -67,6 +67,7 @@ def test_a_response_does_not_wait_for_an_empty_batch(name: str) -> None:
 def test_after_an_undo_a_response_waits_for_batches_in_flight(name: str) -> None:
     view = FakeView()
     in_flight = Batch(0)
+    in_flight.puts[b"other"] = b"v"
     view.inflight.append(in_flight)
     view.forming = Batch(1)
     run(view, name)

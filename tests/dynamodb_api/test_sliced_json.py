@@ -94,4 +94,4 @@ def test_measuring_a_wide_item_pauses(pace: Counting, measure: Callable[[Any], i
     wide = {f"{number:04}": {"S": "x" * 100} for number in range(1000)}
     item = {"item": wide, "M": {"a": {"M": wide}}, "L": {"a": {"L": list(wide.values())}}}[kind]
     assert measure(item) == {"item": 104_000, "M": 105_004, "L": 101_004}[kind]
-    assert pace.pauses == 6
+    assert pace.pauses == 6 + (measure is attributes.check_item)  # it ends with a checkpoint

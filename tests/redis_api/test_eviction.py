@@ -18,6 +18,7 @@ VALUE = "x" * 100
 
 
 def limit(client: DirectClient, policy: str, maximum: int) -> None:
+    client.store.clock.step_ns = 20_000  # a step that finds no more keys goes on until its time is over
     assert client.ask("CONFIG", "SET", "maxmemory", str(maximum), "maxmemory-policy", policy) == OK
 
 

@@ -270,8 +270,7 @@ async def test_the_reply_waits_for_the_commit(node: RedisNode) -> None:
     node.store.hold = True
     _, task = await run(node, "EVAL", counting(4_000_000), 1, "k")
     await eventually(lambda: node.server.state.jobs.writer is None)
-    script_known, written = node.store.tickets
-    script_known.release()
+    [written] = node.store.tickets
     await asyncio.sleep(0.01)
     assert not task.done()
     written.release()
@@ -282,8 +281,7 @@ async def test_a_failed_commit_is_reported_to_the_client(node: RedisNode) -> Non
     node.store.hold = True
     _, task = await run(node, "EVAL", counting(4_000_000), 1, "k")
     await eventually(lambda: node.server.state.jobs.writer is None)
-    script_known, written = node.store.tickets
-    script_known.release()
+    [written] = node.store.tickets
     written.fail(KvError(Fault.OUTCOME_UNKNOWN, "outcome unknown"))
     reply = await task
     assert isinstance(reply, hiredis.ReplyError)
