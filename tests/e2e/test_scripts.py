@@ -119,7 +119,7 @@ def test_the_leader_keeps_its_leadership_during_a_long_script(make_cluster: Clus
 
 
 def test_a_long_script_is_atomic(make_cluster: ClusterFactory) -> None:
-    cluster = make_cluster(3)
+    cluster = make_cluster(3, extra_flags=["--redisBusyReplyThreshold=120000"])
     leader = cluster.wait_for_leader()
     one, other = (node for node in cluster.nodes if node is not leader)
     script = (
@@ -132,7 +132,7 @@ def test_a_long_script_is_atomic(make_cluster: ClusterFactory) -> None:
     seen = []
     while not all(one.ended for one in running):
         seen.append(ask(one, "MGET", "a", "b"))
-    assert sorted(int(one.result()) for one in running) == [1, 2, 3]
+    assert {one.result() for one in running} == {b"1", b"2", b"3"}
     assert all(a == b or (a, b) == (b"0", None) for a, b in seen), "half a script was seen"
     assert ask(other, "MGET", "a", "b") == [b"3", b"3"]
 

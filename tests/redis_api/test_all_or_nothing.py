@@ -296,3 +296,59 @@ async def test_a_paused_write_does_not_follow_a_read_through(cluster, name):
     client = DirectClient(cluster.nodes[name])
     assert client.send("CLIENT PAUSE 10000 WRITE") == b"+OK\r\n"
     assert (client.send("GET a", "SET a 1") or await client.later()) == b"$-1\r\n"
+
+
+async def test_a_pipeline_of_jobs_takes_turns_with_other_clients(cluster, other, gate):
+    other.send(SLOW)
+    await gate.reached()
+    busy, patient = DirectClient(cluster.nodes["n1"]), DirectClient(cluster.nodes["n1"])
+    assert busy.send(SLOW, SLOW) + patient.send("PING") == b""
+    gate.opened = 1
+    await gate.reached(2)
+    gate.opened = 2
+    await gate.reached(3)
+    assert await patient.later() == b"+PONG\r\n"
+
+
+@pytest.mark.parametrize("name", ["n1", "n2"])
+@pytest.mark.parametrize("start", [("MULTI", "CLIENT CACHING YES"), ("CLIENT CACHING YES", "MULTI")])
+async def test_client_caching_holds_for_a_whole_transaction(cluster, connect, name, start):
+    await output(await connect(name), "HELLO 3", "CLIENT TRACKING ON OPTIN", *start, "GET a", "GET b", "EXEC", "GET c")
+    assert list(cluster.nodes[name].server.state.tracking.keys) == [b"a", b"b"]
+
+
+@pytest.mark.parametrize(
+    ("commands", "end"),
+    [
+        (["CLIENT KILL USER weak", "ACL DELUSER weak"], b":0 :1"),
+        (["SLOWLOG LEN", "AUTH weak x"], b":0 +OK"),
+        (["SLOWLOG RESET", "CONFIG GET maxmemory", "CONFIG SET maxmemory 1gb"], b"$1 0 +OK"),
+        (["CONFIG SET timeout 9 maxmemory 1gb", "CONFIG GET timeout"], b"$1 9"),
+    ],
+)
+async def test_commands_for_the_node_do_not_see_later_ones(other, commands, end):
+    await other.ask("ACL SETUSER weak on >x +echo", "+OK")
+    assert (await output(other, "MULTI", *commands, "EXEC")).endswith(end.replace(b" ", b"\r\n") + b"\r\n")
+
+
+async def test_a_client_that_has_gone_before_its_commit_is_not_subscribed(client, node):
+    node.store.hold = True
+    client.send("MULTI", "SET a 1", "CONFIG SET timeout 9", "SUBSCRIBE a", "EXEC")
+    client.connection.connection_lost(None)
+    node.store.tickets[0].release()
+    assert (DirectClient(node).run("PUBSUB", "NUMSUB", "a"), node.server.state.timeout_seconds) == ([b"a", 0], 9)
+
+
+@pytest.mark.parametrize("name", ["n1", "n2"])
+async def test_a_client_that_kills_itself_in_a_transaction_gets_its_reply(connect, name):
+    client = await connect(name)
+    client.send("MULTI", "SET a 1", f"CLIENT KILL ID {await client.call('CLIENT', 'ID')} SKIPME no", "EXEC", "PING")
+    assert (await client.reader.read()).endswith(b"*2\r\n+OK\r\n:1\r\n")
+
+
+async def test_a_blocked_client_that_closes_its_side_gets_its_earlier_replies(client, node):
+    node.store.hold = True
+    assert client.send("SET a 1", "BLPOP none 0") == b""
+    client.connection.eof_received()
+    node.store.tickets[0].release()
+    assert (client.wire.take(), len(node.server.hub.blocking)) == (b"+OK\r\n", 0)

@@ -160,8 +160,7 @@ class Connection(asyncio.Protocol):
         self.input.ended = True
         self.output.send_unsent()
         if type(self.session.blocked) is Blocked:
-            self.abort()
-            return False
+            self.close_after_replies()
         if self.forwarder.waits_for_keys:
             self.forwarder.end_wait()
         waits = self.owes_replies()
@@ -263,7 +262,9 @@ class Connection(asyncio.Protocol):
                     break
             if not self._step(entry, state is State.EXECUTING):
                 break
-        if not backlog:
+        if self.session.closing and not (self.input.closed or self.forwarder.unanswered):
+            self.output.flush()  # closes the connection after the last reply
+        elif not backlog:
             if not self.forwarder.unanswered:
                 self.hub.forget(self)
             if self.input.ended and not self.owes_replies():
@@ -361,7 +362,8 @@ class Connection(asyncio.Protocol):
 
     def began_to_block(self) -> None:
         if self.input.ended or self.input.closed:
-            self.abort()  # an element that is sent to the client would be lost
+            self.stop_waiting()  # an element that is sent to the client would be lost
+            self.close_after_replies()
         elif self.session.forwarded_from:
             apply_unblock(self.session, self.backlog)
 

@@ -71,6 +71,7 @@ class GeneralLoop(Requester):
             reply = self._execute(following)
             if isinstance(reply, Unfinished):
                 self._output.reply_owed = isinstance(reply, Suspended)
+                self._hub.forget(self._owner)  # its next request queues behind those that wait for this one
                 self.wait(reply)
                 self._before = self._before.with_watches(watched)
                 return
@@ -151,6 +152,8 @@ class GeneralLoop(Requester):
         """Send a reply that later requests have waited for. Its request is committed."""
         if isinstance(reply, Incomplete):
             reply = reply.complete(self.session)
+            if self._output.transport is None:
+                self.session.reset()  # the client has gone, and must not stay subscribed
         if isinstance(reply, Pieces) and not self._before.silent:
             log_reply(self.session, argv, sum(map(len, reply.parts)))
             self.task = self._hub.loop.create_task(self._send_pieces(reply))

@@ -288,7 +288,7 @@ class RemoteClient(Requester):
             self.cancel()
             self.resumed(blocked, [], UNBLOCKED)
             self.send(None)
-        elif self.backlog:
+        elif self.incoming is not None:
             self._unblock = how
 
     def abort(self) -> None:

@@ -7,6 +7,7 @@ connection of that node in CLIENT LIST. The keys of CLIENT TRACKING are stored o
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from typing import Final
 
 from elastickv.redis_api.codecs.arguments import integer as read_integer
@@ -19,6 +20,7 @@ from elastickv.redis_api.commands.help import container
 from elastickv.redis_api.execution.blocking import Blocked
 from elastickv.redis_api.execution.client_info import describe
 from elastickv.redis_api.execution.session import Call, Later, Session
+from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages.pubsub import Nodes
 from elastickv.redis_api.messages.tracking import TrackingOptions
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Handler, Reply
@@ -70,12 +72,12 @@ def client_kill(call: Call) -> Reply:
     if len(argv) == 3:
         for session in list(me.clients.values()):
             if session.address == argv[2]:
-                _kill(session, me)
+                call.state.when_kept(partial(_kill, session, me))
                 return OK
         raise _NO_SUCH_CLIENT
     chosen = matching_clients(call, skip_me=True)
     for session in chosen:
-        _kill(session, me)
+        call.state.when_kept(partial(_kill, session, me))
     return len(chosen)
 
 
@@ -159,25 +161,32 @@ def client_no_touch(call: Call) -> Reply:
 @_sub("pause", -3, flags=_ADMIN)
 def client_pause(call: Call) -> Reply:
     argv = call.argv
-    state = call.state
     milliseconds = timeout_milliseconds(argv[2], call.now_ms)
     mode = argv[3].upper() if len(argv) > 3 else b"ALL"
     if len(argv) > 4 or mode not in (b"WRITE", b"ALL"):
         raise SYNTAX
-    # A pause is never shortened by a second one, and ALL stays ALL (pauseActions in Redis).
+    call.state.when_kept(partial(_pause, call.state, milliseconds, mode))
+    return OK
+
+
+def _pause(state: ServerState, milliseconds: int, mode: bytes) -> None:
+    """A pause is never shortened by a second one, and ALL stays ALL (pauseActions in Redis)."""
     paused = state.paused
     state.paused_until = max(state.paused_until if paused else 0.0, state.clock.monotonic() + milliseconds / 1000)
     state.paused_all = mode == b"ALL" or (paused and state.paused_all)
     state.some_wait = True
-    return OK
 
 
 @_sub("unpause", 2, flags=_ADMIN)
 def client_unpause(call: Call) -> Reply:
+    call.state.when_kept(partial(_unpause, call))
+    return OK
+
+
+def _unpause(call: Call) -> None:
     call.state.paused_until = 0.0
     for session in call.session.clients.values():
         session.link.wake()
-    return OK
 
 
 @_sub("reply", 3, flags=_OWN | Flag.NO_MULTI)

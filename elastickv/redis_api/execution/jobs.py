@@ -1,13 +1,13 @@
 """Redis requests as jobs (`kv.jobs`). This is the one place that keeps or discards all that a request has done.
 
-| what a job changes or causes                | until its end                           | if it is discarded |
-|---------------------------------------------|-----------------------------------------|--------------------|
-| records                                     | in its layer                            | dropped            |
-| messages, invalidations, the audit log      | collected                               | dropped            |
-| signals to WATCH and to blocked clients     | collected                               | dropped            |
-| key counts, settings, users, scripts        | only the job uses the changed copies    | read again         |
-| its session                                 | changed; the client waits               | restored           |
-| the node and other connections (`Route.irreversible`) | not executed (`transaction`)  | never executed     |
+| what a job changes or causes                     | until its end                        | if it is discarded |
+|--------------------------------------------------|--------------------------------------|--------------------|
+| records                                          | in its layer                         | dropped            |
+| messages, signals to WATCH and blocked clients   | collected                            | dropped            |
+| the audit log, disconnections, pauses            | collected (`ServerState.when_kept`)  | dropped            |
+| key counts, settings, users, scripts             | only the job uses the changed copies | read again         |
+| its session                                      | changed; the client waits            | restored           |
+| subscriptions, the node (`Route.irreversible`)   | postponed (`transaction`)            | never executed     |
 
 Statistics, the slow log and MONITOR show attempts, too.
 """

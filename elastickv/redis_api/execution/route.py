@@ -46,7 +46,6 @@ class Route(CommandStats):
         "runs_script",
         "shown_first",
         "skip_slow_log",
-        "steers",
         "subroutes",
         "uses_session",
         "while_subscribed",
@@ -87,8 +86,6 @@ class Route(CommandStats):
             or command.name == "client|tracking"
         )
         """It concerns the node, other clients or subscriptions. So it runs when all earlier requests are committed."""
-        self.steers = command.name in ("select", "hello", "auth")
-        """It changes how later commands are executed."""
         self.attempt = _attempt(command.flags)
         self.job = self.runs_script or (self.write and not self.flag_bits & _NO_JOB)
         self.plain = not (command.subcommands or self.job or self.irreversible or self.flag_bits & _NOT_PLAIN)

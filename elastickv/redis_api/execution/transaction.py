@@ -6,12 +6,19 @@ replies. On the leader these are the commands that cannot be undone, and on a fo
 
 from __future__ import annotations
 
+from typing import Final
+
+from elastickv.redis_api.acl.rules import User
 from elastickv.redis_api.codecs.replies import Raw, encode
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.jobs import run_job
 from elastickv.redis_api.execution.large_commands import log_reply
 from elastickv.redis_api.execution.policy import IN_EXEC
+from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Call, Session
+
+_ACT_WHEN_KEPT: Final = ("client|kill", "client|pause", "client|unpause")
+"""No other request may come between these and their transaction (`ServerState.when_kept`)."""
 
 
 class Incomplete:
@@ -20,17 +27,27 @@ class Incomplete:
     def __init__(self, queue: list[Words], replies: list[bytes]) -> None:
         self.queue = queue
         self.replies = replies
+        self.issuers: dict[int, tuple[User, int]] = {}
+        """The user and the protocol of postponed commands, which later commands may have changed."""
 
     def complete(self, session: Session) -> Raw:
         """Execute the postponed commands."""
-        tracking, read = session.tracking, False
+        call, tracking, read = session.call, session.tracking, False
         session.in_exec = True
         for place, argv in enumerate(self.queue):
             if self.replies[place]:
                 read = read or session.tracking is not tracking
+            elif place in self.issuers:
+                present = session.user, call.protocol
+                session.user, call.protocol = self.issuers[place]
+                self.replies[place] = _execute(call, argv)
+                session.user, call.protocol = present
+                session.update_mode()
             else:
-                self.replies[place] = _execute(session.call, argv)
+                self.replies[place] = _execute(call, argv)
         session.in_exec = False
+        if session.tracking is not None:
+            session.tracking.caching = False
         if read:
             session.state.tracking.forget(session)  # the client takes keys for tracked that were read before
         return _joined(self.replies)
@@ -43,21 +60,29 @@ def run_queue(call: Call, queue: list[Words]) -> object:
 
 def _run_all(call: Call, queue: list[Words]) -> object:
     session = call.session
-    replies: list[bytes] = []
-    postponing = False
+    result = Incomplete(queue, [])
+    families: set[str] = set()
     session.in_exec = True
     try:
         for argv in queue:
             route = session.state.routes.get(argv)
-            # Later commands of the node may depend on a postponed one, as CONFIG GET does on CONFIG SET.
-            if route and route.is_local(argv) and (route.irreversible or (postponing and not route.steers)):
-                postponing = True
-                replies.append(b"")
+            if route is not None and route.local and _is_postponed(route, argv, families):
+                result.issuers[len(result.replies)] = session.user, call.protocol
+                result.replies.append(b"")
             else:
-                replies.append(_execute(call, argv))
+                result.replies.append(_execute(call, argv))
     finally:
         session.in_exec = False
-    return Incomplete(queue, replies) if postponing else _joined(replies)
+    return result if result.issuers else _joined(result.replies)
+
+
+def _is_postponed(route: Route, argv: Words, families: set[str]) -> bool:
+    """A command follows the postponed ones of its family, as CONFIG GET follows CONFIG SET, and PUBLISH SUBSCRIBE."""
+    family = "pubsub" if route.command.group == "pubsub" else route.name.partition("|")[0]
+    # A CONFIG SET for the leader may have further parameters, which are those of the node.
+    if route.irreversible and route.name not in _ACT_WHEN_KEPT and (route.is_local(argv) or len(argv) > 4):
+        families.add(family)
+    return family in families and route.is_local(argv)
 
 
 def _execute(call: Call, argv: Words) -> bytes:

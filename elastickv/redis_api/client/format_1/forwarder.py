@@ -240,7 +240,7 @@ class Format1Forwarder(Forwarder):
         state = self.hub.state
         session = self.owner.session
         if session.tracking is not None:
-            self.track(executed_commands(commands))
+            self.track(commands)
         if state.monitors:
             feed(session, executed_commands(commands))
         state.stats.forwarded += len(commands)

@@ -22,7 +22,7 @@ from elastickv.redis_api.client.pending import Answered, Entry, Restore, Transac
 from elastickv.redis_api.codecs.errors import NO_LEADER, RedisError
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, encode
 from elastickv.redis_api.codecs.resp import Words
-from elastickv.redis_api.execution.dispatch import end_caching, remember_reads
+from elastickv.redis_api.execution.dispatch import remember_reads
 
 log = logging.getLogger(__name__)
 
@@ -134,11 +134,14 @@ class Forwarder:
 
     def track(self, commands: list[Words]) -> None:
         """Remember the keys that a client with a cache reads, before its commands are sent."""
-        for argv in commands:
-            route = self.hub.router.get(argv)
-            if route is not None:
-                remember_reads(self.session, route, argv)
-                end_caching(self.session, route)
+        mode = self.session.tracking
+        assert mode is not None
+        for request in commands:
+            for argv in executed_commands([request]):
+                if route := self.hub.router.get(argv):
+                    mode.caching = mode.caching or (mode.optin and route.name == "client|caching")
+                    remember_reads(self.session, route, argv)
+            mode.caching = False
 
     async def wait_for_copy(self) -> None:
         """Wait until this node has applied the change of users or settings that a command has made."""

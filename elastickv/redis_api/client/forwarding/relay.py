@@ -100,7 +100,7 @@ class RelayForwarder(Forwarder):
         if session.tracking is not None:
             modes += TRACKING
             self._caching = session.tracking.caching
-            self.track(executed_commands(commands))
+            self.track(commands)
         if not self._name:
             self._name = self.hub.state.tracking.origin(session)
         head = b"%b\0%b\0%d\0%d\0%d\0%d\0%b\0%b" % (
