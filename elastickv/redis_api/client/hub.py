@@ -48,7 +48,7 @@ class Hub:
         """Connections that are checked every CHECK_SECONDS, the one that waits longest first."""
         self.waiting_long: dict[Waiter, None] = {}
         self._timer: asyncio.TimerHandle | None = None
-        self._long_wait_timer: asyncio.TimerHandle | None = None
+        self._all_checked_at = 0.0
         self._leader_task: asyncio.Task[None] | None = None
 
     def wait(self, connection: Waiter) -> None:
@@ -60,7 +60,7 @@ class Hub:
         """Check this connection every LONG_WAIT_CHECK_SECONDS only: it waits for a blocking command at the leader."""
         self.waiting.pop(connection, None)
         self.waiting_long.setdefault(connection)
-        self._start_long_wait_timer()
+        self._start_timer()
 
     def forget(self, connection: Waiter) -> None:
         self.waiting.pop(connection, None)
@@ -83,6 +83,7 @@ class Hub:
 
     def wake(self) -> None:
         """Check all connections now, because the leader may have changed."""
+        self._all_checked_at = self.loop.time()
         self._check(self.waiting | self.waiting_long)
 
     def _check(self, connections: Iterable[Waiter]) -> None:
@@ -94,29 +95,19 @@ class Hub:
         if self._timer is None:
             self._timer = self.loop.call_later(CHECK_SECONDS, self._check_waits)
 
-    def _start_long_wait_timer(self) -> None:
-        if self._long_wait_timer is None:
-            self._long_wait_timer = self.loop.call_later(LONG_WAIT_CHECK_SECONDS, self._check_long_waits)
-
-    def _check_long_waits(self) -> None:
-        self._long_wait_timer = None
-        self._check(self.waiting_long)
-        if self.waiting_long:
-            self._start_long_wait_timer()
-
     def _check_waits(self) -> None:
         self._timer = None
-        self._check(self.waiting)
-        if self.waiting:
+        if self.loop.time() < self._all_checked_at + LONG_WAIT_CHECK_SECONDS:
+            self._check(self.waiting)
+        else:
+            self.wake()
+        if self.waiting or self.waiting_long:
             self._start_timer()
 
     def stop(self) -> None:
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None
-        if self._long_wait_timer is not None:
-            self._long_wait_timer.cancel()
-            self._long_wait_timer = None
         if self._leader_task is not None:
             self._leader_task.cancel()
         self.waiting.clear()

@@ -6,7 +6,7 @@ from typing import Final
 
 from elastickv.errors import KvError
 from elastickv.kv.view import View
-from elastickv.redis_api.codecs.errors import RedisError, from_fault
+from elastickv.redis_api.codecs.errors import from_fault
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.dispatch import Router
 from elastickv.redis_api.table.registry import Flag
@@ -18,14 +18,10 @@ _STORES_ARGUMENTS: Final = {"pfadd": False, "script|load": True}
 def refusal(router: Router, view: View, argv: Words, length: int, total: int) -> bytes:
     """Return the error for a command that begins with `argv` and a word of this `length`, which have `total` bytes
     together; b"" if it may succeed. Arguments that are not stored may be larger, such as those of EVAL and PUBLISH."""
-    if not argv:
-        return b""
+    route = router.get(argv) if argv else None
     try:
-        route = router.find(argv)
-        if _STORES_ARGUMENTS.get(route.name, route.deny_oom):
+        if route is not None and _STORES_ARGUMENTS.get(route.name, route.deny_oom):
             view.check_size(total if Flag.MANY_VALUES in route.command.flags else length)
-    except RedisError:
-        pass  # the command is unknown, and the usual error says so
     except KvError as error:
         return from_fault(error).text
     return b""

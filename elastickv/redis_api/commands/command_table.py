@@ -139,20 +139,11 @@ def _of_all(call: Call, header: bytes, encoded: Callable[[str, int], bytes]) -> 
             await asyncio.sleep(0)
         return Raw(b"".join(parts))
 
-    may_wait = not (call.session.in_exec or call.state.scripts.running) and _has_loop()
     for part in rest:
         parts.append(part)
-        if may_wait and call.state.stopwatch_ns() > end:
+        if not call.session.in_exec and call.state.stopwatch_ns() > end:
             return Later(finish())
     return Raw(b"".join(parts))
-
-
-def _has_loop() -> bool:
-    try:
-        asyncio.get_running_loop()
-    except RuntimeError:
-        return False
-    return True
 
 
 @_sub("count", 2)

@@ -99,7 +99,7 @@ def _sorted(call: Call, record: Record | None, request: _Request) -> list[bytes]
     elements: list[bytes] = [member for member, _ in loaded] if record.type is RecordType.ZSET else list(loaded)
     by = request.by
     keep_order = by is not None and b"*" not in by
-    in_script = call.state.scripts.running
+    in_script = bool(call.script_time_us)
     if keep_order and record.type is RecordType.SET and (request.store is not None or in_script):
         # As in Redis, stored results and scripts must not depend on the internal order of a set.
         elements = paced_sorted(call.view, elements, reverse=request.descending)

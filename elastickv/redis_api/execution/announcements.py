@@ -18,10 +18,6 @@ from elastickv.redis_api.messages.pubsub import Event, Kind
 from elastickv.redis_api.messages.tracking import with_origin
 
 
-def _may_be_logged(fault: Exception) -> bool:
-    return isinstance(fault, KvError) and fault.fault is Fault.OUTCOME_UNKNOWN
-
-
 class _Held:
     """Messages that wait for one ticket. They are published even if the client has disconnected."""
 
@@ -37,8 +33,8 @@ class _Held:
         self.owner.flush()
 
     def fail(self, ticket: Ticket, fault: Exception) -> None:
-        # If the outcome is unknown, keys may have changed.
-        self.events = [event for event in self.events if event[0] is Kind.TRACKING] if _may_be_logged(fault) else []
+        unknown = isinstance(fault, KvError) and fault.fault is Fault.OUTCOME_UNKNOWN  # then keys may have changed
+        self.events = [event for event in self.events if unknown and event[0] is Kind.TRACKING]
         self.release(ticket)
 
 

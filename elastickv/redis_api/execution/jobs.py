@@ -37,7 +37,7 @@ class Suspended(Unfinished):
 
 def run_job(call: Call, handler: Callable[[Call], object], writes: bool) -> object:
     """Return or raise what the handler does, or return `Suspended`. As in Redis, writes before an error stay."""
-    job = Writing(call, handler) if writes else Reading(call, handler)
+    job = Writing(call, handler) if writes else Reading(call, handler, False)
     job.jobs.start(job)
     if not job.done:
         return Suspended(job)
@@ -93,9 +93,6 @@ class RequestJob(Job):
 
 
 class Reading(RequestJob):
-    def __init__(self, call: Call, handler: Callable[[Call], object]) -> None:
-        super().__init__(call, handler, False)
-
     def enter(self) -> None:
         state = self.state
         if not self.slices and self.fault is None:

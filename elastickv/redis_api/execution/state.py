@@ -56,10 +56,6 @@ class ScriptHost(Protocol):
 
     def reset(self) -> None: ...
 
-    @property
-    def running(self) -> bool:
-        """A script or function is running now."""
-
     def declared_flags(self, command: str, script: bytes) -> Collection[bytes] | None: ...
 
 
@@ -110,7 +106,7 @@ class ServerState:
         """Messages of the commands that are being executed (see `announcements`)."""
         self.wake: Callable[[Database, bytes], None] = lambda database, key: None
         """Runs the commands again that are blocked on a key, although it has not changed (see `blocking`)."""
-        self.notifier = Notifier(databases, self.outgoing_of)
+        self.notifier = Notifier(databases, lambda: self.outgoing)
         self.pubsub.tracked_changed = lambda: self.notifier.track(self.pubsub.tracked)
         self.memory = MemoryLimit(store, databases, self.update_growth_refusal, evict_soon)
         self.shared = SharedSettings(store)
@@ -187,9 +183,6 @@ class ServerState:
         elif self.store.serving and self.view.full:  # a follower forwards commands to the leader, which refuses them
             refused = from_fault(KvError(Fault.DISK_FULL, self.view.full))
         self.routes.refuse_growth(refused)
-
-    def outgoing_of(self) -> list[Event]:
-        return self.outgoing
 
     def take_outgoing(self) -> list[Event]:
         """Remove and return the messages of the commands that were just executed. The caller must publish them."""

@@ -27,10 +27,6 @@ class Scripts:
         self.store = ScriptStore(state.view, self.engine)
         self.functions = Functions(state.view, self.engine)
 
-    @property
-    def running(self) -> bool:
-        return self.engine.running is not None
-
     def declared_flags(self, command: str, script: bytes) -> Collection[bytes] | None:
         """The flags in the shebang of the script or function that EVAL, EVALSHA or FCALL names.
 

@@ -28,9 +28,7 @@ class ForwardingRules:
     def is_for_leader(self, argv: Words) -> bool:
         """Return False if this node executes, queues or refuses the command itself."""
         session = self._session
-        route = self._router.plain.get(argv[0]) if session.ordinary else None
-        if route is None:
-            route = self._router.get(argv)
+        route = self._router.get(argv)
         if route is None or not route.accepts(len(argv)) or not session.authenticated:
             return False
         if route.name == "exec":
