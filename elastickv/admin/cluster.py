@@ -184,7 +184,7 @@ def compare_data(nodes: Mapping[str, str], secret: str = "") -> tuple[dict[str, 
     return digests, wrong
 
 
-def problems(
+def problems(  # noqa: C901
     reports: Sequence[Report],
     expected: Mapping[str, str] | None = None,
     *,

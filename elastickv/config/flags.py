@@ -68,7 +68,7 @@ class CommandLine:
     operands: Sequence[str] = ()
 
 
-def read_command_line(
+def read_command_line(  # noqa: C901
     arguments: Sequence[str], flags: Iterable[Flag], operands: Sequence[str] = (), instead: str = ""
 ) -> CommandLine:
     """Parse a command line. It must contain an argument for each of the `operands`, before, between or after the

@@ -121,7 +121,7 @@ class Console:
 
     # ---- requests of the page -----------------------------------------------------------------------------------
 
-    async def _answer(self, name: str, request: Request) -> Answer:
+    async def _answer(self, name: str, request: Request) -> Answer:  # noqa: C901
         if request.method != "POST" or is_cross_site(request):
             return _error("this request did not come from the console", HTTPStatus.FORBIDDEN)
         try:

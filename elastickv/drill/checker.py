@@ -167,7 +167,7 @@ class _Frame:
     position: int = 0
 
 
-def _is_linearizable(operations: Sequence[Operation], model: Model, budget: _Budget) -> bool | None:
+def _is_linearizable(operations: Sequence[Operation], model: Model, budget: _Budget) -> bool | None:  # noqa: C901
     """Search for an order of the operations that fits the model. Return None when the budget is spent before."""
     ordered = sorted(model.simplify(operations), key=lambda operation: operation.invoked_at)
     known = [each for each in ordered if each.outcome is Outcome.OK]

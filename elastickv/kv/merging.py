@@ -26,7 +26,7 @@ class Scan(Protocol):
     def __call__(self, start: bytes, end: bytes, *, reverse: bool = False) -> Iterator[Pair]: ...
 
 
-def merged(
+def merged(  # noqa: C901
     layers: Sequence[Layer],
     flushed: Iterator[Pair],
     start: bytes,

@@ -139,7 +139,7 @@ class View:
             self.step(1 if value is None else 1 + len(value) // THRESHOLDS.bytes_per_step)
         return value
 
-    def _find(self, key: bytes) -> bytes | None:
+    def _find(self, key: bytes) -> bytes | None:  # noqa: C901
         forming = self.forming
         puts = forming.puts
         if forming.unwritten and key in forming.unwritten:

@@ -105,7 +105,7 @@ def call(inbox: Inbox, callee: NodeId, is_node: IsNode = lambda _: True) -> Step
     return Outcome(b"", peer) if refusal is None else Outcome(wire.write_refusal(refusal), None)
 
 
-def answer(inbox: Inbox, own_id: NodeId, is_node: IsNode = lambda _: True) -> Steps:
+def answer(inbox: Inbox, own_id: NodeId, is_node: IsNode = lambda _: True) -> Steps:  # noqa: C901
     """The handshake of the node that another one has connected to."""
     opening = yield b""
     found = wire.read_opening(opening)

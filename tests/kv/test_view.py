@@ -39,7 +39,7 @@ STEPS = st.lists(
 )
 
 
-def play(view: View, engine: DictEngine, model: dict[bytes, bytes], steps: list[tuple[object, ...]]) -> None:
+def play(view: View, engine: DictEngine, model: dict[bytes, bytes], steps: list[tuple[object, ...]]) -> None:  # noqa: C901
     sequence = 0
     for step in steps:
         match step:

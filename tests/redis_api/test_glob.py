@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from elastickv.redis_api.codecs.glob import literal, matches
 
 
-def reference(pattern: bytes, string: bytes, nocase: bool) -> bool:
+def reference(pattern: bytes, string: bytes, nocase: bool) -> bool:  # noqa: C901
     """stringmatchlen of Redis 7, statement by statement; index errors stand for the NUL behind a C string."""
 
     def fold(byte: int) -> int:

@@ -55,7 +55,7 @@ def from_expression(condition: nodes.Condition, values: Mapping[str, Value]) -> 
     return found
 
 
-def _read(condition: nodes.Condition, values: Mapping[str, Value], found: dict[str, KeyCondition]) -> None:
+def _read(condition: nodes.Condition, values: Mapping[str, Value], found: dict[str, KeyCondition]) -> None:  # noqa: C901
     operands: tuple[nodes.Operand, ...]
     if isinstance(condition, nodes.Both):
         for part in condition.conditions:

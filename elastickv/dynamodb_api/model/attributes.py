@@ -71,7 +71,7 @@ class _EmptyName(ValidationException):
     type_name = "ValidationException"
 
 
-def check(value: Value, depth: int = 0) -> int:
+def check(value: Value, depth: int = 0) -> int:  # noqa: C901
     """Validate a value, normalise its numbers and sets, and return its size in bytes.
 
     Raises ValidationException with the message of AWS. `shapes` has checked the JSON types before. `depth` is the

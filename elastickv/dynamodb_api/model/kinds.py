@@ -332,7 +332,7 @@ class MapOf(_Sized):
             value[key] = self.value.from_null() if one is None else convert(one, element=True)
         return value
 
-    def check(self, value: Any, path: str, errors: list[str]) -> None:
+    def check(self, value: Any, path: str, errors: list[str]) -> None:  # noqa: C901
         super().check(value, path, errors)
         if self.keys is not None:
             for key in value:

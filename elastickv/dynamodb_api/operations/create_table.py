@@ -65,7 +65,7 @@ def new_name(name_or_arn: str) -> str:
     return name
 
 
-def check(request: dict[str, Any]) -> None:
+def check(request: dict[str, Any]) -> None:  # noqa: C901
     """Check everything in a request that does not depend on other tables."""
     check_unsupported(request)
     table_rules.check_table_class(request.get("TableClass"))

@@ -104,7 +104,7 @@ def update_table(call: Call) -> dict[str, Any]:
     return {"TableDescription": described}
 
 
-def _check(request: Record) -> None:
+def _check(request: Record) -> None:  # noqa: C901
     """Check everything that does not depend on the table."""
     check_unsupported(request)
     updates = request.get("GlobalSecondaryIndexUpdates")

@@ -136,7 +136,7 @@ def sort_condition(where: nodes.Condition | None, attribute: KeyAttribute, value
     return None
 
 
-def mentioned(where: nodes.Condition | None) -> list[str]:
+def mentioned(where: nodes.Condition | None) -> list[str]:  # noqa: C901
     """Return the attributes in a clause, in the order of the text."""
     found: list[str] = []
 

@@ -39,7 +39,7 @@ class Literals(Cursor):
         finally:
             self.depth -= 1
 
-    def _value(self, where: str, level: int) -> Value:
+    def _value(self, where: str, level: int) -> Value:  # noqa: C901
         token = self.next
         if token.kind in (Kind.WORD, Kind.KEYWORD) and self.tokens[self.at + 1].is_sign("("):
             return self._call(token, where)

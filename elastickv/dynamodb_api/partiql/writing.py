@@ -46,7 +46,7 @@ class Plan:
         return item_key(self.table, self.key)
 
 
-def plan(view: View, statement: Writing) -> Plan:
+def plan(view: View, statement: Writing) -> Plan:  # noqa: C901
     """Check a statement. Raises ResourceNotFoundException or ValidationException."""
     if isinstance(statement, Insert):
         if check_item(statement.item) > MAX_ITEM_BYTES:

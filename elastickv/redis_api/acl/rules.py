@@ -308,7 +308,7 @@ class User:
             user = user._with_rule(word)
         return user
 
-    def _with_rule(self, word: bytes) -> User:
+    def _with_rule(self, word: bytes) -> User:  # noqa: C901
         match word.lower():
             case b"":
                 return self

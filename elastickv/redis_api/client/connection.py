@@ -166,7 +166,7 @@ class Connection(asyncio.Protocol):
         waits = self.owes_replies()
         return waits and self.transport is not None and self.transport.can_write_eof()  # TLS always closes both sides
 
-    def data_received(self, data: bytes) -> None:
+    def data_received(self, data: bytes) -> None:  # noqa: C901
         size = len(data)
         self._stats.bytes_in += size
         self.session.bytes_in += size

@@ -94,7 +94,7 @@ class HotLoop(Recipient):
         self._conclude([part], [argv], before, before + spent, route.write)
         return True
 
-    def run(self, commands: list[Words], arrived_at: int = 0) -> int:
+    def run(self, commands: list[Words], arrived_at: int = 0) -> int:  # noqa: C901
         """Run commands from the start of the list, and return how many were run. `arrived_at` is given when they had to
         wait after their arrival.
 

@@ -241,7 +241,7 @@ class Parser:
         self._have = 0
         return last[len(last) - beyond :] if beyond else b""
 
-    def _exact(self, data: bytes, position: int, commands: list[Words]) -> int:
+    def _exact(self, data: bytes, position: int, commands: list[Words]) -> int:  # noqa: C901
         """Parse one command. Returns the position after it, or the end of `data` when it is incomplete."""
         end = len(data)
         if not self.missing:

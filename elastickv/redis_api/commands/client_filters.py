@@ -68,7 +68,7 @@ def _has_id(numbers: set[int]) -> Filter:
     return lambda one: one.id in numbers
 
 
-def _filter(call: Call, option: bytes, value: bytes) -> Filter:
+def _filter(call: Call, option: bytes, value: bytes) -> Filter:  # noqa: C901
     """Check the value of an option, and return the filter of the option without NOT-."""
     name = option.removeprefix(_NOT)
     which = b"provided" if name == option else option

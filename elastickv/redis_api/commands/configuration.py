@@ -59,7 +59,7 @@ def _refused(name: bytes, reason: str) -> RedisError:
 
 
 @command("config|set", arity=-4, flags=_ADMIN | Flag.AWAIT_COPY, at_leader=_is_for_leader)
-def config_set(call: Call) -> Reply:
+def config_set(call: Call) -> Reply:  # noqa: C901
     """Sets all parameters or none: every value is parsed before the first one is stored."""
     argv = call.argv
     if len(argv) % 2:

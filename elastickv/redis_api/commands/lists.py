@@ -208,7 +208,7 @@ def ltrim(call: Call) -> Reply:
 
 
 @command("lpos", arity=-3, flags=Flag.READONLY, key_access=("RO ACCESS",))
-def lpos(call: Call) -> Reply:
+def lpos(call: Call) -> Reply:  # noqa: C901
     argv = call.argv
     rank, count, most = 1, -1, 0
     for at in range(3, len(argv), 2):

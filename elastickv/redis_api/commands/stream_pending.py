@@ -125,7 +125,7 @@ def xnack(call: Call) -> Reply:
 
 
 @command("xpending", arity=-3, flags=Flag.READONLY, key_access=("RO ACCESS",))
-def xpending(call: Call) -> Reply:
+def xpending(call: Call) -> Reply:  # noqa: C901
     argv = call.argv
     if len(argv) != 3 and not 6 <= len(argv) <= 9:
         raise SYNTAX
@@ -196,7 +196,7 @@ def _claimant(call: Call, group: Group) -> Consumer:
 
 
 @command("xclaim", arity=-6, flags=Flag.WRITE | Flag.FAST, key_access=("RW UPDATE",))
-def xclaim(call: Call) -> Reply:
+def xclaim(call: Call) -> Reply:  # noqa: C901
     argv = call.argv
     now = call.now_ms
     stream, group = _needed_group(call)

@@ -55,7 +55,7 @@ class _Request:
         """The value of CLAIM; -1 without it."""
 
 
-def _parse(call: Call, *, grouped: bool) -> _Request:
+def _parse(call: Call, *, grouped: bool) -> _Request:  # noqa: C901
     argv = call.argv
     request = _Request()
     at = 1
@@ -174,7 +174,7 @@ def xread(call: Call) -> Reply:
     group="stream",
     key_specs=(KeySpec("RO ACCESS", keyword="STREAMS", start_from=4, last=-1, limit=2),),
 )
-def xreadgroup(call: Call) -> Reply:
+def xreadgroup(call: Call) -> Reply:  # noqa: C901
     request = _parse(call, grouped=True)
     if request.min_idle_ms >= 0:
         require_format_2(call.db, b"XREADGROUP with CLAIM")

@@ -117,7 +117,7 @@ class _Options:
         return stream.trim(most=self.most, min_id=self.min_id, approximate=self.approximate, limit=limit)
 
 
-def _options(argv: list[bytes], *, adding: bool) -> _Options:
+def _options(argv: list[bytes], *, adding: bool) -> _Options:  # noqa: C901
     """Parse the options, which begin at the third argument. For XADD they end before the ID."""
     found = _Options()
     at = 2
@@ -192,7 +192,7 @@ def _idempotence(found: _Options, argv: list[bytes], at: int) -> int:
     flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST | Flag.MANY_VALUES,
     key_access=("RW UPDATE",),
 )
-def xadd(call: Call) -> Reply:
+def xadd(call: Call) -> Reply:  # noqa: C901
     argv = call.argv
     added = None
     if argv[2] == b"*" and len(argv) % 2:
@@ -318,7 +318,7 @@ def xtrim(call: Call) -> Reply:
 
 
 @command("xsetid", arity=-3, flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST, key_access=("RW UPDATE",))
-def xsetid(call: Call) -> Reply:
+def xsetid(call: Call) -> Reply:  # noqa: C901
     argv = call.argv
     id = ids.parse(argv[2])
     added = -1

@@ -93,7 +93,7 @@ def setrange(call: Call) -> Reply:
 
 
 @command("lcs", arity=-3, flags=Flag.READONLY, keys=KeySpan(1, 2, 1), key_access=("RO ACCESS",))
-def lcs_(call: Call) -> Reply:
+def lcs_(call: Call) -> Reply:  # noqa: C901
     argv = call.argv
     records = [call.db.read(name) for name in argv[1:3]]
     if any(record is not None and record.type is not RecordType.STRING for record in records):

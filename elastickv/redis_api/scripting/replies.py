@@ -85,7 +85,7 @@ def _flat(items: list[Any], protocol: int) -> tuple[object, ...] | None:
     return tuple(values) if size < _SMALL else None
 
 
-def _value(reply: object, protocol: int) -> tuple[Any, int]:
+def _value(reply: object, protocol: int) -> tuple[Any, int]:  # noqa: C901
     """Convert to nested lists and dicts for `LuaState.table`. Also returns their approximate size in Lua, in bytes."""
     if isinstance(reply, bool):
         return (reply if protocol == 3 else int(reply)), 16

@@ -190,7 +190,7 @@ class RdbReader:
                 case _:
                     self._detail(code)
 
-    def _detail(self, code: int) -> None:
+    def _detail(self, code: int) -> None:  # noqa: C901
         reader = self._reader
         match code:
             case _Code.SELECT:

@@ -80,7 +80,7 @@ def holder_of(document: dict[str, Plain], path: list[str | int]) -> Plain:
 _HOLE = object()
 
 
-def model(document: dict[str, Plain], wanted: list[tuple[str, list[str | int], Plain]]) -> dict[str, Plain]:
+def model(document: dict[str, Plain], wanted: list[tuple[str, list[str | int], Plain]]) -> dict[str, Plain]:  # noqa: C901
     """Apply the actions to the document. Raises Refused."""
     new = copy.deepcopy(document)
     grown: dict[int, tuple[list[Plain], dict[int, Plain]]] = {}

@@ -349,7 +349,7 @@ class Cluster:
         return snapshot
 
 
-def describe(message: Message) -> str:
+def describe(message: Message) -> str:  # noqa: C901
     """Describe a message in one line, with the fields that its type uses."""
     words = [f"{message.sender}->{message.to}", message.kind.name.lower().replace("_", "-"), f"term={message.term}"]
     match message.kind:

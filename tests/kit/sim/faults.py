@@ -289,7 +289,7 @@ class FaultSchedule:
 
     # -- sequences of faults that would rarely happen by chance -------------------------------------------------------
 
-    def _lease_expiry(self) -> None:
+    def _lease_expiry(self) -> None:  # noqa: C901
         """Test that a lease ends in time. One node loses its connection to the leader, while the others confirm the
         lease. When that node is about to start an election, the leader loses its connection to the others, too. Before
         that, they may have been restarted or paused, or the leadership may have been transferred."""

@@ -62,7 +62,7 @@ class RedisClient(asyncio.Protocol):
         delay = self._rng.expovariate(1.0) * self._cluster.profile.think_seconds
         self._cluster.world.after(delay + pause, self._ask)
 
-    def _ask(self) -> None:
+    def _ask(self) -> None:  # noqa: C901
         if self.stopped or self._pending is not None:
             return
         cluster, rng = self._cluster, self._rng

@@ -62,7 +62,7 @@ def element(rng: Random) -> bytes:
 
 
 @pytest.mark.parametrize("seed", range(25))
-def test_any_sequence_of_changes(db: Database, seed: int) -> None:
+def test_any_sequence_of_changes(db: Database, seed: int) -> None:  # noqa: C901
     rng = Random(seed)
     model: list[bytes] = []
     for _ in range(250):

@@ -159,7 +159,7 @@ class Upstream(asyncio.Protocol):
             return not self._held  # the incomplete reply is an error line that was not passed on
         return bool(reply != b"probe")
 
-    def data_received(self, data: bytes) -> None:
+    def data_received(self, data: bytes) -> None:  # noqa: C901
         forwarder = self.forwarder
         reader = self._reader
         try:
