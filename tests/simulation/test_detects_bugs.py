@@ -213,7 +213,7 @@ def a_full_disk_refuses_deletions(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Flushing, "_set_reason", set_reason)
 
 
-@inject(0, "crash", reads=0.3)
+@inject(6, "crash", reads=0.3)
 def an_entry_may_have_any_size(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(View, "check_size", lambda view, size=-1: None)
 

@@ -39,7 +39,7 @@ def no_receipts_are_logged(monkeypatch):
     monkeypatch.setattr(_Receipts, "encode", lambda receipts: b"")
 
 
-@inject(1, "update_item")
+@inject(0, "update_item")
 def dynamodb_writes_have_no_receipts(monkeypatch):
     original = Incoming.record
 
@@ -49,7 +49,7 @@ def dynamodb_writes_have_no_receipts(monkeypatch):
     monkeypatch.setattr(Incoming, "record", record)
 
 
-@inject(1, "take_job")
+@inject(0, "take_job")
 def a_blocked_client_that_is_served_has_no_receipt(monkeypatch):
     original = RemoteClient.record
 
@@ -83,7 +83,7 @@ def the_earlier_stream_stays_open(monkeypatch):
     monkeypatch.setattr(RelayServer, "serve", serve)
 
 
-@inject(0, "count", delay_seconds=0.002, disk_seconds=0.02)
+@inject(1, "count", delay_seconds=0.002, disk_seconds=0.02)
 def a_stream_is_welcomed_before_earlier_writes_are_committed(monkeypatch):
     class ViewWithoutBarrier:
         depend_on_all = staticmethod(lambda view: None)
@@ -91,12 +91,12 @@ def a_stream_is_welcomed_before_earlier_writes_are_committed(monkeypatch):
     monkeypatch.setattr("elastickv.relay.server.View", ViewWithoutBarrier)
 
 
-@inject(120, "take_job")
+@inject(162, "take_job", faults=("pause_follower",))
 def blocked_clients_of_a_closed_stream_stay_blocked(monkeypatch):
     monkeypatch.setattr(RelayService, "closed", lambda service, follower: None)
 
 
-@inject(8, "watch")
+@inject(2, "watch")
 def watches_that_were_lost_are_not_noticed(monkeypatch):
     original = RemoteClient.begin
 
@@ -133,7 +133,7 @@ def the_gap_of_a_snapshot_is_ignored(monkeypatch):
     monkeypatch.setattr(RelayClient, "_resolve", resolve)
 
 
-@inject(1, "count", request_seconds=1.0)
+@inject(0, "count", request_seconds=1.0)
 def an_unknown_outcome_is_reported_as_not_executed(monkeypatch):
     original = RelayClient._fail
     monkeypatch.setattr(

@@ -76,7 +76,7 @@ def an_aborted_job_loses_its_writes_so_far_and_goes_on(monkeypatch):
     monkeypatch.setattr(Job, "suspend", suspend)
 
 
-@inject(0)
+@inject(285)
 def watch_waits_only_for_writes_to_the_record_of_its_key(monkeypatch):
     def watch(handler, call):
         with patch.object(View, "depend_on_all"):
@@ -113,7 +113,7 @@ def a_client_that_dies_takes_the_arguments_of_its_suspended_command(monkeypatch)
     )
 
 
-@inject(0)
+@inject(78)
 def a_batch_is_refused_for_the_size_of_all_its_requests(monkeypatch):
     original = Executor._propose
 

@@ -99,7 +99,7 @@ class Client:
         value = f"v{cluster.next_command()}"
         if draw < 0.64:
             # Some values are larger than the maximum size of a log entry.
-            self.ask("set", key, value * 20_000 if rng.random() < 0.02 else value, self._target())
+            self.ask("set", key, value * 40_000 if rng.random() < 0.02 else value, self._target())
         elif draw < 0.87:
             self.ask("cas", key, (self._last_seen, value), self._target())
         else:
