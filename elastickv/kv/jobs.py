@@ -23,8 +23,9 @@ from greenlet import getcurrent, greenlet
 from mypy_extensions import mypyc_attr
 
 from elastickv.clock import Clock
-from elastickv.errors import Aborted, Fault, KvError
+from elastickv.errors import Fault, KvError
 from elastickv.kv.batch import Batch
+from elastickv.kv.interruptions import Aborted
 from elastickv.kv.ports import Store, Ticket
 from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.kv.view import View

@@ -30,9 +30,10 @@ from typing import Final, TypeVar
 
 from mypy_extensions import mypyc_attr
 
-from elastickv.errors import Fault, KvError, NotServing, TooLong
+from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.batch import Batch, Unwritten
 from elastickv.kv.hybrid_clock import HybridClock
+from elastickv.kv.interruptions import TooLong
 from elastickv.kv.layers import Layer
 from elastickv.kv.merging import merged
 from elastickv.kv.write_buffer import Flushed as Flushed  # noqa: PLC0414  # released under this name

@@ -9,8 +9,9 @@ from unittest.mock import patch
 
 import pytest
 
-from elastickv.errors import Aborted, KvError
+from elastickv.errors import KvError
 from elastickv.kv.executor import Executor
+from elastickv.kv.interruptions import Aborted
 from elastickv.kv.jobs import Job
 from elastickv.kv.view import View
 from elastickv.redis_api.client import pauses

@@ -13,7 +13,8 @@ from typing import Any, Protocol
 from elastickv.clock import Clock
 from elastickv.dynamodb_api.http.dispatch import UNPARSED, Exchange, Router
 from elastickv.dynamodb_api.model.pacing import PACE, Pace
-from elastickv.errors import Fault, KvError, TooLong
+from elastickv.errors import Fault, KvError
+from elastickv.kv.interruptions import TooLong
 from elastickv.kv.jobs import Job, Jobs
 from elastickv.kv.ports import Store
 from elastickv.kv.view import View

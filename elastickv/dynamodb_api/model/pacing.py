@@ -11,7 +11,7 @@ from contextvars import ContextVar
 from time import thread_time
 from typing import Final, TypeVar
 
-from elastickv.errors import TooLong
+from elastickv.kv.interruptions import TooLong
 from elastickv.kv.jobs import Job
 from elastickv.process.buffers import Builder
 from elastickv.thresholds import THRESHOLDS

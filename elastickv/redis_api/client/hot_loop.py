@@ -11,7 +11,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from elastickv.errors import NotServing, TooLong
+from elastickv.errors import NotServing
+from elastickv.kv.interruptions import TooLong
 from elastickv.kv.ports import Ticket
 from elastickv.redis_api.client.commits import Commits
 from elastickv.redis_api.client.hub import Hub

@@ -11,7 +11,8 @@ import logging
 from collections.abc import Iterator
 from typing import Final
 
-from elastickv.errors import Aborted, Fault, KvError, TooLong
+from elastickv.errors import Fault, KvError
+from elastickv.kv.interruptions import Aborted, TooLong
 from elastickv.kv.view import NO_ATTEMPT, SHARED, WRITING
 from elastickv.marks import reached
 from elastickv.redis_api.codecs.arguments import string_to_integer

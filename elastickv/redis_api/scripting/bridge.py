@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from elastickv.errors import Aborted
+from elastickv.kv.interruptions import Aborted
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import format_double
 from elastickv.redis_api.execution.dispatch import Router

@@ -13,7 +13,7 @@ import math
 from collections.abc import Callable
 from typing import Any, Final
 
-from elastickv.errors import Aborted
+from elastickv.kv.interruptions import Aborted
 from elastickv.redis_api.codecs.arguments import INT64_MAX, INT64_MIN
 from elastickv.redis_api.codecs.errors import CountedError, RedisError
 from elastickv.redis_api.codecs.replies import Raw, Simple

@@ -12,9 +12,10 @@ from hypothesis import HealthCheck, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
 
-from elastickv.errors import Fault, KvError, TooLong
+from elastickv.errors import Fault, KvError
 from elastickv.kv.batch import Batch
 from elastickv.kv.hybrid_clock import HybridClock
+from elastickv.kv.interruptions import TooLong
 from elastickv.kv.keyspace import ELEMENT, EXPIRY, META, REDIS, expiry_key, prefix_end
 from elastickv.kv.layers import Layer
 from elastickv.kv.view import NO_ATTEMPT, READING, View
