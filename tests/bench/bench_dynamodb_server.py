@@ -22,6 +22,7 @@ from elastickv.dynamodb_api.http.dispatch import Router
 from elastickv.dynamodb_api.http.forwarding import Forwarder
 from elastickv.dynamodb_api.operations import OPERATIONS
 from elastickv.kv.batch import Batch
+from elastickv.kv.hooks import Hooks
 from elastickv.kv.ports import Store
 from tests.bench.dynamodb_load import LOADS, Load, http
 from tests.bench.nowhere import Nowhere
@@ -40,6 +41,7 @@ class Committing:
     serving = True
 
     def __init__(self, store: DynamoStore) -> None:
+        self.hooks = Hooks()
         self.view = store.view
 
     def settle(self) -> Batch | None:

@@ -5,6 +5,7 @@ import shutil
 import threading
 import time
 from pathlib import Path
+from unittest import mock
 
 import pytest
 
@@ -489,12 +490,13 @@ async def test_a_node_gets_its_peers_back_after_a_refusal_that_ends_within_one_t
         await nodes.start()
         await nodes.put(b"k", b"before")
         leader = await nodes.leader()
-        await eventually(lambda: all(one.instance for one in leader.group.replica.peers.members.values()), timeout=15)
         await nodes.converged()
         group = next(node.group for node in nodes.running.values() if node is not leader)
         peers = group.replica.peers
-        peers._set_exclusion(1000, Refusal(REMOVED, "as told"), by_peer=True)
-        group.membership.configured()
-        peers._set_exclusion(1001, None)
-        await nodes.put(b"k", b"after")
-        await nodes.converged()
+        with mock.patch.object(group.membership, "_transport") as transport:
+            peers._set_exclusion(1000, Refusal(REMOVED, "as told"), by_peer=True)
+            group.membership.configured()
+            transport.set_peers.assert_called_with({})
+            peers._set_exclusion(1001, None)
+            group.membership.tick(0.0)
+            transport.set_peers.assert_called_with(peers.members)

@@ -88,6 +88,7 @@ class World:
         self.view.forming = Batch(self.view.forming.sequence + 1)
         self.view.dependency = self.view.pinned = None
         self.databases.load()
+        self.databases.touch_all()
 
 
 @dataclass
