@@ -29,9 +29,9 @@ def main(argv: Sequence[str] | None = None) -> int:
     parser.add_argument("--failures", type=int, default=1, metavar="N", help="stop after this many (default: 1)")
     parser.add_argument("--show", action="store_true", help="print each event; for one seed")
     kinds = parser.add_mutually_exclusive_group()
-    for kind, subject in (("forwarding", "forwarding"), ("server", "the whole server")):
-        text = f"run the seeds that test {subject}"
-        kinds.add_argument(f"--{kind}", dest="kind", action="store_const", const=kind, default="", help=text)
+    kinds.add_argument("--forwarding", dest="kind", action="store_const", const="forwarding", help="test forwarding")
+    kinds.add_argument("--server", dest="kind", action="store_const", const="server", help="test the whole server")
+    parser.set_defaults(kind="")
     options = parser.parse_args(argv)
     if options.show:
         return _show(options.start, options.kind)
