@@ -12,7 +12,7 @@ import pytest
 from tests.kit.sim.__main__ import main
 from tests.kit.sim.cluster import Result
 from tests.kit.sim.runner import Failure, run_seed, run_seeds
-from tests.kit.sim.server.cluster import ServerCluster
+from tests.kit.sim.server.cluster import FEATURES, ServerCluster
 from tests.kit.sim.server.journals import Read, Write, check_journals
 from tests.kit.sim.thresholds import draw_thresholds
 from tests.kit.sim.violation import Violation
@@ -24,7 +24,9 @@ SLOW = int(os.environ.get("ELASTICKV_SIM_SEEDS", "600")) // 3
 
 def test_the_seeds_pass_and_reach_many_commands_and_outcomes():
     counts, commands = Counter(), set()
-    for seed in range(QUICK):
+    features = {seed: ServerCluster(seed).features for seed in range(200)}
+    of_each = [seed for name in FEATURES for seed in [one for one in features if name in features[one]][:3]]
+    for seed in sorted({*range(QUICK), *of_each}):
         outcome = run_seed(seed, "server")
         assert isinstance(outcome, Result), str(outcome)
         counts.update(outcome.counts)
