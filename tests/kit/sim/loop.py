@@ -24,7 +24,9 @@ from tests.kit.sim.violation import Violation, internal_error
 T = TypeVar("T")
 
 TURN_SECONDS = 0.00005
-MOST_STEPS = 1_000_000
+MANY_STEPS = 100_000
+"""From then on turns are short, so that large values in pieces of one byte do not look like a cluster that hangs."""
+MOST_STEPS = 5_000_000
 EPOCH_SECONDS = 1_700_000_000
 """The Unix time at which each run begins."""
 
@@ -59,7 +61,9 @@ class World:
             action()
             if self.failure is not None:
                 raise self.failure
-            if self.steps > MOST_STEPS:
+            if self.steps == MANY_STEPS:
+                self.turn_seconds = TURN_SECONDS / 10
+            elif self.steps > MOST_STEPS:
                 raise Violation(f"the nodes are still busy after {MOST_STEPS} steps")
         self.now = max(self.now, end)
 

@@ -67,8 +67,8 @@ class Caller:
         self._large = "".join(f"{number:09}," for number in range(cluster.entry_bytes // 18))
         """A value that fits into an entry, but not into a receipt. It is kept in a hash, because a string in tiny
         chunks would not fit."""
-        self._copies = THRESHOLDS.relay_piece_bytes // len(self._large) + 1
-        """So many large values are sent in pieces."""
+        self._copies = min(THRESHOLDS.relay_piece_bytes, 256 * THRESHOLDS.piece_bytes) // len(self._large) + 1
+        """So many large values are sent in pieces. They are fewer if a reply would take thousands of turns."""
 
     async def send(self, kind: str) -> None:
         """Send one request of this kind, if the node listens."""
