@@ -494,7 +494,6 @@ class View:
             self.check_size()
         except BaseException:
             self.undo()
-            self.dependency = None
             raise
         self.keep()
         return result

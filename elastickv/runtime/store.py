@@ -86,10 +86,21 @@ class GroupStore:
             raise replica.not_leader()
         view = self._view
         view.now_ms = replica.clock.wall_ms()
-        result = view.atomically(body)
+        try:
+            result = view.atomically(body)
+        except KvError as error:
+            refusal = error
+        else:
+            await self._confirm(timeout)
+            return result
+        await self._confirm(timeout)  # a refusal is a read, too
+        raise refusal
+
+    async def _confirm(self, timeout: float | None) -> None:
+        replica = self._replica
         ticket = self.settle()
         if ticket is None:
-            return result
+            return
         wrote = isinstance(ticket, Batch)
         waiter = _Await(replica.loop)
         ticket.wait(waiter)
@@ -102,7 +113,6 @@ class GroupStore:
                     Fault.OUTCOME_UNKNOWN, "no majority confirmed the write in time; outcome unknown"
                 ) from None
             raise KvError(Fault.NO_QUORUM, "no majority confirmed the leadership in time") from None
-        return result
 
     def used_bytes(self) -> int:
         view = self._view
