@@ -229,7 +229,7 @@ class Router(Routes):
             session.wrote = True
         if state.monitors and route.shown_first:
             show(call, route, argv, policy.shown_as)
-        suspended = state.suspended_ns
+        suspended, refused = state.suspended_ns, False
         started = state.stopwatch_ns()
         try:
             if session.no_touch and route.name != "touch":
@@ -238,6 +238,7 @@ class Router(Routes):
             else:
                 reply = _handle(call, route)
         except Exception as error:
+            refused = isinstance(error, KvError) and error.fault is Fault.TOO_LARGE
             reply = failure(state, session, route, argv, error)
         spent = state.stopwatch_ns() - started - (state.suspended_ns - suspended)
         if state.monitors and not route.shown_first:
@@ -254,7 +255,7 @@ class Router(Routes):
             reply.spent_ns = spent
         else:
             finish(session, route, argv, spent)
-            if state.on_executed is not None and policy.from_client:
+            if state.on_executed is not None and policy.from_client and not refused:
                 state.on_executed(session, argv)
         return reply
 
