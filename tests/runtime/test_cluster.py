@@ -195,6 +195,21 @@ async def test_a_leader_without_majority_answers_no_read(tmp_path: Path) -> None
             await leader.store.execute(lambda view: view.put(b"k", b"w"), timeout=0.5)
 
 
+async def test_a_refusal_does_not_show_a_write_that_is_not_committed(tmp_path: Path) -> None:
+    def refuse(view):
+        raise KvError(Fault.CONFLICT, f"the key has the value {view.get(b'k')}")
+
+    async with cluster(tmp_path) as nodes:
+        await nodes.start()
+        leader = await nodes.leader()
+        view = leader.store.view
+        view.put(b"k", b"v")
+        batch = leader.store.settle()
+        with pytest.raises(KvError, match="value b'v'"):
+            await leader.store.execute(refuse)
+        assert 0 < batch.index <= leader.store.applied.index
+
+
 async def test_reads_on_followers_are_linearizable(tmp_path: Path) -> None:
     async with cluster(tmp_path) as nodes:
         await nodes.start()
