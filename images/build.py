@@ -1,6 +1,6 @@
 """Builds the node image elastickv:<version> and elastickv:latest, and an archive of it for use without a registry.
 
-    python images/build.py [--archive DIR] [--base auto|pull|debootstrap] [--fresh-base] [--python-only]
+    python images/build.py [--archive DIR] [--base auto|pull|debootstrap] [--fresh-base] [--python-only] [--wheel]
 
 `make image` runs this with the Python of .venv. The image is for the processor of the Docker engine, amd64 or arm64.
 The build has four steps. All but the last use the network, and only when their inputs have changed:
@@ -426,6 +426,7 @@ def main() -> int:
     parser.add_argument("--base", choices=["auto", "pull", "debootstrap"], default="auto", help="how to get Debian")
     parser.add_argument("--fresh-base", action="store_true", help="build the base with the latest Debian packages")
     parser.add_argument("--python-only", action="store_true", help="do not compile the hot modules, to save time")
+    parser.add_argument("--wheel", action="store_true", help="also leave the compiled wheel in build/compiled")
     arguments = parser.parse_args()
     began = time.monotonic()
     try:
@@ -435,6 +436,9 @@ def main() -> int:
             fetch_wheels()
             tags = names(python_only=arguments.python_only)
             make_image([*tags, LAST_BUILT], python_only=arguments.python_only)
+            if arguments.wheel:  # another checkout may have built the image
+                with sources() as source:
+                    compiled_wheel(source)
         identity, size = run("docker", "image", "inspect", "--format", "{{.Id}} {{.Size}}", tags[0]).split()
         say(f"{', '.join(tags)}: {identity[:19]}, {int(size) / 1e6:.0f} MB, after {time.monotonic() - began:.0f} s")
         if arguments.archive:
