@@ -29,6 +29,7 @@ MOVED: Final = {
     "redis_api.client.forwarder": "redis_api.client.forwarding.forwarder",
     "redis_api.client.forwarded_commands": "redis_api.client.forwarding.rules",
     "redis_api.client.forwarded_transactions": "redis_api.client.forwarding.transactions",
+    "transport.peer_client": "transport.dialing",
     "redis_api.client.relay_forwarder": "redis_api.client.forwarding.relay",
     "redis_api.client.format_1_forwarder": "redis_api.client.format_1.forwarder",
     "redis_api.client.upstream": "redis_api.client.format_1.upstream",

@@ -254,6 +254,8 @@ class Thresholds:
     """A larger frame is sent in pieces, between which other frames pass."""
     relay_pieces: int = _threshold(4, least=1)
     """So many pieces are sent in one turn of the event loop."""
+    channel_piece_bytes: int = _threshold(768 << 10, least=128)
+    """So much of one channel is sent before the other channels of its link have their turn."""
     joined_packet_bytes: int = _threshold(16_380, least=0)
     """A packet of up to this size is joined with its header. With TLS, a further record would cost more than the
     copy."""

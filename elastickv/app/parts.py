@@ -113,9 +113,10 @@ class Parts:
         format_0.migrate(self.settings.raft.data_dir, settings.node_id, self.settings.redis.require_pass)
         data_dir = DataDirectory.open(self.settings.raft.data_dir, settings.node_id)
         reserve = snapshot_reserve(data_dir, settings.disk_reserve_bytes)
-        self.transport = TcpTransport(
-            data_dir.incoming_dir, rng, TransportSettings(tls=self.tls, snapshot_reserve_bytes=reserve)
+        limits = TransportSettings(
+            silence_seconds=settings.election_timeout, snapshot_reserve_bytes=reserve, tls=self.tls
         )
+        self.transport = TcpTransport(data_dir.incoming_dir, rng, limits)
         return Group(Replica(settings, data_dir, SystemClock(), loop, rng), self.transport)
 
     def _redis_secret(self) -> bytes:

@@ -128,6 +128,11 @@ class Store(Protocol):
         ...
 
     @property
+    def leaderless(self) -> bool:
+        """Whether this node has had no leader for the request timeout. Then requests do not wait for one."""
+        ...
+
+    @property
     def exclusion(self) -> str:
         """Why this node may not take part in its cluster, for example because it was removed; empty when it may."""
         ...

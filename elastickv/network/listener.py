@@ -95,7 +95,7 @@ class Listener:
                 self._loop.remove_reader(listening)
                 self._loop.call_later(_PAUSE_SECONDS, self._continue, listening, backlog)
                 return
-            if is_scarce(connection.fileno()):
+            if self._kind is not Port.NODES and is_scarce(connection.fileno()):  # that port refuses clients itself
                 log.warning("a client was refused, because too few file descriptors are free")
                 connection.close()
                 continue

@@ -201,3 +201,21 @@ class SnapshotEnd(_message.Message):
     reason: str
     retry: bool
     def __init__(self, ok: _Optional[bool] = ..., code: _Optional[str] = ..., reason: _Optional[str] = ..., retry: _Optional[bool] = ...) -> None: ...
+
+class Ping(_message.Message):
+    __slots__ = ("deaf", "missed", "padding")
+    DEAF_FIELD_NUMBER: _ClassVar[int]
+    MISSED_FIELD_NUMBER: _ClassVar[int]
+    PADDING_FIELD_NUMBER: _ClassVar[int]
+    deaf: bool
+    missed: _containers.RepeatedCompositeFieldContainer[Missed]
+    padding: bytes
+    def __init__(self, deaf: _Optional[bool] = ..., missed: _Optional[_Iterable[_Union[Missed, _Mapping]]] = ..., padding: _Optional[bytes] = ...) -> None: ...
+
+class Missed(_message.Message):
+    __slots__ = ("node_id", "members")
+    NODE_ID_FIELD_NUMBER: _ClassVar[int]
+    MEMBERS_FIELD_NUMBER: _ClassVar[int]
+    node_id: str
+    members: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, node_id: _Optional[str] = ..., members: _Optional[_Iterable[str]] = ...) -> None: ...

@@ -72,6 +72,12 @@ class RawNode:
         """Note that messages to this peer were probably lost."""
         leader.report_unreachable(self._core, id)
 
+    @property
+    def leader_is_silent(self) -> bool:
+        """Whether this follower has had no message from its leader for `election_ticks`."""
+        core = self._core
+        return core.role is Role.FOLLOWER and bool(core.leader) and not core.bound_to_leader
+
     def report_disconnected(self, id: NodeId) -> None:
         """Note that this peer has closed its connections with this node, probably because its process has ended."""
         candidate.leader_disconnected(self._core, id)

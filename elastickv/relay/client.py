@@ -8,8 +8,9 @@
 | is in doubt | its receipt is applied | it is answered |
 | | no entry with a receipt can come any more | it waits again |
 
-A request fails when it waits, or is in doubt, for the request timeout. One that is sent has no limit as long as the
-leader answers pings: the leader limits the time for a commit, and a script or a blocking command may take long.
+A request fails when it waits, or is in doubt, for the request timeout, and at once if this node has long had no leader.
+One that is sent has no limit as long as the link is not silent: the leader limits the time for a commit, and a script
+or a blocking command may take long. A blocking command that was sent waits longer for a leader (`Request.patience`).
 """
 
 from __future__ import annotations
@@ -39,6 +40,8 @@ DOUBT_TICK_SECONDS: Final = 0.005
 PING_TICKS: Final = 5
 MOST_LOSSES: Final = 3
 """So often the loss of a stream renews the timeout of a request. The request itself may be what stops each leader."""
+MOST_PATIENCE: Final = 60.0
+"""Seconds. Afterwards a blocked client had better try another node."""
 
 NO_LEADER: Final = "no leader, or no majority of the members can be reached"
 UNKNOWN: Final = {
@@ -70,6 +73,10 @@ class Request:
         """It must not be executed twice."""
         self.patient = False
         """It may wait at the leader for any time, so MOST_LOSSES does not apply to it."""
+        self.patience: Callable[[], float] = float
+        """Returns for how many more seconds a patient request wants to wait."""
+        self.waits_until = 0.0
+        """After the loss of its stream, it does not fail for lack of a leader before this loop time."""
         self.id = 0
         """The ID with which it was sent last."""
         self.pending = False
@@ -83,7 +90,7 @@ class Request:
     def end(self) -> None:
         self.pending = self.executed = False
         self.losses = 0
-        self.deadline = 0.0
+        self.deadline = self.waits_until = 0.0
         self.interim = None
 
 
@@ -147,6 +154,14 @@ class RelayClient:
     @property
     def is_leader(self) -> bool:
         return self._store.serving
+
+    @property
+    def works(self) -> bool:
+        """Whether a request would reach the leader now."""
+        link = self._link
+        if link is None or not self._leader_known:
+            return False
+        return link.stream.link is None or not link.stream.link.silent
 
     # requests
 
@@ -256,14 +271,23 @@ class RelayClient:
     def _tick(self) -> None:
         self._timer = None
         link = self._link
-        if link is not None and not self._doubts:
-            # Ticks are counted instead of time, because a pause of this process is not the leader's silence.
-            self._silent_ticks = self._silent_ticks + 1 if self._sent else 0
-            if self._silent_ticks * TICK_SECONDS > self._timeout / 2:
-                self._lose(link)
-            elif self._silent_ticks % PING_TICKS == PING_TICKS - 1:
-                link.send(frames.PING, 0, b"", b"")
+        if link is not None and not (self._doubts and self._loop.time() < self._doubts[-1].deadline):
+            self._watch(link)
         self._check()
+
+    def _watch(self, link: Link) -> None:
+        """Give a silent stream up while there is time left to find out what has become of its requests."""
+        watched = link.stream.link
+        if not self._sent:
+            self._silent_ticks = 0
+        elif watched is not None:
+            self._silent_ticks = self._silent_ticks + 1 if watched.silent_seconds else 0
+        else:  # an older leader; ticks are counted, because a pause of this process is not its silence
+            self._silent_ticks += 1
+            if self._silent_ticks % PING_TICKS == PING_TICKS - 1:
+                link.send(frames.PING, 0, b"", b"")
+        if self._silent_ticks * TICK_SECONDS > self._timeout / 2 and (watched is None or watched.silent):
+            self._lose(link)
 
     def _check(self) -> None:
         self._check_scheduled = False
@@ -274,7 +298,8 @@ class RelayClient:
             self._resolve(doubt, now)
         self._continue_waiting(now)
         if self._timer is None and (self._sent or self._waiting):
-            self._timer = self._loop.call_later(DOUBT_TICK_SECONDS if self._doubts else TICK_SECONDS, self._tick)
+            urgent = bool(self._doubts) and now < self._doubts[-1].deadline
+            self._timer = self._loop.call_later(DOUBT_TICK_SECONDS if urgent else TICK_SECONDS, self._tick)
 
     def _lose(self, link: Link) -> None:
         if link is not self._link:
@@ -290,6 +315,8 @@ class RelayClient:
             request.losses += 1
             if request.patient or request.losses <= MOST_LOSSES:
                 request.deadline = deadline
+            if request.patient:
+                request.waits_until = self._loop.time() + min(request.patience(), MOST_PATIENCE)
             if request.write:
                 doubt.ids.append(request.id)
             else:
@@ -307,16 +334,21 @@ class RelayClient:
         known = applied.term > doubt.term or 0 <= doubt.index <= applied.index
         if not known and now < doubt.deadline and not self._stopped:
             return
-        self._doubts.remove(doubt)
-        for request_id in doubt.ids:
+        ids, doubt.ids = doubt.ids, []
+        for request_id in ids:
             request = self._sent.get(request_id)
             if request is None:
                 continue
-            if request.executed or not known or applied.snapshot_index > doubt.after:
+            if not known and now < request.waits_until and not (self._stopped or self._store.exclusion):
+                reached("a blocked client waits for its node to return")
+                doubt.ids.append(request_id)
+            elif request.executed or not known or applied.snapshot_index > doubt.after:
                 del self._sent[request_id]
                 self._give_up(request, "large_reply" if request.executed else "snapshot" if known else "no_majority")
             else:
                 self._not_executed(request)
+        if not doubt.ids:
+            self._doubts.remove(doubt)
 
     def _not_executed(self, request: Request) -> None:
         if self._sent.pop(request.id, None) is None:
@@ -330,9 +362,9 @@ class RelayClient:
     def _continue_waiting(self, now: float) -> None:
         store = self._store
         ready = (self._link is not None and self._leader_known) or store.serving
-        exclusion = store.exclusion
+        exclusion, leaderless = store.exclusion, store.leaderless
         for request in list(self._waiting):
-            late = now >= request.deadline or self._stopped
+            late = ((leaderless or now >= request.deadline) and now >= request.waits_until) or self._stopped
             if request not in self._waiting or not (ready or late or exclusion):
                 continue
             del self._waiting[request]

@@ -57,6 +57,12 @@ class Follower:
         self.origin = origin
         self.link = Link(stream, server.applied_index)
 
+    @property
+    def late(self) -> bool:
+        """Whether an answer may never arrive."""
+        watched = self.link.stream.link
+        return watched is not None and watched.late
+
     def received(self, packet: bytes) -> None:
         arrived, link, queue = frames.decode(packet), self.link, self.server.queue
         for place, kind in enumerate(arrived.kinds):

@@ -41,6 +41,7 @@ from elastickv.runtime.bootstrap import Bootstrap
 from elastickv.runtime.disk_faults import DiskFaults
 from elastickv.runtime.elections import ElectionLog
 from elastickv.runtime.flushing import Flushing
+from elastickv.runtime.leaderless import Leaderless
 from elastickv.runtime.making_room import make_room
 from elastickv.runtime.membership import Membership
 from elastickv.runtime.pacing import Pacing
@@ -103,6 +104,7 @@ class Group:
         self.stragglers = Stragglers(replica, self.snapshots)
         self._acknowledged = Acknowledged(replica, self.executor)
         self._elections = ElectionLog(replica)
+        self.leaderless = Leaderless(replica, transport)
         self.round_trips = RoundTrips()
         self.stopped = False
         self.leader_changes = 0
@@ -196,6 +198,9 @@ class Group:
             replica.node.tick(now, proposing=self._pacing.proposing(now))
             if replica.node.role is not Role.LEADER:
                 break
+        if replica.node.leader_is_silent:
+            replica.node.report_disconnected(replica.node.leader)  # in turns, which is sooner than at a random time
+        self.leaderless.tick()
         self._serve_if_leader()
         self.membership.tick(now)
         self.process_ready()

@@ -124,6 +124,10 @@ class GroupStore:
     def exclusion(self) -> str:
         return self._replica.peers.problem if self._replica.peers.exclusion is not None else ""
 
+    @property
+    def leaderless(self) -> bool:
+        return self._group.leaderless.lasts
+
     def leader(self) -> Leader | None:
         group, replica = self._group, self._replica
         if group.executor.serving:
@@ -151,6 +155,8 @@ class GroupStore:
                         raise KvError(Fault.SHUTTING_DOWN)
                     if self.exclusion:
                         raise KvError(Fault.NO_QUORUM, f"this node is excluded from its cluster: {self.exclusion}")
+                    if self.leaderless:
+                        raise TimeoutError
                     changed.clear()
                     await changed.wait()
                 return known

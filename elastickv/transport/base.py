@@ -169,7 +169,7 @@ class PeerTransport(Protocol):
         ...
 
     def connected(self, node_id: NodeId) -> bool:
-        """Report whether there is a stream with the node."""
+        """Report whether there is a stream with the node that is not silent."""
         ...
 
     async def probe(self, address: str, timeout: float) -> Hello | None:

@@ -1,223 +1,323 @@
-"""Sends and receives messages on the connections between nodes.
+"""Keeps the links with all members open, and judges who is alive.
 
-A *link* is a connection after its handshake; then it does not matter which node has opened it. Both nodes of a pair
-connect to each other, so there are usually two links. Appends and their acknowledgements use the link that was opened
-by the node whose ID sorts first, so both sides choose the same one. All other messages use the other link: if
-heartbeats waited until megabytes of log entries have been sent, followers would start an election although their leader
-works. When there is only one link, it carries everything. So a node can answer a caller before it knows any address,
-and when it can be called but cannot call.
+Both nodes of a pair dial each other, once for each *carrier*: the messages of Raft, and the channels. Every link works
+in both directions, so it is enough that one of the two can dial.
 
-The queues belong to the peer and not to the links: when a link breaks, the other one sends what is still queued.
-
-Messages that are queued while the link is not writable are sent together as one packet. So a slow connection has larger
-packets, not more of them.
+A link that has been silent for an election timeout is dialled again, but stays open until another link with the same
+node works. So a connection that a firewall has forgotten is replaced, and a node that was only busy loses nothing.
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
-from collections import deque
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from functools import partial
+from random import Random
+from typing import Final, Protocol
 
-from elastickv.raft.types import Kind, Member, Message, NodeId
-from elastickv.transport.base import Hello, Inbox, Refusal
+from elastickv.marks import reached
+from elastickv.network.nodes import Cause, LinkFault
+from elastickv.pb.peer_pb2 import Ping
+from elastickv.process.tasks import cancel
+from elastickv.raft.types import Member, NodeId
+from elastickv.transport.base import Hello, Inbox
+from elastickv.transport.dialing import CHANNELS, MESSAGES, Backoff, Dialer, Unreachable, explain, try_large_packets
+from elastickv.transport.link import FORMAT_VERSION, TICKS, Link
 from elastickv.transport.packets import STREAM_ERRORS, PacketStream
 from elastickv.transport.settings import TransportSettings
-from elastickv.transport.wire import message_bytes, pieces_of, read_messages
+from elastickv.transport.wire import PADDING
 
 logger = logging.getLogger(__name__)
 
-
-class Link:
-    def __init__(self, stream: PacketStream, hello: Hello, opened_by_us: bool) -> None:
-        self.stream = stream
-        self.hello = hello
-        """The identity of the other node."""
-        self.opened_by_us = opened_by_us
-        self.was_used = False
-        """Whether a message has arrived."""
-        self.closed: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        stream.closed.add_done_callback(lambda _: self.close())
-
-    def close(self) -> None:
-        if not self.closed.done():
-            self.closed.set_result(None)
+PADDED_TICKS: Final = 5 * TICKS
+"""So often the pings beside the channels are large, so that an idle cluster notices that such packets vanish."""
+LOG_TICKS: Final = 3 * TICKS
+"""A fault is logged when it has lasted this long, so that an ordinary restart causes no warning."""
 
 
-class _Queue:
-    """Messages to one node, and the link that sends them."""
+class Carrier(Protocol):
+    """Sends and receives on the links of one purpose."""
 
-    __slots__ = ("link", "messages", "size_bytes")
+    def opened(self, link: Link) -> None: ...
 
-    def __init__(self) -> None:
-        self.messages: deque[tuple[Message, int]] = deque()
-        self.size_bytes = 0
-        self.link: Link | None = None
-        """None when the node has no link."""
+    def closed(self, link: Link) -> None: ...
 
-    def take(self, limit: int) -> list[Message]:
-        """Remove and return the oldest messages: up to `limit` bytes, but at least one message."""
-        waiting = self.messages
-        message, total = waiting.popleft()
-        taken = [message]
-        while waiting and total + waiting[0][1] <= limit:
-            message, size = waiting.popleft()
-            taken.append(message)
-            total += size
-        self.size_bytes -= total
-        return taken
+    def choose(self, node_id: NodeId, links: list[Link]) -> None:
+        """These are the links with the node now. Also called when one has fallen silent or recovered."""
 
 
-class _Peer:
-    """The links with one node, and its queued messages."""
+class _Pair:
+    """The links with one node for one purpose: at most one that each side has opened."""
 
-    def __init__(self, own_id: NodeId, node_id: NodeId) -> None:
+    def __init__(self, node_id: NodeId, purpose: bytes, carrier: Carrier, backoff: Backoff) -> None:
+        self.node_id = node_id
+        self.purpose = purpose
+        self.carrier = carrier
+        self.backoff = backoff
         self.links: list[Link] = []
-        self.log = _Queue()
-        """Appends and their acknowledgements."""
-        self.control = _Queue()
-        """Heartbeats, votes and all other messages. They are small and must not be delayed by appends."""
-        self._we_go_first = own_id < node_id
+        self.dialing: asyncio.Task[None] | None = None
+        self.pausing = False
+        self.failure: Unreachable | None = None
+        """Why the last attempt has failed."""
 
-    def choose(self) -> None:
-        """Assign a link to each queue: the intended one if it is up, otherwise any."""
-        links = self.links
-        for queue, opened_by_us in ((self.log, self._we_go_first), (self.control, not self._we_go_first)):
-            queue.link = next(
-                (link for link in links if link.opened_by_us == opened_by_us), links[0] if links else None
-            )
-            if queue.link is None:
-                queue.messages.clear()
-                queue.size_bytes = 0
+    @property
+    def works(self) -> bool:
+        return any(not link.silent for link in self.links)
+
+    def stop_dialing(self) -> None:
+        if self.dialing is not None:
+            self.dialing.cancel()
+        self.dialing, self.pausing = None, False
 
 
 class Links:
-    """All links of this node."""
-
-    def __init__(self, own_id: NodeId, inbox: Inbox, settings: TransportSettings) -> None:
-        self._own_id = own_id
+    def __init__(
+        self,
+        inbox: Inbox,
+        dialer: Dialer,
+        carriers: Mapping[bytes, Carrier],
+        settings: TransportSettings,
+        random: Random,
+        changed: Callable[[], None],
+    ) -> None:
+        """`carriers` are by purpose. See `Network.watch` for `changed`."""
+        self._own = inbox.hello()
         self._inbox = inbox
+        self._dialer = dialer
+        self._carriers = carriers
         self._settings = settings
-        self._peers: dict[NodeId, _Peer] = {}
-        self._lost: set[NodeId] = set()
+        self._random = random
+        self._changed = changed
         self._loop = asyncio.get_running_loop()
-        self._is_closed = False
+        self._members: dict[NodeId, Member] = {}
+        self._pairs: dict[NodeId, dict[bytes, _Pair]] = {}
+        self._older: set[NodeId] = set()
+        self._tasks: dict[asyncio.Task[None], None] = {}
+        self._lasting: dict[tuple[NodeId, NodeId, Cause], int] = {}
+        """The ticks for which each fault has lasted."""
+        self._ticks = 0
+        self._tick_seconds = settings.silence_seconds / TICKS
+        self._timer = self._loop.call_later(self._tick_seconds, self._tick)
         self.dropped = 0
-        """How many messages were dropped because a queue was full."""
+        """How many links were ended for their silence."""
 
-    def connected(self, node_id: NodeId) -> bool:
-        return node_id in self._peers
+    def set_peers(self, members: Mapping[NodeId, Member]) -> None:
+        """See `PeerTransport`. Links with nodes that were never members stay open, because a new node knows none."""
+        before = self._members
+        self._members = {key: member for key, member in members.items() if key != self._own.node_id}
+        for node_id in sorted(before.keys() | self._members.keys()):
+            old, new = before.get(node_id), self._members.get(node_id)
+            moved = old is not None and (new is None or new.address != old.address)
+            for pair in self._pairs_with(node_id).values():
+                if moved:
+                    pair.stop_dialing()
+                    pair.failure = None
+                for link in pair.links:
+                    if new is None or new.instance not in ("", link.hello.instance) or (moved and link.opened_by_us):
+                        link.ignore()
+                        self._loop.call_soon(self._close, pair, link)  # the caller may have a last message for it
+                self._dial_if_needed(pair)
 
-    def post(self, message: Message) -> None:
-        peer = self._peers.get(message.to)
-        if peer is None or peer.log.link is None:
-            self.report_lost(message.to)
-            return
-        kind = message.kind
-        queue = peer.log if kind is Kind.APPEND or kind is Kind.APPEND_REPLY else peer.control
-        waiting = queue.messages
-        size = message_bytes(message)
-        if waiting and (
-            len(waiting) >= self._settings.max_queued_messages
-            or queue.size_bytes + size > self._settings.max_queued_bytes
+    async def stop(self) -> None:
+        self._timer.cancel()
+        self._members = {}
+        for pair in self._all():
+            for link in list(pair.links):
+                self._close(pair, link)
+        await cancel(*self._tasks)
+
+    def _pairs_with(self, node_id: NodeId) -> dict[bytes, _Pair]:
+        if node_id not in self._pairs:
+            self._pairs[node_id] = {
+                purpose: _Pair(node_id, purpose, carrier, Backoff(self._settings, self._random))
+                for purpose, carrier in self._carriers.items()
+            }
+        return self._pairs[node_id]
+
+    def _all(self) -> list[_Pair]:
+        return [pair for pairs in self._pairs.values() for pair in pairs.values()]
+
+    # --- opening and closing ---
+
+    def _dial_if_needed(self, pair: _Pair, *, pause: bool = False) -> None:
+        member = self._members.get(pair.node_id)
+        if (
+            member is None
+            or not member.address
+            or (pair.purpose == CHANNELS and self.is_older(pair.node_id))
+            or any(link.opened_by_us and link.silent_ticks < TICKS for link in pair.links)
         ):
-            self.dropped += 1
-            self.report_lost(message.to)
-            return
-        waiting.append((message, size))
-        queue.size_bytes += size
-        self._send(peer)
+            pair.stop_dialing()
+            pair.failure = None
+        elif pair.dialing is None:
+            pair.dialing = self._loop.create_task(self._dial(pair, member.address, pause), name=f"dial {member.id}")
+            self._tasks[pair.dialing] = None
+            pair.dialing.add_done_callback(self._tasks.pop)
 
-    def report_lost(self, node_id: NodeId) -> None:
-        """Report a lost message to the inbox, once per node and turn.
+    async def _dial(self, pair: _Pair, address: str, pause: bool) -> None:
+        """Try until there is a link."""
+        while True:
+            if pause:
+                pair.pausing = True
+                await pair.backoff.pause()
+            pause, pair.pausing = True, False
+            try:
+                stream, peer = await self._dialer.call(self._inbox, pair.node_id, address, pair.purpose)
+                await self._try(stream, peer, calling=True)
+                break
+            except STREAM_ERRORS as error:
+                pair.failure = explain(address, error)
+            except Exception:
+                logger.exception("connecting to %s at %s failed", pair.node_id, address)
+        pair.dialing = None
+        pair.backoff.reset()
+        self._add(pair, stream, peer, opened_by_us=True)
 
-        This happens later, because the inbox must not be called while it is calling `post`.
-        """
-        if not self._lost:
-            self._loop.call_soon(self._report_all_lost)
-        self._lost.add(node_id)
+    async def accept(self, stream: PacketStream, peer: Hello, purpose: bytes) -> None:
+        """Keep a connection that another node has opened, after its handshake, until it ends."""
+        await self._try(stream, peer, calling=False)
+        pair = self._pairs_with(peer.node_id)[purpose]
+        if pair.pausing:
+            pair.stop_dialing()  # the node is back, so begin at once
+        self._add(pair, stream, peer, opened_by_us=False)
+        await asyncio.wait((stream.closed,))
 
-    def _report_all_lost(self) -> None:
-        lost, self._lost = self._lost, set()
-        if self._is_closed:
-            return
-        for node_id in sorted(lost):
-            self._inbox.unreachable(node_id)
-
-    def close_misfits(self, before: Mapping[NodeId, Member], now: Mapping[NodeId, Member]) -> None:
-        """Close the links with removed members, and with members whose instance ID has changed.
-
-        Links with nodes that were never members stay open, because a new node does not know any members yet.
-        """
-        for node_id, peer in self._peers.items():
-            member = now.get(node_id)
-            for link in peer.links:
-                if (member is None and node_id in before) or (
-                    member is not None and member.instance not in ("", link.hello.instance)
-                ):
-                    link.close()
-
-    def close(self) -> None:
-        """Close all links. Then all calls of `carry` return."""
-        self._is_closed = True
-        for peer in self._peers.values():
-            for link in peer.links:
-                link.close()
-
-    async def carry(self, stream: PacketStream, hello: Hello, *, opened_by_us: bool) -> None:
-        """Send and receive messages on a connection after the handshake, until it ends or is closed."""
-        if self._is_closed:
-            return
-        node_id = hello.node_id
-        peer = self._peers.setdefault(node_id, _Peer(self._own_id, node_id))
-        link = Link(stream, hello, opened_by_us)
-        for older in peer.links:
-            # A node connects a second time only when the first connection is broken, even if this node has not noticed.
-            if older.opened_by_us == opened_by_us:
-                older.close()
-        peer.links.insert(0, link)
-        peer.choose()
+    async def _try(self, stream: PacketStream, peer: Hello, *, calling: bool) -> None:
         try:
-            stream.receive(partial(self._deliver, link), partial(self._send, peer))
-            self._send(peer)
-            await link.closed
-        finally:
-            peer.links.remove(link)
-            peer.choose()
-            self._send(peer)
-            if not peer.links and self._peers.get(node_id) is peer:
-                del self._peers[node_id]
-                if stream.closed_by_peer:
-                    self._inbox.disconnected(node_id)
-            self.report_lost(node_id)
-            stream.close()
+            self.met(peer)
+            if not self.is_older(peer.node_id):
+                await try_large_packets(stream, self._inbox, peer, self._settings.connect_seconds, calling=calling)
+                if self._inbox.check_peer(peer, calling=calling) is not None:
+                    raise ConnectionAbortedError("the members have changed since the handshake")
+        except BaseException:
+            stream.abort()
+            raise
+
+    def met(self, peer: Hello) -> None:
+        """Note the release of a node."""
+        if peer.formats.newest < FORMAT_VERSION:
+            self._older.add(peer.node_id)
+        else:
+            self._older.discard(peer.node_id)
+
+    def _add(self, pair: _Pair, stream: PacketStream, peer: Hello, *, opened_by_us: bool) -> None:
+        link = Link(stream, peer, opened_by_us, 0.0 if self.is_older(peer.node_id) else self._tick_seconds)
+        link.on_recovered = partial(self._review, pair)
+        replaced = [older for older in pair.links if older.opened_by_us == opened_by_us]
+        pair.links.append(link)
+        stream.closed.add_done_callback(lambda _: self._close(pair, link))
+        pair.carrier.opened(link)
+        for older in replaced:
+            reached("a new link replaces one that has not ended")
+            older.stream.abort()
+            self._close(pair, older)
+        self._review(pair)
+
+    def _close(self, pair: _Pair, link: Link) -> None:
+        if link not in pair.links:
+            return
+        pair.links.remove(link)
+        stream = link.stream
         error = stream.closed.result() if stream.closed.done() else None
-        if isinstance(error, STREAM_ERRORS):
-            logger.info("the connection with %s broke: %s", node_id, error)
+        if link.silent:
+            self.dropped += 1
+            logger.info("a connection with %s is given up after %.1f s of silence", pair.node_id, link.silent_seconds)
+            stream.abort()
+        elif isinstance(error, STREAM_ERRORS):
+            logger.info("the connection with %s broke: %s", pair.node_id, error)
         elif error is not None:
-            logger.error("the connection with %s failed", node_id, exc_info=error)
+            logger.error("the connection with %s failed", pair.node_id, exc_info=error)
+        stream.close()
+        self._dial_if_needed(pair, pause=True)
+        self._review(pair)
+        pair.carrier.closed(link)
 
-    def _send(self, peer: _Peer) -> None:
-        """Send the queued messages as far as the links are writable."""
-        for queue in (peer.control, peer.log):
-            while queue.messages and queue.link is not None and queue.link.stream.is_writable:
-                queue.link.stream.send_pieces(pieces_of(queue.take(self._settings.max_packet_bytes)))
+    def _review(self, pair: _Pair) -> None:
+        pair.carrier.choose(pair.node_id, pair.links)
+        self._dial_if_needed(pair)
+        self._changed()
 
-    def _deliver(self, link: Link, packet: bytes) -> None:
-        if link.closed.done():
-            return
-        node_id = link.hello.node_id
-        received = read_messages(packet, node_id, self._own_id)
-        if isinstance(received, Refusal):
-            self._inbox.peer_refused_us(node_id, received)
-            link.close()
-            return
-        if not link.was_used:
-            # Log this after the first message, because a peer may refuse this node in its first packet, each time.
-            link.was_used = True
-            opener = "this node" if link.opened_by_us else "the peer"
-            logger.info("connected with %s (the connection was opened by %s)", node_id, opener)
-        for message in received:
-            self._inbox.deliver(message)
+    # --- watching ---
+
+    def _tick(self) -> None:
+        self._timer = self._loop.call_later(self._tick_seconds, self._tick)
+        self._ticks += 1
+        faults = self.faults()
+        self._log(faults)
+        report = self._report(faults) + (b"" if self._ticks % PADDED_TICKS else PADDING)
+        for pair in self._all():
+            before = [link.silent for link in pair.links]
+            for link in pair.links:
+                link.tick(report if pair.purpose == CHANNELS else b"")
+            if before != [link.silent for link in pair.links]:
+                self._review(pair)
+            for link in list(pair.links):
+                link.outlived_ticks = link.outlived_ticks + 1 if link.silent and pair.works else 0
+                if link.outlived_ticks >= TICKS:
+                    reached("a silent link ends because the other one works")
+                    self._close(pair, link)
+            self._dial_if_needed(pair)
+
+    def _report(self, faults: list[LinkFault]) -> bytes:
+        """Return a ping with the members that this node misses, and that those miss which it hears."""
+        ping = Ping()
+        for node_id in self._members:
+            if missed := self._reported_by(node_id).get(node_id):
+                ping.missed.add(node_id=node_id, members=missed)
+        ends = {end for fault in faults for end in (fault.source, fault.target)}
+        if own := [node_id for node_id in self._members if node_id in ends and not self.hears(node_id)]:
+            ping.missed.add(node_id=self._own.node_id, members=own)
+        return ping.SerializeToString()
+
+    def _reported_by(self, node_id: NodeId) -> dict[NodeId, list[NodeId]]:
+        for link in self._pairs_with(node_id)[CHANNELS].links:
+            if not link.silent:
+                return {one.node_id: list(one.members) for one in link.ping.missed}
+        return {}
+
+    def _log(self, faults: list[LinkFault]) -> None:
+        before, self._lasting = self._lasting, {}
+        for fault in faults:
+            key = fault.source, fault.target, fault.cause
+            self._lasting[key] = before.get(key, 0) + 1
+            if self._lasting[key] == LOG_TICKS:
+                logger.warning("%s", fault, extra={"cause": fault.cause.value})
+
+    # --- the judgement: see `network.nodes.Network` ---
+
+    def is_older(self, node_id: NodeId) -> bool:
+        return node_id in self._older or self._own.formats.newest < FORMAT_VERSION
+
+    def works(self, node_id: NodeId, purpose: bytes) -> bool:
+        pair = self._pairs.get(node_id, {}).get(purpose)
+        return pair is not None and pair.works
+
+    def hears(self, node_id: NodeId) -> bool:
+        return self.works(node_id, MESSAGES if self.is_older(node_id) else CHANNELS)
+
+    def faults(self) -> list[LinkFault]:
+        found = []
+        for node_id in self._members:
+            if (failure := self._failure(node_id)) is not None:
+                ends = (node_id, self._own.node_id) if failure.inbound else (self._own.node_id, node_id)
+                found.append(LinkFault(*ends, failure.cause, str(failure)))
+        return found
+
+    def _failure(self, node_id: NodeId) -> Unreachable | None:
+        pairs = self._pairs_with(node_id).values()
+        failure = next((pair.failure for pair in pairs if pair.failure is not None), None)
+        if failure is None and any(pair.links and not pair.works for pair in pairs):
+            return Unreachable(Cause.NO_ANSWER, f"no answer from {self._members[node_id].address}")
+        return failure
+
+    def missed_members(self, leader: NodeId) -> list[NodeId]:
+        own_id, missed = self._own.node_id, self._reported_by(leader)
+        own = missed.get(own_id, [])
+        return [
+            other
+            for other in own
+            if own_id in missed.get(other, ())
+            and not self.hears(other)
+            and (len(own), own_id) > (len(missed[other]), other)
+        ]

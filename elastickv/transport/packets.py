@@ -14,8 +14,7 @@ from typing import Any, Final, cast
 
 from mypy_extensions import mypyc_attr
 
-from elastickv.config import parse_address
-from elastickv.network.tls import options_for_nodes
+from elastickv.network.nodes import Watched
 from elastickv.process.buffers import Builder
 from elastickv.thresholds import THRESHOLDS
 from elastickv.transport.settings import TransportSettings
@@ -27,9 +26,6 @@ STREAM_ERRORS: Final = (OSError, WireError)
 """The exceptions of a broken connection, including timeouts. Any other exception is a bug."""
 HEADER_BYTES: Final = 4
 MAX_PACKET_BYTES: Final = (1 << 32) - 1
-
-
-_lookups: dict[str, asyncio.Task[Any]] = {}
 
 
 @mypyc_attr(allow_interpreted_subclasses=True)
@@ -44,6 +40,10 @@ class PacketStream(asyncio.Protocol):
         """Done when the connection has ended. The result is the error that ended it, if there was one."""
         self.closed_by_peer = False
         """Whether the other process has closed the connection, or has ended."""
+        self.heard = False
+        """Set whenever bytes arrive."""
+        self.link: Watched | None = None
+        """The link, if this is a channel instead of a connection of its own."""
         self._error: Exception | None = None
         self._transport: asyncio.Transport | None = None
         self._on_packet: Callable[[bytes], None] | None = None
@@ -68,6 +68,9 @@ class PacketStream(asyncio.Protocol):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast(asyncio.Transport, transport)
+        self.link = transport.get_extra_info("link")
+        if self.link is not None:
+            return
         if transport.get_extra_info("ssl_object") is None:  # with TLS, uvloop would often consider it not writable
             # uvloop then sends packets at once, and not after it has read from all clients.
             self._transport.set_write_buffer_limits(high=0)
@@ -76,6 +79,7 @@ class PacketStream(asyncio.Protocol):
             set_keepalive(connection, self._settings.keepalive_seconds, timeout)
 
     def data_received(self, data: bytes) -> None:
+        self.heard = True
         if self._on_packet is _ignore:
             return
         if self._large is not None:
@@ -91,7 +95,7 @@ class PacketStream(asyncio.Protocol):
         if self._on_packet is not None:
             self._deliver()
             return
-        if self._transport is not None:
+        if self._transport is not None and self.link is None:
             self._transport.pause_reading()
         _wake(self._readable)
 
@@ -131,7 +135,7 @@ class PacketStream(asyncio.Protocol):
         while (packet := self._next()) is None:
             if self.closed.done() or self._transport is None:
                 return None
-            self._transport.resume_reading()
+            self._resume_reading()
             self._readable = asyncio.get_running_loop().create_future()
             await self._readable
         return packet
@@ -210,7 +214,10 @@ class PacketStream(asyncio.Protocol):
         self._on_packet = on_packet
         self._on_writable = on_writable
         self._deliver()
-        if self._transport is not None and not self._transport.is_closing():
+        self._resume_reading()
+
+    def _resume_reading(self) -> None:
+        if self._transport is not None and self.link is None and not self._transport.is_closing():
             self._transport.resume_reading()
 
     def is_node(self, node_id: str = "") -> bool:
@@ -220,8 +227,8 @@ class PacketStream(asyncio.Protocol):
 
     def allow_pauses(self, seconds: float) -> None:
         """Keep the connection while the other node does not read for this time, because it waits for its disk."""
-        if self._transport is not None:
-            set_keepalive(self._transport.get_extra_info("socket"), self._settings.keepalive_seconds, seconds)
+        if (connection := self._socket()) is not None:
+            set_keepalive(connection, self._settings.keepalive_seconds, seconds)
 
     def close(self) -> None:
         """Close the connection after everything has been sent."""
@@ -238,8 +245,12 @@ class PacketStream(asyncio.Protocol):
 
     def limit_unsent(self, size: int) -> None:
         """Let the kernel hold about this many bytes that it has not sent, because later packets wait behind them."""
-        if self._transport is not None and not self._transport.is_closing():
-            self._transport.get_extra_info("socket").setsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, size)
+        if (connection := self._socket()) is not None:
+            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, size)
+
+    def _socket(self) -> Any:
+        transport = self._transport
+        return None if transport is None or transport.is_closing() else transport.get_extra_info("socket")
 
     async def finish(self) -> None:
         """Send the end of the stream, and wait until the other node has closed the connection.
@@ -315,36 +326,6 @@ def set_keepalive(connection: socket.socket, idle_seconds: float, timeout_second
     connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, max(1, round(idle_seconds)))
     connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, 1)
     connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, round(timeout_seconds * 1000))
-
-
-async def connect(address: str, settings: TransportSettings) -> PacketStream:
-    """Connect to another node, at the first address of its host name that accepts the connection. Raises OSError."""
-    listener = parse_address(address)
-    loop = asyncio.get_running_loop()
-    refused = OSError(f"{listener.host} has no address")
-    async with asyncio.timeout(settings.connect_seconds):
-        for ip in await _resolve(listener.host):
-            try:
-                transport, stream = await loop.create_connection(
-                    lambda: PacketStream(settings), ip, listener.port, **options_for_nodes(settings.tls)
-                )
-            except OSError as error:
-                refused = error
-                continue
-            transport.write(PREFACE)
-            return stream
-    raise refused
-
-
-async def _resolve(host: str) -> list[str]:
-    """Return the addresses of a host. A lookup without an answer cannot be cancelled, so there is one for each host."""
-    loop = asyncio.get_running_loop()
-    lookup = _lookups.get(host)
-    if lookup is None or lookup.get_loop() is not loop:
-        lookup = _lookups[host] = loop.create_task(loop.getaddrinfo(host, None, type=socket.SOCK_STREAM))
-        lookup.add_done_callback(lambda _: _lookups.pop(host, None))
-    found = await asyncio.shield(lookup)
-    return [str(entry[4][0]) for entry in found]
 
 
 def _ignore(packet: bytes) -> None:

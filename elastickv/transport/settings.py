@@ -1,8 +1,7 @@
 """Limits and timeouts of the transport.
 
-The kernel detects broken connections (TCP keepalive and TCP_USER_TIMEOUT), also while the event loop is busy. It also
-closes a connection whose other side has not read for this time. A frozen process keeps idle connections; Raft notices
-that it does not answer.
+Nodes watch their links themselves (`link`). The kernel is the last resort (TCP keepalive and TCP_USER_TIMEOUT): it ends
+the connections with a machine that stays silent, or whose process does not read.
 """
 
 from __future__ import annotations
@@ -21,8 +20,10 @@ class TransportSettings:
     `max_inflight_bytes`, so that everything that the core sends fits."""
     max_packet_bytes: int = 4 << 20
     """Queued messages are sent together in packets of at most this size. A single larger message is sent alone."""
+    silence_seconds: float = 1.0
+    """The election timeout. Silence is noticed within this time, and then the link is dialled again."""
     connect_seconds: float = 2.0
-    """Timeout for the connection and the handshake."""
+    """Timeout for each step of opening a connection."""
     backoff_min_seconds: float = 0.05
     backoff_max_seconds: float = 1.0
     """The pauses between connection attempts double from the minimum to the maximum. Each is shortened by a random part

@@ -28,9 +28,9 @@ from elastickv.process.tasks import cancel, on_thread
 from elastickv.raft.types import Message, NodeId, SnapshotMeta
 from elastickv.transport import handshake, snapshot_files, wire
 from elastickv.transport.base import Inbox, SnapshotSource
+from elastickv.transport.dialing import SNAPSHOT, Backoff, Dialer, Rejected
 from elastickv.transport.handshake import shake_hands
-from elastickv.transport.packets import STREAM_ERRORS, PacketStream, connect
-from elastickv.transport.peer_client import SNAPSHOT, Backoff
+from elastickv.transport.packets import STREAM_ERRORS, PacketStream
 from elastickv.transport.settings import TransportSettings
 
 logger = logging.getLogger(__name__)
@@ -53,7 +53,8 @@ class _Refused(Exception):
 class SnapshotSender:
     """Sends snapshots, at most one at a time to each node."""
 
-    def __init__(self, inbox: Inbox, settings: TransportSettings, random: Random) -> None:
+    def __init__(self, inbox: Inbox, dialer: Dialer, settings: TransportSettings, random: Random) -> None:
+        self._dialer = dialer
         self._inbox = inbox
         self._settings = settings
         self._random = random
@@ -112,7 +113,7 @@ class SnapshotSender:
             while attempts < self._settings.snapshot_attempts:
                 attempt = _Attempt(message, files, self._inbox, self._settings)
                 try:
-                    await attempt.run(address)
+                    await attempt.run(self._dialer, address)
                     self.failures.pop(message.to, None)
                     return True
                 except _Refused as refusal:
@@ -148,15 +149,14 @@ class _Attempt:
         self.resumed_at = -1
         """How many bytes the receiver had when this attempt began."""
 
-    async def run(self, address: str) -> None:
+    async def run(self, dialer: Dialer, address: str) -> None:
         """Send the snapshot. Raises _Refused, and other errors when another attempt may succeed."""
-        stream = await connect(address, self._settings)
+        try:
+            stream, _ = await dialer.call(self._inbox, self._message.to, address, SNAPSHOT)
+        except Rejected:
+            raise _Refused("the connection for the snapshot was refused") from None
         stream.allow_pauses(self._settings.snapshot_idle_seconds)
         try:
-            async with asyncio.timeout(self._settings.connect_seconds):
-                await stream.write(SNAPSHOT)
-                if await shake_hands(stream, handshake.call(self._inbox, self._message.to, stream.is_node)) is None:
-                    raise _Refused("the connection for the snapshot was refused")
             async with asyncio.timeout(self._settings.snapshot_idle_seconds):
                 await stream.write(wire.write_snapshot_begin(self._message, self._files.files))
                 answer = await self._read(stream)

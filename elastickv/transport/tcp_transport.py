@@ -1,4 +1,4 @@
-"""The implementation of `PeerTransport` with TCP connections.
+"""The implementation of `PeerTransport` and `network.nodes.Network` with TCP connections.
 
 Other nodes connect to the port that gRPC clients use, too (`shared_port`):
 
@@ -17,25 +17,27 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Coroutine, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from random import Random
 
+from elastickv.network.nodes import LinkFault
 from elastickv.process.tasks import cancel
 from elastickv.raft.types import Member, Message, NodeId, SnapshotMeta
-from elastickv.transport import handshake, peer_client
+from elastickv.transport import handshake
 from elastickv.transport.base import Hello, Inbox, SnapshotSource
-from elastickv.transport.links import Links
-from elastickv.transport.packets import STREAM_ERRORS, PacketStream, connect
-from elastickv.transport.peer_client import MESSAGES, PROBE, RELAY, SNAPSHOT, PeerClient
+from elastickv.transport.channels import UNSENT_BYTES, Channels
+from elastickv.transport.dialing import CHANNELS, MESSAGES, PROBE, RELAY, SNAPSHOT, Dialer
+from elastickv.transport.links import Carrier, Links
+from elastickv.transport.messages import Messages
+from elastickv.transport.packets import STREAM_ERRORS, PacketStream
 from elastickv.transport.settings import TransportSettings
 from elastickv.transport.snapshot_stream import SnapshotReceiver, SnapshotSender
 from elastickv.transport.wire import WireError, write_probe_answer
 
 logger = logging.getLogger(__name__)
-
-RELAY_UNSENT_BYTES = 256 << 10
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +47,7 @@ class _Running:
     own_id: NodeId
     inbox: Inbox
     links: Links
+    messages: Messages
     sender: SnapshotSender
     receiver: SnapshotReceiver
 
@@ -58,8 +61,11 @@ class TcpTransport:
         self._random = random
         self._running: _Running | None = None
         self._members: dict[NodeId, Member] = {}
-        self._clients: dict[NodeId, tuple[PeerClient, asyncio.Task[None]]] = {}
-        self._tasks: set[asyncio.Task[None]] = set()
+        self._dialer = Dialer(self.settings)
+        self._channels = Channels()
+        self._watchers: list[Callable[[], None]] = []
+        self._tasks: dict[asyncio.Task[None], None] = {}
+        self.listen(RELAY.decode(), self._accept_relay)
         self.serve_relay: Callable[[PacketStream, NodeId], Awaitable[None]] | None = None
         """Serves a stream that this member has opened with `open_relay`, until it ends."""
 
@@ -67,12 +73,14 @@ class TcpTransport:
 
     async def start(self, inbox: Inbox) -> None:
         own_id = inbox.hello().node_id
-        links = Links(own_id, inbox, self.settings)
+        messages = Messages(own_id, inbox, self.settings)
+        carriers: dict[bytes, Carrier] = {MESSAGES: messages, CHANNELS: self._channels}
         self._running = _Running(
             own_id,
             inbox,
-            links,
-            SnapshotSender(inbox, self.settings, self._random),
+            Links(inbox, self._dialer, carriers, self.settings, self._random, self._changed),
+            messages,
+            SnapshotSender(inbox, self._dialer, self.settings, self._random),
             SnapshotReceiver(own_id, self._incoming, inbox, self.settings),
         )
         members, self._members = self._members, {}
@@ -83,26 +91,15 @@ class TcpTransport:
         running = self._running
         if running is None:
             return
-        running.links.close_misfits(before, self._members)
+        running.links.set_peers(members)
         for node_id, old in before.items():
             new = self._members.get(node_id)
             if new is None or new.address != old.address:
                 running.sender.cancel(node_id)
-        wanted = {
-            node_id: member.address
-            for node_id, member in self._members.items()
-            if node_id != running.own_id and member.address
-        }
-        for node_id, (client, task) in list(self._clients.items()):
-            if wanted.get(node_id) != client.address:
-                task.cancel()
-                del self._clients[node_id]
-        for node_id in sorted(wanted.keys() - self._clients.keys()):
-            self._connect(running, node_id, wanted[node_id])
 
     def post(self, message: Message) -> None:
         if self._running is not None:
-            self._running.links.post(message)
+            self._running.messages.post(message)
 
     def send_snapshot(
         self, message: Message, meta: SnapshotMeta, source: SnapshotSource, done: Callable[[bool], None]
@@ -118,15 +115,15 @@ class TcpTransport:
         return self._running.sender.failures.get(node_id, "") if self._running is not None else ""
 
     async def probe(self, address: str, timeout: float) -> Hello | None:
-        return await peer_client.probe(address, timeout, self.settings)
+        return await self._dialer.probe(address, timeout)
 
     async def stop(self) -> None:
         running, self._running = self._running, None
         if running is None:
             return
-        running.links.close()
-        self._clients.clear()
+        running.messages.close()
         await cancel(*self._tasks)
+        await running.links.stop()
         await running.sender.close()
         await running.receiver.close()
 
@@ -135,50 +132,90 @@ class TcpTransport:
         running = self._running
         if running is None:
             raise ConnectionAbortedError("this node is not running")
-        stream = await connect(address, self.settings)
-        try:
-            async with asyncio.timeout(self.settings.connect_seconds):
-                await stream.write(RELAY)
-                if await handshake.shake_hands(stream, handshake.call(running.inbox, node_id, stream.is_node)) is None:
-                    raise ConnectionRefusedError("one node has refused the other")
-            stream.limit_unsent(RELAY_UNSENT_BYTES)
-        except BaseException:
-            stream.close()
-            raise
+        if self.is_older(node_id):
+            stream, _ = await self._dialer.call(running.inbox, node_id, address, RELAY)
+            stream.limit_unsent(UNSENT_BYTES)
+        else:
+            stream = PacketStream(self.settings)
+            self.open(node_id, RELAY.decode(), stream)
         return stream
+
+    # --- Network ---
+
+    def listen(self, service: str, accept: Callable[[str], asyncio.Protocol]) -> None:
+        self._channels.services[service] = accept
+
+    def open(self, node_id: str, service: str, protocol: asyncio.Protocol) -> None:
+        self._channels.open(node_id, service, protocol)
+
+    def is_older(self, node_id: str) -> bool:
+        return self._running is not None and self._running.links.is_older(node_id)
+
+    def hears(self, node_id: str) -> bool:
+        return self._running is not None and self._running.links.hears(node_id)
+
+    def faults(self) -> list[LinkFault]:
+        return self._running.links.faults() if self._running is not None else []
+
+    def missed_members(self, leader: str) -> list[str]:
+        return self._running.links.missed_members(leader) if self._running is not None else []
+
+    def watch(self, changed: Callable[[], None]) -> None:
+        self._watchers.append(changed)
+
+    def _changed(self) -> None:
+        for watcher in self._watchers if self._running is not None else ():
+            asyncio.get_running_loop().call_soon(watcher)
 
     # --- connections from other nodes ---
 
     def accept(self) -> PacketStream:
         """Return the protocol for a connection that another node has opened."""
+        return self._accept(self._serve)
+
+    def _accept_relay(self, node_id: NodeId) -> PacketStream:
+        return self._accept(partial(self._serve_relay, node_id))
+
+    def _accept(self, serve: Callable[[PacketStream], Awaitable[None]]) -> PacketStream:
         stream = PacketStream(self.settings)
-        task = self._start_task(self._serve(stream), "connection from a node")
+        task = asyncio.create_task(self._run(serve, stream), name="connection from a node")
+        self._tasks[task] = None
+        task.add_done_callback(self._tasks.pop)
         # A task that is cancelled before it begins would not execute a `finally`.
         task.add_done_callback(lambda _: stream.close())
         return stream
 
     async def _serve(self, stream: PacketStream) -> None:
         running = self._running
-        try:
-            if running is None:
-                return
+        if running is None:
+            return
+        async with asyncio.timeout(self.settings.connect_seconds):
+            purpose = await stream.read()
+        if purpose is None or (purpose == CHANNELS and running.links.is_older(running.own_id)):
+            return
+        if purpose == SNAPSHOT:
+            await running.receiver.serve(stream)
+        elif purpose == PROBE:
+            await stream.write(write_probe_answer(running.inbox.hello()))
+        elif purpose in (MESSAGES, CHANNELS, RELAY):
             async with asyncio.timeout(self.settings.connect_seconds):
-                purpose = await stream.read()
-            if purpose in (MESSAGES, RELAY):
-                async with asyncio.timeout(self.settings.connect_seconds):
-                    steps = handshake.answer(running.inbox, running.own_id, stream.is_node)
-                    peer = await handshake.shake_hands(stream, steps)
-                if peer is not None and purpose == MESSAGES:
-                    await running.links.carry(stream, peer, opened_by_us=False)
-                elif peer is not None and self.serve_relay is not None:
-                    stream.limit_unsent(RELAY_UNSENT_BYTES)
-                    await self.serve_relay(stream, peer.node_id)
-            elif purpose == SNAPSHOT:
-                await running.receiver.serve(stream)
-            elif purpose == PROBE:
-                await stream.write(write_probe_answer(running.inbox.hello()))
-            elif purpose is not None:
-                raise WireError(f"unknown purpose {purpose[:20]!r}")
+                steps = handshake.answer(running.inbox, running.own_id, stream.is_node)
+                peer = await handshake.shake_hands(stream, steps)
+            if peer is not None and purpose == RELAY:
+                await self._serve_relay(peer.node_id, stream)
+            elif peer is not None:
+                await running.links.accept(stream, peer, purpose)
+        else:
+            raise WireError(f"unknown purpose {purpose[:20]!r}")
+
+    async def _serve_relay(self, node_id: NodeId, stream: PacketStream) -> None:
+        if self.serve_relay is not None:
+            stream.limit_unsent(UNSENT_BYTES)
+            await self.serve_relay(stream, node_id)
+
+    async def _run(self, serve: Callable[[PacketStream], Awaitable[None]], stream: PacketStream) -> None:
+        try:
+            await serve(stream)
         except STREAM_ERRORS as error:
             logger.debug("a connection from another node ended: %s", error or type(error).__name__)
         except Exception:
@@ -187,20 +224,14 @@ class TcpTransport:
     # --- for the status and metrics ---
 
     def connected(self, node_id: NodeId) -> bool:
-        """Report whether there is a stream with the node."""
-        return self._running is not None and self._running.links.connected(node_id)
+        return self._running is not None and self._running.links.works(node_id, MESSAGES)
 
     @property
     def dropped(self) -> int:
         """Messages that were dropped because a peer's queue was full."""
+        return self._running.messages.dropped if self._running is not None else 0
+
+    @property
+    def dropped_links(self) -> int:
+        """Links that have ended while they were silent."""
         return self._running.links.dropped if self._running is not None else 0
-
-    def _connect(self, running: _Running, node_id: NodeId, address: str) -> None:
-        client = PeerClient(node_id, address, running.links, running.inbox, self.settings, self._random)
-        self._clients[node_id] = (client, self._start_task(client.run(), f"peer {node_id}"))
-
-    def _start_task(self, work: Coroutine[None, None, None], name: str) -> asyncio.Task[None]:
-        task = asyncio.create_task(work, name=name)
-        self._tasks.add(task)
-        task.add_done_callback(self._tasks.discard)
-        return task

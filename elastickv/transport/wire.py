@@ -31,6 +31,9 @@ HANDSHAKE_BYTES: Final = 64 << 10
 """Size limit for the packets of the handshake, which anybody can send. The objects that protobuf creates can be a
 hundred times as large as the packet."""
 
+PADDING: Final = peer_pb2.Ping(padding=bytes(9000)).SerializeToString()
+"""Fills a packet of any usual network. It can be appended to a ping, because protobuf merges such messages."""
+
 MESSAGE_OVERHEAD_BYTES: Final = 64
 """The size of a message without data, for the limits of the queues."""
 

@@ -16,8 +16,7 @@ from elastickv.runtime.peers import REMOVED
 from elastickv.storage.codec import decode_conf_change
 from elastickv.transport import handshake
 from elastickv.transport.base import Hello, Refusal
-from elastickv.transport.packets import connect
-from elastickv.transport.peer_client import MESSAGES
+from elastickv.transport.dialing import MESSAGES, Dialer
 from elastickv.transport.settings import TransportSettings
 from tests.kit.clusters.group_cluster import GroupCluster, cluster
 from tests.kit.clusters.transport_worlds import RecordingInbox
@@ -474,7 +473,7 @@ async def test_nodes_of_other_clusters_with_the_ids_of_members_are_not_a_problem
         await eventually(lambda: all(node.group.transport.connected(name) for name in ("n2", "n3")))
         for name in ("n2", "n3"):
             stranger = RecordingInbox(Hello("other", name, "i", "nowhere:1", "1", fresh=False))
-            stream = await connect(nodes.members["n1"].address, TransportSettings())
+            stream = await Dialer(TransportSettings()).connect(nodes.members["n1"].address)
             await stream.write(MESSAGES)
             assert await handshake.shake_hands(stream, handshake.call(stranger, "n1")) is None
             stream.close()

@@ -13,17 +13,17 @@ from random import Random
 import pytest
 import xxhash
 
+from elastickv.formats import FormatRange
 from elastickv.raft.types import Kind, Member, Message, SnapshotMeta
 from elastickv.transport import base, handshake, wire
 from elastickv.transport.base import Hello, Refusal
+from elastickv.transport.dialing import MESSAGES, PROBE, SNAPSHOT, Dialer, Unreachable
 from elastickv.transport.packets import PacketStream
-from elastickv.transport.packets import connect as connect_to
-from elastickv.transport.peer_client import MESSAGES, PROBE, SNAPSHOT
 from elastickv.transport.settings import TransportSettings
 from elastickv.transport.tcp_transport import TcpTransport
 from tests.kit.clusters.transport_worlds import SETTINGS, Node, RecordingInbox, TcpWorld, until
 
-STRANGER = Hello("cluster", "n7", "instance", "nowhere", "1", fresh=False)
+STRANGER = Hello("cluster", "n7", "instance", "nowhere", "1", fresh=False, formats=FormatRange(1, 2))
 VOTE = Message(Kind.VOTE, "n1", "n7", term=99)
 
 
@@ -32,6 +32,10 @@ async def world(tmp_path: Path) -> AsyncIterator[TcpWorld]:
     world = TcpWorld(tmp_path)
     yield world
     await world.close()
+
+
+async def connect_to(address, settings):
+    return await Dialer(settings).connect(address)
 
 
 async def converse(
@@ -94,7 +98,7 @@ async def test_all_addresses_of_a_host_name_are_tried(world: TcpWorld, monkeypat
 
     monkeypatch.setattr(asyncio.get_running_loop(), "getaddrinfo", getaddrinfo)
     (await connect_to(f"second-works:{port}", SETTINGS)).close()
-    with pytest.raises(ConnectionRefusedError):
+    with pytest.raises(Unreachable, match="refused"):
         await connect_to(f"none-works:{port}", SETTINGS)
 
 

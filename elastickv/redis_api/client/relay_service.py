@@ -266,6 +266,16 @@ class RemoteClient(Requester):
         assert self.follower is not None
         self.follower.close()
 
+    def turn_away(self, blocked: Blocked) -> bool:
+        incoming = self.incoming
+        if incoming is None or not incoming.follower.late:
+            return False
+        reached("a blocked client of a silent member is not served")
+        self.blocking.remove(blocked)
+        incoming.send_after(None, b"0", [encode_command(blocked.to_repeat())])
+        self.send(None)
+        return True
+
     def leader_lost(self, blocked: Blocked) -> None:
         self.end()
 

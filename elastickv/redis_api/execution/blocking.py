@@ -69,6 +69,10 @@ class Client(Recipient):
     def resumed(self, unfinished: Unfinished, argv: list[bytes], reply: object) -> None:
         """Take the reply of a request that has waited. `argv` is the command with which it can be repeated."""
 
+    def turn_away(self, blocked: Blocked) -> bool:
+        """If a reply might not reach the client, end its wait so that it asks again, and return True."""
+        return False
+
     @abstractmethod
     def leader_lost(self, blocked: Blocked) -> None:
         """End the wait on this node, which is no longer the leader."""
@@ -335,6 +339,8 @@ class Blocking:
             if record is None and not queue.any_change:
                 return
             if blocked.kind is not None and (record is None or record.type is not blocked.kind):
+                continue
+            if blocked.client.turn_away(blocked):
                 continue
             reply = self._run_again(blocked)
             if type(reply) is not Block:

@@ -97,6 +97,11 @@ class Node:
     def know(self, *nodes: Node) -> None:
         self.transport.set_peers({node.id: node.member for node in (self, *nodes)})
 
+    def is_dialing(self, other: Node) -> bool:
+        if not isinstance(self.transport, TcpTransport):
+            return False
+        return any(len(pair.links) < 2 for pair in self.transport._running.links._pairs_with(other.id).values())
+
     def say(self, to: Node, term: int = 1) -> None:
         self.transport.post(Message(Kind.HEARTBEAT, to.id, self.id, term=term))
 
@@ -115,6 +120,7 @@ async def connect(left: Node, right: Node) -> None:
     """Add two nodes to each other's members, and wait until both are connected."""
     left.know(right)
     right.know(left)
+    await until(lambda: not left.is_dialing(right) and not right.is_dialing(left))
     await until(lambda: left.transport.connected(right.id) and right.transport.connected(left.id))
 
 

@@ -76,6 +76,7 @@ class FakeStore:
         self.serving = True
         self.known_leader: Leader | None = Leader("n1", "127.0.0.1:50051")
         self.exclusion = ""
+        self.leaderless = False
         self.needs_space = False
         self.hold = False
         self.hold_reads = False

@@ -7,6 +7,7 @@ client that does not read them sends nothing more. The head of a request has the
 
 The leader may execute only some of the commands. The head of the answer is their number, and the body has their
 replies. If the number is 0, the body is the command to send instead of a blocking one: XREAD with an ID in place of $.
+This is also the answer that a blocked client gets in place of an element while its node is silent.
 
 A signal is `node:id`, a zero byte, and TIMEOUT, ERROR (as in CLIENT UNBLOCK) or CLOSE.
 """
@@ -50,6 +51,7 @@ class RelayForwarder(Forwarder):
         super().__init__(hub, owner, output, rules, general_loop)
         self._relay = hub.relay
         self._request = Request(self)
+        self._request.patience = self._patience
         self._name = b""
         """The cluster-wide name of the client; empty before its first request."""
         self._commands: list[Words] = []
@@ -134,6 +136,12 @@ class RelayForwarder(Forwarder):
             self._show([argv])
         return session.begin_waiting(argv, argv)
 
+    def _patience(self) -> float:
+        if self._unblock or not self._commands:
+            return 0.0
+        waited = self.hub.state.clock.monotonic() - self.session.waiting_since
+        return self.rules.waiting_seconds(self._commands[0]) - waited
+
     def _show(self, commands: list[Words]) -> None:
         state = self.hub.state
         state.stats.forwarded += len(commands)
@@ -143,7 +151,7 @@ class RelayForwarder(Forwarder):
 
     def unblock(self, how: bytes) -> None:
         if not self._unblock:
-            self._unblock = how
+            self._unblock, self._request.waits_until = how, 0.0
             self._relay.signal(self._request, REDIS, b"%b\0%b" % (self._name, how))
 
     def end_wait(self) -> None:

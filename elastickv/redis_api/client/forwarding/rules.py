@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
+from math import inf
 
 from elastickv.redis_api.client.forwarding.transactions import Packed
 from elastickv.redis_api.client.pending import Entry
@@ -90,6 +91,18 @@ class ForwardingRules:
             return all(self.only_reads(one) for one in argv.queue)
         route = self._router.get(argv)
         return route is not None and (route.readonly or route.is_local(argv) or Flag.REPEATABLE in route.command.flags)
+
+    def waiting_seconds(self, argv: Words) -> float:
+        """Return the timeout of a command that may wait for data, and otherwise 0."""
+        if not self.may_wait(argv):
+            return 0.0
+        words = [word.lower() for word in argv]
+        try:
+            if words[0].startswith(b"xread"):
+                return int(words[words.index(b"block") + 1]) / 1000 or inf
+            return max(0.0, float(words[1 if words[0].endswith(b"mpop") else -1]) or inf)
+        except (ValueError, IndexError, OverflowError):
+            return 0.0
 
     def may_wait(self, argv: Words) -> bool:
         """Whether this is a blocking command, which may wait for data."""

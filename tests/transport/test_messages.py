@@ -3,15 +3,20 @@
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from dataclasses import replace
+from random import Random
 from typing import Any
-from unittest.mock import Mock
 
 import pytest
 
+from elastickv.formats import FormatRange
 from elastickv.raft.types import Entry, Kind, Message, NodeId
 from elastickv.transport import wire
 from elastickv.transport.base import Hello
+from elastickv.transport.channels import Channels
+from elastickv.transport.dialing import CHANNELS, MESSAGES, Dialer
 from elastickv.transport.links import Links
+from elastickv.transport.messages import Messages
 from elastickv.transport.packets import HEADER_BYTES, PacketStream
 from elastickv.transport.settings import TransportSettings
 from tests.kit.clusters.transport_worlds import RecordingInbox
@@ -27,7 +32,7 @@ class FakeSocket(Wire):
         self.packets: list[bytes] = []
 
     def get_extra_info(self, name: str, default: Any = None) -> Any:
-        return Mock()  # its options do not matter here
+        return default
 
     def write(self, data: bytes | bytearray | memoryview) -> None:
         self.packets.append(bytes(data))
@@ -75,9 +80,22 @@ class FakeStream(PacketStream):
         self.socket.close()
 
 
-def make_links(node_id: NodeId = "n1", settings: TransportSettings | None = None) -> tuple[Links, RecordingInbox]:
+class Node:
+    def __init__(self, inbox, settings):
+        self.messages = Messages(inbox.own.node_id, inbox, settings)
+        self.post = self.messages.post
+        carriers = {MESSAGES: self.messages, CHANNELS: Channels()}
+        self.links = Links(inbox, Dialer(settings), carriers, settings, Random(1), lambda: None)
+
+    async def carry(self, stream, peer, *, opened_by_us):
+        self.links.met(replace(peer, formats=FormatRange(1, 2)))  # no pings
+        self.links._add(self.links._pairs_with(peer.node_id)[MESSAGES], stream, peer, opened_by_us=opened_by_us)
+        await stream.closed
+
+
+def make_links(node_id="n1", settings=None):
     inbox = RecordingInbox(hello(node_id))
-    return Links(node_id, inbox, settings or TransportSettings()), inbox
+    return Node(inbox, settings or TransportSettings()), inbox
 
 
 def hello(node_id: NodeId) -> Hello:
@@ -89,7 +107,7 @@ def message(term: int, data: bytes = b"") -> Message:
 
 
 @asynccontextmanager
-async def carried(links: Links, stream: FakeStream, opened_by_us: bool = True) -> AsyncIterator[None]:
+async def carried(links: Node, stream: FakeStream, opened_by_us: bool = True) -> AsyncIterator[None]:
     task = asyncio.create_task(links.carry(stream, hello("n2"), opened_by_us=opened_by_us))
     await asyncio.sleep(0)
     await asyncio.sleep(0)
@@ -205,16 +223,16 @@ async def test_an_invalid_packet_ends_the_stream_and_is_not_delivered() -> None:
     async with carried(links, stream):
         stream.receive_packet(b"\xff" * 20)
         await asyncio.sleep(0.001)
-        assert not links.connected("n2")
+        assert not links.links.hears("n2")
     assert not inbox.delivered
 
 
-async def test_close_ends_all_streams_and_later_ones_do_not_begin() -> None:
+async def test_stopping_ends_all_streams_and_reports_nothing() -> None:
     links, inbox = make_links()
     task = asyncio.create_task(links.carry(FakeStream(), hello("n2"), opened_by_us=True))
     await asyncio.sleep(0.001)
-    links.close()
+    links.messages.close()
+    await links.links.stop()
     await asyncio.wait_for(task, 1)
-    await asyncio.wait_for(links.carry(FakeStream(), hello("n2"), opened_by_us=True), 1)
     await asyncio.sleep(0)
     assert inbox.lost == []

@@ -1,0 +1,79 @@
+"""How the parts of a node reach other nodes. `transport` implements this.
+
+Two members keep their *links* open at all times, and watch them. A *channel* is a stream of bytes in both directions
+inside of a link, so opening one needs neither DNS nor a new connection. It ends with its link.
+
+Decision: docs/decisions/0013-peer-transport.md
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import Protocol
+
+
+class Cause(StrEnum):
+    """Why one node does not reach another. The values are labels of a metric."""
+
+    REFUSED = "refused"
+    NO_ANSWER = "no_answer"
+    DNS = "dns"
+    CERTIFICATE = "certificate"
+    LARGE_PACKETS = "large_packets"
+
+
+@dataclass(frozen=True, slots=True)
+class LinkFault:
+    source: str
+    target: str
+    cause: Cause
+    detail: str
+
+    def __str__(self) -> str:
+        return f"{self.source} cannot reach {self.target}: {self.detail}"
+
+
+class Watched(Protocol):
+    """The link of a channel: `get_extra_info("link")` of its transport."""
+
+    @property
+    def late(self) -> bool:
+        """Two pings are missing. What cannot be taken back should not be sent."""
+
+    @property
+    def silent(self) -> bool:
+        """One of the two ends has received nothing for nearly an election timeout. The link may still recover."""
+
+    @property
+    def silent_seconds(self) -> float:
+        """For how long that is so, without the pauses of this process."""
+
+
+class Network(Protocol):
+    def listen(self, service: str, accept: Callable[[str], asyncio.Protocol]) -> None:
+        """`accept` gets the ID of a member that opens a channel to this service. The member is authenticated."""
+
+    def open(self, node_id: str, service: str, protocol: asyncio.Protocol) -> None:
+        """Open a channel, and call `connection_made` at once. Raises ConnectionError when no link works.
+
+        The protocol is paused while written bytes wait for the network. It cannot pause reading. If the member does
+        not listen, the channel ends."""
+
+    def is_older(self, node_id: str) -> bool:
+        """Whether the member was last seen with a release that has no channels."""
+
+    def hears(self, node_id: str) -> bool:
+        """Whether a link for channels works. With an older member: whether it is connected."""
+
+    def faults(self) -> list[LinkFault]:
+        """What is wrong between this node and the members. One direction can fail while `hears` is true."""
+
+    def missed_members(self, leader: str) -> list[str]:
+        """Return the followers that this one does not reach, although the leader does. Of two such followers, only the
+        one that reaches fewer members gets the other as a result, so that the clients have nodes to go to."""
+
+    def watch(self, changed: Callable[[], None]) -> None:
+        """Call `changed` soon after a link has opened, ended, fallen silent or recovered."""
