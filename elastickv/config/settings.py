@@ -93,7 +93,7 @@ class RaftSettings:
         "electionTimeout",
         duration(least=0.05, most=600),
         "1s",
-        "a follower starts an election when it has received nothing from a leader for one to two times this duration; "
+        "a follower starts an election when it has received nothing from a leader for this duration; "
         "at least 3 times --heartbeatInterval, and less than 300ms counts as 300ms. If the process of the leader has "
         "ended, it starts one after 0.3 s",
     )

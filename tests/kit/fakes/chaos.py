@@ -23,6 +23,10 @@ class ChaosProxy:
         """Reset all connections after this many more bytes to the server. Then this becomes None."""
         self.damage: bytes | None = None
         """Replace the next occurrence of these bytes to the server with zeros. Then this becomes None."""
+        self.loses_large: bool | None = None
+        """A connection falls silent at its first large packet to the server (True), or from it (False)."""
+        self._inward: set[asyncio.StreamWriter] = set()
+        self._silent: set[asyncio.StreamWriter] = set()
 
     async def start(self) -> None:
         self._server = await asyncio.start_server(self._on_connection, "127.0.0.1", 0)
@@ -39,6 +43,13 @@ class ChaosProxy:
     def hold(self) -> None:
         """Stop forwarding, but keep the connections open."""
         self._flowing.clear()
+
+    def release(self) -> None:
+        self._flowing.set()
+
+    def forget(self, *, outward: bool = True) -> None:
+        """Drop all further bytes of the present connections, or only those to the server."""
+        self._silent |= self._writers if outward else self._inward
 
     async def stop(self) -> None:
         if self._server is not None:
@@ -57,6 +68,7 @@ class ChaosProxy:
         except OSError:
             writer.transport.abort()
             return
+        self._inward.add(far_writer)
         for one in (writer, far_writer):
             self._writers.add(one)
         for source, target, inward in ((reader, far_writer, True), (far_reader, writer, False)):
@@ -68,6 +80,10 @@ class ChaosProxy:
         try:
             while data := await source.read(65536):
                 await self._flowing.wait()
+                if inward is self.loses_large and len(data) > 1400:
+                    self._silent.add(target)
+                if target in self._silent:
+                    continue
                 if inward:
                     data = self._tamper(data)
                 target.write(data)
