@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Iterator
 from typing import Any
 
@@ -16,16 +15,15 @@ from elastickv.console.sessions import Sessions
 from elastickv.grpc_api.access import RAW
 from elastickv.metadata.reports import REPORTS_KEY
 from elastickv.observability import metrics as m
-from elastickv.observability.health import Health, liveness, readiness
+from elastickv.observability.health import Health, liveness
 from elastickv.observability.http import MetricsServer
 from elastickv.observability.metrics import Metrics
 from elastickv.observability.sources import ClusterPoints, dynamodb_operations, health, redis_commands
 
 
 class Figures:
-    def __init__(self, parts: Parts, stopping: asyncio.Event) -> None:
+    def __init__(self, parts: Parts) -> None:
         self._parts = parts
-        self._stopping = stopping
         settings = parts.settings
         self.metrics = Metrics(settings.raft.id, str(settings.grpc.address))
         self._register_metrics(parts)
@@ -33,7 +31,12 @@ class Figures:
         self.for_consoles = NodeFigures(self.recorder, parts.redis.state, self._console_facts)
         self.console = self._make_console(parts) if settings.metrics.console else None
         self.server = MetricsServer(
-            self.metrics, self._live, self._ready, token=settings.metrics.token, tls=parts.tls, console=self.console
+            self.metrics,
+            self._live,
+            parts.readiness.judge,
+            token=settings.metrics.token,
+            tls=parts.tls,
+            console=self.console,
         )
 
     def _make_console(self, parts: Parts) -> Console:
@@ -85,16 +88,11 @@ class Figures:
     def _live(self) -> Health:
         return liveness(self._parts.control.status())
 
-    def _ready(self) -> Health:
-        if self._stopping.is_set():
-            return Health(False, ("this node is stopping",))
-        return readiness(self._parts.control.status(), contact_limit_seconds=self._parts.contact_limit)
-
     def _register_metrics(self, parts: Parts) -> None:
         metrics, group, group_id = self.metrics, parts.group, parts.replica.settings.group_id
         metrics.register_source(ClusterPoints(parts.control))
         metrics.register_source(parts.grpc_counts)
-        metrics.register_source(health(self._live, self._ready))
+        metrics.register_source(health(self._live, parts.readiness.judge))
         metrics.register_source(redis_commands(lambda: parts.redis.state.commands))
         redis = parts.redis.state.stats
         metrics.register_value(m.REDIS_DURATION, lambda: redis.reads, "read")

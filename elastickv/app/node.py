@@ -43,7 +43,7 @@ class Node(Parts):
         """Why the node stopped by itself; empty when it was asked to stop."""
         super().__init__(settings, loop, rng or random.SystemRandom(), self.request_stop, self._observe)
         self.replica.on_fatal = self._on_fatal
-        self.figures = Figures(self, self.stop_requested)
+        self.figures = Figures(self)
         self.reload_credentials = Credentials(self, self.figures.server).reload
 
     async def _observe(self, request: ObserveRequest) -> bytes:
@@ -59,6 +59,7 @@ class Node(Parts):
         if self.stop_requested.is_set():
             self._drain_ended.set()
         self.stop_requested.set()
+        self.readiness.stop()
         self.grpc.drain()
 
     async def start(self) -> None:
@@ -105,6 +106,7 @@ class Node(Parts):
             await self.port.start(address.host, address.port, await self.grpc.start())
 
         await _listen("gRPC", "address", address, start())
+        self.readiness.start()
 
     async def _start_metrics(self) -> None:
         settings, address = self.settings.metrics, self.settings.metrics.address
@@ -127,6 +129,7 @@ class Node(Parts):
         def remaining(reserved: float = 0.0) -> float:
             return max(0.0, deadline - reserved - loop.time())
 
+        self.readiness.stop()
         await self._transfer_leadership(min(2.0, remaining()))
         if self.stop_requested.is_set() and self.settings.node.drain_time:
             deadline += await self._drain(self.settings.node.drain_time)

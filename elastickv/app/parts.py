@@ -8,6 +8,7 @@ import random
 from collections.abc import Awaitable, Callable
 
 from elastickv import __version__, format_0
+from elastickv.app.readiness import Readiness
 from elastickv.clock import SystemClock
 from elastickv.config import Settings, TlsSettings
 from elastickv.dynamodb_api.server import DynamoServer
@@ -63,14 +64,16 @@ class Parts:
         self.transport.serve_relay = self.relay.server.serve
         self.control.watch(self.relay.client.check_soon)
         self.grpc_counts = GrpcCounts()
-        self.contact_limit = 3 * raft.election_timeout
+        self.readiness = Readiness(
+            self.control, self.transport, self.relay.client, self._message_obstacles, raft.election_timeout
+        )
         self.grpc = GrpcServer(
             settings.grpc,
             self.store,
             self.control,
             self.relay,
             request_timeout=settings.node.request_timeout,
-            contact_limit_seconds=self.contact_limit,
+            ready=self.readiness.judge,
             finished=self.grpc_counts.finished,
             serve_dynamodb=self._serve_dynamodb,
             figures=figures,
@@ -130,6 +133,9 @@ class Parts:
     async def _serve_dynamodb(self, data: bytes) -> bytes:
         """Handle a DynamoDB request that came over gRPC. The gRPC server is created before the DynamoDB server."""
         return await self.dynamo.serve_carried(data)
+
+    def _message_obstacles(self) -> list[str]:
+        return []
 
     def facts(self) -> Facts:
         """Facts that `elastickv status` and the consoles of all nodes use."""

@@ -1,6 +1,6 @@
 """The health service (grpc.health.v1). A service name is SERVING under these conditions:
 
-    ""                the node can serve requests, itself or through the leader (like /readyz of the metrics server)
+    ""                the node is ready (like /readyz of the metrics server)
     Distribution      the same
     RawKV             this node is the leader. Other nodes forward requests for RawKV, but clients use this to find the
                       leader
@@ -26,7 +26,6 @@ from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.calls import Methods
 from elastickv.grpc_api.errors import Context
 from elastickv.kv.ports import ClusterControl, Store
-from elastickv.observability.health import readiness
 
 LEADER_SERVICE: Final = "quis.RaftLeader"
 
@@ -38,20 +37,19 @@ class Health:
         self,
         store: Store,
         control: ClusterControl,
+        ready: Callable[[], bool],
         *,
-        contact_limit_seconds: float = 5.0,
         poll_seconds: float = 0.25,
     ) -> None:
         self._store = store
         self._control = control
-        self._contact_limit_seconds = contact_limit_seconds
         self._poll_seconds = poll_seconds
         self._draining = False
         self._stopping = False
         self._watchers: set[asyncio.Event] = set()
         self._services: dict[str, Callable[[], bool]] = {
-            "": self._ready,
-            "Distribution": self._ready,
+            "": ready,
+            "Distribution": ready,
             "RawKV": self._is_leader,
             "TransactionalKV": self._is_leader,
             LEADER_SERVICE: self._is_leader,
@@ -61,13 +59,6 @@ class Health:
 
     def methods(self) -> Methods:
         return {"Check": self.check, "List": self.list, "Watch": self.watch}
-
-    def _ready(self) -> bool:
-        status = self._control.status()
-        if not readiness(status, contact_limit_seconds=self._contact_limit_seconds).ok:
-            return False
-        # Requests to a leader must wait until it has applied its first entry.
-        return self._store.serving or status.role != "leader"
 
     def _is_leader(self) -> bool:
         return self._store.serving

@@ -41,6 +41,7 @@ from elastickv.grpc_api.reflection import V1_SERVICE, V1ALPHA_SERVICE, Reflectio
 from elastickv.grpc_api.transactional_kv import TransactionalKv
 from elastickv.kv.ports import ClusterControl, Store
 from elastickv.network.tls import Certificate, Tls
+from elastickv.observability import health
 from elastickv.pb import console_pb2, distribution_pb2, dynamodb_pb2, raftadmin_pb2, rawkv_pb2, transactionalkv_pb2
 from elastickv.process.tasks import cancel
 from elastickv.relay import Relay
@@ -64,7 +65,7 @@ class GrpcServer:
         relay: Relay,
         *,
         request_timeout: float = 5.0,
-        contact_limit_seconds: float = 5.0,
+        ready: Callable[[], health.Health],
         finished: Finished = ignore,
         clock: Clock | None = None,
         admin_limits: AdminLimits | None = None,
@@ -77,8 +78,7 @@ class GrpcServer:
     ) -> None:
         """
         - `finished` is called after every call.
-        - `contact_limit_seconds`: the health service reports NOT_SERVING when there was no message from the leader for
-          this time.
+        - `ready` judges whether a client can do everything at this node.
         - `serve_dynamodb` handles the DynamoDB requests that other members forward over gRPC.
         - `figures` returns what the web consoles of all members show of this node.
         - `secret` returns the cluster secret, or nothing while the node has none.
@@ -102,7 +102,7 @@ class GrpcServer:
         )
         self.renew_connections = self._forwarder.renew_connections
         calls = LeaderCalls(store, relay, self._forwarder, request_timeout)
-        self._health = Health(store, control, contact_limit_seconds=contact_limit_seconds)
+        self._health = Health(store, control, lambda: ready().ok)
         raw = RawKv(
             store,
             control,

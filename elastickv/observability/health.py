@@ -1,9 +1,8 @@
 """Decides from a node's status whether it is live and ready.
 
 A node is *live* unless it has shut itself down. Other problems, such as a lost majority or a full disk, are not solved
-by restarting the process, so the node stays live. A node is *ready* when it has no problem, takes part in its cluster
-and has recently received a message from the leader; then clients can send requests to it. Otherwise the reasons tell
-the operator what to do.
+by restarting the process, so the node stays live. To be *ready*, a node must have no problem, take part in its cluster
+and have recently received a message from the leader. `app.readiness` adds what it needs from its links.
 """
 
 from __future__ import annotations

@@ -46,7 +46,6 @@ async def test_a_follower_can_serve_but_is_not_the_leader(node: Node) -> None:
 
 async def test_a_leader_that_has_not_applied_its_first_entry(node: Node) -> None:
     node.store.serving = False
-    assert not (await states(node))[""]
     assert not (await states(node))["quis.RaftLeader"]
 
 
@@ -89,7 +88,7 @@ async def test_watch_sends_the_status_and_each_change(node: Node, monkeypatch: p
 
 
 async def test_watch_notices_changes_that_are_not_reported(node: Node) -> None:
-    watch = node.stream(WATCH)
+    watch = node.stream(WATCH, service="RawKV")
     assert (await watch.read()).status == SERVING
     node.store.serving = False
     assert (await asyncio.wait_for(watch.read(), 8)).status == NOT_SERVING
@@ -137,7 +136,7 @@ async def test_stop_reports_not_serving_and_ends_the_watch() -> None:
 
 
 async def test_a_watch_that_is_sending_when_the_node_stops_reports_not_serving() -> None:
-    health = Health(FakeStore(), FakeControl(), contact_limit_seconds=5.0)
+    health = Health(FakeStore(), FakeControl(), lambda: True)
     watch = health.watch(HealthCheckRequest(), cast(Any, None))
     assert (await anext(watch)).status == SERVING
     health.stop()

@@ -19,6 +19,7 @@ from elastickv.config.kinds import Address
 from elastickv.grpc_api.admin import AdminLimits
 from elastickv.grpc_api.server import GrpcServer
 from elastickv.kv.ports import Leader
+from elastickv.observability.health import readiness
 from tests.kit.fakes.control import FakeControl
 from tests.kit.fakes.relay import lone_relay
 from tests.kit.fakes.store import FakeStore
@@ -72,6 +73,7 @@ async def grpc_node(
 ) -> AsyncIterator[Node]:
     store, control = store or FakeStore(), control or FakeControl()
     finished: list[tuple[str, str]] = []
+    options.setdefault("ready", lambda: readiness(control.status(), contact_limit_seconds=5))
     server = GrpcServer(
         settings
         or GrpcSettings(
