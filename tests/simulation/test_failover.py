@@ -60,7 +60,7 @@ def test_a_follower_without_a_connection_to_the_leader_does_not_replace_it(seed:
         assert leader is not None
         terms.append(leader.group.replica.node.term)
         follower = next(node for node in cluster.nodes.values() if node is not leader)
-        cluster.network.break_links(leader.id, follower.id)
+        cluster.stream_faults.reset(leader.id, follower.id)
 
         def cut() -> None:
             cluster.network.cut_links([(leader.id, follower.id), (follower.id, leader.id)])

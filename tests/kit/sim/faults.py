@@ -281,7 +281,7 @@ class FaultSchedule:
         node = cluster.leader() or self._any()
         others = [other for other in cluster.nodes if other != node.id and rng.random() < 0.8]
         for other in others:
-            cluster.network.break_links(node.id, other)
+            cluster.stream_faults.reset(node.id, other)
         if rng.random() < 0.5:
             # The last heartbeat may still be answered, so that the lease is as long as possible.
             links = [*product([node.id], others), *product(others, [node.id])]
@@ -325,7 +325,7 @@ class FaultSchedule:
             if resets:
                 # The others believe that the leader has stopped, and vote as soon as its lease may have ended.
                 for node in others:
-                    cluster.network.break_links(leader_id, node)
+                    cluster.stream_faults.reset(leader_id, node)
             cluster.world.after(0.05 if resets else 0.0, lambda: self._cut_for(links, 2.0))
             if restarts:
                 for node in others:

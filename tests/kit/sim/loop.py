@@ -8,6 +8,7 @@ SIGKILL. A process that was paused (SIGSTOP) handles all events of the meantime 
 from __future__ import annotations
 
 import asyncio
+import socket
 from asyncio import events
 from collections import deque
 from collections.abc import Callable, Coroutine, Generator, Iterator
@@ -17,7 +18,7 @@ from heapq import heappop, heappush
 from random import Random
 from typing import Any, TypeVar
 
-from tests.kit.sim.streams import Server, Stream, Streams
+from tests.kit.sim.streams import Rule, Server, Stream, Streams
 from tests.kit.sim.threads import SimThreads
 from tests.kit.sim.violation import Violation, internal_error
 
@@ -26,6 +27,8 @@ T = TypeVar("T")
 TURN_SECONDS = 0.00005
 MANY_STEPS = 100_000
 """From then on turns are short, so that large values in pieces of one byte do not look like a cluster that hangs."""
+SLOW_DNS_SECONDS = 5.0
+SYN_SECONDS = 1.0
 MOST_STEPS = 5_000_000
 EPOCH_SECONDS = 1_700_000_000
 """The Unix time at which each run begins."""
@@ -283,6 +286,14 @@ class NodeLoop(asyncio.AbstractEventLoop):
     ) -> Server:
         return self._streams.listen(self, factory, port)
 
+    async def getaddrinfo(self, host: str, port: int | None, **options: Any) -> list[tuple[Any, ...]]:
+        network = self._streams.network
+        if (Rule.DNS_IS_SLOW, self.name, host) in network.rules:
+            await asyncio.sleep(SLOW_DNS_SECONDS)
+        if (Rule.DNS_FAILS, self.name, host) in network.rules:
+            raise socket.gaierror(socket.EAI_AGAIN, "Temporary failure in name resolution")
+        return [(socket.AF_INET, socket.SOCK_STREAM, 0, "", (self._streams.ip_of(host), port))]
+
     async def create_connection(
         self, factory: Callable[[], asyncio.Protocol], host: str, port: int
     ) -> tuple[Stream, asyncio.Protocol]:
@@ -293,8 +304,10 @@ class NodeLoop(asyncio.AbstractEventLoop):
 
         self._streams.later(arrive)
         await arrived
+        while self._streams.drops_call(self.name, host, port):  # noqa: ASYNC110
+            await asyncio.sleep(SYN_SECONDS)
         protocol = factory()
-        stream = self._streams.connect(self, protocol, port)
+        stream = self._streams.connect(self, protocol, port, host)
         if stream is None:
             raise ConnectionRefusedError(port)
         return stream, protocol

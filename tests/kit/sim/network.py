@@ -1,7 +1,8 @@
-"""Connects the simulated processes with the in-memory transport. Each node handles messages in its own loop."""
+"""The state of the network, and the in-memory transport between processes that each have their own loop."""
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from random import Random
@@ -11,9 +12,9 @@ from elastickv.raft.types import Message, NodeId, SnapshotMeta
 from elastickv.transport.base import Hello, Inbox, Refusal, SnapshotSource
 from elastickv.transport.settings import TransportSettings
 from tests.kit.fakes.in_memory_transport import Faults, InMemoryNetwork, InMemoryTransport, Link
-from tests.kit.fakes.relay import dialer
 from tests.kit.fakes.schedulers import run_now
 from tests.kit.sim.loop import World
+from tests.kit.sim.streams import Rule
 
 if TYPE_CHECKING:
     from tests.kit.sim.node import SimNode
@@ -21,8 +22,6 @@ if TYPE_CHECKING:
 SETTINGS = TransportSettings(
     backoff_min_seconds=0.02, backoff_max_seconds=0.3, snapshot_reserve_bytes=0, snapshot_chunk_bytes=16 << 10
 )
-
-RELAY_PORT_OFFSET = 2000
 
 
 class _Scheduler:
@@ -43,6 +42,21 @@ class SimNetwork(InMemoryNetwork):
         super().__init__(_Scheduler(world), random, faults)
         self._count: dict[tuple[NodeId, NodeId], int] = {}
         self.largest_entry_bytes = 64 << 10
+        self.rules: Counter[tuple[Rule, NodeId, NodeId]] = Counter()
+        self.without_power: set[NodeId] = set()
+
+    def impose(self, rule: Rule, links: Sequence[tuple[NodeId, NodeId]]) -> Callable[[], None]:
+        """Like `cut_links`."""
+        added = Counter((rule, *link) for link in links)
+        self.rules += added
+
+        def repair() -> None:
+            self.rules -= added
+
+        return repair
+
+    def admits(self, message: Message) -> bool:
+        return all(len(entry.data) <= self.largest_entry_bytes for entry in message.entries)
 
     def cut_links(self, links: Sequence[tuple[NodeId, NodeId]]) -> Callable[[], None]:
         """Cut links in one direction each. Returns a function that repairs them."""
@@ -62,13 +76,18 @@ class SimNetwork(InMemoryNetwork):
 
     def heal(self) -> None:
         self._count.clear()
+        self.rules.clear()
         super().heal()
 
     def send(self, link: Link, message: Message, to: InMemoryTransport) -> None:
-        if any(len(entry.data) > self.largest_entry_bytes for entry in message.entries):
-            self.close_link(link)  # the message is larger than the limit
-        else:
+        if self.admits(message):
             super().send(link, message, to)
+        else:
+            self.close_link(link)
+
+    def _report_closed(self, to: InMemoryTransport, peer: NodeId) -> None:
+        if peer not in self.without_power:
+            super()._report_closed(to, peer)
 
     def find(self, address: str, caller: InMemoryTransport) -> InMemoryTransport | None:
         found = super().find(address, caller)
@@ -116,20 +135,36 @@ class _Mailbox:
 
 
 class SimTransport(InMemoryTransport):
+    """For runs without Redis clients. It carries only Raft, so as a `Network` it takes all nodes for older ones."""
+
+    dropped = dropped_links = 0
+
     def __init__(self, node: SimNode, network: SimNetwork, address: str, incoming: Path) -> None:
         super().__init__(network, address, incoming, SETTINGS)
         self.node = node
         self._loop = node.loop
         self._has_made_room = False
-        self.open_relay = dialer(node.id, self._relay_port)
 
-    def _relay_port(self, node_id: NodeId, address: str) -> int:
-        """The handshake would refuse copies of members, and members that are not at this address."""
-        member = self.node.cluster.nodes.get(node_id)
-        genuine = (
-            member is not None and member.address == address and self.node.cluster.nodes.get(self.node.id) is self.node
-        )
-        return member.redis_port + RELAY_PORT_OFFSET if genuine else 0
+    async def open_relay(self, node_id: NodeId, address: str) -> None:
+        raise ConnectionRefusedError(address)
+
+    def listen(self, service: str, accept: object) -> None:
+        """No channel is ever opened."""
+
+    def watch(self, changed: object) -> None:
+        """No channel ever becomes possible."""
+
+    def is_older(self, node_id: NodeId) -> bool:
+        return True
+
+    def hears(self, node_id: NodeId) -> bool:
+        return self.connected(node_id)
+
+    def faults(self) -> list[object]:
+        return []
+
+    def missed_members(self, leader: NodeId) -> list[NodeId]:
+        return []
 
     async def start(self, inbox: Inbox) -> None:
         await super().start(_Mailbox(self.node, inbox))
@@ -150,9 +185,8 @@ class SimTransport(InMemoryTransport):
         super().send_snapshot(message, meta, source, sent)
 
     def has_room(self, message: Message) -> bool:
-        """On a tight disk, a snapshot only fits when the old state is deleted."""
         node = self.node
-        if not node.cluster.tight_disks or message.snapshot.conf_state.format_version < 2:
+        if not node.is_too_tight_for(message):
             return True
         if self._has_made_room and node.group.replica.awaits_snapshot:
             return True

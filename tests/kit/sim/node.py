@@ -26,7 +26,7 @@ from elastickv.config.settings import (
 from elastickv.errors import KvError
 from elastickv.formats import SUPPORTED
 from elastickv.raft.ready import Ready
-from elastickv.raft.types import Entry, NodeId, Role
+from elastickv.raft.types import Entry, Message, NodeId, Role
 from elastickv.runtime.control import GroupControl
 from elastickv.runtime.group import Group
 from elastickv.runtime.replica import Replica
@@ -38,10 +38,9 @@ from elastickv.storage.durable import disk_error
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.lmdb_env import LmdbEnvironment, WriteTransaction
 from elastickv.storage.log_segment import Record
-from tests.kit.fakes.relay import RelayPort
 from tests.kit.sim.front_end import port_of
 from tests.kit.sim.loop import NodeClock, NodeLoop
-from tests.kit.sim.network import RELAY_PORT_OFFSET, SimTransport
+from tests.kit.sim.network import SimTransport
 from tests.kit.sim.profile import (
     CLOCK_DRIFT,
     ELECTION_SECONDS,
@@ -50,6 +49,7 @@ from tests.kit.sim.profile import (
     TICKS_PER_HEARTBEAT,
 )
 from tests.kit.sim.threads import SimThreads
+from tests.kit.sim.transport import StreamTransport
 
 if TYPE_CHECKING:
     from tests.kit.sim.cluster import Cluster
@@ -153,13 +153,16 @@ class SimProcess(Node):
             )
         directory = SimDirectory.open(machine.directory, machine.id, machine.formats)
         directory.node = machine
-        network = machine.cluster.network
-        self.transport = machine.transport = SimTransport(machine, network, machine.address, directory.incoming_dir)
+        if profile.redis:
+            self.transport = StreamTransport(machine, directory.incoming_dir, rng)
+        else:
+            self.transport = SimTransport(machine, machine.cluster.network, machine.address, directory.incoming_dir)
+        machine.transport = self.transport
         return SimGroup(machine, SimReplica(machine, settings, directory, rng))
 
     async def _listen_for_grpc(self) -> None:
-        port = self._machine.redis_port + RELAY_PORT_OFFSET
-        self._machine.cluster.streams.listen(self._machine.loop, RelayPort(self.transport.serve_relay), port)
+        address, streams = self.settings.grpc.address, self._machine.cluster.streams
+        streams.listen(self._machine.loop, self.port._listener._protocol, address.port, streams.ip_of(address.host))
 
     async def _check_own_name(self) -> None:
         """The names of simulated machines must not reach the real resolver."""
@@ -200,7 +203,7 @@ class SimNode:
         self.group: SimGroup
         self.store: GroupStore
         self.control: GroupControl
-        self.transport: SimTransport
+        self.transport: SimTransport | StreamTransport
 
     @property
     def up(self) -> bool:
@@ -218,6 +221,7 @@ class SimNode:
         cluster, profile = self.cluster, self.cluster.profile
         rng = ProcessRandom(cluster.rng.getrandbits(64))
         self.life += 1
+        cluster.network.without_power.discard(self.id)
         self.running, self.paused = True, False
         cluster.note(self.id, "start", self.life)
         self.threads = SimThreads(cluster.world, rng, profile.disk_seconds)
@@ -273,11 +277,17 @@ class SimNode:
         self.clock.go_on()
         self.loop.kill()
         self.threads.kill()
-        self.transport.kill()
+        if isinstance(self.transport, SimTransport):
+            self.transport.kill()
         self.cluster.streams.killed(self.loop)
         self.group.replica.engine._environment.close()
         self.group.replica.log.close()
         self.group.replica.data_dir.close()
+
+    def lose_power(self) -> None:
+        """Like `crash`, but no kernel tells the other nodes, and the machine is silent until it is started."""
+        self.cluster.network.without_power.add(self.id)
+        self.crash()
 
     def pause(self, *, with_clock: bool = False) -> None:
         """Pause the process, as with SIGSTOP, or `with_clock` as a hypervisor does."""
@@ -321,6 +331,10 @@ class SimNode:
         """Replace the disk of a stopped process with an empty one."""
         self._disks += 1
         self.directory = self.cluster.root / f"{self.id}-{self._disks}"
+
+    def is_too_tight_for(self, message: Message) -> bool:
+        """Whether this snapshot only fits when the old state is deleted."""
+        return self.cluster.tight_disks and message.snapshot.conf_state.format_version >= 2
 
     def limit_disk(self, environment: LmdbEnvironment) -> None:
         """Let writes of this environment fail while the disk is full."""

@@ -1,20 +1,17 @@
-"""Breaks the streams of the relay at any byte. Both sides may notice it, or one, or none."""
+"""Breaks streams between nodes at any byte, mostly those of the relay. Both sides may notice it, or one, or none."""
 
 from __future__ import annotations
 
 from random import Random
 from typing import TYPE_CHECKING
 
-from tests.kit.sim.front_end import port_of
-from tests.kit.sim.network import RELAY_PORT_OFFSET
 from tests.kit.sim.streams import Break, Stream
 
 if TYPE_CHECKING:
     from tests.kit.sim.cluster import Cluster
 
-FIRST_RELAY_PORT = port_of("n1") + RELAY_PORT_OFFSET
-OPENING_BYTES = 40
-"""About what each side sends before the first request."""
+OPENING_BYTES = 300
+"""About what each side sends in the handshake."""
 
 
 class StreamFaults:
@@ -34,19 +31,30 @@ class StreamFaults:
             self.begin()
 
     def relay_streams(self) -> list[Stream]:
-        return [end for end in self._cluster.streams.working() if end.port >= FIRST_RELAY_PORT]
+        """Return both sides of the working connections that carry forwarded requests."""
+        used = []
+        for node in self._cluster.nodes.values():
+            if node.running and (relay := node.relay.client._link) is not None:
+                used.append((relay.stream.link or relay).stream._transport)
+        return [end for end in self._cluster.streams.working() if end in used or end.peer in used]
+
+    def reset(self, left: str, right: str) -> None:
+        """Reset all connections between two nodes, with either transport."""
+        self._cluster.network.break_links(left, right)
+        for end in self._cluster.streams.between(left, right):
+            end.break_now(Break(0, sender_notices=True, receiver_notices=True))
 
     def break_one(self) -> None:
         """Let a stream break within its next bytes, and sometimes the next stream while it is opened."""
         rng = self._rng
-        if ends := self.relay_streams():
+        if ends := (rng.random() < 0.8 and self.relay_streams()) or self._cluster.streams.working():
             end = rng.choice(ends)
             on_its_way = end.get_write_buffer_size()
             self._plan(end, on_its_way + rng.choice([0, 40, 200]))
             self._breaks_opening = rng.random() < 0.15
 
     def _connected(self, end: Stream) -> None:
-        if self._breaks_opening and end.port >= FIRST_RELAY_PORT:
+        if self._breaks_opening and end.between_nodes:
             self._breaks_opening = False
             self._plan(self._rng.choice([end, end.peer]), OPENING_BYTES)
 

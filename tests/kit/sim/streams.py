@@ -1,7 +1,8 @@
 """Simulates TCP connections for `create_server` and `create_connection`.
 
 Data arrives in order, in pieces of any size. While a link is cut, it waits, as with TCP. When a process is killed, its
-connections are reset. A `Break` ends a connection at any byte.
+connections are reset. A `Break` ends a connection at any byte. Between nodes, the kernel ends a connection that has
+not worked for KERNEL_SECONDS.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ import asyncio
 import math
 from collections.abc import Callable
 from dataclasses import dataclass
+from enum import Enum
 from itertools import count
 from random import Random
 from typing import TYPE_CHECKING, Any
@@ -22,6 +24,20 @@ RETRY_SECONDS = 0.1
 """Time between two attempts to send data over a cut link."""
 BUFFER_BYTES = 64 << 10
 """A protocol that wants no write buffer is paused while more than this is on its way."""
+KERNEL_SECONDS = 6.0
+MTU_BYTES = 1400
+LOCAL = "127.0.0.1"
+"""All listeners but those of --address have this IP address, and ports of their own."""
+
+
+class Rule(Enum):
+    """What is wrong on the way from one machine to another one, besides a cut. Only streams notice these."""
+
+    NO_NEW_CONNECTIONS = "no new connections"
+    ONLY_THE_NODE_PORT = "only the port of --address is open"
+    NO_LARGE_PACKETS = "large packets vanish"
+    DNS_FAILS = "DNS fails"
+    DNS_IS_SLOW = "DNS is slow"
 
 
 @dataclass(slots=True)
@@ -46,6 +62,11 @@ class Stream(asyncio.Transport):
         self.own_port = port
         self.planned: Break | None = None
         self.broken = False
+        self.between_nodes = False
+        self.orphaned = False
+        """The other process has ended unnoticed. Its machine answers the next data with a reset, if it can."""
+        self._stuck_seconds = 0.0
+        self._reset = False
         self.loop = loop
         self.peer: Stream
         self._streams = streams
@@ -75,11 +96,21 @@ class Stream(asyncio.Transport):
 
     def _arrive(self) -> None:
         self._travelling = False
-        if self.broken:
+        if self.broken and not self.orphaned:
             return
-        if self._streams.network.is_cut(self.loop.name, self.peer.loop.name):
-            self._travelling = True
-            self._streams.world.after(RETRY_SECONDS, self._arrive)
+        if self.between_nodes and self._streams.drops(self.loop.name, self.peer.loop.name, len(self._out)):
+            self._stuck_seconds += RETRY_SECONDS
+            if self._stuck_seconds < KERNEL_SECONDS:
+                self._travelling = True
+                self._streams.world.after(RETRY_SECONDS, self._arrive)
+            else:
+                self.peer.orphan()
+                self._time_out()
+            return
+        self._stuck_seconds = 0.0
+        if self.orphaned:
+            if not self._streams.drops(self.peer.loop.name, self.loop.name):
+                self.lose()
             return
         size = self._streams.piece_size(len(self._out))
         planned = self.planned
@@ -103,8 +134,21 @@ class Stream(asyncio.Transport):
             self._full = False
             self._protocol.resume_writing()
 
+    def fall_silent(self) -> None:
+        for end in (self, self.peer):
+            end.broken = True
+            self._streams.world.after(KERNEL_SECONDS, end._time_out)
+
+    def orphan(self) -> None:
+        self.orphaned = True
+        self.fall_silent()
+
+    def _time_out(self) -> None:
+        self._closing = True
+        self.loop.call_soon(self._end, TimeoutError())
+
     def break_now(self, how: Break) -> None:
-        self.broken = self.peer.broken = True
+        self.fall_silent()
         self._streams.breaks += 1
         rest = self._out if how.late_seconds else b""
 
@@ -126,24 +170,40 @@ class Stream(asyncio.Transport):
         if self._held and self._reading and not self._lost:
             data, self._held = self._held, b""
             self._protocol.data_received(data)
+        if self._reset and self._reading:
+            self.loop.call_soon(self._end, ConnectionResetError())
 
     def lose(self) -> None:
-        """End the connection."""
-        if not self._lost:
+        """Let this side notice that the other one has ended the connection."""
+        if self.between_nodes:
+            self._reset = True
+            self.loop.call_soon(self._deliver)
+        elif not self._lost:
             self._closing = True
             self.loop.call_soon(self._tell_lost)
 
     def _tell_lost(self) -> None:
         self._deliver()
+        self._end(None)
+
+    def _end(self, error: Exception | None) -> None:
         if not self._lost:
-            self._lost = True
-            self._protocol.connection_lost(None)
+            self._lost = self._closing = True
+            self._protocol.connection_lost(error)
 
     def close(self) -> None:
         if not self._closing:
             self._closing = True
+            if self.between_nodes:
+                self._reading = False
             self._travel()
             self.loop.call_soon(self._tell_lost)
+
+    def can_write_eof(self) -> bool:
+        return False
+
+    def set_protocol(self, protocol: asyncio.Protocol) -> None:
+        self._protocol = protocol
 
     def abort(self) -> None:
         self._out = b""
@@ -160,7 +220,8 @@ class Stream(asyncio.Transport):
 
     def resume_reading(self) -> None:
         self._reading = True
-        self.loop.call_soon(self._deliver)
+        if self._held or self._reset:
+            self.loop.call_soon(self._deliver)
 
     def set_write_buffer_limits(self, high: int | None = None, low: int | None = None) -> None:
         self._high = high or BUFFER_BYTES
@@ -181,7 +242,7 @@ class Server:
         return "127.0.0.1", self._port
 
     def close(self) -> None:
-        self._streams.listeners.pop(self._port, None)
+        self._streams.listeners.pop((LOCAL, self._port), None)
 
 
 class Streams:
@@ -190,13 +251,14 @@ class Streams:
     def __init__(self, world: World, network: SimNetwork, rng: Random) -> None:
         self.world = world
         self.network = network
-        self.listeners: dict[int, tuple[NodeLoop, Callable[[], asyncio.Protocol]]] = {}
+        self.listeners: dict[tuple[str, int], tuple[NodeLoop, Callable[[], asyncio.Protocol]]] = {}
         self.splitting = 0.0
         """The probability that only a part of the data on its way arrives at once."""
         self.breaks = 0
         self.on_connection: Callable[[Stream], None] = lambda stream: None
         """Called with the caller's side of each new connection."""
         self._rng = rng
+        self._ips: dict[str, str] = {}
         self._ports = count(20_000)
         self._ends: list[Stream] = []
 
@@ -211,18 +273,44 @@ class Streams:
             return min(size, 1 + int(self._rng.random() ** 2 * size))
         return size
 
-    def working(self) -> list[Stream]:
-        """Return both sides of the connections that are neither closed nor broken."""
-        return [end for end in self._ends if not (end.broken or end.is_closing() or end.peer.is_closing())]
+    def ip_of(self, host: str) -> str:
+        return self._ips.setdefault(host, f"192.0.2.{len(self._ips) + 1}")
 
-    def listen(self, loop: NodeLoop, factory: Callable[[], asyncio.Protocol], port: int) -> Server:
-        self.listeners[port] = loop, factory
+    def drops(self, sender: str, to: str, size: int = 0) -> bool:
+        """Whether so many bytes vanish on their way between two machines."""
+        network = self.network
+        if network.is_cut(sender, to) or to in network.without_power:
+            return True
+        return size > MTU_BYTES and (Rule.NO_LARGE_PACKETS, sender, to) in network.rules
+
+    def drops_call(self, caller: str, ip: str, port: int) -> bool:
+        """Whether an attempt to connect gets no answer."""
+        if (ip, port) not in self.listeners or caller == "clients":
+            return False
+        callee, rules = self.listeners[ip, port][0].name, self.network.rules
+        return (
+            self.drops(caller, callee)
+            or self.drops(callee, caller)
+            or (Rule.NO_NEW_CONNECTIONS, caller, callee) in rules
+            or (ip == LOCAL and (Rule.ONLY_THE_NODE_PORT, caller, callee) in rules)
+        )
+
+    def working(self) -> list[Stream]:
+        """Return both sides of the connections between nodes that are neither closed nor broken."""
+        ends = [end for end in self._ends if end.between_nodes]
+        return [end for end in ends if not (end.broken or end.is_closing() or end.peer.is_closing())]
+
+    def between(self, near: str, far: str) -> list[Stream]:
+        return [end for end in self.working() if (end.loop.name, end.peer.loop.name) == (near, far)]
+
+    def listen(self, loop: NodeLoop, factory: Callable[[], asyncio.Protocol], port: int, ip: str = LOCAL) -> Server:
+        self.listeners[ip, port] = loop, factory
         return Server(self, port)
 
-    def connect(self, caller: NodeLoop, protocol: asyncio.Protocol, port: int) -> Stream | None:
-        """Connect to a server. Returns None if it does not respond."""
-        found = self.listeners.get(port)
-        if found is None or found[0].is_closed() or self.network.is_cut(caller.name, found[0].name):
+    def connect(self, caller: NodeLoop, protocol: asyncio.Protocol, port: int, ip: str = LOCAL) -> Stream | None:
+        """Connect to a server. Returns None if nothing listens there."""
+        found = self.listeners.get((ip, port))
+        if found is None or found[0].is_closed():
             return None
         loop, factory = found
         loop.call_soon(lambda: answering.connection_made(far))  # before a task that the factory starts
@@ -230,6 +318,7 @@ class Streams:
             answering = factory()
         near, far = Stream(self, caller, protocol, port), Stream(self, loop, answering, port)
         near.peer, far.peer = far, near
+        near.between_nodes = far.between_nodes = caller.name != "clients"
         near.own_port = next(self._ports)
         self._ends += near, far
         self.on_connection(near)
@@ -237,8 +326,13 @@ class Streams:
         return near
 
     def killed(self, loop: NodeLoop) -> None:
-        """Reset the connections of a killed process, as the kernel does."""
+        """Reset the connections of a killed process, as the kernel does if it can. Clients always notice it."""
         for end in self._ends:
-            if end.loop is loop and not end.broken:
+            if end.loop is not loop or end.broken:
+                continue
+            silent = loop.name in self.network.without_power or self.drops(loop.name, end.peer.loop.name)
+            if end.between_nodes and silent:
+                end.peer.orphan()
+            else:
                 self.later(end.peer.lose)
         self._ends = [end for end in self._ends if end.loop is not loop and end.peer.loop is not loop]

@@ -10,6 +10,7 @@ while it waits. Then the disk contains what the job has written so far, but its 
 from __future__ import annotations
 
 import asyncio
+import fcntl
 import os
 from collections import deque
 from collections.abc import Callable, Iterator
@@ -245,7 +246,8 @@ def slow_disk() -> Iterator[None]:
 
     def pwrite(descriptor: int, data: bytes | bytearray | memoryview, offset: int) -> int:
         thread = getcurrent()
-        if isinstance(thread, SimThread):
+        # Incoming snapshots cannot be read here. A start deletes them anyway.
+        if isinstance(thread, SimThread) and not fcntl.fcntl(descriptor, fcntl.F_GETFL) & os.O_WRONLY:
             size = len(data)
             thread.owner.unsynced = descriptor, offset, os.pread(descriptor, size, offset).ljust(size, b"\0")
         return real[2](descriptor, data, offset)

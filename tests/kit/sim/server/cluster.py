@@ -166,8 +166,8 @@ class ServerCluster(ShortRun):
 
     def _elect_early(self) -> None:
         """Waiting for the first election would be a tenth of the run. In a new cluster, nobody has a lease."""
-        self.world.run_until(0.05)
-        first = self.nodes[self.founders[0]]
+        first, *others = self.nodes.values()
+        self._wait(lambda: all(first.transport.connected(one.id) for one in others), 5.0, "no links", step=0.005)
         raw = first.group.replica.node
         raw._core.ticks_since_leader = raw._core.config.election_ticks
         first.loop.call_soon(raw.campaign)
