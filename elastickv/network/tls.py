@@ -17,7 +17,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from enum import Enum
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, cast
 
 CIPHERS: Final = "ECDHE+AESGCM:ECDHE+CHACHA20"
 """For TLS 1.2. All ciphers of TLS 1.3 are secure."""
@@ -102,16 +102,30 @@ class Tls:
             where = error.filename or f"{self.files.certificate} and {self.files.key}"
             raise TlsError(f"the certificate cannot be loaded from {where}: {reason_of(error)}") from None
         try:
-            certificate = _connect_in_memory(servers[Port.NODES], client, self.node_name)
+            chain = _connect_in_memory(servers[Port.NODES], client, self.node_name)
         except ssl.SSLError as error:
             raise TlsError(
                 f"other nodes would refuse the certificate in {self.files.certificate}: {reason_of(error)}"
             ) from None
-        if not self._has_names(certificate, self._node_id):
+        if not self._has_names(chain[0].get_info(), self._node_id):
             raise TlsError(f"the certificate in {self.files.certificate} needs the DNS name {self._node_id}")
-        self.expires = ssl.cert_time_to_seconds(str(certificate["notAfter"]))
-        """When the certificate expires, in Unix seconds."""
+        self.expires, self.expiring_authority = self._first_expiry(
+            servers[Port.NODES], chain, client.get_ca_certs(binary_form=True)
+        )
         self.contents, self._servers, self._clients = contents, servers, client
+
+    def _first_expiry(self, server: ssl.SSLContext, chain: list[Any], trusted: list[bytes]) -> tuple[int, str]:
+        """Return when the chain stops working, in Unix seconds, and the name of the authority that expires then. The
+        name is empty for the certificate of this node."""
+        first = min(chain, key=_expiry)
+        found = _expiry(first), "" if first is chain[0] else _subject(first.get_info())
+        encoded = ssl.PEM_cert_to_DER_cert(first.public_bytes())
+        others = [one for one in trusted if one != encoded]
+        if others and encoded in trusted:  # another certificate of the same authority may take its place
+            with suppress(OSError):
+                chain = _connect_in_memory(server, self._client(b"".join(others)), self.node_name)
+                return max(found, self._first_expiry(server, chain, others))
+        return found
 
     def server(self, port: Port) -> ssl.SSLContext:
         """The settings for new connections of clients."""
@@ -149,22 +163,32 @@ class Tls:
             context.set_alpn_protocols([port.value])
         return context
 
-    def _client(self) -> ssl.SSLContext:
+    def _client(self, trusted: bytes | None = None) -> ssl.SSLContext:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.hostname_checks_common_name = False
-        self._load(context)
+        self._load(context, trusted)
         return context
 
-    def _load(self, context: ssl.SSLContext) -> None:
+    def _load(self, context: ssl.SSLContext, trusted: bytes | None = None) -> None:
+        """`trusted` replaces the file of the authorities."""
         context.minimum_version = ssl.TLSVersion.TLSv1_2
         context.set_ciphers(CIPHERS)
         # With an empty password, an encrypted key is an error. Otherwise OpenSSL would ask for its password.
         context.load_cert_chain(self.files.certificate, self.files.key, password="")
-        context.load_verify_locations(self.files.authorities)
+        context.load_verify_locations(None if trusted else self.files.authorities, cadata=trusted)
 
 
 def _names(certificate: Mapping[str, Any]) -> set[str]:
     return {value for kind, value in certificate.get("subjectAltName", ()) if kind == "DNS"}
+
+
+def _expiry(certificate: Any) -> int:
+    return ssl.cert_time_to_seconds(certificate.get_info()["notAfter"])
+
+
+def _subject(certificate: Mapping[str, Any]) -> str:
+    parts: dict[str, str] = dict(pair for part in certificate["subject"] for pair in part)
+    return parts.get("commonName") or ", ".join(parts.values())
 
 
 def options_for_nodes(tls: Tls | None) -> dict[str, Any]:
@@ -172,8 +196,8 @@ def options_for_nodes(tls: Tls | None) -> dict[str, Any]:
     return tls.connection_options() if tls is not None and tls.connects else {}
 
 
-def _connect_in_memory(server: ssl.SSLContext, client: ssl.SSLContext, name: str) -> Mapping[str, Any]:
-    """Let a client connect to a server with the same certificate, and return it. Raises SSLError."""
+def _connect_in_memory(server: ssl.SSLContext, client: ssl.SSLContext, name: str) -> list[Any]:
+    """Let a client connect to a server with the same certificate, and return its verified chain. Raises SSLError."""
     to_server, to_client = ssl.MemoryBIO(), ssl.MemoryBIO()
     sides = (
         client.wrap_bio(to_client, to_server, server_hostname=name),
@@ -183,4 +207,5 @@ def _connect_in_memory(server: ssl.SSLContext, client: ssl.SSLContext, name: str
         for side in sides:
             with suppress(ssl.SSLWantReadError):
                 side.do_handshake()
-    return sides[0].getpeercert() or {}
+    # The public method needs Python 3.13, and returns bytes, for which the standard library has no parser.
+    return list(cast(Any, sides[0])._sslobj.get_verified_chain())
