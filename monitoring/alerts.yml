@@ -37,6 +37,17 @@ groups:
           summary: "{{ $labels.node_id }} runs, but clients cannot use it"
           runbook: docs/runbooks.md#elastickvnodenotready
 
+      # A node that is stopped raises ElastickvNodeDown instead.
+      - alert: ElastickvLinkFault
+        expr: >-
+          max by (cluster, source, target, cause) (elastickv_link_fault)
+          and on (cluster, target) label_replace(elastickv_live, "target", "$1", "node_id", "(.*)")
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.source }} cannot reach {{ $labels.target }}: {{ $labels.cause }}"
+          runbook: docs/runbooks.md#elastickvlinkfault
+
       # Planned restarts raise this, too. It ends after two minutes.
       - alert: ElastickvNodeRestarted
         expr: changes(process_start_time_seconds{job="elastickv"}[2m]) > 0
@@ -133,7 +144,7 @@ groups:
         expr: elastickv_tls_certificate_expiry_timestamp_seconds > 0 < time() + 14 * 24 * 3600
         labels: {severity: warning}
         annotations:
-          summary: "The certificate of {{ $labels.node_id }} expires in less than 14 days"
+          summary: "A certificate in the chain of {{ $labels.node_id }} expires in less than 14 days"
           runbook: docs/runbooks.md#elastickvcertificateexpires
 
       - alert: ElastickvArchiveIsBehind

@@ -133,6 +133,23 @@ tests:
               summary: n1 runs, but clients cannot use it
               runbook: docs/runbooks.md#elastickvnodenotready
 
+  - name: n1 cannot reach n2, which runs, and n3, which only runs in another cluster
+    interval: 1m
+    input_series:
+      - {series: 'elastickv_live{cluster="one", node_id="n2"}', values: 1x5}
+      - {series: 'elastickv_live{cluster="two", node_id="n3"}', values: 1x5}
+      - {series: 'elastickv_link_fault{cluster="one", node_id="n1", source="n1", target="n2", cause="dns"}', values: 1x5}
+      - {series: 'elastickv_link_fault{cluster="one", node_id="n1", source="n1", target="n3", cause="refused"}', values: 1x5}
+    alert_rule_test:
+      - {alertname: ElastickvLinkFault, eval_time: 1m}
+      - alertname: ElastickvLinkFault
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: one, source: n1, target: n2, cause: dns}
+            exp_annotations:
+              summary: "n1 cannot reach n2: dns"
+              runbook: docs/runbooks.md#elastickvlinkfault
+
   - name: All other alerts
     interval: 1m
     input_series:

@@ -215,6 +215,7 @@ def problems(  # noqa: C901
         elif has_moved(report):
             found.append(f"{node_id} reports: {report['problem']}")
         else:
+            before = len(found)
             if report["node_id"] != node_id:
                 found.append(f"{address} is {report['node_id']}, not {node_id}")
             if report["problem"]:
@@ -226,6 +227,9 @@ def problems(  # noqa: C901
                 found.append(f"{node_id} does not belong to a cluster yet")
             if facts["leader"] and report["leader_id"] != facts["leader"]:
                 found.append(f"{node_id} follows {report['leader_id'] or 'no leader'}, not {facts['leader']}")
+            # The other problems of this node, and a missing leader, are among its reasons.
+            if facts["leader"] and len(found) == before and (reasons := report.get("not_ready")):
+                found.append(f"{node_id} is not ready: {'; '.join(reasons)}")
             if report["applied_index"] < commit:
                 found.append(f"{node_id} has applied {report['applied_index']} of {commit} entries")
         if expected is None or not members:
@@ -298,6 +302,7 @@ def table(facts: Mapping[str, Any]) -> list[str]:
             lag = "-" if node["lag"] is None else node["lag"]
             row += [node["state"] if suffrage == "voter" else suffrage, node["term"], node["applied_index"], lag]
             remark = node["problem"] or ("cannot catch up" if node["id"] in stuck else "")
+            remark = remark or ("not ready" if node.get("not_ready") else "")
             rows.append([*map(str, row), node["version"], remark])
         else:
             rows.append([*row, "-", "-", "-", "-", "-", node["error"]])

@@ -8,12 +8,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import timedelta
 from typing import Final
 
 from elastickv.admin.client import Report
 from elastickv.admin.cluster import leader_of, stuck_members, upgrade_of
+from elastickv.admin.link_faults import LinkFaults, remedy_for
 from elastickv.admin.playbooks import PLAIN, Playbooks
 
 PROBLEM, WARNING = "problem", "warning"
@@ -54,11 +55,13 @@ class Notice:
 _PLAYBOOK: Final = "elastickv.cluster."
 _START: Final = f"{_PLAYBOOK}start"
 _REPLACE: Final = f"{_PLAYBOOK}scale -e elastickv_replace={{host}}"
+_SILENT: Final = r"(?P<node>\S+) at \S+ does not answer: "
+_NO_LEADER: Final = r"there is no leader$"
 _MOVED: Final = re.compile(r" runs at \S+, but the cluster knows it at ")
 
 REMEDIES: Final[tuple[tuple[str, str, str, *tuple[tuple[str, str], ...]], ...]] = (
     (
-        r"(?P<node>\S+) at \S+ does not answer: ",
+        _SILENT,
         "Start the node.",
         f"{_START} --limit {{host}}",
         ("If it has lost its data, or a new machine has its name in the inventory, replace it.", _REPLACE),
@@ -69,7 +72,7 @@ REMEDIES: Final[tuple[tuple[str, str, str, *tuple[tuple[str, str], ...]], ...]] 
         ),
     ),
     (
-        r"there is no leader$",
+        _NO_LEADER,
         "A majority of the voters must run and reach each other. Start the missing nodes.",
         _START,
         ("If most machines are lost for ever, this shows what is left, and how to continue.", f"{_PLAYBOOK}recover"),
@@ -134,6 +137,7 @@ REMEDIES: Final[tuple[tuple[str, str, str, *tuple[tuple[str, str], ...]], ...]] 
     ),
     (r"\S+ reports: wrong_cluster: ", "Correct the addresses, or the data directory of the node.", ""),
     (r"(?P<node>\S+) does not belong to a cluster yet$", "Add the node.", f"{_PLAYBOOK}scale"),
+    (r"\S+ is not ready: ", "Clients should use the other nodes. If this lasts, read the log of the node.", ""),
     (r"clock: ", "", "timedatectl set-ntp true"),
     (
         r"passwords and data are sent without encryption, ",
@@ -184,7 +188,10 @@ def notices(
     """Return all notices about a cluster, the most important first. `problems` are those of `cluster.problems`, and
     `now` is Unix time."""
     answers = [report for report in reports if report["reachable"]]
-    found = [notice(PROBLEM, text, (), playbooks) for text in problems]
+    links = LinkFaults(reports)
+    found = [_with_cause(notice(PROBLEM, text, (), playbooks), reports, links) for text in problems]
+    unnamed = [fault for fault in links.between_running_nodes() if not any(str(fault) in each.text for each in found)]
+    found += [Notice(WARNING, str(fault), remedy_for([fault])) for fault in unnamed]
     by_text: dict[str, list[str]] = {}
     for report in answers:
         for text in report.get("warnings", ()):
@@ -206,6 +213,23 @@ def notices(
     return found + _archive(answers, now, playbooks) + _backup(answers, now, playbooks)
 
 
+def _with_cause(problem: Notice, reports: Sequence[Report], links: LinkFaults) -> Notice:
+    """Replace the remedy if the cause is in the network."""
+    if silent := re.match(_SILENT, problem.text):
+        if faults := links.hiding(silent["node"]):
+            return Notice(PROBLEM, "; ".join((problem.text, *map(str, faults))), remedy_for(faults))
+        if silent["node"] in links.running:
+            remedy = "Other nodes still hear it. Check the network, the firewall and TLS between this machine and it."
+            return Notice(PROBLEM, problem.text, remedy)
+    elif re.match(_NO_LEADER, problem.text) and links.all:
+        if not any(links.seems_stopped(report["id"]) for report in reports):
+            remedy = "A majority of the voters must reach each other. The other messages say what prevents this."
+            return replace(problem, remedy=remedy, command="")
+    elif faults := [fault for fault in links.all if str(fault) in problem.text]:
+        return replace(problem, remedy=remedy_for(faults))
+    return problem
+
+
 def _space(answers: Sequence[Report]) -> list[Notice]:
     return [
         Notice(
@@ -224,9 +248,13 @@ def _certificates(answers: Sequence[Report], now: float, playbooks: Playbooks) -
     for report in answers:
         expires = report.get("certificate_expires")
         if expires and expires - now < CERTIFICATE_SECONDS:
-            left = _days(expires - now)
-            text = f"the certificate of {report['id']} " + (f"expires in {left}" if expires > now else "has expired")
-            found.append(Notice(WARNING, text, command=playbooks.command("certificates")))
+            when = f"expires in {_days(expires - now)}" if expires > now else "has expired"
+            if authority := report.get("certificate_authority"):
+                text = f'the certificate of the authority "{authority}" in the chain of {report["id"]} {when}'
+                found.append(Notice(WARNING, text, "Renew or replace the authority, as docs/tls.md describes."))
+            else:
+                text = f"the certificate of {report['id']} {when}"
+                found.append(Notice(WARNING, text, command=playbooks.command("certificates")))
     return found
 
 

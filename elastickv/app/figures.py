@@ -112,6 +112,7 @@ class Figures:
         metrics.register_value(m.RELAY_INTERRUPTED, lambda: relay.recovered, "recovered")
         metrics.register_value(m.RELAY_INTERRUPTED, lambda: relay.repeated, "repeated")
         metrics.register_source(lambda: [m.RELAY_UNKNOWN(count, reason) for reason, count in relay.unknown.items()])
+        metrics.register_value(m.LINKS_DROPPED, lambda: parts.transport.dropped_links)
         metrics.register_value(m.RAFT_DISPATCH_DROPPED, lambda: parts.transport.dropped, group_id)
         metrics.register_value(m.RAFT_PROPOSALS_FAILED, lambda: group.proposals_failed, group_id)
         metrics.register_value(m.LEASE_READS, lambda: group.executor.lease_reads, "hit")
@@ -138,6 +139,8 @@ class Figures:
         group_id = parts.replica.settings.group_id
         for member, durations in parts.group.round_trips.durations.items():
             yield m.RAFT_MEMBER_ROUND_TRIP(durations, group_id, member)
+        for fault in parts.transport.faults():
+            yield m.LINK_FAULT(1, fault.source, fault.target, fault.cause.value)
         if (space := parts.group.flushing.space) is not None:
             yield m.STORAGE_FREE_BYTES(space[0], group_id)
             yield m.STORAGE_DISK_BYTES(space[1], group_id)

@@ -72,6 +72,7 @@ class Parts:
             self.store,
             self.control,
             self.relay,
+            self.transport,
             request_timeout=settings.node.request_timeout,
             ready=self.readiness.judge,
             finished=self.grpc_counts.finished,
@@ -144,6 +145,7 @@ class Parts:
         return {
             "warnings": self.warnings,
             "certificate_expires": expires,
+            "certificate_authority": self.tls.expiring_authority if self.tls is not None else "",
             "backup_verified": self.backup_ms / 1000,
             "archive_restorable": None if archived_ms is None else archived_ms / 1000,
             "atomic_transactions": True,

@@ -71,9 +71,9 @@ class RaftSettings:
         "raftRedisMap",
         ADDRESS_MAP,
         "",
-        "Redis address of members by their Raft address, for Pub/Sub between nodes, for Sentinel and Cluster clients, "
-        "and for forwarding in format 1. Members announce their --redisAddress themselves, so this is only needed when "
-        "addresses are translated (NAT)",
+        "Redis address of members by their Raft address, for Sentinel and Cluster clients, for Pub/Sub with nodes of "
+        "earlier releases, and for forwarding in format 1. Members announce their --redisAddress themselves, so this "
+        "is only needed when addresses are translated (NAT)",
     )
     dynamo_map: Mapping[str, str] = flag(
         "raftDynamoMap",

@@ -35,6 +35,7 @@ from elastickv.admin.client import token
 from elastickv.config import UsageError, parse_address, secret_files
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.errors import Context
+from elastickv.grpc_api.node_calls import NodeContext
 from elastickv.kv.ports import ClusterControl
 from elastickv.network.tls import Certificate
 from elastickv.observability import audit
@@ -116,7 +117,7 @@ class Access:
 
     async def check(self, path: str, context: Context) -> None:
         """Raise KvError(PERMISSION_DENIED) when the caller may not use the method."""
-        if not self._direct and not self._client(context.peer()):
+        if not self._direct and not self._client_of(context):
             raise KvError(Fault.PERMISSION_DENIED, "connect to the port of --address, which requires TLS")
         if path not in PROTECTED:
             if self.tokens is None or path not in RAW or self._knows_secret(path, context):
@@ -128,7 +129,7 @@ class Access:
                     "from --grpcTokensFile, or use a certificate with this role",
                 )
             return
-        client = self._client(context.peer())
+        client = self._client_of(context)
         trusted = self._trust_members and path not in ALL_DATA
         if self._knows_secret(path, context) or self._has_role("admin", context):
             return
@@ -156,10 +157,17 @@ class Access:
                 role = "cluster secret"
             elif self._has_role("admin", context):
                 role = "admin"
-            peer = context.peer()
-            names = ", ".join(self._certificate(peer).names)
+            names = ", ".join(self._certificate_of(context).names)
             action = path.rpartition("/")[2]
-            audit.record(action, details, client=self._client(peer), role=role, certificate=names, outcome=outcome)
+            audit.record(
+                action, details, client=self._client_of(context), role=role, certificate=names, outcome=outcome
+            )
+
+    def _client_of(self, context: Context | NodeContext) -> str:
+        return context.client if isinstance(context, NodeContext) else self._client(context.peer())
+
+    def _certificate_of(self, context: Context | NodeContext) -> Certificate:
+        return context.certificate if isinstance(context, NodeContext) else self._certificate(context.peer())
 
     def _knows_secret(self, path: str, context: Context) -> bool:
         secret = self._secret()
@@ -171,7 +179,7 @@ class Access:
     def _has_role(self, role: str, context: Context) -> bool:
         """Whether the caller has this role or one with more rights."""
         tokens = self.tokens or {}
-        known = {tokens.get(_hash(given), "") for given in _given(context)} | self._certificate(context.peer()).roles
+        known = {tokens.get(_hash(given), "") for given in _given(context)} | self._certificate_of(context).roles
         return not known.isdisjoint(ROLES[ROLES.index(role) :])
 
     async def _is_member(self, client: str) -> bool:

@@ -39,7 +39,7 @@ from elastickv.kv.keyspace import BACKUP_KEY, read_u64, u64
 from elastickv.kv.ports import ClusterControl, Leader, Store
 from elastickv.kv.view import View
 from elastickv.metadata import archives
-from elastickv.observability.status import MemberStatus
+from elastickv.observability.status import ClusterStatus, MemberStatus
 from elastickv.pb import raftadmin_pb2 as pb
 
 log = logging.getLogger(__name__)
@@ -60,8 +60,8 @@ _ADMIN_STATES: Final = {
 ENTRIES_SECONDS: Final = 0.2
 """How often new log entries are sent to an archive."""
 
-_AWAIT: Final = Method("/RaftAdmin/Await", pb.AwaitResponse, write=True)
-_FORGET: Final = Method("/RaftAdmin/Forget", pb.ForgetResponse, write=True)
+_AWAIT: Final = Method("/RaftAdmin/Await", pb.AwaitResponse, write=True, without_link=True)
+_FORGET: Final = Method("/RaftAdmin/Forget", pb.ForgetResponse, write=True, without_link=True)
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,12 +81,14 @@ class RaftAdmin:
         control: ClusterControl,
         forwarder: Forwarder,
         futures: Futures,
+        judged_status: Callable[[], ClusterStatus],
         limits: AdminLimits | None = None,
     ) -> None:
         self._store = store
         self._control = control
         self._forwarder = forwarder
         self._futures = futures
+        self._judged_status = judged_status
         self._limits = limits or AdminLimits()
         self._stopping = False
 
@@ -203,7 +205,7 @@ class RaftAdmin:
         return self.stats_now()
 
     def stats_now(self) -> pb.StatsResponse:
-        return pb.StatsResponse(stats=stats(self._control.status()))
+        return pb.StatsResponse(stats=stats(self._judged_status()))
 
     async def last_contact(self, request: pb.LastContactRequest, _: Context) -> pb.LastContactResponse:
         return pb.LastContactResponse(unix_nano=self._control.status().last_contact_unix_nano)

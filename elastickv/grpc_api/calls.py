@@ -113,7 +113,7 @@ def service(
     authorize: Authorize = allow,
     performed: Performed = forget,
     interrupted: Performed = forget,
-) -> grpc.GenericRpcHandler[Any, Any]:
+) -> dict[str, grpc.RpcMethodHandler[Any, Any]]:
     """Create the handlers of a service. Raises ValueError unless `methods` has exactly the service's RPCs.
 
     The services of gRPC itself are an exception, because their RPCs depend on the installed version of a library. Those
@@ -123,12 +123,11 @@ def service(
     difference = methods.keys() ^ set(descriptor.methods_by_name)
     if difference and not descriptor.full_name.startswith("grpc."):
         raise ValueError(f"{descriptor.full_name}: RPCs and methods differ in {sorted(difference)}")
-    handlers = {
+    return {
         name: _handler(descriptor.methods_by_name[name], run, limit, finished, authorize, performed, interrupted)
         for name, run in methods.items()
         if name not in difference
     }
-    return grpc.method_handlers_generic_handler(descriptor.full_name, handlers)
 
 
 def serialize(message: Message) -> bytes:

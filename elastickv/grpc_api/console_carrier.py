@@ -22,7 +22,7 @@ from elastickv.pb import raftadmin_pb2 as admin_pb
 Figures = Callable[[pb.ObserveRequest], Awaitable[bytes]]
 """Returns the figures of this node, as JSON."""
 
-_OBSERVE: Final = Method(OBSERVE, pb.ObserveResponse, write=False)
+_OBSERVE: Final = Method(OBSERVE, pb.ObserveResponse, write=False, without_link=True)
 _RECORD_REPORT: Final = Method(RECORD_REPORT, pb.RecordReportResponse, write=True)
 _TRANSFER: Final = Method("/RaftAdmin/TransferLeadership", admin_pb.RaftAdminTransferLeadershipResponse, write=True)
 

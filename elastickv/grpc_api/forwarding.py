@@ -1,6 +1,8 @@
-"""Calls the gRPC servers of other nodes: for administration, and in a cluster of format 1 for data (`leader_calls`).
+"""Calls the gRPC methods of other nodes: for administration, and in a cluster of format 1 for data (`leader_calls`).
 
-Calls are sent on established connections only, so that the outcome of a write is rarely unknown.
+Calls use the links between the nodes (`node_calls`). gRPC itself only connects to older nodes, and for
+`Method.without_link`. Calls are sent on established connections only,
+so that the outcome of a write is rarely unknown.
 """
 
 from __future__ import annotations
@@ -18,8 +20,10 @@ from google.protobuf.message import Message
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.calls import HOP_KEY, serialize
 from elastickv.grpc_api.errors import Relayed, fault_of
+from elastickv.grpc_api.node_calls import call_node
 from elastickv.kv.forwarding import CONNECT_SECONDS
 from elastickv.kv.ports import Leader
+from elastickv.network.nodes import Network
 from elastickv.network.tls import Tls
 from elastickv.process.tasks import cancel
 
@@ -48,11 +52,14 @@ class Method:
     response: type[Message]
     write: bool
     """A write must not be executed twice."""
+    without_link: bool = False
+    """It may be repeated, and must also work when one of the two nodes is excluded, or has just been removed."""
 
 
 class Forwarder:
     def __init__(
         self,
+        network: Network,
         *,
         request_timeout: float = 5.0,
         max_message_bytes: int = 64 << 20,
@@ -60,6 +67,7 @@ class Forwarder:
         tls: Tls | None = None,
     ) -> None:
         """`credentials` returns the metadata that other nodes require for a method."""
+        self._network = network
         self._credentials = credentials
         self._tls = tls if tls is not None and tls.connects else None
         self._request_timeout = request_timeout
@@ -82,16 +90,11 @@ class Forwarder:
 
     async def send(self, method: Method, request: Message, leader: Leader, timeout: float) -> Any:
         """Call the leader once. Raises KvError, as `execute_at_leader` expects it, or Relayed."""
-        loop = asyncio.get_running_loop()
-        deadline = loop.time() + timeout
-        channel = self._channel(leader.address)
+        if self._closed:
+            raise KvError(Fault.SHUTTING_DOWN, "this node is stopping; nothing was done")
         try:
-            async with asyncio.timeout(min(CONNECT_SECONDS, timeout)):
-                await channel.channel_ready()
-            call = channel.unary_unary(method.path, serialize, method.response.FromString)
-            metadata = ((HOP_KEY, "1"), *self._credentials(method.path))
-            return await call(request, timeout=max(0.0, deadline - loop.time()), metadata=metadata)
-        except TimeoutError:
+            return method.response.FromString(await self._call(method, serialize(request), leader, timeout))
+        except (TimeoutError, ConnectionError):
             raise KvError(Fault.NOT_LEADER, f"{leader.id} at {leader.address} cannot be reached") from None
         except grpc.aio.AioRpcError as error:
             raise _translate(leader, error) from None
@@ -99,6 +102,25 @@ class Forwarder:
             if not self._closed:
                 raise KvError(Fault.NOT_LEADER, "the connection to the leader was renewed") from None
             raise KvError(Fault.SHUTTING_DOWN, "this node is stopping; nothing was done") from None
+
+    async def _call(self, method: Method, request: bytes, node: Leader, timeout: float) -> bytes:
+        loop, network = asyncio.get_running_loop(), self._network
+        deadline = loop.time() + timeout
+        metadata = ((HOP_KEY, "1"), *self._credentials(method.path))
+        if not network.is_older(node.id):
+            try:
+                return await call_node(
+                    network, node.id, method.path, request, metadata, timeout=timeout, silence=self._request_timeout
+                )
+            except (ConnectionError, grpc.aio.AioRpcError) as error:
+                lost = isinstance(error, ConnectionError) or error.code() is grpc.StatusCode.UNAVAILABLE
+                if not (lost and method.without_link):
+                    raise
+        channel = self._channel(node.address)
+        async with asyncio.timeout(min(CONNECT_SECONDS, timeout)):
+            await channel.channel_ready()
+        call: grpc.aio.UnaryUnaryMultiCallable[bytes, bytes] = channel.unary_unary(method.path, None, None)
+        return await call(request, timeout=max(0.0, deadline - loop.time()), metadata=metadata)
 
     def _channel(self, address: str) -> grpc.aio.Channel:
         if self._closed:

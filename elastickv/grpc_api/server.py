@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import sys
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
@@ -35,11 +36,14 @@ from elastickv.grpc_api.forwarding import Forwarder
 from elastickv.grpc_api.futures import Futures
 from elastickv.grpc_api.health import Health
 from elastickv.grpc_api.leader_calls import LeaderCalls
+from elastickv.grpc_api.node_calls import SERVICE, NodeCalls
 from elastickv.grpc_api.raw_kv import RawKv
 from elastickv.grpc_api.raw_purge import RawPurge
 from elastickv.grpc_api.reflection import V1_SERVICE, V1ALPHA_SERVICE, Reflection
+from elastickv.grpc_api.stats import judged
 from elastickv.grpc_api.transactional_kv import TransactionalKv
 from elastickv.kv.ports import ClusterControl, Store
+from elastickv.network.nodes import Network
 from elastickv.network.tls import Certificate, Tls
 from elastickv.observability import health
 from elastickv.pb import console_pb2, distribution_pb2, dynamodb_pb2, raftadmin_pb2, rawkv_pb2, transactionalkv_pb2
@@ -63,6 +67,7 @@ class GrpcServer:
         store: Store,
         control: ClusterControl,
         relay: Relay,
+        network: Network,
         *,
         request_timeout: float = 5.0,
         ready: Callable[[], health.Health],
@@ -87,6 +92,8 @@ class GrpcServer:
         """
         self._settings = settings
         self._finished = finished
+        self._network = network
+        self._node_calls = NodeCalls(tls)
         limits = replace(admin_limits or AdminLimits(), request_timeout=request_timeout)
         self._futures = Futures(clock or SystemClock())
         direct = tls is None or not tls.required
@@ -95,6 +102,7 @@ class GrpcServer:
         )
         self.use_tokens(self.read_tokens())
         self._forwarder = Forwarder(
+            network,
             request_timeout=request_timeout,
             max_message_bytes=settings.max_message_bytes,
             credentials=self._access.credentials,
@@ -116,7 +124,9 @@ class GrpcServer:
         transactional = TransactionalKv(raw, calls)
         distribution = Distribution(calls, settings.routes)
         self.dynamodb = DynamoDbCarrier(self._forwarder, serve_dynamodb)
-        self._admin = RaftAdmin(store, control, self._forwarder, self._futures, limits)
+        self._admin = RaftAdmin(
+            store, control, self._forwarder, self._futures, lambda: judged(control.status(), ready(), network), limits
+        )
         admin = {**self._admin.methods(), **access_keys.methods(calls)}
         self.console = ConsoleCarrier(calls, self._forwarder, self._admin, figures)
         requests = settings.max_concurrent_requests
@@ -161,17 +171,20 @@ class GrpcServer:
             "grpc.keepalive_timeout_ms": 10_000,
         }
         self._server = server = grpc.aio.server(options=tuple(options.items()))
+        handlers = partial(
+            service,
+            finished=self._finished,
+            authorize=self._access.check,
+            performed=self._access.record,
+            interrupted=partial(self._access.record, outcome="unknown"),
+        )
         for descriptor, methods, limit in self._services:
-            handlers = service(
-                descriptor,
-                methods,
-                CallLimit(limit),
-                self._finished,
-                authorize=self._access.check,
-                performed=self._access.record,
-                interrupted=partial(self._access.record, outcome="unknown"),
-            )
-            server.add_generic_rpc_handlers((handlers,))
+            for_clients = handlers(descriptor, methods, CallLimit(limit))
+            server.add_generic_rpc_handlers((grpc.method_handlers_generic_handler(descriptor.full_name, for_clients),))
+            # Other nodes have limited the calls of their own clients.
+            for name, handler in handlers(descriptor, methods, CallLimit(sys.maxsize)).items():
+                self._node_calls.handlers[f"/{descriptor.full_name}/{name}"] = handler.unary_unary
+        self._network.listen(SERVICE, self._node_calls.accept)
         port = server.add_insecure_port("127.0.0.1:0")
         await server.start()
         self._purging = asyncio.create_task(self._raw_purge.run())
@@ -188,5 +201,5 @@ class GrpcServer:
         await cancel(self._purging)
         await self._futures.close()
         if self._server is not None:
-            await self._server.stop(grace)
+            await asyncio.gather(self._server.stop(grace), self._node_calls.stop(grace))
         await self._forwarder.close()

@@ -7,8 +7,12 @@ names of our own.
 
 from __future__ import annotations
 
+from dataclasses import asdict, replace
+
 from elastickv import __version__
-from elastickv.observability.status import ClusterStatus, to_stats
+from elastickv.network.nodes import Network
+from elastickv.observability.health import Health
+from elastickv.observability.status import ClusterStatus, Facts, to_stats
 
 # These are the versions that hashicorp/raft reports. Our nodes use another protocol between each other, but the
 # administration calls behave like those of these versions, and tools rely on that.
@@ -64,6 +68,17 @@ def configuration_text(status: ClusterStatus) -> str:
         for member in status.members
     )
     return f"[{' '.join(servers)}]"
+
+
+def judged(status: ClusterStatus, ready: Health, network: Network) -> ClusterStatus:
+    """Add the facts that would cost too much for each `ClusterControl.status`, which requests call."""
+    facts: Facts = {
+        **status.facts,
+        "not_ready": list(ready.reasons),
+        "link_faults": [asdict(fault) for fault in network.faults()],
+        "heard_members": [member.id for member in status.members if network.hears(member.id)],
+    }
+    return replace(status, facts=facts)
 
 
 def stats(status: ClusterStatus) -> dict[str, str]:

@@ -114,6 +114,15 @@ def _counter(name: str, help: str, *labels: str) -> Metric:
 BUILD_INFO = _gauge("elastickv_build_info", "Always 1; the labels are the running versions.", "version", "python")
 LIVE = _gauge("elastickv_live", "1 while /livez succeeds.")
 READY = _gauge("elastickv_ready", "1 while /readyz succeeds.")
+LINK_FAULT = _gauge(
+    "elastickv_link_fault",
+    "1 while one node cannot reach another, which may be stopped. The cause is refused, no_answer, dns, certificate "
+    "or large_packets.",
+    "source",
+    "target",
+    "cause",
+)
+LINKS_DROPPED = _counter("elastickv_links_dropped_total", "Connections with other nodes that ended in silence.")
 SCRAPE_ERRORS = _counter("elastickv_scrape_errors_total", "Errors while metrics were collected.")
 
 # ---- Raft -----------------------------------------------------------------------------------------------------------
@@ -339,7 +348,8 @@ BACKUP_VERIFIED = _gauge(
     "When the newest backup was made that `elastickv verify` has verified; 0 when there is none.",
 )
 TLS_EXPIRY = _gauge(
-    "elastickv_tls_certificate_expiry_timestamp_seconds", "When the certificate of this node expires; 0 without TLS."
+    "elastickv_tls_certificate_expiry_timestamp_seconds",
+    "The earliest expiry in the chain of certificates of this node; 0 without TLS.",
 )
 STORAGE_DISK_FULL = _gauge(
     "elastickv_storage_disk_full",

@@ -1,10 +1,12 @@
 """The status of a node, and the form of its facts in `RaftAdmin/Stats`."""
 
+import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Final, TypedDict
 
 _STUCK: Final = "cannot_catch_up."
+_JSON: Final = ("not_ready", "link_faults", "heard_members")
 
 
 class Facts(TypedDict, total=False):
@@ -22,13 +24,21 @@ class Facts(TypedDict, total=False):
     reclaimable_bytes: int
     """How much of it `elastickv defrag` would return to the file system."""
     certificate_expires: float | None
-    """Unix time; 0 without TLS, None when it is unknown."""
+    """The earliest expiry in the chain, in Unix time; 0 without TLS, None when it is unknown."""
+    certificate_authority: str
+    """The name of the authority whose certificate expires then; empty if that of the node is the first to expire."""
     archive_restorable: float | None
     """The newest time that the archive can restore, in Unix time; 0 when there is none, None without an archive."""
     backup_verified: float | None
     """When the newest verified backup was made, in Unix time; 0 when there is none, None when it is unknown."""
     atomic_transactions: bool
     """False for earlier releases, which can commit half a transaction, and lose updates in spite of WATCH."""
+    not_ready: list[str] | None
+    """The reasons of /readyz. Like the next two, it is only calculated for `Stats`, and None for earlier releases."""
+    link_faults: list[dict[str, str]] | None
+    """The fields of each `network.nodes.LinkFault`."""
+    heard_members: list[str] | None
+    """The members with which a link works."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,6 +116,7 @@ class ClusterStatus:
 def to_stats(facts: Facts) -> dict[str, str]:
     stats = {name: "" if value is None else str(value) for name, value in facts.items() if name != "cannot_catch_up"}
     stats["warnings"] = "\n".join(facts.get("warnings", ()))
+    stats |= {name: json.dumps(value) for name, value in facts.items() if name in _JSON}
     return stats | {_STUCK + member: reason for member, reason in facts.get("cannot_catch_up", {}).items()}
 
 
@@ -123,7 +134,11 @@ def from_stats(stats: Mapping[str, str]) -> Facts:
         "state_bytes": int(stats.get("state_bytes", "0")),
         "reclaimable_bytes": int(stats.get("reclaimable_bytes", "0")),
         "certificate_expires": time("certificate_expires"),
+        "certificate_authority": stats.get("certificate_authority", ""),
         "archive_restorable": time("archive_restorable"),
         "backup_verified": time("backup_verified"),
         "atomic_transactions": stats.get("atomic_transactions") == "True",
+        "not_ready": json.loads(stats.get("not_ready", "null")),
+        "link_faults": json.loads(stats.get("link_faults", "null")),
+        "heard_members": json.loads(stats.get("heard_members", "null")),
     }

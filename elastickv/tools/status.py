@@ -52,7 +52,7 @@ USAGE = """\
 Usage: elastickv status [flags]
 
 Asks a node for the members of the cluster and shows the status of each member. The exit code is 0 when the cluster is
-healthy: there is one leader, and every member answers, follows it and reports no problem. Otherwise it is 1.
+healthy: there is one leader, and every member answers, follows it and is ready. Otherwise it is 1.
 
 """
 

@@ -96,6 +96,10 @@ class Channel(asyncio.Transport):
         self._unsent_bytes = 0
         self._shared.loop.call_soon(self.protocol.connection_lost, error)
 
+    def get_extra_info(self, name: str, default: Any = None) -> Any:
+        found = self._stream.extra_info(name) if name in ("peername", "peercert") else None
+        return found or super().get_extra_info(name, default)
+
     def is_closing(self) -> bool:
         return self._closing
 

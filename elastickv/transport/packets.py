@@ -249,8 +249,11 @@ class PacketStream(asyncio.Protocol):
             connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, size)
 
     def _socket(self) -> Any:
+        return self.extra_info("socket")
+
+    def extra_info(self, name: str) -> Any:
         transport = self._transport
-        return None if transport is None or transport.is_closing() else transport.get_extra_info("socket")
+        return None if transport is None or transport.is_closing() else transport.get_extra_info(name)
 
     async def finish(self) -> None:
         """Send the end of the stream, and wait until the other node has closed the connection.

@@ -7,6 +7,7 @@ import pytest
 from elastickv.admin.cluster import problems, summary, table
 from elastickv.admin.notices import PROBLEM, WARNING, notices
 from elastickv.config import WITHOUT_TLS
+from elastickv.network.nodes import Cause
 from tests.kit.fakes.reports import report, silent, three
 
 NOW = 1_800_000_000.0
@@ -59,6 +60,11 @@ def test_a_dead_node() -> None:
     [
         ({"certificate_expires": NOW + 3.5 * DAY}, "the certificate of n2 expires in 3 days", ".certificates"),
         ({"certificate_expires": NOW - DAY}, "the certificate of n2 has expired", ".certificates"),
+        (
+            {"certificate_expires": NOW + DAY, "certificate_authority": "Root"},
+            'the certificate of the authority "Root" in the chain of n2 expires in 1 day',
+            "",
+        ),
         ({"backup_verified": 0, "applied_index": 12_345}, "no backup was verified yet", ".backup"),
         (
             {"archive_restorable": NOW - 600},
@@ -98,3 +104,46 @@ def test_nodes_without_tls_cause_one_warning_with_the_first_step_to_tls() -> Non
     (found,) = notices(reports, [], NOW)
     assert "`elastickv_tls: true` in the inventory" in found.remedy
     assert found.command.endswith("elastickv.cluster.site -e elastickv_tls_required=false")
+
+
+def missing_n3(node_id, cause, **changes):
+    return report(
+        node_id, link_faults=[{"source": node_id, "target": "n3", "cause": cause, "detail": "why"}], **changes
+    )
+
+
+@pytest.mark.parametrize("cause", Cause)
+def test_a_node_that_nobody_reaches_is_one_message(cause):
+    ((text, command),) = texts(n1=missing_n3("n1", cause), n2=missing_n3("n2", cause), n3=silent("n3"))
+    stopped = cause in (Cause.REFUSED, Cause.NO_ANSWER)
+    assert ("start" in command) is stopped
+    assert text.endswith("not reachable" if stopped else "n1 cannot reach n3: why; n2 cannot reach n3: why")
+
+
+def test_a_node_that_another_one_hears_need_not_be_started():
+    found = texts(n1=report("n1", heard_members=["n3"]), n2=missing_n3("n2", "refused"), n3=silent("n3"))
+    assert found == [("n3 at c:1 does not answer: not reachable", ""), ("n2 cannot reach n3: why", "")]
+
+
+def test_running_nodes_without_a_leader_need_not_be_started():
+    lost = {"state": "follower", "leader_id": "", "not_ready": ["no leader is known"]}
+    found = texts(n1=missing_n3("n1", "no_answer", **lost), n2=report("n2", **lost), n3=report("n3", **lost))
+    assert found == [("there is no leader", ""), ("n1 cannot reach n3: why", "")]
+
+
+@pytest.mark.parametrize(
+    ("reasons", "level", "start"),
+    [([], WARNING, ""), (["no messages", "n2 cannot reach n3: why"], PROBLEM, "n2 is not ready: no messages; ")],
+)
+def test_a_link_fault_is_a_problem_if_the_node_is_not_ready(reasons, level, start):
+    reports = three(n2=missing_n3("n2", "large_packets", not_ready=reasons))
+    (found,) = notices(reports, problems(reports), NOW)
+    assert (found.level, found.text) == (level, f"{start}n2 cannot reach n3: why")
+    assert "MTU" in found.remedy
+    assert table(summary(reports))[2].endswith("not ready") is bool(reasons)
+
+
+def test_the_problem_of_an_excluded_node_is_not_repeated():
+    excluded = report("n3", problem="removed: by n1", not_ready=["removed: by n1"])
+    ((text, _),) = texts(n2=missing_n3("n2", "refused"), n3=excluded)
+    assert text == "n3 reports: removed: by n1"

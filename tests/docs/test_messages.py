@@ -17,6 +17,7 @@ PAGE = "docs/problems.md"
 WRITERS = {
     "admin/cluster.py": ("problems", "compare_data", "wait_until_healthy", "upgrade_of"),
     "admin/notices.py": ("notices", "_space", "_certificates", "_archive", "_backup"),
+    "app/readiness.py": ("judge", "_obstacles"),
     "config/load.py": ("_probable_mistakes",),
     "runtime/addresses.py": ("_moved",),
     "runtime/bootstrap.py": ("_obstacle",),

@@ -184,6 +184,18 @@ def old_certificate(world: World) -> Iterator[None]:
 
 
 @contextmanager
+def follower_without_tls(world: World) -> Iterator[None]:
+    """It reaches the others, but they cannot connect to it."""
+    node = world.cluster.followers()[0]
+    flags, node.own_flags = node.own_flags, []
+    node.restart()
+    world.cluster.wait_until_ready()
+    yield
+    node.own_flags = flags
+    node.restart()
+
+
+@contextmanager
 def no_backup(world: World) -> Iterator[None]:
     yield
     node, file = world.cluster["n1"], str(world.directory / "backup")
@@ -228,6 +240,7 @@ Fault = Callable[[World], AbstractContextManager[None]]
         (no_backup, ["NoVerifiedBackup"]),
         (full_disk, ["DiskFull", "DiskAlmostFull"]),
         (old_certificate, ["CertificateExpires"]),
+        (follower_without_tls, ["LinkFault"]),
         (slow_disk_and_wrong_clock, ["SlowLogSync", "ClockWrong"]),
         (hanging_disk, ["FollowerLags"]),
         (stuttering_follower, ["SlowNetwork"]),

@@ -152,8 +152,10 @@ def test_what_needs_attention(page: Page) -> None:
         for node in state["summary"]["nodes"]:
             node.update(disk_bytes=1000, disk_free_bytes=250, certificate_expires=now - 1)
             node.update(archive_restorable=now - 200, backup_verified=now - 27.5)
+        state["summary"]["nodes"][1]["not_ready"] = [HOSTILE]
 
     pretend(page, change)
+    expect(page.get_by_title(HOSTILE)).to_have_text("not ready")
     expect(page.locator(".attention h1")).to_have_text("1 problem to solve, 1 thing to look at")
     expect(page.locator(".badge.problem")).to_have_text("2")
     expect(page.locator(".attention code")).to_have_text([HOSTILE, "--tls", "docs/tls.md", "elastickv_tls: true"])

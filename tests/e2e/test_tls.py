@@ -18,6 +18,8 @@ import pytest
 import redis
 
 from elastickv.admin.client import AdminClient
+from elastickv.admin.cluster import ask, problems
+from elastickv.admin.notices import notices
 from elastickv.config import WITHOUT_TLS
 from elastickv.pb import raftadmin_pb2 as pb
 from elastickv.transport.packets import PREFACE
@@ -152,6 +154,37 @@ def test_certificates_and_authority_are_replaced_while_clients_write(
         ssl.get_server_certificate((follower.ip, cluster.ports.redis), ca_certs=str(old.certificate))
     assert ssl.get_server_certificate((follower.ip, cluster.ports.redis), ca_certs=str(new.certificate))
     check_status(follower, new)
+
+
+def test_status_names_a_certificate_that_other_nodes_refuse(make_cluster: ClusterFactory, tmp_path: Path) -> None:
+    """Afterwards a follower removes itself, which ends the link that carries its call."""
+    authority, other, both = Authority(tmp_path / "own"), Authority(tmp_path / "other"), tmp_path / "both.pem"
+    both.write_bytes(authority.certificate.read_bytes() + other.certificate.read_bytes())
+    cluster = make_cluster(3, started=False)
+    for node in cluster.nodes:
+        node.own_flags = authority.flags(node.id, node.ip, "prefer")
+    cluster.start()
+    cluster.wait_until_ready()
+    node = cluster.followers()[0]
+    node.own_flags = [*other.flags(node.id, node.ip, "prefer"), "--tlsCaFile", str(both)]
+    node.restart()
+
+    def all_four_directions() -> bool:
+        reports = ask({one.id: one.address for one in cluster.nodes}, 10)
+        return sum("--tlsCaFile" in each.remedy for each in notices(reports, problems(reports), time.time())) == 4
+
+    cluster.wait_until(all_four_directions, "status names the certificate")
+    cluster.wait_until(lambda: "has seen the certificate" in node.http("/readyz")[1], "/readyz names it")
+    restart(cluster, node, authority, "prefer")
+
+    leader, node = cluster.wait_for_leader(), cluster.followers()[0]
+    with AdminClient(node.address, 20) as admin:
+        future = admin.call(pb.RemoveServerRequest(id=node.id), pb.Future)
+        assert admin.call(future, pb.AwaitResponse, "Await").error == ""
+    cluster.wait_until(lambda: '"RemoveServer"' in leader.log_text(), "the audit log has the call")
+    (record,) = [json.loads(line) for line in leader.log_text().splitlines() if '"RemoveServer"' in line]
+    assert (record["role"], record["certificate"]) == ("cluster secret", f"elastickv-node, {node.id}")
+    assert record["client"].startswith("127.")
 
 
 def test_every_port_refuses_invalid_certificates(make_cluster: ClusterFactory, tmp_path: Path) -> None:

@@ -11,27 +11,76 @@ import grpc
 import grpc.aio
 import pytest
 
+from elastickv.admin.client import AdminError
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.calls import HOP_KEY
 from elastickv.grpc_api.errors import STATUS, Relayed, trailers
 from elastickv.grpc_api.forwarding import MAX_CHANNELS, Forwarder, _translate
 from elastickv.kv.ports import Leader
+from elastickv.pb.console_pb2 import ObserveRequest
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clusters.grpc_node import Node, follower_of, grpc_node, refused
+from tests.kit.fakes.network import FakeNetwork
 from tests.kit.ports import free_port
 
 HOP = ((HOP_KEY, "1"),)
 
 
+@pytest.fixture(params=["link", "older"])
+async def networks(request) -> tuple[FakeNetwork, FakeNetwork]:
+    """Those of the follower and the leader."""
+    near, far = FakeNetwork("n1"), FakeNetwork("n2")
+    near.older = {"n3"} if request.param == "link" else {"n2", "n3"}
+    near.connect(far)
+    return near, far
+
+
 @pytest.fixture
-async def leader() -> AsyncIterator[Node]:
-    async with grpc_node() as node:
+async def leader(networks) -> AsyncIterator[Node]:
+    async with grpc_node(network=networks[1]) as node:
         yield node
 
 
 @pytest.fixture
-async def follower(leader: Node) -> AsyncIterator[Node]:
-    async with grpc_node(store=follower_of(leader)) as node:
+async def follower(leader: Node, networks) -> AsyncIterator[Node]:
+    async with grpc_node(store=follower_of(leader), network=networks[0]) as node:
         yield node
+
+
+over_a_link = pytest.mark.parametrize("networks", ["link"], indirect=True)
+
+
+@over_a_link
+async def test_a_link_needs_no_address_and_has_no_limits_of_clients(networks) -> None:
+    THRESHOLDS.channel_piece_bytes = 7
+    store = follower_of(None)
+    store.known_leader = Leader("n2", f"127.0.0.1:{free_port()}")
+    async with (
+        grpc_node(network=networks[1], max_concurrent_requests=1) as leader,
+        grpc_node(store=store, network=networks[0]) as follower,
+    ):
+        leader.store.gate, before = asyncio.Event(), leader.store.executions
+        calls = asyncio.gather(*(follower.call("RawKV/RawPut", key=b"k", value=b"\n" * 50) for _ in range(3)))
+        await executing(leader, before + 2)
+        leader.store.gate.set()
+        assert all(put.success for put in await calls)
+
+
+@over_a_link
+async def test_a_silent_link_ends_a_call_and_gets_no_other(leader: Node, follower: Node, networks) -> None:
+    leader.store.gate, before = asyncio.Event(), leader.store.executions
+    call = asyncio.create_task(follower.call("RawKV/RawPut", key=b"k", timeout=3600))
+    await executing(leader, before)
+    networks[0].silence(networks[1], 10)
+    assert (await refused(call)).code() is grpc.StatusCode.UNKNOWN
+    with pytest.raises(KvError, match="cannot be reached"):
+        await follower.server.console.transfer_leadership(follower.store.known_leader, "n1", 0, 10)
+
+
+@over_a_link
+async def test_a_call_over_a_link_needs_the_secret(leader: Node, follower: Node) -> None:
+    with pytest.raises(AdminError, match="refused to strangers"):
+        await follower.server.console.ask(follower.store.known_leader, ObserveRequest(), 10)
 
 
 @pytest.mark.parametrize("variable", ["http_proxy", "https_proxy", "grpc_proxy"])
@@ -198,7 +247,7 @@ async def test_a_closed_forwarder_refuses_calls() -> None:
 
 
 async def test_channels_are_kept_and_their_number_is_bounded() -> None:
-    forwarder = Forwarder()
+    forwarder = Forwarder(FakeNetwork())
     first = forwarder._channel("127.0.0.1:1")
     assert forwarder._channel("127.0.0.1:1") is first
     for number in range(MAX_CHANNELS + 3):

@@ -91,7 +91,8 @@ function members(app) {
     const used = cpu(node.id);
     return [
       name,
-      html`<span class="role ${role}">${role}</span>`,
+      html`<span class="role ${role}">${role}</span>
+        ${node.not_ready?.length ? html`<span class="role silent" title=${node.not_ready.join("; ")}>not ready</span>` : nothing}`,
       node.lag === null ? "–" : plural(node.lag, "entry", "entries"),
       used === null ? "–" : `${Math.round(used * 100)} %`,
       figures.rss ? size(figures.rss) : "–",

@@ -21,8 +21,14 @@ from elastickv.grpc_api.server import GrpcServer
 from elastickv.kv.ports import Leader
 from elastickv.observability.health import readiness
 from tests.kit.fakes.control import FakeControl
+from tests.kit.fakes.network import FakeNetwork
 from tests.kit.fakes.relay import lone_relay
 from tests.kit.fakes.store import FakeStore
+
+
+class _OlderMembers(FakeNetwork):
+    def is_older(self, node_id):
+        return True
 
 
 @dataclass
@@ -69,6 +75,7 @@ async def grpc_node(
     trust_members: bool = True,
     tokens_file: Path | None = None,
     settings: GrpcSettings | None = None,
+    network: FakeNetwork | None = None,
     **options: Any,
 ) -> AsyncIterator[Node]:
     store, control = store or FakeStore(), control or FakeControl()
@@ -87,6 +94,7 @@ async def grpc_node(
         store,
         control,
         lone_relay(store),
+        network or _OlderMembers(),
         request_timeout=request_timeout,
         admin_limits=AdminLimits(shutdown_linger=shutdown_linger),
         finished=lambda method, code, _: finished.append((method, code)),

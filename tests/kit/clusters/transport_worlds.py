@@ -218,7 +218,7 @@ class TcpWorld:
 
     async def _serve(self, node: Node) -> None:
         assert isinstance(node.transport, TcpTransport)
-        self.ports[node] = port = SharedPort(node.transport.accept)
+        self.ports[node] = port = SharedPort(node.transport.accept, node.transport.settings.tls)
         self.proxies[node].retarget(await port.start("127.0.0.1", 0))
         await node.transport.start(node.inbox)
 
