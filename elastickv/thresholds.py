@@ -256,6 +256,8 @@ class Thresholds:
     """So many pieces are sent in one turn of the event loop."""
     channel_piece_bytes: int = _threshold(768 << 10, least=128)
     """So much of one channel is sent before the other channels of its link have their turn."""
+    step_subscriptions: int = _threshold(1000, least=1)
+    """So many numbers of subscribers are sent to another node in one turn of the event loop."""
     joined_packet_bytes: int = _threshold(16_380, least=0)
     """A packet of up to this size is joined with its header. With TLS, a further record would cost more than the
     copy."""

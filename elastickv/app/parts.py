@@ -97,7 +97,9 @@ class Parts:
             shutdown_timeout=settings.node.shutdown_timeout,
             tls=self.tls,
         )
-        self.redis = RedisServer(settings.redis, facts, self.store, self.control, self.relay, self.databases, clock)
+        self.redis = RedisServer(
+            settings.redis, facts, self.store, self.control, self.relay, self.transport, self.databases, clock
+        )
         self.dynamo = DynamoServer(
             settings.dynamo,
             self.store,

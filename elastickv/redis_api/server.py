@@ -14,6 +14,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import ClusterControl, Store
 from elastickv.network.closing import LINGER_SECONDS, until
 from elastickv.network.listener import Listener
+from elastickv.network.nodes import Network
 from elastickv.network.tls import Port
 from elastickv.process.tasks import cancel
 from elastickv.redis_api.client.connection import Connection
@@ -25,7 +26,8 @@ from elastickv.redis_api.commands.parameters import apply_shared, shared_default
 from elastickv.redis_api.execution.dispatch import Router
 from elastickv.redis_api.execution.jobs import RequestJob
 from elastickv.redis_api.execution.login import apply_user_changes
-from elastickv.redis_api.execution.required_password import announce_passwords
+from elastickv.redis_api.execution.peers import Peers
+from elastickv.redis_api.execution.required_password import RequiredPassword
 from elastickv.redis_api.execution.state import NodeFacts, ServerState
 from elastickv.redis_api.execution.topology import SentinelEvents
 from elastickv.redis_api.housekeeping import Housekeeping
@@ -50,6 +52,7 @@ class RedisServer:
         store: Store,
         control: ClusterControl,
         relay: Relay,
+        network: Network,
         databases: Databases,
         clock: Clock,
     ) -> None:
@@ -60,6 +63,8 @@ class RedisServer:
         )
         self.scripts = scripts_of(self.state)
         self.hub = Hub(self.state, self.router, relay.client)
+        self._peers = Peers(self.state, self.hub.clients, network)
+        self._password = RequiredPassword(self.state, network)
         relay.server.services[REDIS] = RelayService(self.hub)
         self.housekeeping = Housekeeping(self.state)
         self.on_users: Callable[[], None] = lambda: None
@@ -70,7 +75,6 @@ class RedisServer:
         self.state.on_job_ended = self._job_ended
         self._listener: Listener | None = None
         self._cron: asyncio.TimerHandle | None = None
-        self._announcing: asyncio.Task[None] | None = None
         self._background: asyncio.Task[None] | None = None
         self._calls = 0
         self._bytes = (0, 0)
@@ -94,18 +98,18 @@ class RedisServer:
         self.state.port = await self._listener.start(address.host, address.port)
         self._cron = self.hub.loop.call_later(CRON_SECONDS, self._check_clients)
         self.state.memory.start(self.hub.loop)
-        self.hub.peers.start()
+        self._peers.start()
         self._background = self.hub.loop.create_task(self.housekeeping.run(), name="Redis housekeeping")
-        self._announce_passwords()
+        self._password.announce()
 
-    def _announce_passwords(self) -> None:
-        if self._announcing is None or self._announcing.done():
-            self._announcing = self.hub.loop.create_task(announce_passwords(self.state), name="announce the passwords")
+    def obstacles(self) -> list[str]:
+        """Return why messages or invalidations between this follower and its leader do not work now."""
+        return self._peers.obstacles()
 
     def use_passwords(self, require_pass: str) -> None:
         """Apply the passwords that --redisRequirePass has now, as after a start with them."""
         self.state.use_passwords(require_pass)
-        self._announce_passwords()
+        self._password.announce()
 
     async def stop(self, grace: float = 0.0) -> None:
         """Close the listener and then, as far as `grace` seconds allow it, each connection between two commands.
@@ -130,11 +134,11 @@ class RedisServer:
         await until(lambda: not any(session.id in clients for session in nodes), deadline)
         await until(lambda: not clients, loop.time() + min(grace, LINGER_SECONDS))
         self._unwatch()
-        await cancel(self._announcing)
+        await self._password.stop()
         self.state.memory.stop()
         if self._cron is not None:
             self._cron.cancel()
-        await self.hub.peers.stop()
+        await self._peers.stop()
         for session in list(self.hub.clients.values()):
             session.link.abort()
         self.hub.stop()
@@ -189,10 +193,10 @@ class RedisServer:
             self.hub.loop.call_soon(self.hub.wake)
 
     def _leadership_changed(self) -> None:
+        self._peers.follow_cluster()
         leader = self.state.leader()
         if leader is not None and leader.id != self._last_leader:
             self._last_leader = leader.id
-            self.state.tracking.forget_all()  # the former leader may not have sent its last invalidations
             self._sentinel_events.update()
         if self.hub.waiting or self.hub.waiting_long:
             self.hub.loop.call_soon(self.hub.wake)
@@ -208,7 +212,7 @@ class RedisServer:
         state.input_per_second = max(0, stats.bytes_in - self._bytes[0])
         state.output_per_second = max(0, stats.bytes_out - self._bytes[1])
         self._bytes = (stats.bytes_in, stats.bytes_out)
-        self.hub.peers.check()
+        self._peers.check()
         self._sentinel_events.update()
         limit = state.timeout_seconds
         for session in list(self.hub.clients.values()):

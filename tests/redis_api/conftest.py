@@ -35,8 +35,13 @@ def format_version() -> int:
 
 
 @pytest.fixture
-async def cluster(format_version: int) -> AsyncIterator[RedisCluster]:
-    cluster = RedisCluster(format_version=format_version)
+def older() -> bool:
+    return False
+
+
+@pytest.fixture
+async def cluster(format_version: int, older: bool) -> AsyncIterator[RedisCluster]:
+    cluster = RedisCluster(format_version=format_version, older=older)
     await cluster.start()
     yield cluster
     await cluster.stop()

@@ -170,9 +170,9 @@ async def test_client_list_knows_subscribers(client: SocketClient, other: Socket
 # ---- several nodes --------------------------------------------------------------------------------------------------
 
 
-@pytest.fixture(params=["", "secret"])
+@pytest.fixture(params=["channels", "older"])
 async def cluster(request: pytest.FixtureRequest) -> AsyncIterator[RedisCluster]:
-    cluster = RedisCluster(RedisSettings(require_pass=request.param))
+    cluster = RedisCluster(RedisSettings(require_pass="secret"), older=request.param == "older")
     await cluster.start()
     yield cluster
     await cluster.stop()
@@ -257,16 +257,9 @@ async def test_a_stopped_node_does_not_delay_messages(cluster: RedisCluster) -> 
 async def test_a_restarted_node_learns_the_subscriptions(cluster: RedisCluster) -> None:
     async with cluster.client("n2") as subscriber:
         await subscriber.ask("SUBSCRIBE c", "*3 $9 subscribe $1 c :1")
-        gone = cluster.nodes["n3"]
-        await cluster.stop("n3")
-        again = RedisNode(
-            node_id="n3",
-            redis_map=gone.server.state.facts.redis_map,
-            settings=gone.server.state.settings,
-            port=cluster.ports["n3"],
-        )
-        cluster.nodes["n3"] = again
-        await again.server.start()
+        await cluster.restart("n3")
+        await cluster.linked()
+        again = cluster.nodes["n3"]
         await eventually(lambda: again.server.state.pubsub.receivers(Kind.CHANNEL, b"c") == 1)
         async with cluster.client("n3") as publisher:
             await publisher.ask("PUBLISH c back", ":1")

@@ -59,7 +59,7 @@ async def test_a_committed_pipeline_is_answered_from_the_log(cluster, peer):
 
 
 async def test_a_write_that_has_not_arrived_goes_to_the_next_leader(cluster, peer):
-    cluster.nodes["n1"].relay.server.followers["n2"].link.stream._transport.pause_reading()
+    cluster.link("silence", "n2", "n1", seconds=0)
     peer.send("INCR a", "MULTI", "INCR a", "EXEC")
     assert await peer.silent()
     cluster.lead("n3")
@@ -67,7 +67,8 @@ async def test_a_write_that_has_not_arrived_goes_to_the_next_leader(cluster, pee
     assert (relay_of(cluster).recovered, relay_of(cluster).repeated) == (0, 1)
 
 
-async def test_a_silent_stream_is_replaced(cluster, peer):
+@pytest.mark.parametrize("older", [True])
+async def test_a_silent_stream_to_an_older_leader_is_replaced(cluster, peer):
     cluster.nodes["n1"].relay.server.followers["n2"].link.stream._transport.pause_reading()
     await peer.ask("INCR a", ":1")
     assert relay_of(cluster).streams == 2

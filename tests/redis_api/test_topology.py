@@ -6,13 +6,11 @@ from collections.abc import AsyncIterator
 import pytest
 
 from elastickv.config import RedisSettings
-from elastickv.observability.status import MemberStatus
 from elastickv.redis_api.execution import topology
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import ErrorLine, decode
 from tests.kit.clients.socket_client import SocketClient
-from tests.kit.clusters.redis_cluster import RAFT, RedisCluster
-from tests.kit.clusters.redis_node import RedisNode
+from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.eventually import eventually
 
 ALL = ("n1", "n2", "n3")
@@ -22,9 +20,6 @@ ADDRESS = "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"
 
 async def started(settings: RedisSettings) -> RedisCluster:
     cluster = RedisCluster(settings)
-    members = tuple(MemberStatus(name, address, True, name, name == "n1") for name, address in RAFT.items())
-    for node in cluster.nodes.values():
-        node.control.become(members=members)
     await cluster.start()
     return cluster
 
@@ -134,7 +129,6 @@ async def test_a_stopped_node_is_down_until_it_is_back(cluster: RedisCluster) ->
 
     async with cluster.client("n1") as client:
         await subscribe(client, "+sdown", "-sdown")
-        stopped = cluster.nodes["n3"]
         await cluster.stop("n3")
         await expect_messages(client, "+sdown")
 
@@ -146,9 +140,7 @@ async def test_a_stopped_node_is_down_until_it_is_back(cluster: RedisCluster) ->
         assert len(slots[0]) == 4, "one master and one replica"
         assert b",fail " in str(ask(cluster, "n1", "CLUSTER NODES")).encode()
 
-        facts = stopped.server.state.facts
-        cluster.nodes["n3"] = RedisNode(node_id="n3", redis_map=facts.redis_map, store=stopped.store, port=port)
-        await cluster.nodes["n3"].server.start()
+        await cluster.restart("n3")
         await expect_messages(client, "-sdown")
 
 

@@ -85,7 +85,7 @@ class Connection(asyncio.Protocol):
         """Commands that were not executed yet."""
         self.output = output = Output(hub.sender, self)
         self.push_out = output.push_out
-        self.push_after_replies = output.push_after_replies
+        self.push_unheld = output.push_unheld
         self.write_last = output.write_last
         self.check_output = output.check_output
         self._commits = commits = Commits(self, output)

@@ -103,6 +103,8 @@ class GeneralLoop(Requester):
         if changed or isinstance(reply, Incomplete) or (isinstance(reply, Pieces) and len(reply.parts) > 1):
             self._commits.hold(self._turn, partial(self._send_last, argv, reply))
             reply = NO_REPLY
+        elif session.unsent_reads is not None:
+            session.unsent_reads.end_request(partial(self._output.has_sent, self._turn))
         part = self._output.take_reply(argv, reply)
         self._turn.parts.append(part)
         self._requests.append(Answered(part) if request is None else request)
@@ -179,6 +181,8 @@ class GeneralLoop(Requester):
 
     def block(self, block: Block) -> None:
         self._output.reply_owed = False
+        if self.session.unsent_reads is not None:
+            self._output.release_pushes()  # the command reads its keys again before it has a reply
         super().block(block)
         self._owner.began_to_block()
 

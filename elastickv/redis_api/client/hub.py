@@ -19,7 +19,6 @@ from elastickv.redis_api.client.owner import Waiter
 from elastickv.redis_api.execution.blocking import Blocking
 from elastickv.redis_api.execution.dispatch import Router
 from elastickv.redis_api.execution.follower_reads import FollowerReads
-from elastickv.redis_api.execution.peers import Peers
 from elastickv.redis_api.execution.session import Clients
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.relay.client import RelayClient
@@ -42,7 +41,6 @@ class Hub:
         self.loop = asyncio.get_running_loop()
         self.sender = Sender(self.loop)
         self.blocking = Blocking(state, router, self.loop)
-        self.peers = Peers(state, self.clients)
         self.follower_reads = FollowerReads(state)
         self.waiting: dict[Waiter, None] = {}
         """Connections that are checked every CHECK_SECONDS, the one that waits longest first."""

@@ -77,11 +77,11 @@ class Sender:
 class Output:
     __slots__ = (
         "_call",
+        "_held_bytes",
         "_mid_reply",
         "_owner",
         "_push_bytes",
         "_pushes",
-        "_pushes_after_replies",
         "_sender",
         "_session",
         "_soft_since",
@@ -108,11 +108,11 @@ class Output:
         self.outbox: deque[PendingReplies] = deque()
         """Replies that may not be sent yet."""
         self.reply_owed = False
-        """The reply to the last request is not in the outbox, or not as a whole. Requests and invalidations wait."""
+        """The reply to the last request is not in the outbox, or not as a whole. Later requests wait."""
         self._unsent: list[bytes] = []
         """Replies that are sent at the end of the turn."""
-        self._pushes_after_replies: list[bytes] = []
-        """Pushes that wait for replies which are not in the outbox."""
+        self._held_bytes = 0
+        """The size of `Session.held_pushes`."""
         self._pushes: list[bytes] = []
         """Pushes that are written at the end of the turn, or after the reply that is being written."""
         self._push_bytes = 0
@@ -152,9 +152,15 @@ class Output:
 
     def push_out(self, data: bytes) -> None:
         held = self._session.held_pushes
-        if held is not None:
-            held.append(data)
+        if held is None:
+            self.push_unheld(data)
             return
+        self._held_bytes = len(data) + (self._held_bytes if held else 0)
+        held.append(data)
+        if self._held_bytes > self._state.push_hard_bytes:
+            self._cut_off()
+
+    def push_unheld(self, data: bytes) -> None:
         pushes = self._pushes
         if not pushes:
             self._sender.push_later(self)
@@ -163,24 +169,24 @@ class Output:
         if self._push_bytes > self._state.push_hard_bytes:
             self._cut_off()
 
-    def push_after_replies(self, data: bytes) -> None:
-        if self.reply_owed or self._owner.forwarder.unanswered:
-            self._pushes_after_replies.append(data)
-        elif self.outbox:
-            self.outbox.append(PendingReplies([data]))
-        else:
-            self.push_out(data)
-
     @property
     def has_pushes(self) -> bool:
-        return bool(self._pushes or self._pushes_after_replies)
+        """Whether pushes wait, or invalidations would have to."""
+        reads = self._session.unsent_reads
+        return bool(self._pushes) or (reads is not None and bool(reads.requests))
 
     def release_pushes(self) -> None:
-        """Write the pushes that had to wait for replies, if these have been sent."""
-        waiting, self._pushes_after_replies = self._pushes_after_replies, []
-        for data in waiting:
-            self.push_after_replies(data)
+        """Write the pushes that had to wait for replies, if these have been sent. Call this between requests."""
+        reads = self._session.unsent_reads
+        if reads is not None:
+            if not (self.reply_owed or self._owner.forwarder.unanswered):
+                reads.end_request()
+            reads.release()
         self.write_pushes()
+
+    def has_sent(self, replies: PendingReplies) -> bool:
+        """Whether the replies of a turn have entered the outbox and left it."""
+        return replies.before is not None and replies not in self.outbox
 
     def write_pushes(self) -> None:
         """Write the pushes of this turn, or keep them while a reply has been sent only in part."""
@@ -301,6 +307,8 @@ class Output:
             outbox.popleft()
         if parts:
             self.write(parts, now if self._owner.backlog else 0)
+        if self._session.unsent_reads is not None:
+            self._session.unsent_reads.release()
         if self._session.closing and not outbox and not self.reply_owed:
             self._owner.close()
 

@@ -248,7 +248,7 @@ def client_tracking(call: Call) -> Reply:
     _check_switch(session.tracking, mode, prefixes)
     tracking.start(session, mode, prefixes)
     nodes = call.state.pubsub.nodes
-    if session.in_exec or nodes is None or not nodes.reachable:
+    if session.in_exec or not nodes.reachable:
         return OK
     return Later(_informed(nodes))
 

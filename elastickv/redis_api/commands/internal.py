@@ -17,7 +17,7 @@ from elastickv.redis_api.codecs.errors import (
 from elastickv.redis_api.codecs.replies import NO_REPLY, NULL_ARRAY, OK
 from elastickv.redis_api.commands.transactions import is_dirty
 from elastickv.redis_api.execution.dispatch import queue_in
-from elastickv.redis_api.execution.peers import PeerReceiver
+from elastickv.redis_api.execution.peers import Peers
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.execution.transaction import run_queue
 from elastickv.redis_api.table.registry import Flag, Registry, Reply
@@ -83,7 +83,7 @@ def elastickv_session(call: Call) -> Reply:
 def elastickv_peer(call: Call) -> Reply:
     """node secret
 
-    Makes this connection a channel for Pub/Sub messages and invalidations to another node.
+    Makes this connection the stream of messages of an older node (`execution.older_nodes`).
     """
     session = call.session
     state = call.state
@@ -96,7 +96,8 @@ def elastickv_peer(call: Call) -> Reply:
         raise RedisError(b"SELF this is the node itself")
     session.authenticated = True
     session.link.authentication_changed()
-    session.peer = PeerReceiver(session, state.pubsub, node)
+    assert isinstance(state.pubsub.nodes, Peers)
+    state.pubsub.nodes.older.accept(session, node)
     session.update_mode()
     return state.facts.id.encode()
 
@@ -105,7 +106,7 @@ def elastickv_peer(call: Call) -> Reply:
 def elastickv_requirepass(call: Call) -> Reply:
     """node digests secret
 
-    Applies the --redisRequirePass of another node.
+    Applies the --redisRequirePass of an older node.
     """
     state = call.state
     node, digests, secret = call.argv[1:]

@@ -8,7 +8,7 @@ from functools import partial
 from typing import Final
 
 from elastickv.redis_api.codecs import glob
-from elastickv.redis_api.codecs.errors import subcommand_syntax
+from elastickv.redis_api.codecs.errors import RedisError, subcommand_syntax
 from elastickv.redis_api.codecs.replies import Push, Raw, encode
 from elastickv.redis_api.commands.help import container
 from elastickv.redis_api.execution.session import Call, Later, Session
@@ -28,7 +28,13 @@ def _confirmation(session: Session, what: bytes, kind: Kind, name: bytes | None)
     return encode(Push([what, name, session.subscriptions.count(kind)]), session.call.protocol)
 
 
+def _refuse_if_cut_off(call: Call) -> None:
+    if reason := call.state.pubsub.nodes.refusal:
+        raise RedisError(b"CLUSTERDOWN " + reason.encode())
+
+
 def _subscribe(call: Call, what: bytes, kind: Kind) -> Reply:
+    _refuse_if_cut_off(call)
     session = call.session
     pubsub = call.state.pubsub
     parts = []
@@ -37,7 +43,7 @@ def _subscribe(call: Call, what: bytes, kind: Kind) -> Reply:
         parts.append(_confirmation(session, what, kind, name))
     session.update_mode()
     reply = Raw(b"".join(parts))
-    if session.in_exec or pubsub.nodes is None or not pubsub.nodes.reachable:
+    if session.in_exec or not pubsub.nodes.reachable:
         return reply
     session.held_pushes = []
     return Later(_confirm(session, reply))
@@ -45,10 +51,8 @@ def _subscribe(call: Call, what: bytes, kind: Kind) -> Reply:
 
 async def _confirm(session: Session, reply: Raw) -> Reply:
     """Confirm the subscription once the other nodes know it, followed by the messages received meanwhile."""
-    nodes = session.state.pubsub.nodes
     try:
-        if nodes is not None:
-            await nodes.informed()
+        await session.state.pubsub.nodes.informed()
     finally:
         held, session.held_pushes = session.held_pushes or [], None
     return Raw(reply.encoded + b"".join(held))
@@ -100,6 +104,7 @@ def sunsubscribe(call: Call) -> Reply:
 
 
 def _publish(call: Call, kind: Kind) -> Reply:
+    _refuse_if_cut_off(call)
     _, channel, message = call.argv
     state = call.state
     state.outgoing.append((kind, channel, message))

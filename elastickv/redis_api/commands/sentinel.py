@@ -12,7 +12,7 @@ from typing import Final
 from elastickv.redis_api.codecs.errors import NO_LEADER, RedisError
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, Simple
 from elastickv.redis_api.commands.help import container
-from elastickv.redis_api.execution.peers import DEAD_SECONDS
+from elastickv.redis_api.execution.older_nodes import DEAD_SECONDS
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.execution.topology import Instance, Topology, topology, with_master
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply

@@ -43,8 +43,8 @@ class Link(Protocol):
         """Send a push between replies. All pushes of one turn of the event loop are written together."""
         ...
 
-    def push_after_replies(self, data: bytes) -> None:
-        """Send a push after the replies to all commands that were executed before it."""
+    def push_unheld(self, data: bytes) -> None:
+        """Like `push_out`, but it does not wait for the confirmation of a subscription."""
         ...
 
     def write_last(self, data: bytes) -> None:

@@ -1,403 +1,222 @@
-"""Connections between the Redis servers of the nodes, which carry messages for the clients of other nodes.
+"""Keeps a stream of messages (`messages.streams`) open to each member, and tells clients when they may miss some.
 
-Each node opens a connection to the Redis listener of every other member and sends these commands over it
-(docs/decisions/0031-pubsub.md):
+The streams are channels of the `Network`, which alone dials and judges who is alive.
 
-    ELASTICKV.PEER node secret         authenticates the node; the reply is the ID of the other one. Then `PeerReceiver`
-                                       handles the following commands.
-    I kind name count                  the sender has this number of subscribers to the channel or pattern
-    M channel message                  a message for subscribers to a channel
-    S channel message                  a message for subscribers to a shard channel
-    T key message                      a changed key, for clients that track keys
-    A number                           the reply is :number, after all earlier commands were handled
+- Clients may cache values only while this node is *covered*: it gets all invalidations (`Tracking.cover`).
+- A node is *cut off* when it is excluded, or has long missed its leader or another member. Then it has no subscribers.
 
-No command waits for another node. A connection with more than MAX_QUEUED_BYTES to write, or with an A that is
-unanswered for DEAD_SECONDS, is closed, and its messages are lost: they are delivered at most once. A new connection
-begins with the complete list of subscriptions.
-
-SUBSCRIBE is confirmed when all reachable nodes know the subscription, so that the client gets every message that is
-published on any node after the confirmation. Nodes that take longer than CONFIRM_SECONDS count as unreachable.
+Decision: docs/decisions/0031-pubsub.md
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
-from collections import deque
-from collections.abc import Callable
-from enum import Enum
-from typing import Final, cast
+from contextlib import suppress
+from functools import partial
+from typing import Final
 
-import hiredis
-
-from elastickv.config import parse_address
-from elastickv.network.tls import options_for_nodes
-from elastickv.redis_api.codecs.resp import Words, encode_command
-from elastickv.redis_api.execution.session import Clients, Session
+from elastickv.kv.ports import Leader
+from elastickv.marks import reached
+from elastickv.network.nodes import Network
+from elastickv.redis_api.execution.older_nodes import OlderNodes
+from elastickv.redis_api.execution.session import Clients
 from elastickv.redis_api.execution.state import ServerState
-from elastickv.redis_api.messages.pubsub import KINDS, Event, Kind, PubSub, RemoteSubscribers
+from elastickv.redis_api.messages.streams import Incoming, Outgoing, Streams
 
 log = logging.getLogger(__name__)
 
-MAX_QUEUED_BYTES: Final = 32 << 20
-CONNECT_SECONDS: Final = 1.0
-CONFIRM_SECONDS: Final = 0.5
-DEAD_SECONDS: Final = 5.0
-RETRY_SECONDS: Final = (0.05, 0.1, 0.2, 0.5)
-"""Pauses between attempts to connect; the last one is repeated."""
-
-
-_OPS: Final = {Kind.CHANNEL: b"M", Kind.SHARD: b"S", Kind.TRACKING: b"T"}
-
-
-class Progress(Enum):
-    TRYING = "trying"
-    UP = "up"
-    DOWN = "down"
-
-
-class _Stream(asyncio.Protocol):
-    """One connection to another node."""
-
-    def __init__(self, link: PeerLink) -> None:
-        self.link = link
-        loop = asyncio.get_running_loop()
-        self.accepted: asyncio.Future[str] = loop.create_future()
-        """The ID of the node at the other end."""
-        self.closed: asyncio.Future[None] = loop.create_future()
-        self._loop = loop
-        self._transport: asyncio.Transport | None = None
-        self._reader = hiredis.Reader()
-        self._out: list[bytes] = []
-        self._out_bytes = 0
-        self._last_ping = 0
-        self._pings: deque[tuple[int, float, asyncio.Future[None]]] = deque()
-        """For each A without a reply: its number, when it was sent, and the future that waits for the reply."""
-
-    def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        self._transport = cast(asyncio.Transport, transport)  # uvloop's has the methods but not the base class
-
-    def connection_lost(self, error: Exception | None) -> None:
-        if not self.accepted.done():
-            self.accepted.set_exception(ConnectionResetError("closed before it answered"))
-            self.accepted.exception()  # marks it as retrieved, in case that nobody waits for it any more
-        if not self.closed.done():
-            self.closed.set_result(None)
-        for _, _, waiter in self._pings:
-            if not waiter.done():
-                waiter.set_result(None)
-        self._pings.clear()
-
-    def data_received(self, data: bytes) -> None:
-        reader = self._reader
-        try:
-            reader.feed(data)
-            while (reply := reader.gets()) is not False:
-                self._take(reply)
-        except hiredis.HiredisError:
-            log.error("the node at %s sent a malformed reply", self.link.address)
-            self.abort()
-
-    def _take(self, reply: object) -> None:
-        if not self.accepted.done():
-            if isinstance(reply, Exception):
-                self.accepted.set_exception(ConnectionRefusedError(str(reply)))
-            else:
-                self.accepted.set_result(reply.decode("utf-8", "replace") if isinstance(reply, bytes) else "?")
-            return
-        while self._pings and isinstance(reply, int) and self._pings[0][0] <= reply:
-            _, _, waiter = self._pings.popleft()
-            if not waiter.done():
-                waiter.set_result(None)
-
-    def write(self, data: bytes) -> None:
-        """Send data at the end of this turn of the event loop, together with other data."""
-        if not self._out:
-            self._loop.call_soon(self._flush)
-        self._out.append(data)
-        self._out_bytes += len(data)
-        if self._out_bytes > MAX_QUEUED_BYTES:
-            self._flush()
-
-    def _flush(self) -> None:
-        out, self._out = self._out, []
-        self._out_bytes = 0
-        transport = self._transport
-        if not out or transport is None or transport.is_closing():
-            return
-        transport.write(b"".join(out))
-        if transport.get_write_buffer_size() > MAX_QUEUED_BYTES:
-            log.warning("the node at %s does not read its messages: they are dropped", self.link.address)
-            self.abort()
-
-    def ping(self) -> asyncio.Future[None]:
-        """Send an A. The future is done when the other node has handled everything before it, or the connection is
-        lost."""
-        waiter: asyncio.Future[None] = self._loop.create_future()
-        self._last_ping += 1
-        self._pings.append((self._last_ping, self._loop.time(), waiter))
-        self.write(encode_command([b"A", b"%d" % self._last_ping]))
-        return waiter
-
-    def check(self) -> None:
-        """Test once a second whether the other node answers."""
-        if self._pings and self._loop.time() - self._pings[0][1] > DEAD_SECONDS:
-            log.warning("the node at %s does not answer", self.link.address)
-            self.abort()
-        elif not self._pings:
-            self.ping()
-
-    def abort(self) -> None:
-        if self._transport is not None:
-            self._transport.abort()
-
-
-class PeerLink:
-    """Keeps a connection to one other node open (`pubsub.NodeLink`)."""
-
-    def __init__(self, state: ServerState, address: str) -> None:
-        self._state = state
-        self.address = address
-        self.progress = Progress.TRYING
-        self.is_self = False
-        """The address has turned out to be that of this node."""
-        self.failed = False
-        """The last attempt to connect has failed."""
-        self._stream: _Stream | None = None
-        self._waiting: list[asyncio.Future[None]] = []
-        """Futures of `informed` that wait for the current attempt to connect."""
-        self._wake = asyncio.Event()
-        self._refused = ""
-        """The last error with which the other node has refused this one; each is logged once."""
-
-    def send_count(self, kind: Kind, name: bytes, count: int) -> None:
-        assert self._stream is not None
-        self._stream.write(encode_command([b"I", kind.value, name, b"%d" % count]))
-
-    def send(self, event: Event) -> None:
-        assert self._stream is not None
-        kind, channel, message = event
-        self._stream.write(encode_command([_OPS[kind], channel, message]))
-
-    def informed(self) -> asyncio.Future[None]:
-        """Return a future that is done when the other node knows all subscriptions of this one, or is unreachable."""
-        if self._stream is not None:
-            return self._stream.ping()
-        waiter: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        self._waiting.append(waiter)
-        return waiter
-
-    def wake(self) -> None:
-        """Try to connect now, because the node may be reachable again."""
-        self._wake.set()
-
-    def check(self) -> None:
-        if self._stream is not None:
-            self._stream.check()
-
-    def drop(self) -> None:
-        if self._stream is not None:
-            self._stream.abort()
-
-    async def run(self) -> None:
-        """Connect again and again until cancelled, or until the address turns out to be that of this node."""
-        failures = 0
-        while True:
-            stream = _Stream(self)
-            try:
-                node = await self._open(stream)
-            except (OSError, TimeoutError, ValueError) as error:
-                log.debug("the Redis listener at %s cannot be reached: %s", self.address, error)
-                stream.abort()
-                self._settle(Progress.DOWN)
-                if self.is_self:
-                    return
-                pause = RETRY_SECONDS[min(failures, len(RETRY_SECONDS) - 1)]
-                failures += 1
-                self._wake.clear()
-                try:
-                    async with asyncio.timeout(pause):
-                        await self._wake.wait()
-                    self.progress = Progress.TRYING
-                except TimeoutError:
-                    pass
-                continue
-            except BaseException:
-                stream.abort()
-                raise
-            failures = 0
-            pubsub = self._state.pubsub
-            try:
-                self._stream = stream
-                pubsub.links[node] = self
-                for kind, name, count in pubsub.own():
-                    self.send_count(kind, name, count)
-                self._settle(Progress.UP)
-                log.info("connected to the Redis listener at %s for messages", self.address)
-                await stream.closed
-            finally:
-                self._stream = None
-                pubsub.links.pop(node, None)
-                stream.abort()
-            self.progress = Progress.TRYING
-
-    async def _open(self, stream: _Stream) -> str:
-        address = parse_address(self.address)
-        state = self._state
-        if not state.node_secret:
-            raise ConnectionRefusedError("this node belongs to no cluster yet")
-        words = [b"ELASTICKV.PEER", state.facts.id.encode() or b"?", state.node_secret]
-        async with asyncio.timeout(CONNECT_SECONDS):
-            await asyncio.get_running_loop().create_connection(
-                lambda: stream, address.host, address.port, **options_for_nodes(state.facts.tls)
-            )
-            stream.write(encode_command(words))
-            try:
-                return await stream.accepted
-            except ConnectionRefusedError as error:
-                self.is_self = str(error).startswith("SELF")
-                # NOTREADY: the other node has not joined its cluster yet, and will accept this one afterwards.
-                waits = str(error).startswith("NOTREADY")
-                if not self.is_self and not waits and str(error) != self._refused:
-                    self._refused = str(error)
-                    log.warning("the node at %s refuses messages of this one: %s", self.address, error)
-                raise
-
-    def _settle(self, progress: Progress) -> None:
-        self.progress = progress
-        self.failed = progress is Progress.DOWN
-        waiting, self._waiting = self._waiting, []
-        for waiter in waiting:
-            if progress is Progress.DOWN or self._stream is None:
-                _finish(waiter)
-            else:
-                self._stream.ping().add_done_callback(lambda _, waiter=waiter: _finish(waiter))  # type: ignore[misc]
-
-
-def _finish(waiter: asyncio.Future[None]) -> None:
-    if not waiter.done():
-        waiter.set_result(None)
+SERVICE: Final = "redis messages"
 
 
 class Peers:
-    """The links of this node to all others (`pubsub.Nodes`)."""
+    """Implements `pubsub.Nodes`."""
 
-    def __init__(self, state: ServerState, clients: Clients) -> None:
+    def __init__(self, state: ServerState, clients: Clients, network: Network) -> None:
         self._state = state
+        self._id = state.facts.id
         self._clients = clients
-        self._links: dict[PeerLink, asyncio.Task[None]] = {}
-        self._ending: set[asyncio.Task[None]] = set()
-        """Tasks of links that were removed and have not ended yet."""
-        self._stop_watching: Callable[[], None] = lambda: None
+        self._network = network
+        self._streams = Streams(state.pubsub, self._review, self._messages_lost)
+        self.older = OlderNodes(state, self._streams)
+        self._running = False
+        self._members: dict[str, str] = {}
+        """The Redis addresses of the other members, by ID."""
+        self._own_address = ""
+        self._voters: list[str] = []
+        self._term = 0
+        self._leader_id = ""
+        self._timer: asyncio.TimerHandle | None = None
+        """Started when this node began to miss another one."""
+        self._missed_long = self._cut_off = False
+        state.pubsub.nodes = self
+        network.listen(SERVICE, partial(Incoming, self._streams))
+        network.watch(self._review)
 
     def start(self) -> None:
-        facts = self._state.facts
-        # Until this node knows the members of its cluster, use the addresses of --raftRedisMap.
-        self._keep({address for raft, address in facts.redis_map.items() if raft != facts.raft_address})
-        self._stop_watching = self._state.control.watch(self._follow_members)
-        self._follow_members()
-        self._state.pubsub.nodes = self
-
-    def _follow_members(self) -> None:
-        """Adapt the links to the members and their addresses."""
-        state = self._state
-        members = state.control.status().members
-        if state.store.exclusion:
-            self._keep(set())
-        elif members:
-            self._keep({state.redis_address(member) for member in members if member.id != state.facts.id} - {""})
-
-    def _keep(self, addresses: set[str]) -> None:
-        """Open links to these addresses where there are none, and close all others."""
-        for link in [link for link in self._links if link.address not in addresses]:
-            self._end(self._links.pop(link))
-        for address in sorted(addresses - {link.address for link in self._links}):
-            link = PeerLink(self._state, address)
-            self._links[link] = asyncio.create_task(link.run(), name=f"messages to {address}")
-
-    def _end(self, task: asyncio.Task[None]) -> None:
-        task.cancel()
-        self._ending.add(task)
-        task.add_done_callback(self._ending.discard)
+        self._running = True
+        self.follow_cluster()
 
     async def stop(self) -> None:
-        self._stop_watching()
-        for task in self._links.values():
-            self._end(task)
-        await asyncio.gather(*self._ending, return_exceptions=True)
-        for session in list(self._clients.peers):
-            session.link.abort()
+        self._running = False
+        self._stop_timer()
+        await self.older.stop()
+        for stream in [*self._streams.outgoing.values(), *self._streams.incoming.values()]:
+            stream.abort()
+
+    def follow_cluster(self) -> None:
+        """Call this when the members or the leader may have changed."""
+        if not self._running:
+            return
+        state = self._state
+        status = state.control.status()
+        self._members = {member.id: state.redis_address(member) for member in status.members}
+        self._own_address = self._members.pop(self._id, "")
+        self._voters = [member.id for member in status.members if member.voter]
+        self._term = status.term
+        self._review()
+
+    def check(self) -> None:
+        """Call this once a second."""
+        self.older.check()
+        self.follow_cluster()
+
+    def _review(self) -> None:
+        if not self._running:
+            return
+        self._keep_streams({} if self._state.store.exclusion else self._members)
+        for stream in self._streams.outgoing.values():
+            if stream.silent:
+                stream.confirm_again()
+                stream.release(stream.asked)
+        leader = self._state.leader()
+        self._leader_id = leader.id if leader is not None else ""
+        self._state.tracking.cover(self._source_of_invalidations())
+        self._review_subscribers(leader)
+
+    def _keep_streams(self, members: dict[str, str]) -> None:
+        network, streams, recipients = self._network, self._streams, self._state.pubsub.recipients
+        self.older.keep({node: address for node, address in members.items() if network.is_older(node)})
+        for node in members:
+            if node not in streams.outgoing and not network.is_older(node):
+                with suppress(ConnectionError):  # the network reports why, and calls again when there is a link
+                    stream = Outgoing(streams, node)
+                    network.open(node, SERVICE, stream)
+                    stream.tell_earlier_messages()
+                    stream.begin()
+        for node in [node for node in streams.outgoing if node not in members]:
+            streams.outgoing[node].abort()
+        for node in recipients.keys() - members.keys() - streams.incoming.keys():
+            del recipients[node]
+
+    def _flows(self, node: str) -> bool:
+        both = self._streams.outgoing.get(node), self._streams.incoming.get(node)
+        return all(stream is not None and not stream.silent for stream in both)
+
+    # new subscriptions
 
     @property
     def reachable(self) -> bool:
-        """Whether there are nodes that must know a subscription before it is confirmed."""
-        return any(link.progress is not Progress.DOWN for link in self._links)
+        return any(stream.awaited for stream in self._streams.outgoing.values())
+
+    async def informed(self) -> None:
+        if waiters := [stream.informed() for stream in self._streams.outgoing.values() if stream.awaited]:
+            await asyncio.wait(waiters, timeout=self._state.facts.request_timeout)
 
     @property
     def unreachable(self) -> frozenset[str]:
-        """The addresses of the nodes to which the last attempt to connect has failed."""
-        return frozenset(link.address for link in self._links if link.failed and not link.is_self)
+        return frozenset(node for node in self._members if not self._network.hears(node) or node in self.older.failures)
 
-    async def informed(self) -> None:
-        """Wait until all reachable nodes know the subscriptions of this one, for at most CONFIRM_SECONDS."""
-        waiters = {link.informed(): link for link in self._links if link.progress is not Progress.DOWN}
-        if not waiters:
-            return
-        _, late = await asyncio.wait(waiters, timeout=CONFIRM_SECONDS)
-        for waiter in late:
-            waiters[waiter].drop()
+    # caches
 
-    def node_connected(self) -> None:
-        """Another node has connected: try to reach the unreachable ones now."""
-        for link in self._links:
-            link.wake()
+    def _source_of_invalidations(self) -> object:
+        leader, streams = self._leader_id, self._streams
+        if self._state.store.serving:
+            missed = sum(voter != self._id and not self._network.hears(voter) for voter in self._voters)
+            return None if missed and 2 * missed >= len(self._voters) else (self._term,)
+        if self._flows(leader) and streams.outgoing[leader].confirmed:
+            return self._term, streams.outgoing[leader], streams.incoming[leader]
+        return None
 
-    def check(self) -> None:
-        """Close connections in both directions whose other end does not answer; called once a second."""
-        for link in self._links:
-            link.check()
-        for session in list(self._clients.peers):
-            if session.link.stats().idle_seconds > DEAD_SECONDS:
-                session.link.abort()
+    @property
+    def leader_knows_of_tracking(self) -> bool:
+        stream = self._streams.outgoing.get(self._leader_id)
+        return stream is None or stream.knows_of_tracking
 
+    # what does not work
 
-class PeerReceiver:
-    """Handles the commands that another node sends over a connection that it has opened."""
+    def obstacles(self) -> list[str]:
+        leader = self._state.leader()
+        if leader is None:
+            return []
+        found = self._broken(leader)
+        if self._flows(leader.id) and not self._streams.outgoing[leader.id].confirmed:
+            found.append(f"the leader {leader.id} has not confirmed the subscriptions of {self._id} yet")
+        return found
 
-    def __init__(self, session: Session, pubsub: PubSub, node: str) -> None:
-        self.session = session
-        self.node = node
-        self._pubsub = pubsub
-        self._subscribers = RemoteSubscribers()
-        pubsub.remote_subscribers[node] = self._subscribers
-        session.clients.peers.append(session)
-        session.clients.pop(session.id, None)  # CLIENT LIST and CLIENT KILL must not see it
-        if pubsub.nodes is not None:
-            pubsub.nodes.node_connected()
-        pubsub.peer_connection_changed()
+    def _broken(self, leader: Leader) -> list[str]:
+        """Describe the streams between this node and its leader that are missing or silent."""
+        older, address = self._network.is_older(leader.id), self._state.redis_address(leader)
+        if self._state.store.serving or (older and not (address and self._own_address)):
+            return []  # such a cluster was set up without Redis between its nodes
+        found = []
+        for stream, source, target, listener in (
+            (self._streams.outgoing.get(leader.id), self._id, leader.id, address),
+            (self._streams.incoming.get(leader.id), leader.id, self._id, self._own_address),
+        ):
+            if stream is None or stream.silent:
+                cause = "no channel is open" if stream is None else "the link is silent"
+                if older:
+                    failure = self.older.failures.get(target, "no connection")
+                    cause = f"the older release of {leader.id} needs the Redis listener at {listener} ({failure})"
+                found.append(f"Redis messages of {source} do not reach {target}: {cause}")
+        return found
 
-    def handle(self, commands: list[Words]) -> None:
-        pubsub = self._pubsub
-        for argv in commands:
-            match argv:
-                case [b"M", channel, message]:
-                    pubsub.deliver((Kind.CHANNEL, channel, message))
-                case [b"S", channel, message]:
-                    pubsub.deliver((Kind.SHARD, channel, message))
-                case [b"T", key, message]:
-                    pubsub.deliver((Kind.TRACKING, key, message))
-                case [b"I", kind, name, count]:
-                    self._subscribers.note(KINDS[kind], name, int(count))
-                    if kind == Kind.TRACKING.value:
-                        pubsub.tracked_changed()
-                case [b"A", number]:
-                    self.session.link.push_out(b":%b\r\n" % number)
-                case _:
-                    log.error("node %s has sent the unknown command %r", self.node, argv[0][:32])
-        pubsub.settle()
+    def _missed(self, leader: Leader | None) -> list[str]:
+        if leader is None:
+            return ["this node has no leader"]
+        members = [] if self._state.store.serving else self._network.missed_members(leader.id)
+        return self._broken(leader) + [f"{self._id} and {node} cannot reach each other" for node in members]
 
-    def close(self) -> None:
-        self.session.clients.peers.remove(self.session)
-        if self._pubsub.remote_subscribers.get(self.node) is self._subscribers:
-            del self._pubsub.remote_subscribers[self.node]
-            self._pubsub.peer_connection_changed()
+    # subscribers
+
+    @property
+    def refusal(self) -> str:
+        return self._why_cut_off() if self._cut_off else ""
+
+    def _why_cut_off(self) -> str:
+        store = self._state.store
+        if store.exclusion:
+            return f"this node is excluded from its cluster: {store.exclusion}"
+        return "; ".join(self._missed(store.leader())) if self._missed_long or store.leaderless else ""
+
+    def _review_subscribers(self, leader: Leader | None) -> None:
+        if not self._missed(leader):
+            self._stop_timer()
+        elif self._timer is None and leader is not None:
+            self._timer = asyncio.get_running_loop().call_later(self._state.facts.request_timeout, self._time_is_up)
+        reason = self._why_cut_off()
+        self._cut_off = bool(reason)
+        if reason:
+            redirects = {one.tracking.redirect for one in self._state.tracking.sessions.values() if one.tracking}
+            self._disconnect(reason, redirects)
+
+    def _time_is_up(self) -> None:
+        self._missed_long = True
+        self._review()
+
+    def _stop_timer(self) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+        self._timer, self._missed_long = None, False
+
+    def _messages_lost(self, node: str) -> None:
+        self._disconnect(f"messages of {node} were lost", set())
+
+    def _disconnect(self, reason: str, further_ids: set[int]) -> None:
+        sessions = [one for one in self._clients.values() if one.subscriptions or one.id in further_ids]
+        if sessions:
+            reached("subscribers that miss messages are disconnected")
+            log.warning("%d subscribers are disconnected: %s", len(sessions), reason)
+        for session in sessions:
+            session.link.abort()

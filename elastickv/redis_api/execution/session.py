@@ -22,6 +22,7 @@ from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages.pubsub import Subscriptions
 from elastickv.redis_api.messages.tracking import TrackingOptions
+from elastickv.redis_api.messages.unsent_reads import UnsentReads
 from elastickv.redis_api.table.registry import Command
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.databases import Databases
@@ -164,7 +165,7 @@ class SavedSession:
 
 
 class Receiver(Protocol):
-    """Handles the messages of another node (`peers.PeerReceiver`)."""
+    """Handles the messages of another node (`older_nodes`)."""
 
     def handle(self, commands: list[list[bytes]]) -> None: ...
 
@@ -210,10 +211,8 @@ class Clients(dict[int, "Session"]):
     def __init__(self) -> None:
         super().__init__()
         self._last_id = 0
-        self.peers: list[Session] = []
-        """Connections over which other nodes send messages. They are not among the clients."""
         self.remote: dict[int, Session] = {}
-        """Nor are the clients of other nodes that watch keys here, or wait for a reply."""
+        """Clients of other nodes that watch keys here, or wait for a reply. They are not among the others."""
 
     def with_remote(self) -> list[Session]:
         return [*self.values(), *self.remote.values()]
@@ -275,6 +274,7 @@ class Session:
         "subscriptions",
         "sync_epoch",
         "tracking",
+        "unsent_reads",
         "waiting_in",
         "waiting_since",
         "watched",
@@ -331,6 +331,8 @@ class Session:
         self.dirty = False
         """A watched key has changed, or may have changed: EXEC answers nil."""
         self.tracking: TrackingOptions | None = None
+        self.unsent_reads: UnsentReads | None = None
+        """Set together with `tracking`."""
         self.forwarded_for = b""
         """The address of the client that another node forwards for; else empty."""
         self.origin = b""

@@ -1,7 +1,6 @@
 """The cluster as clients of Redis Sentinel and Redis Cluster see it: the leader is the master of all other members.
 
-Every node answers such clients, so they can ask any of them. A node whose Redis listener the others cannot reach is
-left out, because clients would not reach it either.
+Every node answers such clients, so they can ask any of them. A node that announces no Redis address is left out.
 """
 
 from __future__ import annotations
@@ -67,11 +66,11 @@ def topology(state: ServerState) -> Topology:
     """Return what this node knows now."""
     status = state.control.status()
     leader = state.leader()
-    unreachable = state.pubsub.nodes.unreachable if state.pubsub.nodes is not None else frozenset()
     lost = {member.id for member in status.members if member.refused or not member.connected}
+    lost |= state.pubsub.nodes.unreachable
 
     def is_up(member: Leader | MemberStatus) -> bool:
-        return member.id == state.facts.id or not (member.id in lost or state.redis_address(member) in unreachable)
+        return member.id == state.facts.id or member.id not in lost
 
     def instance(member: Leader | MemberStatus, offset: int) -> Instance | None:
         own = member.id == state.facts.id

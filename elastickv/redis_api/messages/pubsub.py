@@ -1,7 +1,7 @@
 """Pub/Sub: the subscriptions of all nodes, and the delivery of messages to them.
 
 Each node knows how many subscribers every other node has for each channel, pattern and shard channel
-(`RemoteSubscribers`): nodes send each other these numbers when they change (`execution.peers`). So a message is sent
+(`RemoteSubscribers`): nodes send each other these numbers when they change (`streams`). So a message is sent
 only to nodes with subscribers for it, and PUBLISH can return the number of receivers in the whole cluster at once.
 
 Messages are published after the writes that were executed with them are committed (`execution.announcements`). They are
@@ -11,7 +11,8 @@ publisher has sent them.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from enum import Enum
 from typing import Final, Protocol
 
@@ -51,14 +52,23 @@ class Nodes(Protocol):
     """The other nodes (`execution.peers.Peers`)."""
 
     @property
-    def reachable(self) -> bool: ...
+    def reachable(self) -> bool:
+        """Whether there are nodes that must know a subscription before it is confirmed."""
+
+    async def informed(self) -> None:
+        """Wait until they know all subscriptions of this one or are silent, for at most the request timeout."""
 
     @property
-    def unreachable(self) -> frozenset[str]: ...
+    def unreachable(self) -> frozenset[str]:
+        """The IDs of the members that this node does not hear."""
 
-    async def informed(self) -> None: ...
+    @property
+    def leader_knows_of_tracking(self) -> bool:
+        """False from the first CLIENT TRACKING ON until the leader has confirmed it."""
 
-    def node_connected(self) -> None: ...
+    @property
+    def refusal(self) -> str:
+        """Why clients cannot subscribe or publish here; empty when they can."""
 
 
 class Tracker(Protocol):
@@ -67,8 +77,6 @@ class Tracker(Protocol):
     def handle(self, event: Event) -> None: ...
 
     def flush(self) -> None: ...
-
-    def forget_all(self) -> None: ...
 
 
 class RemoteSubscribers:
@@ -119,7 +127,10 @@ class Link(Protocol):
 
     def push_out(self, data: bytes) -> None: ...
 
-    def push_after_replies(self, data: bytes) -> None: ...
+    def push_unheld(self, data: bytes) -> None: ...
+
+    @property
+    def waits_at_leader(self) -> bool: ...
 
     def authentication_changed(self) -> None: ...
 
@@ -151,15 +162,18 @@ class PubSub:
         self.listeners: dict[Kind, dict[bytes, dict[Subscriber, None]]] = {kind: {} for kind in Kind}
         self.remote_subscribers: dict[str, RemoteSubscribers] = {}
         """The subscribers of the other nodes, by node ID."""
-        self.links: dict[str, NodeLink] = {}
-        """Open connections to other nodes, by node ID."""
-        self.nodes: Nodes | None = None
-        """None until the server has started."""
+        self.recipients: dict[str, RemoteSubscribers] = {}
+        """The same, but a list outlasts its stream until the next one is complete."""
+        self.meant: Counter[str] = Counter()
+        """How many messages were for the subscribers of each node, whether they could be sent or not."""
+        self.links: Mapping[str, NodeLink] = {}
+        """Open streams to other nodes, by node ID."""
+        self.nodes: Nodes
         self.published = 0
         self.tracking: Tracker | None = None
         self.tracked_changed: Callable[[], None] = lambda: None
         """Called when `tracked` may have changed."""
-        self._trackers_here = 0
+        self.tracking_clients = 0
 
     # subscribing
 
@@ -228,10 +242,11 @@ class PubSub:
         kind, channel, _ = event
         if kind is Kind.TRACKING:
             channel = b""
-        for node, link in self.links.items():
-            subscribers = self.remote_subscribers.get(node)
-            if subscribers is not None and subscribers.receivers(kind, channel):
-                link.send(event)
+        for node, subscribers in self.recipients.items():
+            if subscribers.receivers(kind, channel):
+                self.meant[node] += kind is not Kind.TRACKING
+                if link := self.links.get(node):
+                    link.send(event)
 
     def deliver(self, event: Event) -> None:
         """Send a message to the subscribers on this node: first by channel, then by pattern, as in Redis."""
@@ -267,32 +282,26 @@ class PubSub:
         return total + sum(subscribers.counts[kind].get(name, 0) for subscribers in self.remote_subscribers.values())
 
     def own(self) -> Iterator[tuple[Kind, bytes, int]]:
-        """Yield the numbers of subscribers on this node, for a new connection to another node."""
+        """Yield the numbers of subscribers on this node, for a new stream. Clients may subscribe meanwhile."""
         for kind, names in self.listeners.items():
-            for name, clients in names.items():
-                yield kind, name, len(clients)
-        if self._trackers_here:
-            yield Kind.TRACKING, b"", self._trackers_here
+            for name in list(names):
+                yield kind, name, len(names.get(name, ()))
+        if self.tracking_clients:
+            yield Kind.TRACKING, b"", self.tracking_clients
 
     # changes of keys
 
     def set_tracking_clients(self, clients: int) -> None:
         """Set how many clients of this node track keys."""
-        if clients != self._trackers_here:
-            self._trackers_here = clients
+        if clients != self.tracking_clients:
+            self.tracking_clients = clients
             self._send_count(Kind.TRACKING, b"", clients)
             self.tracked_changed()
 
     @property
     def tracked(self) -> bool:
         """Whether any client in the cluster tracks keys."""
-        return bool(self._trackers_here) or any(one.counts[Kind.TRACKING] for one in self.remote_subscribers.values())
-
-    def peer_connection_changed(self) -> None:
-        """A connection from another node was opened or lost, so changes of tracked keys may have been missed."""
-        if self.tracking is not None:
-            self.tracking.forget_all()
-        self.tracked_changed()
+        return bool(self.tracking_clients) or any(one.counts[Kind.TRACKING] for one in self.remote_subscribers.values())
 
 
 def push_all(clients: Iterable[Subscriber], words: tuple[bytes, ...]) -> None:

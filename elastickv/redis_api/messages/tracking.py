@@ -4,9 +4,9 @@ The client's own node remembers the keys that it reads (`remember`). For keys th
 them (`announce_reads`). The leader publishes each changed key to the nodes with tracking clients after the commit, as a
 message of `Kind.TRACKING`. Two rules prevent that a client keeps an outdated value:
 
-- An invalidation never overtakes replies. While the leader or a job owes the client replies, it waits for them.
-- When invalidations may have been missed, clients are told to drop all keys: after a change of the leader, and when a
-  connection between nodes was opened or lost.
+- An invalidation follows the reply that it concerns (`unsent_reads`).
+- Clients are told to drop all keys when the source of invalidations changes. While there is none, each read is followed
+  by its invalidation (`cover`).
 
 The modes are those of Redis: the default mode remembers each key until it has changed once, the broadcasting mode sends
 changes by prefix and remembers nothing.
@@ -15,11 +15,14 @@ changes by prefix and remembers nothing.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import Final, Protocol
 
+from elastickv.marks import reached
 from elastickv.redis_api.acl.permissions import keys_with_access
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, Push, encode
 from elastickv.redis_api.messages.pubsub import Event, Kind, PubSub, Subscriber
+from elastickv.redis_api.messages.unsent_reads import UnsentReads
 from elastickv.redis_api.table.registry import Command
 
 _ONE_KEY: Final = b"k"
@@ -66,15 +69,16 @@ class TrackingOptions:
         """Keys that the leader reports as read by scripts are remembered."""
 
     @property
-    def remembers(self) -> bool:
-        """Whether the keys that the client reads now are remembered."""
-        return not self.broadcast and not (self.optin and not self.caching) and not (self.optout and self.caching)
+    def caches(self) -> bool:
+        """Whether the client may cache what it reads now."""
+        return not (self.optin and not self.caching) and not (self.optout and self.caching)
 
 
 class TrackingClient(Subscriber, Protocol):
     """The session of a client that may track keys."""
 
     tracking: TrackingOptions | None
+    unsent_reads: UnsentReads | None
     sync_epoch: int
 
     @property
@@ -105,6 +109,7 @@ class Tracking:
         self.clients: Mapping[int, TrackingClient] | None = None
         self._node = node.encode()
         self._pubsub = pubsub
+        self._source: object = ()
         pubsub.tracking = self
 
     def origin(self, session: TrackingClient) -> bytes:
@@ -117,6 +122,7 @@ class Tracking:
         old = session.tracking
         mode.prefixes = list(old.prefixes) if old is not None else []
         session.tracking = mode
+        session.unsent_reads = session.unsent_reads or UnsentReads(partial(self._send, session))
         if mode.broadcast:
             for prefix in prefixes or ([] if mode.prefixes else [b""]):
                 if prefix not in mode.prefixes:
@@ -134,6 +140,7 @@ class Tracking:
         mode, session.tracking = session.tracking, None
         if mode is None:
             return
+        session.unsent_reads = None
         session.sync_epoch += 1
         for prefix in mode.prefixes:
             listeners = self.prefixes.get(prefix, {})
@@ -146,22 +153,49 @@ class Tracking:
         session.update_mode()
         self._pubsub.set_tracking_clients(len(self.sessions))
 
+    # whether invalidations arrive
+
+    def cover(self, source: object) -> None:
+        """`source` stays equal while no invalidation can have been missed. It is None while some may be."""
+        if source != self._source:
+            self._source = source
+            self.forget_all()
+
+    @property
+    def covered(self) -> bool:
+        return self._source is not None and self._pubsub.nodes.leader_knows_of_tracking
+
     # remembering
 
     def remember(self, session: TrackingClient, command: Command, argv: Sequence[bytes]) -> None:
         """Remember the keys that a tracking client reads with this command."""
-        mode = session.tracking
-        if mode is None or not mode.remembers:
+        mode, unsent = session.tracking, session.unsent_reads
+        if mode is None or unsent is None or not mode.caches:
             return
-        for key, _ in keys_with_access(command, argv):
-            self.keys.setdefault(key, {})[session.id] = None
-        self._forget_some()
+        keys = [key for key, _ in keys_with_access(command, argv)]
+        unsent.add(keys)
+        if not self.covered:
+            reached("a read is invalidated at once, because its node may miss changes")
+            for key in keys:
+                unsent.hold(key)
+        elif not mode.broadcast:
+            for key in keys:
+                self.keys.setdefault(key, {})[session.id] = None
+            self._forget_some()
+
+    def expect_changes(self, session: TrackingClient, command: Command, argv: Sequence[bytes]) -> None:
+        """A tracking client has sent a write to the leader. As in Redis, its reply precedes its invalidations."""
+        if session.unsent_reads is not None:
+            session.unsent_reads.add([key for key, _ in keys_with_access(command, argv)])
 
     def expect_reads(self, session: TrackingClient) -> None:
         """A tracking client has sent a script to the leader, which will report the keys that the script reads."""
-        mode = session.tracking
-        if mode is not None and mode.remembers:
-            mode.scripts = True
+        mode, unsent = session.tracking, session.unsent_reads
+        if mode is not None and unsent is not None and mode.caches:
+            mode.scripts, unsent.runs_script = not mode.broadcast, True
+            unsent.add([])
+            if not self.covered:
+                unsent.hold_all()
 
     def announce_reads(
         self, origin: bytes, command: Command, argv: Sequence[bytes], reported: set[bytes], events: list[Event]
@@ -177,7 +211,11 @@ class Tracking:
     def _take_read(self, key: bytes, origin: bytes) -> None:
         node, _, number = origin.rpartition(b":")
         session = self.sessions.get(int(number)) if node == self._node else None
-        if session is not None and session.tracking is not None and session.tracking.scripts:
+        if session is None or session.tracking is None or session.unsent_reads is None:
+            return
+        if session.unsent_reads.runs_script:
+            session.unsent_reads.add([key])
+        if session.tracking.scripts:
             self.keys.setdefault(key, {})[session.id] = None
             self._forget_some()
 
@@ -223,35 +261,46 @@ class Tracking:
                 mode = session.tracking
                 assert mode is not None
                 own = self.origin(session) if mode.noloop else None
-                keys = [key for key, origin in origins.items() if origin != own]
-                if keys:
-                    self._send(session, mode, keys)
+                self._send_or_hold(session, [key for key, origin in origins.items() if origin != own])
 
     def _send_unless_own(self, session: TrackingClient, mode: TrackingOptions, key: bytes, origin: bytes) -> None:
         if not (mode.noloop and origin == self.origin(session)):
-            self._send(session, mode, [key])
+            self._send_or_hold(session, [key])
+
+    def _send_or_hold(self, session: TrackingClient, keys: list[bytes]) -> None:
+        unsent = session.unsent_reads
+        if unsent is not None and unsent.requests:
+            # The reply to XREAD BLOCK may be on its way or never come, so its keys are sent now and after it.
+            keys = [key for key in keys if not unsent.hold(key) or session.link.waits_at_leader]
+        if keys:
+            self._send(session, keys)
 
     def forget_all(self) -> None:
-        """Tell all tracking clients to drop all keys."""
+        """Tell all tracking clients to drop all keys: now, and after the replies that they wait for."""
         self.keys.clear()
         for session in self.sessions.values():
-            self.forget(session)
+            self._send(session, None)
+            if session.unsent_reads is not None:
+                session.unsent_reads.hold_all()
 
     def forget(self, session: TrackingClient) -> None:
-        if session.tracking is not None:
-            self._send(session, session.tracking, NULL_ARRAY)
+        """Tell the client to drop all keys, after the reply to its present request."""
+        if session.unsent_reads is not None:
+            session.unsent_reads.add([])
+            session.unsent_reads.hold_all()
 
-    def _send(self, session: TrackingClient, mode: TrackingOptions, what: object) -> None:
-        target = session
+    def _send(self, session: TrackingClient, keys: list[bytes] | None) -> None:
+        target, mode, what = session, session.tracking, keys or NULL_ARRAY
+        assert mode is not None
         if mode.redirect:
             found = self.clients.get(mode.redirect) if self.clients is not None else None
             if found is None:
                 mode.broken = True
                 if session.call.protocol == 3:
-                    session.link.push_after_replies(encode(Push([b"tracking-redir-broken", mode.redirect]), 3))
+                    session.link.push_unheld(encode(Push([b"tracking-redir-broken", mode.redirect]), 3))
                 return
             target = found
         if target.call.protocol == 3:
-            target.link.push_after_replies(encode(Push([b"invalidate", what]), 3))
+            target.link.push_unheld(encode(Push([b"invalidate", what]), 3))
         elif mode.redirect and target.subscriptions:
-            target.link.push_after_replies(encode([b"message", _REDIRECTED, what], 2))
+            target.link.push_out(encode([b"message", _REDIRECTED, what], 2))

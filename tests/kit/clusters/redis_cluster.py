@@ -10,6 +10,7 @@ from functools import partial
 from elastickv.config import RedisSettings
 from elastickv.formats import SUPPORTED
 from elastickv.kv.ports import Leader
+from elastickv.observability.status import MemberStatus
 from elastickv.process.tasks import cancel
 from tests.kit.clients.socket_client import SocketClient, connected
 from tests.kit.clusters.redis_node import RedisNode
@@ -19,17 +20,21 @@ from tests.kit.fakes.store import FakeStore
 from tests.kit.ports import free_port
 
 RAFT = {"n1": "10.0.0.1:50051", "n2": "10.0.0.2:50051", "n3": "10.0.0.3:50051"}
+MEMBERS = tuple(MemberStatus(name, address, True, name, name == "n1") for name, address in RAFT.items())
 
 
 class RedisCluster:
-    """At first n1 is the leader."""
+    """At first n1 is the leader. With `older`, the nodes use no channels, like those of earlier releases."""
 
     def __init__(
         self,
         settings: RedisSettings | None = None,
         format_version: int = SUPPORTED.newest,
         request_timeout: float = 1.0,
+        older: bool = False,
     ) -> None:
+        self._older = older
+        self._stopped = {}
         self._relay_ports = {}
         self._listeners = {}
         self.ports = {name: free_port() for name in RAFT}
@@ -67,32 +72,59 @@ class RedisCluster:
         return self.nodes[name].store
 
     async def start(self) -> None:
+        for name in self.nodes:
+            self._join(name)
         for name, node in self.nodes.items():
             await node.server.start()
             port = RelayPort(partial(self._serve_relay, name))
             listener = await asyncio.get_running_loop().create_server(port, "127.0.0.1", 0)
             self._listeners[name] = listener, port
             self._relay_ports[name] = listener.sockets[0].getsockname()[1]
-        await eventually(lambda: all(len(node.server.state.pubsub.links) == 2 for node in self.nodes.values()))
+        await self.linked()
 
-    async def restart(self, name: str, settings: RedisSettings) -> None:
-        """Restart a follower with other flags."""
-        old = self.nodes[name]
-        await old.stop()
+    def _join(self, name):
+        node = self.nodes[name]
+        node.network.older = set(RAFT) if self._older else set()
+        node.control.become(members=MEMBERS)
+        for other in self.nodes:
+            if other != name and other not in node.network.links:
+                self.link("connect", name, other)
+
+    def link(self, action, name, *others, **options):
+        """Call this method of `FakeNetwork` for the links of a node with the others; by default with all."""
+        for other in others or [one for one in self.nodes if one != name]:
+            getattr(self.nodes[name].network, action)(self.nodes[other].network, **options)
+
+    async def linked(self):
+        """Wait until each node knows the subscriptions of all others."""
+
+        def confirmed(node):
+            return sum(link.confirmed for link in node.server.state.pubsub.links.values())
+
+        await eventually(lambda: all(confirmed(node) == len(self.nodes) - 1 for node in self.nodes.values()))
+
+    async def restart(self, name: str, settings: RedisSettings | None = None) -> None:
+        """Start a follower again, by default with the same flags."""
+        if name in self.nodes:
+            await self.stop(name)
+        old = self._stopped.pop(name)
         facts = old.server.state.facts
         self.nodes[name] = RedisNode(
             node_id=name,
             redis_map=facts.redis_map,
-            settings=settings,
+            settings=settings or old.server.state.settings,
             store=old.store,
             port=self.ports[name],
             relay_ports=self._relay_ports,
         )
+        self._join(name)
         await self.nodes[name].server.start()
 
     async def stop(self, *names: str) -> None:
         for name in names or list(self.nodes):
-            await self.nodes.pop(name).stop()
+            await self.nodes[name].stop()
+            self.link("disconnect", name)
+            self._stopped[name] = self.nodes.pop(name)
         if not names:
             await asyncio.sleep(0.01)  # a connection that is being accepted would never be closed
             for listener, port in self._listeners.values():

@@ -10,12 +10,16 @@ from types import MappingProxyType
 
 from elastickv.config import Address, RedisSettings
 from elastickv.kv.hooks import Hooks
+from elastickv.process.tasks import cancel
 from elastickv.redis_api.execution.state import NodeFacts
 from elastickv.redis_api.server import RedisServer
 from elastickv.redis_api.values.databases import Databases
 from elastickv.relay import Relay
+from elastickv.transport.packets import PacketStream
+from elastickv.transport.settings import TransportSettings
 from tests.kit.fakes.control import FakeControl, healthy_status
-from tests.kit.fakes.relay import dialer
+from tests.kit.fakes.network import FakeNetwork
+from tests.kit.fakes.relay import RelayPort, dialer
 from tests.kit.fakes.store import FakeStore
 
 
@@ -39,8 +43,11 @@ class RedisNode:
         self.control = FakeControl(healthy_status(node_id=node_id, members=()), self.store)
         self.databases = Databases(self.store.view, 16, random.Random(1))
         self.databases.load()
-        dial = dialer(node_id, lambda member, _: relay_ports.get(member, 0))
-        self.relay = Relay(self.store, self.store.clock, dial, secrets.token_bytes(8), request_timeout)
+        self.network = FakeNetwork(node_id)
+        self._dial_older = dialer(node_id, lambda member, _: relay_ports.get(member, 0))
+        self.relay = Relay(self.store, self.store.clock, self._dial, secrets.token_bytes(8), request_timeout)
+        self._relay_port = RelayPort(self.relay.server.serve)
+        self.network.listen("relay", lambda _: self._relay_port())
         self.control.watch(self.relay.client.check_soon)
         self.server = RedisServer(
             replace(settings or RedisSettings(), address=Address("127.0.0.1", port)),
@@ -55,10 +62,19 @@ class RedisNode:
             self.store,
             self.control,
             self.relay,
+            self.network,
             self.databases,
             self.store.clock,
         )
         self.server.housekeeping.idle_seconds = 3600  # tests decide when keys expire
+
+    async def _dial(self, node_id, address):
+        if self.network.is_older(node_id):
+            return await self._dial_older(node_id, address)
+        stream = PacketStream(TransportSettings())
+        self.network.open(node_id, "relay", stream)
+        stream.send(self.network.id.encode())
+        return stream
 
     @property
     def port(self) -> int:
@@ -75,3 +91,4 @@ class RedisNode:
         await self.server.stop()
         self.relay.server.stop()
         self.relay.client.stop()
+        await cancel(*self._relay_port.tasks)

@@ -202,9 +202,7 @@ class RelayForwarder(Forwarder):
         if watches(commands):
             self.session.remote_watch = self._has_watched = True
         if type(first) is Packed and (first.postponed or first.selects):
-            self.output.reply_owed = True  # for the invalidations of its postponed commands
             parts = [answered(self.session, first, b"".join(parts))]
-            self.output.reply_owed = False
         if self.drop_replies:
             parts = []
         awaits_copy = self.rules.awaits_copy(first)

@@ -1,0 +1,273 @@
+"""The *streams* in which one node sends another its messages and its numbers of subscribers. The commands are RESP:
+
+    N number             first, except to older nodes: so many M and S were meant for the receiver before this stream
+    I kind name count    the sender has this number of subscribers to the channel or pattern
+    M channel message    a message for subscribers to a channel
+    S channel message    a message for subscribers to a shard channel
+    T key message        a changed key, for clients that track keys
+    A number             the reply is :number, after all earlier commands were handled
+
+The first A follows the complete list of subscriptions. Nothing is sent twice, so what is in a stream ends with it.
+
+Decision: docs/decisions/0031-pubsub.md
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections import deque
+from collections.abc import Callable, Iterator
+from itertools import islice, starmap
+from typing import Final, cast
+
+from elastickv.marks import reached
+from elastickv.network.nodes import Watched
+from elastickv.redis_api.codecs.resp import INT_MAX, Parser, Words, encode_command
+from elastickv.redis_api.messages.pubsub import KINDS, Event, Kind, PubSub, RemoteSubscribers
+from elastickv.thresholds import THRESHOLDS
+
+log = logging.getLogger(__name__)
+
+SILENT_BYTES: Final = 32 << 20
+SLOW_BYTES: Final = 128 << 20
+"""So much may wait for a silent node and for one that is heard, beside the largest write. Then the stream ends."""
+
+_OPS: Final = {Kind.CHANNEL: b"M", Kind.SHARD: b"S", Kind.TRACKING: b"T"}
+
+
+class Streams:
+    """The open streams of one node, by the ID of the other."""
+
+    def __init__(self, pubsub: PubSub, changed: Callable[[], None], lost: Callable[[str], None]) -> None:
+        self.pubsub = pubsub
+        self.changed = changed
+        """Called when a stream from another node begins, and when any is confirmed or ends."""
+        self.lost = lost
+        """Called with a node of which messages have not arrived."""
+        self.outgoing: dict[str, Outgoing] = {}
+        self.incoming: dict[str, Incoming] = {}
+        self.arrived: dict[str, int] = {}
+        """The number that N should have."""
+        pubsub.links = self.outgoing
+
+
+class _Stream(asyncio.Protocol):
+    def __init__(self, streams: Streams, node: str) -> None:
+        self.streams = streams
+        self.node = node
+        self.transport: asyncio.Transport
+        self._link: Watched | None = None
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self.transport = cast(asyncio.Transport, transport)  # uvloop's has the methods but not the base class
+        self._link = transport.get_extra_info("link")
+
+    @property
+    def silent(self) -> bool:
+        return self._link is not None and self._link.silent
+
+    def abort(self) -> None:
+        self.transport.abort()
+
+
+class Outgoing(_Stream):
+    """Implements `pubsub.NodeLink`."""
+
+    def __init__(self, streams: Streams, node: str) -> None:
+        super().__init__(streams, node)
+        self.loop = asyncio.get_running_loop()
+        self.asked = self.answered = 0
+        """Numbers of A, as are the next two."""
+        self._confirming = self._tracking_from = 0
+        self._tracks = streams.pubsub.tracking_clients > 0
+        self._waiters: deque[tuple[int, asyncio.Future[None]]] = deque()
+        self._list: Iterator[bytes] = iter(())
+        """The rest of the subscriptions that there were at the beginning."""
+        self._counts: deque[bytes] = deque()
+        """The I and A that follow it."""
+        self._count_bytes = self._largest_write = 0
+        self._messages: list[bytes] = []
+        self._input = b""
+        self._paused = self._scheduled = False
+
+    def begin(self) -> None:
+        self.streams.outgoing[self.node] = self
+        self._list = starmap(_count, self.streams.pubsub.own())
+        self.confirm_again()
+
+    def tell_earlier_messages(self) -> None:
+        self.transport.write(encode_command([b"N", b"%d" % self.streams.pubsub.meant[self.node]]))
+
+    def connection_lost(self, error: Exception | None) -> None:
+        self.release(self.asked)
+        if self.streams.outgoing.get(self.node) is self:
+            del self.streams.outgoing[self.node]
+            if self.answered:  # otherwise it was refused, and the next one would be, too
+                self.streams.changed()
+
+    # what the other node knows
+
+    @property
+    def confirmed(self) -> bool:
+        """It has the list of subscriptions, and has answered since the last silence."""
+        return self.answered >= self._confirming
+
+    @property
+    def knows_of_tracking(self) -> bool:
+        return self.answered >= self._tracking_from
+
+    @property
+    def awaited(self) -> bool:
+        """Whether new subscriptions wait for it."""
+        return not self.silent
+
+    def confirm_again(self) -> None:
+        if self.confirmed:
+            self._confirming = self.ask()
+
+    def ask(self) -> int:
+        self.asked += 1
+        self._add(encode_command([b"A", b"%d" % self.asked]))
+        return self.asked
+
+    def informed(self) -> asyncio.Future[None]:
+        """Return a future that is done when it knows all subscriptions so far, or is no longer awaited."""
+        waiter: asyncio.Future[None] = self.loop.create_future()
+        self._waiters.append((self.ask(), waiter))
+        return waiter
+
+    def release(self, number: int) -> None:
+        while self._waiters and self._waiters[0][0] <= number:
+            self._waiters.popleft()[1].set_result(None)
+
+    def data_received(self, data: bytes) -> None:
+        *lines, self._input = (self._input + data).split(b"\r\n")
+        for line in lines:
+            self.take_reply(line)
+
+    def take_reply(self, line: bytes) -> None:
+        self.answered = int(line[1:])
+        self.release(self.answered)
+        if self.answered == self._confirming:
+            self.streams.changed()
+
+    # sending
+
+    def send(self, event: Event) -> None:
+        kind, channel, message = event
+        self._messages.append(encode_command([_OPS[kind], channel, message]))
+        self._write_soon()
+
+    def send_count(self, kind: Kind, name: bytes, count: int) -> None:
+        self._add(_count(kind, name, count))
+        if kind is Kind.TRACKING:
+            if not self._tracks:
+                self._tracking_from = self.ask()
+            self._tracks = count > 0
+
+    def _add(self, command: bytes) -> None:
+        self._counts.append(command)
+        self._count_bytes += len(command)
+        self._write_soon()
+
+    def pause_writing(self) -> None:
+        self._paused = True
+
+    def resume_writing(self) -> None:
+        self._paused = False
+        self._write_soon()
+
+    def _write_soon(self) -> None:
+        if not self._scheduled:
+            self._scheduled = True
+            self.loop.call_soon(self._write)
+
+    def _write(self) -> None:
+        """Write the messages of this turn, and one step of the subscriptions."""
+        parts, self._messages, self._scheduled = self._messages, [], False
+        transport = self.transport
+        if transport.is_closing():
+            return
+        if self._counts and (parts or not self._paused):  # messages that keep it paused must not starve them
+            parts += self._next_counts()
+        data = b"".join(parts)
+        self._largest_write = max(len(data), min(self._largest_write, transport.get_write_buffer_size()))
+        transport.write(data)
+        waiting = transport.get_write_buffer_size() - self._largest_write
+        if waiting > (SLOW_BYTES if self.awaited else SILENT_BYTES - self._count_bytes):
+            log.warning("node %s does not read its messages fast enough: they are dropped", self.node)
+            self.abort()
+        elif self._counts and not self._paused:
+            reached("subscriptions are sent in several steps")
+            self._write_soon()
+
+    def _next_counts(self) -> list[bytes]:
+        step = list(islice(self._list, THRESHOLDS.step_subscriptions))
+        while self._counts and len(step) < THRESHOLDS.step_subscriptions:
+            step.append(self._counts.popleft())
+            self._count_bytes -= len(step[-1])
+        return step
+
+
+def _count(kind: Kind, name: bytes, count: int) -> bytes:
+    return encode_command([b"I", kind.value, name, b"%d" % count])
+
+
+class Incoming(_Stream):
+    def __init__(self, streams: Streams, node: str) -> None:
+        super().__init__(streams, node)
+        self.subscribers = RemoteSubscribers()
+        self._parser = Parser(INT_MAX)
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        super().connection_made(transport)
+        self.begin()
+
+    def begin(self) -> None:
+        streams = self.streams
+        if earlier := streams.incoming.get(self.node):
+            earlier.abort()
+        streams.incoming[self.node] = self
+        streams.pubsub.remote_subscribers[self.node] = self.subscribers
+        streams.pubsub.recipients.setdefault(self.node, self.subscribers)
+        streams.pubsub.tracked_changed()
+        streams.changed()
+
+    def connection_lost(self, error: Exception | None) -> None:
+        streams = self.streams
+        if streams.incoming.get(self.node) is self:
+            del streams.incoming[self.node], streams.pubsub.remote_subscribers[self.node]
+            streams.pubsub.tracked_changed()
+            streams.changed()
+
+    def data_received(self, data: bytes) -> None:
+        self.handle(self._parser.feed(data))
+
+    def reply(self, data: bytes) -> None:
+        self.transport.write(data)
+
+    def handle(self, commands: list[Words]) -> None:
+        pubsub, arrived, node = self.streams.pubsub, self.streams.arrived, self.node
+        for argv in commands:
+            match argv:
+                case [b"M" | b"S" as op, channel, message]:
+                    arrived[node] = arrived.get(node, 0) + 1
+                    pubsub.deliver((Kind.CHANNEL if op == b"M" else Kind.SHARD, channel, message))
+                case [b"T", key, message]:
+                    pubsub.deliver((Kind.TRACKING, key, message))
+                case [b"I", kind, name, count]:
+                    self.subscribers.note(KINDS[kind], name, int(count))
+                    if kind == Kind.TRACKING.value:
+                        pubsub.tracked_changed()
+                case [b"A", number]:
+                    pubsub.recipients[node] = self.subscribers
+                    self.reply(b":%b\r\n" % number)
+                case [b"N", number]:
+                    if node in arrived and arrived[node] < int(number):
+                        reached("messages were lost with a stream")
+                        self.streams.lost(node)
+                    arrived[node] = int(number)
+                case _:
+                    log.error("node %s has sent the unknown command %r", node, argv[0][:32])
+        pubsub.settle()
