@@ -138,7 +138,7 @@ class Parts:
         return await self.dynamo.serve_carried(data)
 
     def _message_obstacles(self) -> list[str]:
-        return []
+        return self.redis.obstacles()
 
     def facts(self) -> Facts:
         """Facts that `elastickv status` and the consoles of all nodes use."""

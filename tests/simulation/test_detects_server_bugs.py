@@ -15,12 +15,12 @@ from elastickv.kv.interruptions import Aborted
 from elastickv.kv.jobs import Job
 from elastickv.kv.view import View
 from elastickv.redis_api.client import pauses
-from elastickv.redis_api.client.output import Output
 from elastickv.redis_api.client.relay_service import RemoteClient
 from elastickv.redis_api.execution import dispatch
 from elastickv.redis_api.execution.jobs import Suspended
 from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Session
+from elastickv.redis_api.messages.unsent_reads import UnsentReads
 from elastickv.redis_api.values.databases import Databases
 from tests.kit.sim.runner import first_violation
 from tests.kit.sim.server.cluster import ServerCluster
@@ -132,10 +132,7 @@ def a_batch_is_refused_for_the_size_of_all_its_requests(monkeypatch):
 
 @inject(56)
 def an_invalidation_overtakes_the_reply_of_a_job(monkeypatch):
-    original = Output.push_after_replies
-    monkeypatch.setattr(
-        Output, "push_after_replies", lambda self, data: unaware_of("reply_owed", self, original, self, data)
-    )
+    monkeypatch.setattr(UnsentReads, "hold", lambda self, key: False)
 
 
 @inject(29)

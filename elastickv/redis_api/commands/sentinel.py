@@ -12,7 +12,6 @@ from typing import Final
 from elastickv.redis_api.codecs.errors import NO_LEADER, RedisError
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, Simple
 from elastickv.redis_api.commands.help import container
-from elastickv.redis_api.execution.older_nodes import DEAD_SECONDS
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.execution.topology import Instance, Topology, topology, with_master
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
@@ -56,7 +55,7 @@ def _instance(name: str, role: str, one: Instance) -> dict[str, object]:
         "last-ping-sent": 0,
         "last-ok-ping-reply": 0,
         "last-ping-reply": 0,
-        "down-after-milliseconds": int(DEAD_SECONDS * 1000),
+        "down-after-milliseconds": 5000,
     }
 
 

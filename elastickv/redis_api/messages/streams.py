@@ -103,7 +103,7 @@ class Outgoing(_Stream):
         self.release(self.asked)
         if self.streams.outgoing.get(self.node) is self:
             del self.streams.outgoing[self.node]
-            if self.answered:  # otherwise it was refused, and the next one would be, too
+            if self.answered or error:  # otherwise it was refused, and the next one would be, too
                 self.streams.changed()
 
     # what the other node knows

@@ -327,7 +327,7 @@ async def test_a_flag_that_cannot_be_sent_to_the_leader_is_logged(caplog: pytest
     async with RedisNode(settings=settings, store=store, request_timeout=0.05) as node, connected(node.port) as client:
         client.send("PING")
         assert (await client.reader.readline()).startswith(b"-NOAUTH")
-        await eventually(lambda: "n9 has no Redis listener that other nodes can reach" in caplog.text)
+        await eventually(lambda: "there is no link with n9" in caplog.text)
     assert caplog.text.count("--redisRequirePass has no effect on other nodes yet") == 1
 
 
