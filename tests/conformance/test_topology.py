@@ -102,6 +102,7 @@ async def ours() -> AsyncIterator[DirectClient]:
     """A client of the leader of two nodes."""
     cluster = RedisCluster(RedisSettings(cluster_enabled=True))
     await cluster.stop("n3")
+    cluster.link("connect", "n1")
     members = tuple(MemberStatus(name, RAFT[name], True, name, name == "n1") for name in ("n1", "n2"))
     for node in cluster.nodes.values():
         node.control.become(members=members)

@@ -193,6 +193,19 @@ async def test_a_leader_that_does_not_answer(cluster: RedisCluster, peer: Socket
     assert b"outcome unknown" in got
 
 
+@in_format_1
+@pytest.mark.parametrize(("command", "reply"), [("LCS a b LEN", ":0"), ("MGET a b", "*2 $-1 $-1")])
+async def test_a_leader_may_read_several_strings_for_longer_than_the_timeout(cluster, peer, command, reply):
+    store, hub = cluster.store("n1"), cluster.nodes["n2"].server.hub
+    store.hold_reads = True
+    peer.send(command)
+    await eventually(lambda: store.tickets)
+    (session,) = hub.clients.values()
+    session.link.continue_waiting(hub.loop.time() + 10)
+    store.tickets[0].release()
+    await peer.expect(reply)
+
+
 @pytest.mark.parametrize("command", ["SUNIONSTORE a b", "SPOP a 9"])
 @pytest.mark.parametrize("in_multi", [False, True])
 async def test_a_leader_may_work_on_many_elements_for_longer_than_the_timeout(

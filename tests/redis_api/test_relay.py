@@ -7,6 +7,7 @@ import pytest
 from elastickv.errors import Fault, KvError
 from elastickv.kv.batch import Batch
 from elastickv.kv.executor import ReadRound
+from elastickv.relay import frames
 from elastickv.relay.client import MOST_LOSSES
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.socket_client import SocketClient
@@ -291,7 +292,26 @@ async def test_a_snapshot_that_is_older_than_the_last_answer_hides_nothing(clust
     await peer.expect_only(POPPED)
 
 
-async def test_the_replies_in_one_entry_are_limited(cluster):
+async def test_the_replies_in_one_entry_are_limited(cluster, peer):
+    """Each of the two replies would fit."""
+    store = cluster.store("n1")
+    small, large = "s" * 300, "L" * 3800
+    await peer.ask(f"MSET a {small} b {large}", "+OK")
+    store.view.most_bytes = 8000
+    entries = []
+    store.hooks.on_receipts.append(lambda _, receipts: entries.extend(receipts.values()))
+    store.settle = lambda: store.view.forming  # as while an earlier entry is in flight
+    peer.send("GETDEL a")
+    await eventually(lambda: store.view.forming.receipts)
+    assert not store.view.batch_is_large
+    del store.settle
+    async with cluster.client("n2") as other:
+        await other.ask("GETDEL b", f"$3800 {large}")
+    await peer.expect(f"$300 {small}")
+    assert [list(frames.decode(one).kinds) for one in entries] == [[frames.ANSWER, frames.EXECUTED]]
+
+
+async def test_large_replies_to_blocked_clients_are_spread_over_entries(cluster):
     store = cluster.store("n1")
     store.view.most_bytes = 8000
     sizes = []
@@ -383,3 +403,79 @@ async def test_a_read_without_a_lease_is_not_repeated_after_a_later_write(cluste
         if round_fails_first:
             waiter.release(batch)
         await client.expect_only(b"$-1\r\n:1\r\n")
+
+
+def only_client(cluster):
+    (number,) = cluster.nodes["n2"].server.hub.clients
+    return number
+
+
+@pytest.mark.parametrize("has_element", [False, True])
+async def test_client_unblock_during_a_job_counts_only_if_the_command_blocks(cluster, peer, has_element):
+    await peer.ask("RPUSH k x" if has_element else "RPUSH other x", ":1")
+    number = only_client(cluster)
+    begun, go_on = cluster.suspend("n1", b"blpop")
+    peer.send("BLPOP k 0")
+    await eventually(begun.is_set)
+    (remote,) = cluster.nodes["n1"].server.hub.clients.remote.values()
+    async with cluster.client("n2") as admin:
+        await admin.ask(f"CLIENT UNBLOCK {number}", ":1")
+    await eventually(lambda: remote.link._unblock)
+    go_on.set()
+    await peer.expect_only(POPPED if has_element else b"*-1\r\n")
+    peer.send("BLPOP k 0")
+    await eventually(lambda: blocked_at(cluster, "n1"))
+
+
+async def fall_silent(cluster, peer, command, *, for_long):
+    """Let n2 fall silent while the command waits; `for_long` is beyond the request timeout."""
+    peer.send(command)
+    await eventually(lambda: blocked_at(cluster, "n1"))
+    relay = relay_of(cluster)
+    relay._timeout = 0.1 if for_long else 60
+    cluster.link("silence", "n2")
+    if for_long:
+        await eventually(lambda: relay._link is None)
+        relay._timeout = 60
+        await asyncio.sleep(0.2)
+
+
+@pytest.mark.parametrize("for_long", [False, True])
+@pytest.mark.parametrize("repair", [["recover"], ["disconnect", "connect"]], ids=["recovers", "replaced"])
+async def test_a_blocked_client_of_a_silent_follower_is_not_served_and_keeps_waiting(cluster, peer, repair, for_long):
+    await fall_silent(cluster, peer, "BLPOP k 0", for_long=for_long)
+    async with cluster.client("n1") as other:
+        await other.ask("RPUSH k y", ":1")
+        await other.ask("LPOP k", "$1 y")
+        for action in repair:
+            cluster.link(action, "n2")
+        await eventually(lambda: blocked_at(cluster, "n1"))
+        await other.ask("RPUSH k x", ":1")
+    await peer.expect_only(POPPED)
+
+
+@pytest.mark.parametrize("end", ["timeout", "unblock", "stop", "exclusion"])
+@pytest.mark.parametrize("command", ["BLPOP k {seconds}", "XREAD BLOCK {seconds}000 STREAMS k 0"])
+async def test_what_ends_the_patience_of_a_blocked_client(cluster, peer, command, end):
+    number = only_client(cluster)
+    await fall_silent(cluster, peer, command.format(seconds=1 if end == "timeout" else 99), for_long=True)
+    assert end == "timeout" or await peer.silent()
+    if end == "unblock":
+        async with cluster.client("n2") as admin:
+            await admin.ask(f"CLIENT UNBLOCK {number}", ":1")
+    elif end == "stop":
+        relay_of(cluster).stop()
+    elif end == "exclusion":
+        cluster.store("n2").exclusion = "it was removed"
+    reply = await asyncio.wait_for(peer.reader.readline(), 10)
+    # BLPOP may have got an element, so its client is disconnected.
+    assert reply == b"" if command.startswith("BLPOP") else reply.startswith(b"-CLUSTERDOWN")
+
+
+async def test_a_node_that_has_long_had_no_leader_does_not_wait_for_one(cluster, peer):
+    relay_of(cluster)._timeout = 3600
+    cluster.store("n2").leaderless = True
+    cluster.lead(None)
+    await eventually(lambda: relay_of(cluster)._link is None)
+    for command in ("SET a 1", "GET a", "BLPOP k 0"):
+        assert str(await peer.call(*command.split())).startswith("CLUSTERDOWN no leader")

@@ -1,9 +1,11 @@
 """CLIENT TRACKING: on one node the same as in Redis, and through followers without outdated values."""
 
 import asyncio
+from dataclasses import replace
 
 import pytest
 
+from elastickv.errors import Fault, KvError
 from tests.kit.clients.socket_client import BlockingClient, SocketClient, connected
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
@@ -166,6 +168,7 @@ async def test_a_lower_limit_takes_effect_at_once(node: RedisNode) -> None:
         await client.expect(">2 $10 invalidate *1 $1 a")
 
 
+@pytest.mark.parametrize(("older", "format_version"), [(False, 3), (True, 1)])
 async def test_through_a_follower(cluster: RedisCluster) -> None:
     async with cluster.client("n2") as client, cluster.client("n3") as other, cluster.client("n1") as at_leader:
         await resp3(client)
@@ -187,6 +190,7 @@ async def test_through_a_follower(cluster: RedisCluster) -> None:
         await client.expect(">2 $10 invalidate *1 $1 a")
 
 
+@pytest.mark.parametrize(("older", "format_version"), [(False, 3), (True, 1)])
 async def test_a_script_through_a_follower(cluster: RedisCluster) -> None:
     async with cluster.client("n2") as client, cluster.client("n1") as other:
         await resp3(client)
@@ -240,3 +244,173 @@ async def test_an_invalidation_does_not_overtake_the_reply(cluster: RedisCluster
         assert await client.silent()
         store.tickets[0].release()
         await client.expect("$3 old >2 $10 invalidate *1 $1 a")
+
+
+A = ">2 $10 invalidate *1 $1 a"
+ALL = ">2 $10 invalidate _"
+on_every_path = pytest.mark.parametrize(("name", "format_version"), [("n1", 3), ("n2", 3), ("n2", 1)])
+
+
+async def track(client, options=""):
+    await resp3(client)
+    await client.ask(f"CLIENT TRACKING ON {options}".strip(), "+OK")
+
+
+def tracking_of(cluster, name):
+    return cluster.nodes[name].server.state.tracking
+
+
+@on_every_path
+@pytest.mark.parametrize("command", ["BLPOP a 0", "XREAD BLOCK 0 STREAMS a $", "WAIT 9 0"])
+async def test_an_invalidation_does_not_wait_for_a_blocking_command(cluster, name, command):
+    async with cluster.client(name) as client, cluster.client("n1") as writer:
+        await track(client)
+        client.send("EXISTS a", command)
+        await client.expect(":0")
+        await eventually(lambda: any(one.blocked for one in cluster.nodes["n1"].server.hub.clients.with_remote()))
+        await writer.ask("SET a 1", "+OK")
+        await client.expect(A)
+
+
+async def test_the_key_of_a_blocked_read_is_invalidated_again_after_the_reply(cluster):
+    async with cluster.client("n2") as client, cluster.client("n1") as writer:
+        await track(client)
+        client.send("XREAD BLOCK 0 STREAMS a 5")
+        await eventually(lambda: len(cluster.nodes["n1"].server.hub.blocking))
+        await writer.ask("XADD a 1 f v", "$3 1-0")
+        await client.expect(A)
+        await writer.ask("XADD a 6 f v", "$3 6-0")
+        await client.expect(f"%1 $1 a *1 *2 $3 6-0 *2 $1 f $1 v {A}")
+
+
+@on_every_path
+@pytest.mark.parametrize("job", [False, True])
+async def test_an_invalidation_does_not_wait_for_an_unrelated_write(cluster, name, job):
+    store = cluster.store("n1")
+    begun, go_on = cluster.suspend("n1", b"spop")
+    async with cluster.client(name) as client, cluster.client("n1") as writer:
+        await track(client)
+        await client.ask("GET a", "_")
+        store.hold = True
+        writer.send("SET a 1")
+        await eventually(lambda: store.tickets)
+        client.send("SPOP s" if job else "SET b 1")
+        await eventually(lambda: begun.is_set() or len(store.tickets) == 2)
+        store.tickets[0].release()
+        await client.expect(A)
+        go_on.set()
+
+
+@on_every_path
+@pytest.mark.parametrize("options", ["", "BCAST"])
+async def test_many_changes_are_held_as_one_until_the_reply_is_sent(cluster, name, options):
+    store = cluster.store("n1")
+    async with cluster.client(name) as client, cluster.client("n1") as writer:
+        await track(client, options)
+        store.hold_reads = True
+        client.send("GET a")
+        await eventually(lambda: store.tickets)
+        store.hold_reads = False
+        for _ in range(5):
+            await writer.ask("SET a 1", "+OK")
+        await writer.ask("FLUSHALL", "+OK")
+        await client.expect(ALL)  # for the values that it has already
+        store.tickets[0].release()
+        await client.expect(f"_ {A} {ALL}")
+        await client.ask("PING", "+PONG")
+
+
+@pytest.mark.parametrize("name", ["n1", "n2"])
+@pytest.mark.parametrize("writes_at", ["n1", "n3"])
+async def test_a_write_with_an_unknown_outcome_invalidates(cluster, name, writes_at):
+    store = cluster.store("n1")
+    async with cluster.client(name) as client, cluster.client(writes_at) as writer:
+        await track(client)
+        await client.ask("GET a", "_")
+        store.hold = True
+        writer.send("SET a 1")
+        await eventually(lambda: store.tickets)
+        store.tickets[0].fail(KvError(Fault.OUTCOME_UNKNOWN))
+        await client.expect(A)
+
+
+# In format 1, a follower forwards its reads although its channels are silent.
+without_relay = pytest.mark.parametrize("format_version", [1])
+
+
+@without_relay
+@pytest.mark.parametrize("name", ["n1", "n2"])
+@pytest.mark.parametrize("options", ["", "BCAST", "OPTIN", "OPTOUT NOLOOP"])
+async def test_nothing_stays_cached_while_invalidations_may_be_missed(cluster, name, options):
+    async def read(replies, *commands):
+        if options == "OPTIN":
+            await client.ask("CLIENT CACHING YES", "+OK")
+        client.send(*commands)
+        await client.expect(replies)
+
+    async with cluster.client(name) as client:
+        await track(client, options)
+        cluster.link("silence", name)
+        await client.expect(ALL)
+        await read(f"_ {A}", "GET a")
+        await read(f"+OK +QUEUED *1 _ {A}", "MULTI", "GET a", "EXEC")
+        await read(f"_ {A if name == 'n1' else ALL}", "EVAL redis.call('get','a') 0")
+        cluster.link("recover", name)
+        await client.expect(ALL)
+        await read("_", "GET a")
+        await client.ask("PING", "+PONG")
+
+
+@without_relay
+async def test_a_redirected_invalidation_follows_the_reply_on_the_other_connection(cluster):
+    store, state = cluster.store("n1"), cluster.nodes["n2"].server.state
+    state.facts = replace(state.facts, request_timeout=60)
+    async with cluster.client("n2") as client, cluster.client("n2") as target:
+        await resp3(target)
+        await track(client, f"REDIRECT {await target.call('CLIENT', 'ID')}")
+        cluster.link("disconnect", "n2")
+        await target.expect(ALL)
+        store.hold_reads = True
+        client.send("GET a")
+        await eventually(lambda: store.tickets)
+        assert await target.silent()
+        store.tickets[0].release()
+        await target.expect(A)
+
+
+@without_relay
+async def test_nothing_stays_cached_before_the_leader_knows_of_tracking(cluster):
+    async with cluster.client("n2") as client:
+        await resp3(client)
+        cluster.link("silence", "n2", seconds=0)
+        client.send("MULTI", "CLIENT TRACKING ON", "EXEC", "GET a")
+        await client.expect(f"+OK +QUEUED *1 +OK _ {A}")
+        cluster.link("recover", "n2")
+        await eventually(lambda: tracking_of(cluster, "n2").covered)
+
+
+@pytest.mark.parametrize("replaced", [False, True])
+async def test_a_follower_is_covered_only_after_the_leaders_confirmation(cluster, replaced):
+    server = cluster.nodes["n2"].server
+    cluster.link("disconnect" if replaced else "silence", "n2")
+    await eventually(lambda: not tracking_of(cluster, "n2").covered)
+    if replaced:
+        cluster.link("connect", "n2")
+        cluster.nodes["n2"].network._pipes["n1"].held = []  # only the leader's bytes arrive
+    else:
+        cluster.link("silence", "n2", seconds=0)
+    await eventually(lambda: server.obstacles() == ["the leader n1 has not confirmed the subscriptions of n2 yet"])
+    cluster.nodes["n2"].control.become()
+    assert not tracking_of(cluster, "n2").covered
+    cluster.link("recover", "n2")
+    await eventually(lambda: tracking_of(cluster, "n2").covered and not server.obstacles())
+
+
+@pytest.mark.parametrize("name", ["n1", "n2"])
+async def test_caches_outlast_the_loss_of_a_follower_but_not_a_term(cluster, name):
+    async with cluster.client(name) as client:
+        await track(client)
+        await cluster.stop("n3")
+        assert await client.silent()
+        cluster.nodes[name].control.become(term=8)
+        await client.expect(ALL)

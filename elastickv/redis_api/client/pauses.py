@@ -1,7 +1,9 @@
-"""What makes clients wait: CLIENT PAUSE, a suspended job, and too many uncommitted writes; and which commands
-still run."""
+"""What makes clients wait: CLIENT PAUSE, a suspended job, too many uncommitted writes or unsent messages; and which
+commands still run."""
 
 from __future__ import annotations
+
+from typing import Final
 
 from elastickv.marks import reached
 from elastickv.redis_api.client.hub import Hub
@@ -11,19 +13,26 @@ from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Session
+from elastickv.redis_api.messages.pubsub import Kind
 from elastickv.redis_api.scripting.scripts import scripts_of
+
+_PUBLISHES: Final = {"publish": Kind.CHANNEL, "spublish": Kind.SHARD}
 
 
 def admit(hub: Hub, client: Waiter, argv: Words) -> bool | bytes:
     """Return whether the command may run now, or the reply that it gets instead. Call this while `some_wait` is set."""
     state = hub.state
     overloaded = state.view.overloaded and state.store.serving
-    state.some_wait = state.databases.in_job or state.paused or overloaded
+    congested = state.pubsub.congested()
+    state.some_wait = state.databases.in_job or state.paused or overloaded or bool(congested)
     route = hub.router.get(argv)
     if route is None or not state.some_wait:
         return True
     if state.databases.in_job:
         admitted = _beside_job(client.session, route)
+    elif not (state.paused or overloaded):
+        kind = _PUBLISHES.get(route.name) if route.accepts(len(argv)) else None
+        admitted = kind is None or not any(one.receivers(kind, argv[1]) for one in congested)
     else:
         admitted = (
             (not client.session.forwarded_from and route.name.startswith("client|"))

@@ -37,7 +37,7 @@ class Peers:
         self._id = state.facts.id
         self._clients = clients
         self._network = network
-        self._streams = Streams(state.pubsub, self._review, self._messages_lost)
+        self._streams = Streams(state.pubsub, self._review, self._messages_lost, self._slow_publishers_down)
         self.older = OlderNodes(state, self._streams)
         self._running = False
         self._members: dict[str, str] = {}
@@ -112,6 +112,9 @@ class Peers:
     def _flows(self, node: str) -> bool:
         both = self._streams.outgoing.get(node), self._streams.incoming.get(node)
         return all(stream is not None and not stream.silent for stream in both)
+
+    def _slow_publishers_down(self) -> None:
+        self._state.some_wait = True
 
     # new subscriptions
 

@@ -47,6 +47,9 @@ class NodeLink(Protocol):
 
     def send(self, event: Event) -> None: ...
 
+    @property
+    def congested(self) -> bool: ...
+
 
 class Nodes(Protocol):
     """The other nodes (`execution.peers.Peers`)."""
@@ -223,6 +226,10 @@ class PubSub:
             if subscribers is not None:
                 total += subscribers.receivers(kind, channel)
         return total
+
+    def congested(self) -> list[RemoteSubscribers]:
+        """Return the subscribers of the nodes that take messages more slowly than they are published."""
+        return [one for node, one in self.recipients.items() if node in self.links and self.links[node].congested]
 
     def publish_all(self, events: Iterable[Event]) -> None:
         """Publish messages that belong together."""

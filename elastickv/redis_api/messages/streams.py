@@ -29,6 +29,8 @@ from elastickv.thresholds import THRESHOLDS
 
 log = logging.getLogger(__name__)
 
+CONGESTED_BYTES: Final = 8 << 20
+"""While more waits for a node that is heard, so does PUBLISH to its subscribers (`client.pauses`)."""
 SILENT_BYTES: Final = 32 << 20
 SLOW_BYTES: Final = 128 << 20
 """So much may wait for a silent node and for one that is heard, beside the largest write. Then the stream ends."""
@@ -39,12 +41,15 @@ _OPS: Final = {Kind.CHANNEL: b"M", Kind.SHARD: b"S", Kind.TRACKING: b"T"}
 class Streams:
     """The open streams of one node, by the ID of the other."""
 
-    def __init__(self, pubsub: PubSub, changed: Callable[[], None], lost: Callable[[str], None]) -> None:
+    def __init__(
+        self, pubsub: PubSub, changed: Callable[[], None], lost: Callable[[str], None], congested: Callable[[], None]
+    ) -> None:
         self.pubsub = pubsub
         self.changed = changed
         """Called when a stream from another node begins, and when any is confirmed or ends."""
         self.lost = lost
         """Called with a node of which messages have not arrived."""
+        self.congested = congested
         self.outgoing: dict[str, Outgoing] = {}
         self.incoming: dict[str, Incoming] = {}
         self.arrived: dict[str, int] = {}
@@ -119,7 +124,7 @@ class Outgoing(_Stream):
 
     @property
     def awaited(self) -> bool:
-        """Whether new subscriptions wait for it."""
+        """Whether clients wait for it."""
         return not self.silent
 
     def confirm_again(self) -> None:
@@ -153,6 +158,10 @@ class Outgoing(_Stream):
             self.streams.changed()
 
     # sending
+
+    @property
+    def congested(self) -> bool:
+        return self.awaited and self.transport.get_write_buffer_size() > CONGESTED_BYTES
 
     def send(self, event: Event) -> None:
         kind, channel, message = event
@@ -198,7 +207,9 @@ class Outgoing(_Stream):
         if waiting > (SLOW_BYTES if self.awaited else SILENT_BYTES - self._count_bytes):
             log.warning("node %s does not read its messages fast enough: they are dropped", self.node)
             self.abort()
-        elif self._counts and not self._paused:
+        elif self.congested:
+            self.streams.congested()
+        if self._counts and not self._paused:
             reached("subscriptions are sent in several steps")
             self._write_soon()
 

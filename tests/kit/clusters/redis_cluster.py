@@ -95,6 +95,21 @@ class RedisCluster:
         for other in others or [one for one in self.nodes if one != name]:
             getattr(self.nodes[name].network, action)(self.nodes[other].network, **options)
 
+    def suspend(self, name, command):
+        """Make a command a job on this node. Return two events: it has begun, and it may go on."""
+        route = self.nodes[name].server.router.find([command])
+        handler, begun, go_on = route.handler, asyncio.Event(), asyncio.Event()
+
+        def work(call):
+            call.view.before_change(1_000_000)
+            begun.set()
+            while not go_on.is_set():
+                call.view.pause()
+            return handler(call)
+
+        route.handler = work
+        return begun, go_on
+
     async def linked(self):
         """Wait until each node knows the subscriptions of all others."""
 

@@ -275,8 +275,9 @@ async def test_a_client_without_the_secret_cannot_act_for_others(cluster: RedisC
         await eventually(lambda: len(cluster.nodes["n1"].server.state.pubsub.links) == 2)
 
 
-async def test_the_flag_applies_to_all_nodes_after_one_has_started() -> None:
-    cluster = RedisCluster(RedisSettings(require_pass="first"))
+@pytest.mark.parametrize("older", [False, True])
+async def test_the_flag_applies_to_all_nodes_after_one_has_started(older: bool) -> None:
+    cluster = RedisCluster(RedisSettings(require_pass="first"), older=older)
     await cluster.start()
 
     async def passwords() -> list[set[str]]:

@@ -43,6 +43,7 @@ from elastickv.redis_api.codecs.errors import UNBLOCKED, RedisError, from_fault
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.codecs.resp import Words, encode_command
 from elastickv.redis_api.execution.monitor import feed
+from elastickv.redis_api.table.registry import ONE_KEY
 from elastickv.thresholds import THRESHOLDS
 
 log = logging.getLogger(__name__)
@@ -380,13 +381,13 @@ class Format1Forwarder(Forwarder):
         self.upstream_lost(upstream, refused=False, silent=silent)
 
     def _working_seconds(self, argv: Words) -> float:
-        """How long a healthy leader may take to answer the command; 0.0 when the request timeout is enough for it."""
+        """How long a healthy leader may take to answer the command. The request timeout is enough for one string."""
         longest = 0.0
         for one in executed_commands([argv]):
             route = self.hub.router.get(one)
             if route is not None and route.job:
                 return inf
-            if (route is not None and route.command.group != "string") or len(one) > THRESHOLDS.many_arguments:
+            if route is not None and (route.command.group, route.command.keys) != ("string", ONE_KEY):
                 longest = LONG_SECONDS
         return longest
 
