@@ -357,7 +357,10 @@ class RelayClient:
             self._waiting[request] = None
         else:
             reached("a lost request is answered with its interim replies")
+            waits_until = request.waits_until
             self._answer(request, request.interim[0], request.interim[1])
+            if request.pending:  # a blocking command in another form
+                request.waits_until = waits_until
 
     def _continue_waiting(self, now: float) -> None:
         store = self._store
