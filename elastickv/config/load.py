@@ -319,6 +319,6 @@ def _probable_mistakes(settings: Settings) -> Iterator[str]:
         yield "--raftBootstrapMembers is used only together with --raftBootstrap; this node waits to be contacted"
     if settings.redis_for_members == "" and (raft.bootstrap_members or not raft.bootstrap):
         yield (
-            f"the other members cannot reach the Redis listener at {settings.redis.address}: its clients miss the "
-            "messages that are published there; set --redisAddress to an address like that of --address"
+            f"the other members cannot reach the Redis listener at {settings.redis.address}: Sentinel and Cluster "
+            "clients do not find it; set --redisAddress to an address like that of --address"
         )
