@@ -85,7 +85,9 @@ class Judge:
             found = [one for one in found if (one.settlement.logged or hand_over(one)) and not request.only_reads]
             return [*found, None]
         found = [one for one in found if one.moment < request.ended and not request.reply.startswith(b"-EXECABORT")]
-        if not found and not (request.name in BLOCKING and request.reply in NILS):
+        if request.name in BLOCKING and request.reply in NILS:
+            return [*found, None]  # an error may have been lost with its stream; a lost element shows in the data
+        if not found:
             malformed = request.reply.startswith((b"-ERR", b"-EXECABORT")) and not self._difference(request)
             expect(malformed, f"a reply comes from no committed execution: {request} -> {request.reply!r:.200}")
         return found or [None]
