@@ -3,7 +3,7 @@
     python -m tests.bench.bench_failover --kills 200 --stops 50 --partitions 50 [--bullmq | --redisson]
 
 The exit code is 1 unless there is no error and no closed connection, and each counter equals its number of replies.
-Before a fault, the clients of the leader move to the node that has none. Partitions need root and iptables.
+Before a fault, the clients of the leader move to the node that has none. Partitions need root.
 """
 
 from __future__ import annotations
@@ -15,16 +15,16 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 from statistics import median
 
-from tests.bench.firewall import Firewall
 from tests.bench.library_groups import BullMqGroups, RedissonGroups
 from tests.kit.clients.counting import Counter, CountingGroups, Groups
 from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster, Node
+from tests.kit.clusters.routed_network import RoutedNetwork, routed_base
 
 Fault = Callable[[Node], AbstractContextManager[None]]
 
@@ -44,10 +44,10 @@ def frozen(node: Node) -> Iterator[None]:
 
 
 @contextmanager
-def cut_off(firewall: Firewall, node: Node) -> Iterator[None]:
-    firewall.cut_off(node)
+def cut_off(network: RoutedNetwork, node: Node) -> Iterator[None]:
+    network.separate(node)
     yield
-    firewall.heal()
+    network.heal()
 
 
 @dataclass(slots=True)
@@ -64,12 +64,17 @@ class Outcome:
     def wrong(self) -> list[Counter]:
         return [counter for counter in self.counters if counter.replies != counter.stored]
 
+    @property
+    def failed(self) -> bool:
+        return bool(self.errors or self.closed or self.wrong)
+
     def __str__(self) -> str:
         lines = [
             f"{len(times)} {kind}: all clients had new replies after {median(times):.2f} s, at most {max(times):.2f} s"
             for kind, times in self.pauses.items()
         ]
-        lines.append(f"{self.interrupted} requests were interrupted")
+        if self.interrupted:
+            lines.append(f"{self.interrupted} requests were interrupted")
         lines.append(f"{'':40}{'replies':>10}{'stored':>10}")
         for kind in dict.fromkeys(counter.name.partition(":")[0] for counter in self.counters):
             alike = [counter for counter in self.counters if counter.name.partition(":")[0] == kind]
@@ -83,6 +88,27 @@ class Outcome:
         return "\n".join(lines)
 
 
+def wait_for_replies(cluster: LocalCluster, groups: Groups, count: int) -> None:
+    before = groups.progress()
+    cluster.wait_until(
+        lambda: all(now >= then + count for then, now in zip(before, groups.progress(), strict=True)),
+        "all clients get replies",
+    )
+
+
+def vacate(cluster: LocalCluster, groups: Groups, places: list[Node], node: Node) -> None:
+    """Move the clients of this node to the one that has none. `places` has the node of each group."""
+    if node in places:
+        group = places.index(node)
+        places[group] = next(free for free in cluster.nodes if free not in places)
+        groups.move(group, places[group])
+
+
+def cached_bytecode(directory: str) -> dict[str, str]:
+    """With this environment, a killed node is back much sooner."""
+    return {"PYTHONDONTWRITEBYTECODE": "", "PYTHONPYCACHEPREFIX": os.environ.get("PYTHONPYCACHEPREFIX", directory)}
+
+
 def run(
     cluster: LocalCluster,
     groups: Groups,
@@ -92,26 +118,16 @@ def run(
     """Apply each fault to the leader, until all clients have new replies. The cluster must be new and ready."""
     outcome = Outcome(groups.errors, groups.closed)
 
-    def wait_for_replies(count: int) -> None:
-        before = groups.progress()
-        cluster.wait_until(
-            lambda: all(now >= then + count for then, now in zip(before, groups.progress(), strict=True)),
-            "all clients get replies",
-        )
-
     def interrupted(node: Node) -> int:
         return int(node.metric("elastickv_relay_interrupted_requests_total"))
 
     places = cluster.followers()
     groups.start(places)
     try:
-        wait_for_replies(1)
+        wait_for_replies(cluster, groups, 1)
         for number, (kind, fault) in enumerate(faults, 1):
             leader = cluster.wait_for_leader()
-            if leader in places:
-                group = places.index(leader)
-                places[group] = next(node for node in cluster.nodes if node not in places)
-                groups.move(group, places[group])
+            vacate(cluster, groups, places, leader)
             if fault is killed:
                 outcome.interrupted += interrupted(leader)  # its metrics will start from 0
             groups.hurry(True)  # so that the fault meets many requests
@@ -119,7 +135,7 @@ def run(
             began = time.monotonic()
             with fault(leader):
                 groups.hurry(False)
-                wait_for_replies(2)  # the first one may have been on its way
+                wait_for_replies(cluster, groups, 2)  # the first one may have been on its way
                 outcome.pauses.setdefault(kind, []).append(time.monotonic() - began)
             cluster.wait_until(partial(is_back, cluster, leader), f"{leader.id} has caught up")
             failures = len(groups.errors) + len(groups.closed)
@@ -151,10 +167,10 @@ def main() -> int:
     parser.add_argument("--pause", type=float, default=0.1, help="seconds between two requests of a client")
     parser.add_argument("--election-timeout", default="1s", help="of the nodes; at least 300ms")
     parser.add_argument("--release", type=Path, default=REPOSITORY, help="the directory with the package `elastickv`")
-    parser.add_argument("--base", default="127.42.0.11", help="IP of the first node")
+    parser.add_argument("--base", default=routed_base(), help="IP of the first node")
     parser.add_argument("--keep", type=Path, help="a new directory in which the data and logs of the nodes remain")
     options = parser.parse_args()
-    with tempfile.TemporaryDirectory() as scratch:
+    with tempfile.TemporaryDirectory() as scratch, ExitStack() as stack:
         groups: Groups = CountingGroups(options.pause)
         if options.bullmq:
             groups = BullMqGroups(options.pause)
@@ -162,20 +178,20 @@ def main() -> int:
             groups = RedissonGroups(options.pause, Path(scratch))
         flags = [f"--electionTimeout={options.election_timeout}"]
         root = (options.keep or Path(scratch)).resolve()
-        # With cached bytecode, a killed node is back much sooner.
-        cache = {"PYTHONDONTWRITEBYTECODE": "", "PYTHONPYCACHEPREFIX": os.environ.get("PYTHONPYCACHEPREFIX", scratch)}
-        cluster = LocalCluster(root, base=options.base, extra_flags=flags, environment=cache)
+        cluster = LocalCluster(root, base=options.base, extra_flags=flags, environment=cached_bytecode(scratch))
         for node in cluster.nodes:
             node.release = options.release
         faults: list[tuple[str, Fault]] = [("kills", killed)] * options.kills + [("stops", frozen)] * options.stops
         if options.partitions:
-            faults += [("partitions", partial(cut_off, Firewall(cluster)))] * options.partitions
+            faults += [
+                ("partitions", partial(cut_off, stack.enter_context(RoutedNetwork(cluster))))
+            ] * options.partitions
         random.shuffle(faults)
         with cluster:
             cluster.wait_until_ready()
             outcome = run(cluster, groups, faults, partial(print, file=sys.stderr))
     print(outcome)
-    return 1 if outcome.errors or outcome.closed or outcome.wrong else 0
+    return 1 if outcome.failed else 0
 
 
 if __name__ == "__main__":

@@ -221,19 +221,22 @@ class _Runner(threading.Thread):
         self.client = client
         self.node = self.wanted = node
         self.stopping = False
+        self.longest_wait = 0.0
         self._owner = owner
 
     def run(self) -> None:
         client, owner = self.client, self._owner
         client.connect(self.node)
-        value = 0
+        value, began = 0, None
         while not self.stopping:
             if self.node is not self.wanted:
                 client.close()
                 self.node = self.wanted
                 client.connect(self.node)
             try:
+                began = began or time.monotonic()  # an error does not end the wait
                 before, value = value, client.increment()
+                self.longest_wait, began = max(self.longest_wait, time.monotonic() - began), None
                 client.replies += 1
                 if value != before + 1:
                     raise WrongReply(f"{value} follows {before}")
@@ -284,6 +287,13 @@ class CountingGroups:
 
     def progress(self) -> list[int]:
         return [runner.client.replies for runner in self._runners]
+
+    def take_longest_wait(self) -> float:
+        """Return the most seconds that a client has waited for a reply since the last call, except in BLMOVE."""
+        longest = max(runner.longest_wait for runner in self._runners if type(runner.client) is not Move)
+        for runner in self._runners:
+            runner.longest_wait = 0.0
+        return longest
 
     def stop(self) -> None:
         """Those that wait for elements stop first, while there are still some."""
