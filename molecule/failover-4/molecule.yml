@@ -17,6 +17,7 @@ scenario:
     - destroy
     - create
     - prepare
+    - side_effect close_ports.yml
     - side_effect ../shared/drills/interrupted_deployment.yml
     - converge
     - idempotence
@@ -24,4 +25,5 @@ scenario:
     - side_effect ../shared/drills/lose_two.yml
     - side_effect tls.yml
     - verify
+    - side_effect check_ports.yml
     - destroy

@@ -102,7 +102,8 @@ def faults(node):
 def tool(net, node, *words):
     command = [*net.launcher, *net.cluster.executable, *words, "--address", node.address]
     done = subprocess.run(command, cwd=RELEASE, capture_output=True, text=True, timeout=120)
-    print(*words, f"exits with {done.returncode}:", "" if "--json" in words else done.stdout, done.stderr)
+    if "--json" not in words:
+        print(*words, f"exits with {done.returncode}:", done.stdout, done.stderr)  # noqa: T201
     return done
 
 
@@ -118,7 +119,7 @@ def wait_until_unready(node, reason=""):
     try:
         wait_until(says_so, f"{node.id} is not ready: {reason}")
     finally:
-        print(node.id, node.http("/readyz"))
+        print(node.id, node.http("/readyz"))  # noqa: T201
 
 
 def wait_for_fault(net, source, target, cause):
@@ -129,7 +130,6 @@ def wait_for_fault(net, source, target, cause):
         reports = json.loads(tool(net, source, "status", "--json").stdout)["nodes"]
         found.clear()
         found.update((f["source"], f["target"], f["cause"]) for one in reports for f in one.get("link_faults", ()))
-        print(found)
         return (source.id, target.id, cause) in found
 
     wait_until(named, f"status says that {source.id} cannot reach {target.id}: {cause}")

@@ -1,5 +1,5 @@
 ---
-- name: Stop the leader
+- name: Let the machine of the leader fall silent
   hosts: elastickv
   gather_facts: false
   any_errors_fatal: true
@@ -7,6 +7,9 @@
     molecule_drill: lose-one
     molecule_alert: ElastickvNodeDown
     molecule_chosen: "{{ [molecule_before.leader] }}"
+    molecule_fault: silence
+    molecule_fault_text: "{{ molecule_targets | join(', ') }} fell silent"
+    molecule_repair_text: machine answers again
   roles:
     - role: elastickv.cluster.elastickv
   tasks:

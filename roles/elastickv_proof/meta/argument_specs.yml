@@ -53,6 +53,7 @@ argument_specs:
         description:
           - Host on which the clients run if they cannot run on the controller. The playbook must not restart this
             host or its Docker engine, but it may replace the node on it. The default is a host whose node runs.
+            Like any client, this host must reach the Redis port of every node.
       elastickv_proof_most_seconds:
         type: int
         default: 7200

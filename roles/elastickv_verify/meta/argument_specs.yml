@@ -4,8 +4,8 @@ argument_specs:
     short_description: Verify the cluster with steps 5 and 6 of the guide
     description:
       - Waits for every gRPC listener, compares the members with the inventory, checks that all nodes have the same leader,
-        writes to the first node and reads from every node, with grpcurl and redis-cli. When a password is set, every node
-        must refuse a client without it.
+        and writes and reads through every node, with grpcurl and redis-cli. When a password is set, every node
+        must refuse a client without it. With C(elastickv_verify_host), all writes go to the first node.
     options:
       elastickv_verify_host:
         type: str

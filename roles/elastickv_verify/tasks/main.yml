@@ -17,7 +17,8 @@
         redis_cli: "{{ [elastickv_verify_redis_cli] + (['--tls'] + _elastickv_verify_certificates if _elastickv_tls_mode != 'off' else []) }}"
         raft: "{{ _elastickv_node.raft }}"
         redis: "{{ _elastickv_node.redis }}"
-        write_to: "{{ _elastickv_chosen[0].redis }}"
+        # Between the machines of the nodes, only the Raft port may be open.
+        write_to: "{{ (_elastickv_chosen[0] if elastickv_verify_host else _elastickv_node).redis }}"
         key: "{{ elastickv_verify_key }}"
         password: "{{ elastickv_redis_password }}"
       register: __elastickv_verify_inside
