@@ -34,7 +34,11 @@ FORMATS: Final = {
         "Users with rules for databases and for new commands. Deadlines of hash fields. "
         "An index of DynamoDB items by their time to live.",
     ),
-    3: Format("0.3.0", "Links between nodes have pings, and channels for all traffic besides Raft."),
+    3: Format(
+        "0.3.0",
+        "Links between nodes have pings, and channels for all traffic besides Raft. "
+        "New nodes promise one node that it may create the cluster.",
+    ),
 }
 """What each version means. The format before them has no number in its files; `format_0` describes and migrates it."""
 

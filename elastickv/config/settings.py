@@ -57,7 +57,7 @@ class RaftSettings:
         BOOLEAN,
         "false",
         "create a cluster with the members in --raftBootstrapMembers, or only with this node when that list is empty. "
-        "Set it on one node only: several that start at the same moment may each create a cluster. "
+        "Several nodes or all may have it, with the same list and release: they create exactly one cluster. "
         "A node that already has data ignores this flag, so it may stay on the command line. A node without --raftId, "
         "members and address maps always creates its own cluster",
     )

@@ -6,6 +6,11 @@ When one of them already belongs to a cluster, this node must have lost its disk
 it, and reports the loss (see `peers`). So a node that lost its disk cannot create a second cluster as long as it
 reaches a member of the first one.
 
+Several nodes may have the flag, so such a *founder* also needs the *promises* of a majority. A node gives its promise
+to the first founder that asks, which may be itself, and stores it. A founder that has not created the cluster gives way
+when one with a smaller ID asks, and so passes on all promises that it has or will get. No other promise ever changes.
+So each node counts for one founder at a time, and split promises come together (docs/decisions/0012-founding.md).
+
 The first configuration contains the instance IDs of the members that answered. They can elect a leader; the vote of a
 member without a recorded instance ID only counts when all other members vote, too (see `raft.tracker`).
 """
@@ -15,12 +20,13 @@ from __future__ import annotations
 import asyncio
 import logging
 import secrets
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 
 from elastickv.errors import KvError
+from elastickv.marks import reached
 from elastickv.process.tasks import cancel
-from elastickv.raft.types import ConfChange, ConfChangeKind, ConfChangeStep, Entry, EntryKind, HardState, Member
+from elastickv.raft.types import ConfChange, ConfChangeKind, ConfChangeStep, Entry, EntryKind, HardState, Member, NodeId
 from elastickv.runtime.replica import Replica
 from elastickv.runtime.upgrades import conflict
 from elastickv.storage.codec import encode_conf_change
@@ -29,6 +35,8 @@ from elastickv.transport.base import Hello, PeerTransport
 _log = logging.getLogger(__name__)
 
 INITIAL_TERM = 1
+FORMAT_VERSION = 3
+"""Nodes that do not know it give no promises."""
 _INTERVAL_SECONDS = 0.3
 _PROBE_TIMEOUT_SECONDS = 0.5
 
@@ -45,6 +53,13 @@ def initial_log(members: Sequence[Member], format_version: int) -> tuple[Entry, 
     change = ConfChange(steps, format_version=format_version)
     entry = Entry(INITIAL_TERM, 1, encode_conf_change(change), EntryKind.CONFIG)
     return entry, HardState(term=INITIAL_TERM, commit=entry.index)
+
+
+def founder_of(node_id: NodeId, promises: Mapping[NodeId, NodeId]) -> NodeId:
+    """Follow the promise of a node through the founders that have given way, as far as that is known."""
+    for _ in promises:
+        node_id = promises.get(node_id) or node_id
+    return node_id
 
 
 class Bootstrap:
@@ -76,6 +91,22 @@ class Bootstrap:
         """Choose the cluster's ID and secret. This is the second and last step of creating a cluster."""
         self._replica.data_dir.set_cluster(secrets.token_hex(16), secrets.token_hex(32).encode())
 
+    def promise(self, founder: NodeId) -> None:
+        """Give this node's promise to a founder, if it still can."""
+        replica = self._replica
+        own_id, given = replica.settings.node_id, replica.data_dir.promised_to
+        # With a first entry, this node has created the cluster, even if the disk has refused the second step.
+        if not self._may_found() or not replica.log.is_new():
+            return
+        if given == own_id and founder < own_id:
+            reached("a founder gives way to another one")
+        elif given:
+            return
+        try:
+            replica.data_dir.set_promised_to(founder)
+        except KvError as error:
+            self.report(str(error))
+
     def report(self, problem: str) -> None:
         if problem != self.problem:
             if problem:
@@ -98,26 +129,14 @@ class Bootstrap:
 
     async def _found_when_safe(self, voters: Sequence[Member]) -> None:
         replica = self._replica
-        others = [member for member in voters if member.id != replica.settings.node_id]
         try:
             while self._may_found():
-                answers = await asyncio.gather(
-                    *(self._transport.probe(one.address, _PROBE_TIMEOUT_SECONDS) for one in others)
-                )
+                try:
+                    problem = await self._try(voters)
+                except KvError as error:
+                    problem = str(error)
                 if not self._may_found():
                     break
-                problem = self._obstacle(others, answers)
-                if not problem:
-                    known = [replica.hello(), *(hello for hello in answers if hello is not None)]
-                    disks = {hello.node_id: hello.instance for hello in known}
-                    try:
-                        self._found(
-                            [replace(one, instance=disks.get(one.id, one.instance)) for one in voters],
-                            min(hello.formats.newest for hello in known),
-                        )
-                        break
-                    except KvError as error:
-                        problem = str(error)
                 self.report(problem)
                 await asyncio.sleep(_INTERVAL_SECONDS)
         except Exception as error:
@@ -125,6 +144,46 @@ class Bootstrap:
             replica.fatal(f"the cluster cannot be created: {error}")
             return
         self.report("")
+
+    async def _try(self, voters: Sequence[Member]) -> str:
+        """Create the cluster, or return why not. Nobody is asked for a promise before a majority is there."""
+        replica, own_id = self._replica, self._replica.settings.node_id
+        others = [member for member in voters if member.id != own_id]
+        answers = await asyncio.gather(*(self._transport.probe(one.address, _PROBE_TIMEOUT_SECONDS) for one in others))
+        if (problem := self._obstacle(others, answers)) or not self._may_found():
+            return problem
+        if not replica.data_dir.promised_to:
+            replica.data_dir.set_promised_to(own_id)
+        if replica.data_dir.promised_to == own_id:
+            answers = await asyncio.gather(*map(self._ask, others, answers))
+        known = [replica.hello(), *(hello for hello in answers if hello is not None)]
+        problem = self._obstacle(others, answers) or self._lacking_promises(known, len(voters))
+        if not problem and self._may_found():
+            disks = {hello.node_id: hello.instance for hello in known}
+            self._found(
+                [replace(one, instance=disks.get(one.id, one.instance)) for one in voters],
+                min(hello.formats.newest for hello in known),
+            )
+        return problem
+
+    async def _ask(self, member: Member, hello: Hello | None) -> Hello | None:
+        """Ask a member for its promise, and return its newest answer."""
+        if hello is None or hello.formats.newest < FORMAT_VERSION:
+            return hello
+        return await self._transport.probe(member.address, _PROBE_TIMEOUT_SECONDS, self._replica.hello()) or hello
+
+    def _lacking_promises(self, known: Sequence[Hello], voters: int) -> str:
+        """Return what this node waits for; empty when a majority counts for it. An older node counts for everybody."""
+        own_id = self._replica.settings.node_id
+        promises = {one.node_id: one.promised_to for one in known}
+        promises |= {one.node_id: own_id for one in known if one.formats.newest < FORMAT_VERSION}
+        founders = {node_id: founder_of(node_id, promises) for node_id in promises}
+        if promises[own_id] == own_id and list(founders.values()).count(own_id) > voters // 2:
+            return ""
+        if rivals := {founders[node_id] for node_id in promises if promises[node_id]} - {own_id}:
+            return f"waiting for {min(rivals)}, which has begun to create the cluster"
+        missing = ", ".join(node_id for node_id in promises if not promises[node_id])
+        return f"waiting for the consent of {missing} to create the cluster"
 
     def _may_found(self) -> bool:
         """Report whether this node still has no data; another cluster may have added it in the meantime."""

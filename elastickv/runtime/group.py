@@ -231,6 +231,9 @@ class Group:
     def cluster_secret(self) -> bytes:
         return self.replica.data_dir.cluster_secret
 
+    def promise(self, founder: NodeId) -> None:
+        self.bootstrap.promise(founder)
+
     def join_cluster(self, cluster_id: str, secret: bytes) -> None:
         self.replica.data_dir.set_cluster(cluster_id, secret)
         _log.info("joined cluster", extra={"cluster": cluster_id})

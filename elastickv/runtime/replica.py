@@ -173,6 +173,7 @@ class Replica:
             dynamo_address=self.settings.dynamo_address,
             formats=self.settings.formats,
             format_version=max(self.conf_state.format_version, self.settings.formats.oldest),
+            promised_to=self.data_dir.promised_to if self.fresh else "",
         )
 
     def answers(self, node_id: NodeId) -> bool:

@@ -106,6 +106,14 @@ class DataDirectory:
         """The secret that only the members of the cluster know. Empty until the node belongs to a cluster."""
         return str(self._identity["cluster_secret"]).encode()
 
+    @property
+    def promised_to(self) -> str:
+        """The node that has this node's promise for creating the cluster (`runtime.bootstrap`), or nothing."""
+        return str(self._identity.get("promised_to", ""))
+
+    def set_promised_to(self, founder: str) -> None:
+        self._rewrite({"promised_to": founder})
+
     def set_cluster(self, cluster_id: str, secret: bytes) -> None:
         """Record the cluster on disk. Its ID never changes."""
         if not cluster_id or not secret:

@@ -41,6 +41,8 @@ class Hello:
     """The format versions that the node can read and write."""
     format_version: int = 1
     """The format version of the cluster, in the newest configuration that the node has applied."""
+    promised_to: NodeId = ""
+    """Only of a fresh node: who has its promise for creating the cluster (`runtime.bootstrap`)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,6 +94,10 @@ class Inbox(Protocol):
 
     def cluster_secret(self) -> bytes:
         """Return the secret that only members know. It is empty before this node creates or joins a cluster."""
+        ...
+
+    def promise(self, founder: NodeId) -> None:
+        """Handle that a node wants to create the cluster. `hello` shows whether it has got the promise."""
         ...
 
     def join_cluster(self, cluster_id: str, secret: bytes) -> None:
@@ -172,8 +178,10 @@ class PeerTransport(Protocol):
         """Report whether there is a stream with the node that is not silent."""
         ...
 
-    async def probe(self, address: str, timeout: float) -> Hello | None:
-        """Return the identity of the node at `address`, or None when it does not answer in `timeout` seconds."""
+    async def probe(self, address: str, timeout: float, founder: Hello | None = None) -> Hello | None:
+        """Return the identity of the node at `address`, or None when it does not answer in `timeout` seconds.
+
+        With `founder`, which is this node, first ask for its promise. Only nodes that know format 3 answer that."""
         ...
 
     async def stop(self) -> None: ...

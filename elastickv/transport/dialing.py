@@ -21,7 +21,7 @@ from elastickv.transport import handshake
 from elastickv.transport.base import Hello, Inbox, Refusal
 from elastickv.transport.packets import PREFACE, STREAM_ERRORS, PacketStream
 from elastickv.transport.settings import TransportSettings
-from elastickv.transport.wire import PADDING, read_opening, read_probe_answer
+from elastickv.transport.wire import PADDING, read_opening, read_probe_answer, write_probe_answer
 
 logger = logging.getLogger(__name__)
 
@@ -30,6 +30,7 @@ CHANNELS: Final = b"channels"
 SNAPSHOT: Final = b"snapshot"
 RELAY: Final = b"relay"
 PROBE: Final = b"probe"
+PROMISE: Final = b"promise"
 """The first packet of a connection is one of these, and says what the connection is for."""
 
 LARGE_PACKETS: Final = "small packets arrive, but large ones vanish (check the MTU)"
@@ -165,13 +166,13 @@ class Dialer:
         transport.write(PREFACE)
         return stream
 
-    async def probe(self, address: str, timeout: float) -> Hello | None:
-        """Return the identity of the node at `address`, or None when no node answers in time."""
+    async def probe(self, address: str, timeout: float, founder: Hello | None = None) -> Hello | None:
+        """See `PeerTransport`."""
         try:
             async with asyncio.timeout(timeout):
                 while True:
                     try:
-                        return await self._probe(address)
+                        return await self._probe(address, founder)
                     except ConnectionError as error:
                         logger.debug("probing %s: %s", address, error)
                         await asyncio.sleep(self._settings.backoff_min_seconds)
@@ -179,10 +180,11 @@ class Dialer:
             logger.debug("probing %s: %s", address, error)
             return None
 
-    async def _probe(self, address: str) -> Hello:
+    async def _probe(self, address: str, founder: Hello | None) -> Hello:
         stream = await self.connect(address)
         try:
-            await stream.write(PROBE)
+            for packet in (PROBE,) if founder is None else (PROMISE, write_probe_answer(founder)):
+                await stream.write(packet)
             answer = await stream.read()
         finally:
             stream.close()

@@ -29,13 +29,13 @@ from elastickv.raft.types import Member, Message, NodeId, SnapshotMeta
 from elastickv.transport import handshake
 from elastickv.transport.base import Hello, Inbox, SnapshotSource
 from elastickv.transport.channels import UNSENT_BYTES, Channels
-from elastickv.transport.dialing import CHANNELS, MESSAGES, PROBE, RELAY, SNAPSHOT, Dialer
+from elastickv.transport.dialing import CHANNELS, MESSAGES, PROBE, PROMISE, RELAY, SNAPSHOT, Dialer
 from elastickv.transport.links import Carrier, Links
 from elastickv.transport.messages import Messages
 from elastickv.transport.packets import STREAM_ERRORS, PacketStream
 from elastickv.transport.settings import TransportSettings
 from elastickv.transport.snapshot_stream import SnapshotReceiver, SnapshotSender
-from elastickv.transport.wire import WireError, write_probe_answer
+from elastickv.transport.wire import WireError, read_probe_answer, write_probe_answer
 
 logger = logging.getLogger(__name__)
 
@@ -114,8 +114,8 @@ class TcpTransport:
     def snapshot_failure(self, node_id: NodeId) -> str:
         return self._running.sender.failures.get(node_id, "") if self._running is not None else ""
 
-    async def probe(self, address: str, timeout: float) -> Hello | None:
-        return await self._dialer.probe(address, timeout)
+    async def probe(self, address: str, timeout: float, founder: Hello | None = None) -> Hello | None:
+        return await self._dialer.probe(address, timeout, founder)
 
     async def stop(self) -> None:
         running, self._running = self._running, None
@@ -191,11 +191,17 @@ class TcpTransport:
             return
         async with asyncio.timeout(self.settings.connect_seconds):
             purpose = await stream.read()
-        if purpose is None or (purpose == CHANNELS and running.links.is_older(running.own_id)):
+        if purpose is None or (purpose in (CHANNELS, PROMISE) and running.links.is_older(running.own_id)):
             return
         if purpose == SNAPSHOT:
             await running.receiver.serve(stream)
         elif purpose == PROBE:
+            await stream.write(write_probe_answer(running.inbox.hello()))
+        elif purpose == PROMISE:
+            async with asyncio.timeout(self.settings.connect_seconds):
+                founder = read_probe_answer(await stream.read() or b"").node_id
+            if stream.is_node(founder):
+                running.inbox.promise(founder)
             await stream.write(write_probe_answer(running.inbox.hello()))
         elif purpose in (MESSAGES, CHANNELS, RELAY):
             async with asyncio.timeout(self.settings.connect_seconds):

@@ -316,6 +316,7 @@ def hello_to_pb(hello: Hello, callee: NodeId = "") -> peer_pb2.Hello:
         oldest_format=hello.formats.oldest,
         newest_format=hello.formats.newest,
         format_version=hello.format_version,
+        promised_to=hello.promised_to,
     )
 
 
@@ -334,6 +335,7 @@ def hello_from_pb(hello: peer_pb2.Hello) -> Hello:
         hello.dynamo_address,
         FormatRange(hello.oldest_format or 1, hello.newest_format or 1),
         hello.format_version or 1,
+        hello.promised_to,
     )
 
 

@@ -379,6 +379,12 @@ async def test_probe_returns_the_identity_of_a_node(world: World) -> None:
     assert not right.inbox.met
 
 
+async def test_only_the_probe_of_a_founder_asks_for_a_promise(world: World) -> None:
+    left, right = await world.add("n1"), await world.add("n2")
+    assert (await left.transport.probe(right.member.address, 2.0)).promised_to == ""
+    assert (await left.transport.probe(right.member.address, 2.0, left.inbox.own)).promised_to == "n1"
+
+
 async def test_probe_has_a_timeout(world: World) -> None:
     left, right = await world.add("n1"), await world.add("n2")
     address = right.member.address

@@ -20,7 +20,7 @@ WRITERS = {
     "app/readiness.py": ("judge", "_obstacles"),
     "config/load.py": ("_probable_mistakes",),
     "runtime/addresses.py": ("_moved",),
-    "runtime/bootstrap.py": ("_obstacle",),
+    "runtime/bootstrap.py": ("_obstacle", "_lacking_promises"),
     "runtime/cluster_clock.py": ("check",),
     "runtime/disk_faults.py": ("_overdue",),
     "runtime/flushing.py": ("_check_space",),

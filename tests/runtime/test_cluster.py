@@ -26,10 +26,9 @@ from tests.kit.eventually import eventually
 async def test_the_first_node_alone_does_not_create_the_cluster(tmp_path: Path) -> None:
     async with cluster(tmp_path) as nodes:
         await nodes.start("n1")
-        await asyncio.sleep(1.0)
-        group = nodes.running["n1"].group
-        assert group.replica.fresh
-        assert "waiting for a majority" in nodes.running["n1"].control.status().problem
+        await eventually(lambda: "waiting for a majority" in nodes.running["n1"].control.status().problem)
+        hello = nodes.running["n1"].group.hello()
+        assert (hello.fresh, hello.promised_to) == (True, "")
         with pytest.raises(KvError) as caught:
             await nodes.running["n1"].store.wait_for_leader(timeout=0.1)
         assert caught.value.fault is Fault.NO_QUORUM
@@ -51,6 +50,29 @@ async def test_a_majority_creates_the_cluster_and_the_others_join_later(tmp_path
             assert node.group.replica.view.get(b"k") == b"v"
 
 
+async def test_a_promise_outlasts_a_restart_but_keeps_no_node_from_joining(tmp_path: Path) -> None:
+    async with cluster(tmp_path) as nodes:
+        await nodes.start("n2")
+        nodes.running["n2"].group.promise("n9")
+        await nodes.stop("n2")
+        await nodes.start("n1", "n2")
+        await eventually(lambda: "waiting for n9" in nodes.running["n1"].control.status().problem)
+        await nodes.start("n3")
+        await nodes.put(b"k", b"v")
+        await nodes.converged()
+        assert nodes.running["n2"].group.replica.view.get(b"k") == b"v"
+
+
+async def test_a_founder_that_gives_way_passes_on_its_promises(tmp_path: Path) -> None:
+    async with cluster(tmp_path, 5) as nodes:
+        await nodes.start("n2", "n3")
+        for node in nodes.running.values():
+            node.group.promise("n2")
+        await nodes.start("n1")
+        await nodes.put(b"k", b"v")
+        assert [nodes.running[one].group.replica.data_dir.promised_to for one in ("n2", "n3")] == ["n1", "n2"]
+
+
 @pytest.mark.parametrize("step", ["log", "name"])
 async def test_creating_the_cluster_waits_for_disk_space(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, step: str
@@ -69,6 +91,9 @@ async def test_creating_the_cluster_waits_for_disk_space(
                 patch.setattr(group.replica.data_dir, "set_cluster", full)
             await nodes.start("n2", "n3")
             await eventually(lambda: "the disk refused a write" in nodes.running["n1"].control.status().problem)
+            if step == "name":
+                group.promise("n0")
+                assert group.hello().promised_to == "n1", "a restart would finish the creation"
         await nodes.put(b"k", b"v")
         assert nodes.running["n1"].control.status().problem == ""
 

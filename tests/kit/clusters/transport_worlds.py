@@ -57,6 +57,9 @@ class RecordingInbox:
     def cluster_secret(self) -> bytes:
         return self.secret
 
+    def promise(self, founder: NodeId) -> None:
+        self.own = replace(self.own, promised_to=founder)
+
     def join_cluster(self, cluster_id: str, secret: bytes) -> None:
         self.own = replace(self.own, cluster_id=cluster_id, fresh=False)
         self.secret = secret

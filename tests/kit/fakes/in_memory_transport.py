@@ -279,9 +279,13 @@ class InMemoryTransport:
     def snapshot_failure(self, node_id: NodeId) -> str:
         return ""
 
-    async def probe(self, address: str, timeout: float) -> Hello | None:
+    async def probe(self, address: str, timeout: float, founder: Hello | None = None) -> Hello | None:
         found = self.network.find(address, self)
-        return None if found is None or found.inbox is None else found.inbox.hello()
+        if found is None or found.inbox is None:
+            return None
+        if founder is not None:
+            found.inbox.promise(founder.node_id)
+        return found.inbox.hello()
 
     async def stop(self) -> None:
         if self.inbox is None:

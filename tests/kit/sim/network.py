@@ -114,6 +114,10 @@ class _Mailbox:
     def cluster_secret(self) -> bytes:
         return self._inbox.cluster_secret()
 
+    def promise(self, founder: NodeId) -> None:
+        with self._loop.inside():
+            self._inbox.promise(founder)
+
     def join_cluster(self, cluster_id: str, secret: bytes) -> None:
         with self._loop.inside():
             self._inbox.join_cluster(cluster_id, secret)
