@@ -70,6 +70,7 @@ class Node(Parts):
         await self.group.start(bootstrap=settings.raft.bootstrap, members=members)
         await _listen("Redis", "redisAddress", settings.redis.address, self.redis.start())
         await _listen("DynamoDB", "dynamoAddress", settings.dynamo.address, self.dynamo.start())
+        self.readiness.start()
         await self._start_metrics()
         _log.info(
             "node started",
@@ -106,7 +107,6 @@ class Node(Parts):
             await self.port.start(address.host, address.port, await self.grpc.start())
 
         await _listen("gRPC", "address", address, start())
-        self.readiness.start()
 
     async def _start_metrics(self) -> None:
         settings, address = self.settings.metrics, self.settings.metrics.address

@@ -15,7 +15,7 @@ from tests.kit.sim.forwarding.requests import FEEDERS, KINDS
 from tests.kit.sim.runner import run_seed
 
 SEEDS = 40
-LOSSES = ("kill", "pause", "isolate", "transfer")
+LOSSES = ("kill", "power_loss", "pause", "isolate", "transfer")
 QUIET = {"voters": 3, "request_seconds": 10.0, "delay_seconds": 0.01, "disk_seconds": 0.003, "think_seconds": 0.005}
 LOSS_SECONDS = 3.0
 WITH_RECEIPTS = tuple(kind for kind in KINDS if kind not in ("large_reply", "large_request"))

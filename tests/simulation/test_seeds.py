@@ -30,6 +30,7 @@ def test_the_simulation_does_not_ask_the_real_resolver(monkeypatch):
     asked = []
     monkeypatch.setattr("socket.getaddrinfo", lambda host, *_, **__: asked.append(host) or [])
     run_seed(0)
+    run_seed(0, "links")
     assert set(asked) <= {"127.0.0.1"}
 
 

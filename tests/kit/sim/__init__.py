@@ -12,14 +12,15 @@ cluster must become healthy within a limited time, and the history of the reques
     loop        virtual time, the clocks of the machines, and an asyncio loop for each process
     threads     the threads of the log writer and the flusher, as greenlets
     streams     TCP connections
-    network     the in-memory transport between processes that may be paused or stopped
+    network     cuts and other rules; the in-memory transport, which loses, repeats and reorders messages
+    transport   the production transport on streams, for all runs with Redis clients
     node        one machine with its process and its disk
     copies      clones of a machine
     client      sends requests to the store of a node and records the results
     front_end   the same with Redis commands
     probes      Redis clients of nodes that have just started, and of keys that are about to expire
     faults      causes and repairs faults
-    stream_faults  breaks the streams of the relay at any byte
+    stream_faults  breaks streams between nodes at any byte
     operator    changes the membership, and replaces members that have lost their data
     invariants  conditions that must hold after every step
     cluster     combines these modules and runs one seed
@@ -27,7 +28,9 @@ cluster must become healthy within a limited time, and the history of the reques
     runner      runs many seeds, and reports failures
     forwarding  short runs which check that each forwarded request takes effect once
     server      short runs of all commands on the same keys, which are replayed on a real Valkey
-    short_run   what these two have in common
+    links       runs with lasting faults of the network, in which ready nodes must serve every kind of request
+    founding    runs in which several nodes want to create the cluster
+    short_run   what these four have in common
     thresholds  draws the sizes and durations that select other paths through the code
     coverage    the marks and commands that seeds should reach
     violation   how a run fails

@@ -4,6 +4,8 @@ python -m tests.kit.sim --seeds 10000 --start 0 --minutes 30     many seeds
 python -m tests.kit.sim --start 4711 --seeds 1 --show            one seed, with all its events
 python -m tests.kit.sim --forwarding --seeds 20000               short runs that test forwarding
 python -m tests.kit.sim --server --seeds 20000                   short runs of all commands, compared with Valkey
+python -m tests.kit.sim --links --seeds 1000                     lasting faults of the network; ready nodes must serve
+python -m tests.kit.sim --founding --seeds 1000                  several nodes have --raftBootstrap
 """
 
 from __future__ import annotations
@@ -31,6 +33,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     kinds = parser.add_mutually_exclusive_group()
     kinds.add_argument("--forwarding", dest="kind", action="store_const", const="forwarding", help="test forwarding")
     kinds.add_argument("--server", dest="kind", action="store_const", const="server", help="test the whole server")
+    kinds.add_argument("--links", dest="kind", action="store_const", const="links", help="test links and readiness")
+    kinds.add_argument("--founding", dest="kind", action="store_const", const="founding", help="test --raftBootstrap")
     parser.set_defaults(kind="")
     options = parser.parse_args(argv)
     if options.show:

@@ -112,6 +112,8 @@ class Cluster:
         self.nodes: dict[NodeId, SimNode] = {}
         self.copies: list[SimNode] = []
         self.founders = [f"n{number}" for number in range(1, self.profile.voters + 1)]
+        self.bootstrapping = self.founders[:1]
+        """The nodes with --raftBootstrap."""
         self.invariants = Invariants(self.nodes)
         profile = self.profile
         self.network = SimNetwork(
@@ -159,7 +161,7 @@ class Cluster:
         pace = 1.0 + rng.uniform(-PACE_ERROR, PACE_ERROR)
         clock = NodeClock(self.world, rng.uniform(0, 1000), pace, rng.uniform(-0.2, 0.2))
         self.nodes[id] = self._node_class(self, id, clock)
-        if self.upgrades is not None and id not in self.founders:
+        if self.upgrades is not None:
             self.upgrades.added(self.nodes[id])
         return self.nodes[id]
 
@@ -209,6 +211,8 @@ class Cluster:
                 self._clear_away()
 
     def _run(self) -> Result:
+        if self.upgrades is None and self.seed % 4 < 2:
+            self.bootstrapping = self.founders
         for id in self.founders:
             self.add_node(id).start()
         for client in self.clients:

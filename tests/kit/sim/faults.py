@@ -87,7 +87,7 @@ class FaultSchedule:
     def _crash(self) -> None:
         leader = self._cluster.leader()
         node = leader if leader is not None and self._rng.random() < 0.4 else self._any()
-        node.crash()
+        self._rng.choice([node.crash, node.crash, node.lose_power])()
         self._restart(node, self._while(self._cluster.profile.down_seconds))
 
     def making_room(self, follower: SimNode) -> None:
@@ -106,7 +106,7 @@ class FaultSchedule:
     def _power_cut(self) -> None:
         """Stop all nodes at the same time."""
         for node in list(self._cluster.nodes.values()):
-            node.crash()
+            node.lose_power()
             self._restart(node, self._while(0.5))
 
     def _restart(self, node: SimNode, delay: float) -> None:

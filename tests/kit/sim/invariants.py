@@ -68,6 +68,7 @@ class Invariants:
         self._last_commit_of_term: dict[int, int] = {}
         """The highest index that the leader of each term committed."""
         self._newest_commit_term = 0
+        self._cluster_id = ""
         self._offered: set[int] = set()
         """The indexes that nodes without a state have waited for."""
         self._votes: dict[tuple[NodeId, str, int], NodeId] = {}
@@ -91,7 +92,10 @@ class Invariants:
     # -- a Ready ------------------------------------------------------------------------------------------------------
 
     def handed_out(self, node: SimNode, ready: Ready) -> None:
-        raw = node.group.replica.node
+        raw, cluster_id = node.group.replica.node, node.group.replica.data_dir.cluster_id
+        self._cluster_id = self._cluster_id or cluster_id
+        if cluster_id not in ("", self._cluster_id):
+            raise Violation(f"{node.id} has created a second cluster")
         if raw is not self._shadows[node.id].raw:
             self.started(node)  # the first nodes create their core again
         shadow = self._shadows[node.id]
@@ -204,6 +208,8 @@ class Invariants:
     def _logs_of(self, voter: NodeId, instance: str) -> list[DiskLog]:
         """Return the log of the voter's disk in the configuration, by default of its present disk, and the log of a
         disk that has replaced it if the leader has not applied this change yet."""
+        if not self._nodes[voter].life:
+            return []
         known = {instance or self._nodes[voter].group.replica.data_dir.instance}
         known |= {member.instance for member in self.newest_configuration.members if member.id == voter}
         return [self.logs[voter, each] for each in sorted(known) if (voter, each) in self.logs]

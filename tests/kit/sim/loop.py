@@ -208,6 +208,14 @@ class NodeLoop(asyncio.AbstractEventLoop):
             self._plan_turn()
         return handle
 
+    def call_if_idle(self, callback: Callable[[], None]) -> bool:
+        """Let a process that has nothing else to do take a turn at once, which saves a step of the world."""
+        if self._turn_due or self._paused:
+            return False
+        self._ready.append(asyncio.Handle(callback, (), self))
+        self._turn()
+        return True
+
     call_soon_threadsafe = call_soon
 
     def call_later(
@@ -227,7 +235,8 @@ class NodeLoop(asyncio.AbstractEventLoop):
                 self._overdue.append(handle)
             else:
                 self._ready.append(handle)
-                self._plan_turn()
+                if not self._turn_due:
+                    self._turn()
 
         self._world.after(self._clock.real(max(delay, 0.0)) + late, due)
         return handle

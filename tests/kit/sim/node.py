@@ -234,6 +234,7 @@ class SimNode:
             self.relay = process.relay
             if not profile.redis:
                 self.relay.client.stop()  # the clients call the stores, so its stream would only cost time
+                process.readiness.start = lambda: None
             self.invariants.started(self)
             self.loop.create_task(process.start())
         cluster.started(self)
@@ -245,7 +246,7 @@ class SimNode:
             raft=RaftSettings(
                 id=self.id,
                 data_dir=self.directory,
-                bootstrap=self.id == cluster.founders[0],
+                bootstrap=self.id in cluster.bootstrapping,
                 bootstrap_members=tuple(Member(one, Address(one, 1)) for one in cluster.founders),
                 redis_map=REDIS_MAP if cluster.connects_redis_servers else {},
                 heartbeat_interval=HEARTBEAT_SECONDS,

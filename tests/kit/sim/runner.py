@@ -17,11 +17,13 @@ from multiprocessing import get_context
 
 from tests.kit.sim.cluster import Cluster, Result, without_collections
 from tests.kit.sim.forwarding.cluster import ForwardingCluster
+from tests.kit.sim.founding import FoundingCluster
+from tests.kit.sim.links.cluster import LinksCluster
 from tests.kit.sim.server.cluster import ServerCluster
 from tests.kit.sim.violation import Violation
 
 MISFITS = (TypeError, AttributeError, NameError, ImportError)
-KINDS = {"forwarding": ForwardingCluster, "server": ServerCluster}
+KINDS = {"forwarding": ForwardingCluster, "server": ServerCluster, "links": LinksCluster, "founding": FoundingCluster}
 SECONDS = 10.0
 """Virtual seconds with faults in one run."""
 BATCH = 5

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from itertools import permutations
 from random import Random
 from typing import TYPE_CHECKING
 
-from tests.kit.sim.streams import Break, Stream
+from tests.kit.sim.streams import Break, Rule, Stream
 
 if TYPE_CHECKING:
     from tests.kit.sim.cluster import Cluster
@@ -27,8 +28,19 @@ class StreamFaults:
 
     def _go_on(self) -> None:
         if not self._cluster.fault_schedule.over:
-            self.break_one()
+            self._rng.choice([self.break_one] * 6 + [self._forget_some, self._impose_rule])()
             self.begin()
+
+    def _forget_some(self) -> None:
+        node_id = self._rng.choice(["", *self._cluster.nodes])
+        self._cluster.note(node_id, "connections are forgotten", None)
+        self.forget(node_id)
+
+    def _impose_rule(self) -> None:
+        cluster, rng = self._cluster, self._rng
+        rule, links = rng.choice(list(Rule)), [link for link in permutations(cluster.nodes, 2) if rng.random() < 0.4]
+        cluster.note("", rule.value, links)
+        cluster.world.after(rng.expovariate(0.5), cluster.network.impose(rule, links))
 
     def relay_streams(self) -> list[Stream]:
         """Return both sides of the working connections that carry forwarded requests."""
@@ -43,6 +55,12 @@ class StreamFaults:
         self._cluster.network.break_links(left, right)
         for end in self._cluster.streams.between(left, right):
             end.break_now(Break(0, sender_notices=True, receiver_notices=True))
+
+    def forget(self, node_id: str = "") -> None:
+        """Let a firewall forget the connections of this node, or of all. New ones work."""
+        for end in self._cluster.streams.working():
+            if node_id in ("", end.loop.name) and not end.broken:
+                end.fall_silent()
 
     def break_one(self) -> None:
         """Let a stream break within its next bytes, and sometimes the next stream while it is opened."""

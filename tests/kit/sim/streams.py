@@ -163,7 +163,7 @@ class Stream(asyncio.Transport):
 
     def take(self, data: bytes) -> None:
         self._held += data
-        if self._reading:
+        if self._reading and not (self.between_nodes and self.loop.call_if_idle(self._deliver)):
             self.loop.call_soon(self._deliver)
 
     def _deliver(self) -> None:

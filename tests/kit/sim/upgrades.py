@@ -15,8 +15,9 @@ from tests.kit.sim.violation import Violation
 if TYPE_CHECKING:
     from tests.kit.sim.cluster import Cluster
 
-OLD = SUPPORTED
-NEW = FormatRange(SUPPORTED.oldest, SUPPORTED.newest + 1)
+OLD = FormatRange(SUPPORTED.oldest, SUPPORTED.newest - 1)
+"""A node with these formats takes the paths of the release before."""
+NEW = SUPPORTED
 SETTLED_SECONDS = 3.0
 """The operator does not finalise an upgrade within this time after a node went back to the old release. The leader may
 not have noticed it, and then the node would stop."""
@@ -107,4 +108,5 @@ class Upgrades:
 
     def added(self, node: SimNode) -> None:
         """Choose the release of a new node."""
-        node.formats = OLD if self._may_go_back and self._rng.random() < 0.5 else NEW
+        old = node.id in self._cluster.founders or (self._may_go_back and self._rng.random() < 0.5)
+        node.formats = OLD if old else NEW

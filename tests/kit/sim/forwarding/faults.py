@@ -13,7 +13,7 @@ from tests.kit.sim.streams import Break
 if TYPE_CHECKING:
     from tests.kit.sim.short_run import ShortRun
 
-LEADER_FAULTS = ("kill", "pause", "isolate", "transfer", "leave_behind", "pause_follower")
+LEADER_FAULTS = ("kill", "pause", "isolate", "transfer", "leave_behind", "pause_follower", "power_loss", "forget")
 FAULTS_PER_RUN = 3
 BREAKS_PER_FAULT = 2
 """The average number of broken streams before each of the other faults."""
@@ -55,6 +55,13 @@ class Faults:
 
         leader.crash()
         self._cluster.world.after(seconds, start)
+
+    def power_loss(self, leader: SimNode, seconds: float) -> None:
+        leader.lose_power()
+        self.kill(leader, seconds)
+
+    def forget(self, leader: SimNode, seconds: float) -> None:
+        self._cluster.stream_faults.forget(leader.id)
 
     def pause(self, leader: SimNode, seconds: float) -> None:
         life = leader.life

@@ -7,6 +7,7 @@ from dataclasses import replace
 from random import Random
 from zlib import crc32
 
+from elastickv.formats import FormatRange
 from tests.kit.references.redis_server import Server
 from tests.kit.sim.cluster import Result
 from tests.kit.sim.forwarding import cluster as forwarding
@@ -87,11 +88,15 @@ class ServerCluster(ShortRun):
         self._journals: list[Journals] = [DynamoDB(self)] * ("dynamodb" in self.features)
         if "grpc" in self.features and self.entry_bytes >= TransactionalKV.LEAST_ENTRY_BYTES:
             self._journals.append(TransactionalKV(self))
+        self._older = rng.sample(self.founders, rng.randint(1, 2)) if rng.random() < 0.1 else []
+        """These nodes run the release before."""
         self._clients: list[Client] = []
         self._exchanges_left = EXCHANGES
 
     def settings(self) -> str:
-        return f"{super().settings()}\nfeatures: {self.features}, compared with {self.server.value}"
+        return (
+            f"{super().settings()}\nfeatures: {self.features}, older: {self._older}, compared with {self.server.value}"
+        )
 
     def started(self, node: SimNode) -> None:
         self.history.listen_to(node)
@@ -142,6 +147,8 @@ class ServerCluster(ShortRun):
         for id in self.founders:
             node = self.add_node(id)
             if "format 1" in self.features:
+                node.formats = FormatRange(1, 1)
+            elif id in self._older:
                 node.formats = OLD
             node.start()
         self._elect_early()

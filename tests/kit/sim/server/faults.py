@@ -17,6 +17,8 @@ FAULTS = {
     "break_stream": 1,
     "kill_its_node": 2,
     "kill": 1,
+    "power_loss": 0.5,
+    "forget": 0.5,
     "pause": 1,
     "pause_follower": 1,
     "isolate": 1,

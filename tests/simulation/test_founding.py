@@ -1,0 +1,52 @@
+"""Nodes with --raftBootstrap create one cluster, and the simulation notices if they do not.
+
+python -m tests.kit.sim --founding --seeds 1000        any number of seeds
+"""
+
+import os
+
+import pytest
+
+from elastickv.runtime import bootstrap
+from elastickv.runtime.bootstrap import Bootstrap
+from tests.kit.sim.cluster import Result
+from tests.kit.sim.founding import FoundingCluster
+from tests.kit.sim.runner import first_violation, run_seed
+
+
+def test_the_seeds_pass_and_founders_compete():
+    marks = set()
+    for seed in range(20):
+        outcome = run_seed(seed, "founding")
+        assert isinstance(outcome, Result), str(outcome)
+        marks.update(outcome.marks)
+    assert "a founder gives way to another one" in marks
+
+
+def no_promises_are_needed(monkeypatch):
+    monkeypatch.setattr(Bootstrap, "_lacking_promises", lambda *_: "")
+
+
+def no_founder_gives_way(monkeypatch):
+    original = Bootstrap.promise
+    monkeypatch.setattr(Bootstrap, "promise", lambda self, to: self._replica.data_dir.promised_to or original(self, to))
+
+
+def older_nodes_are_asked_for_promises(monkeypatch):
+    monkeypatch.setattr(bootstrap, "FORMAT_VERSION", 1)
+
+
+BUGS = {
+    no_promises_are_needed: "a second cluster",
+    no_founder_gives_way: "no cluster is created",
+    older_nodes_are_asked_for_promises: "no cluster is created",
+}
+
+
+@pytest.mark.timeout(600)
+@pytest.mark.skipif(os.environ.get("USE_MYPYC") == "1", reason="compiled code does not call replaced functions")
+@pytest.mark.parametrize("inject", BUGS)
+def test_the_simulation_finds_the_bug(inject, monkeypatch):
+    monkeypatch.setattr("tests.kit.sim.short_run.RECOVERY_SECONDS", 15.0)
+    inject(monkeypatch)
+    assert BUGS[inject] in str(first_violation(map(FoundingCluster, range(500))))
