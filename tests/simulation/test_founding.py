@@ -10,7 +10,9 @@ import pytest
 from elastickv.runtime import bootstrap
 from elastickv.runtime.bootstrap import Bootstrap
 from tests.kit.sim.cluster import Result
+from tests.kit.sim.forwarding.cluster import ForwardingCluster
 from tests.kit.sim.founding import FoundingCluster
+from tests.kit.sim.links.clients import Client
 from tests.kit.sim.runner import first_violation, run_seed
 
 
@@ -50,3 +52,18 @@ def test_the_simulation_finds_the_bug(inject, monkeypatch):
     monkeypatch.setattr("tests.kit.sim.short_run.RECOVERY_SECONDS", 15.0)
     inject(monkeypatch)
     assert BUGS[inject] in str(first_violation(map(FoundingCluster, range(500))))
+
+
+def test_a_node_that_has_long_had_no_cluster_refuses_at_once_and_stays_idle():
+    class Alone(ForwardingCluster):
+        def _run(self):
+            self.add_node("n1").start()
+            self.world.run_until(5.0)
+            steps, client = self.world.steps, Client(self.nodes["n1"])
+            client.send("INCR a")
+            self.world.run_until(5.5)
+            return client.received, self.world.steps - steps
+
+    reply, steps = Alone(0, request_seconds=3.0).run()
+    assert "CLUSTERDOWN no leader" in reply
+    assert steps < 1000

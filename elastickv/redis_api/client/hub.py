@@ -74,7 +74,7 @@ class Hub:
         try:
             await self.state.store.wait_for_leader()
         except KvError:
-            pass  # each connection has a deadline of its own
+            return  # each connection has a deadline of its own, and would only ask again
         finally:
             self._leader_task = None
         self.wake()

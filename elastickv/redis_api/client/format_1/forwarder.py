@@ -358,7 +358,8 @@ class Format1Forwarder(Forwarder):
             self._check_unanswered(upstream, now, timeout)
         elif upstream is not None and upstream.syncing >= 0 and now - upstream.waiting_since > timeout:
             self._drop_upstream()
-        if self._waiting_since and now - self._waiting_since > timeout and not self.unanswered:
+        late = now - self._waiting_since > timeout or self.hub.state.store.leaderless
+        if self._waiting_since and late and not self.unanswered:
             self.stop_clock()
             self.fail_backlog()
 
