@@ -31,7 +31,8 @@ from elastickv.transport.wire import PADDING
 logger = logging.getLogger(__name__)
 
 PADDED_TICKS: Final = 5 * TICKS
-"""So often the pings beside the channels are large, so that an idle cluster notices that such packets vanish."""
+"""So often the pings are large, so that an idle cluster notices that such packets vanish. This includes the links of
+Raft: a leader that has lost its channels gets no more writes, and its heartbeats would keep it in office."""
 LOG_TICKS: Final = 3 * TICKS
 """A fault is logged when it has lasted this long, so that an ordinary restart causes no warning."""
 
@@ -245,11 +246,12 @@ class Links:
         self._ticks += 1
         faults = self.faults()
         self._log(faults)
-        report = self._report(faults) + (b"" if self._ticks % PADDED_TICKS else PADDING)
+        padding = b"" if self._ticks % PADDED_TICKS else PADDING
+        report = self._report(faults) + padding
         for pair in self._all():
             before = [link.silent for link in pair.links]
             for link in pair.links:
-                link.tick(report if pair.purpose == CHANNELS else b"")
+                link.tick(report if pair.purpose == CHANNELS else padding)
             if before != [link.silent for link in pair.links]:
                 self._review(pair)
             for link in list(pair.links):

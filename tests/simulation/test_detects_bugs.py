@@ -53,6 +53,11 @@ Injection = Callable[[pytest.MonkeyPatch], None]
 BUGS: dict[str, tuple[Injection, int, dict[str, Any]]] = {}
 SEEDS = range(1000)
 """The seeds that may find an injected bug."""
+FAST = {"voters": 3, "delay_seconds": 0.002, "disk_seconds": 0.0001, "reordering": 0.0}
+LEASES = {**FAST, "lease_reads": True, "reads": 1.0, "clients": 1, "think_seconds": 0.3, "fault_seconds": 2.5}
+"""Without writes any node can win an election, and between rare faults there is a leader with a lease."""
+WRITES = {"voters": 3, "reads": 0.3, "fault_seconds": 1.5, "log_retain": 500, "think_seconds": 0.1}
+"""Leaders that are cut off get entries that the others lack, and no snapshot replaces these."""
 
 
 def inject(seed: int, *faults: str, **changes: Any) -> Callable[[Injection], Injection]:
@@ -139,7 +144,7 @@ def writes_are_reported_before_they_are_durable(monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setattr(LogWriter, "append", append)
 
 
-@inject(270, "lease_expiry", delay_seconds=0.002, disk_seconds=0.0001)
+@inject(270, "lease_expiry", **LEASES)
 def missed_ticks_are_executed_after_a_pause(monkeypatch: pytest.MonkeyPatch) -> None:
     """After a pause, a voter first answers the heartbeats in its buffers. Then the missed ticks make it believe that it
     has not heard from the leader for a long time."""
@@ -179,7 +184,7 @@ def a_member_with_a_new_disk_is_accepted(monkeypatch: pytest.MonkeyPatch) -> Non
     monkeypatch.setattr(Peers, "_reason_to_refuse", reason_to_refuse)
 
 
-@inject(44, "lease_expiry", "pace", delay_seconds=0.002, disk_seconds=0.0001)
+@inject(44, "lease_expiry", "pace", **LEASES)
 def clock_speeds_differ_more_than_the_lease_allows(monkeypatch: pytest.MonkeyPatch) -> None:
     original = NodeClock.set_pace
     monkeypatch.setattr(NodeClock, "set_pace", lambda clock, pace: original(clock, 1.0 + 15 * (pace - 1.0)))
@@ -325,7 +330,7 @@ def conflicting_entries_are_not_removed(monkeypatch: pytest.MonkeyPatch) -> None
     monkeypatch.setattr(RaftLog, "find_conflict", find_conflict)
 
 
-@inject(150)
+@inject(0, "isolate_leader", "repeated_leader_loss", **WRITES)
 def the_previous_entry_is_not_compared(monkeypatch: pytest.MonkeyPatch) -> None:
     original = RaftLog.maybe_append
 
@@ -339,13 +344,13 @@ def the_previous_entry_is_not_compared(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(RaftLog, "maybe_append", maybe_append)
 
 
-@inject(29)
+@inject(0, "isolate_leader", "crash", **WRITES)
 def a_voter_does_not_compare_logs(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thesis 3.6.1."""
     monkeypatch.setattr(RaftLog, "is_up_to_date", lambda log, index, term: True)
 
 
-@inject(55, "isolate_leader", "repeated_leader_loss", reads=0.3, fault_seconds=0.6)
+@inject(55, "isolate_leader", "repeated_leader_loss", **WRITES)
 def a_heartbeat_commits_entries_that_may_differ(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Core.send
 
@@ -369,18 +374,18 @@ def the_leader_counts_itself_before_its_write_is_durable(monkeypatch: pytest.Mon
     monkeypatch.setattr(Core, "append", append)
 
 
-@inject(33, "lease_expiry")
+@inject(33, "lease_expiry", **LEASES)
 def the_lease_is_used_after_a_leadership_transfer(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Lease, "void", lambda lease: None)
 
 
-@inject(95, "lease_expiry")
+@inject(95, "lease_expiry", **LEASES)
 def voters_do_not_respect_the_lease(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thesis 4.2.3 and 6.4.1."""
     monkeypatch.setattr(voter, "must_ignore", lambda core, message: False)
 
 
-@inject(224, "lease_expiry")
+@inject(224, "lease_expiry", **LEASES)
 def a_voter_ignores_the_lease_after_a_restart(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Core.__init__
 
@@ -391,7 +396,7 @@ def a_voter_ignores_the_lease_after_a_restart(monkeypatch: pytest.MonkeyPatch) -
     monkeypatch.setattr(Core, "__init__", init)
 
 
-@inject(1, "reset")
+@inject(1, "reset", **LEASES)
 def a_voter_ignores_the_lease_after_the_leader_has_disconnected(monkeypatch: pytest.MonkeyPatch) -> None:
     """Only the connection may have failed."""
     original = candidate.leader_disconnected
@@ -416,7 +421,7 @@ def the_lease_begins_when_the_reply_arrives(monkeypatch: pytest.MonkeyPatch) -> 
     monkeypatch.setattr(replication, "acknowledge_round", acknowledge_round)
 
 
-@inject(24, "isolate_leader")
+@inject(0, "isolate_leader", reads=0.6, keys=1, think_seconds=0.05, fault_seconds=1.5, **FAST)
 def a_read_index_is_given_without_asking_a_majority(monkeypatch: pytest.MonkeyPatch) -> None:
     def add_read(core: Core, requester: NodeId, context: bytes) -> None:
         if core.leader_ready:
@@ -455,7 +460,7 @@ def a_joint_configuration_needs_only_one_majority(monkeypatch: pytest.MonkeyPatc
     monkeypatch.setattr(quorum, "joint_vote", lambda incoming, outgoing, votes: quorum.majority_vote(incoming, votes))
 
 
-@inject(57)
+@inject(0, "member", "snapshot", reads=0.3, snapshot_entries=1, log_retain=0, flush_seconds=0.3)
 def a_snapshot_does_not_change_the_configuration(monkeypatch: pytest.MonkeyPatch) -> None:
     original = follower._restore
 
@@ -470,7 +475,7 @@ def a_snapshot_does_not_change_the_configuration(monkeypatch: pytest.MonkeyPatch
     monkeypatch.setattr(follower, "_restore", restore)
 
 
-@inject(72)
+@inject(0, "member", fault_seconds=0.25)
 def a_change_of_membership_is_applied_twice(monkeypatch: pytest.MonkeyPatch) -> None:
     """The second time, this leaves a joint configuration too early."""
     original = membership.apply

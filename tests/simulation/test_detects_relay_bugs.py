@@ -154,13 +154,9 @@ def an_unknown_outcome_is_not_counted(monkeypatch):
 
 @inject(1, "count", faults=("pause_follower",))
 def a_silent_stream_is_not_noticed(monkeypatch):
-    original = RelayClient._tick
-
-    def tick(client):
-        client._silent_ticks = 0
-        original(client)
-
-    monkeypatch.setattr(RelayClient, "_tick", tick)
+    monkeypatch.setattr(RelayClient, "_watch", lambda client, link: None)
+    monkeypatch.setattr("elastickv.transport.link.Link.tick", lambda link, ping: None)
+    monkeypatch.setattr("tests.kit.sim.streams.KERNEL_SECONDS", 1000.0)
 
 
 @inject(0, "large_read")

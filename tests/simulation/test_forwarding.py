@@ -29,8 +29,13 @@ def test_the_seeds_pass_and_reach_every_kind_of_request_fault_and_outcome():
         counts.update(outcome.counts)
     assert all(counts[f"request: {kind}"] > 10 for kind in (*KINDS, *FEEDERS.values())), counts
     assert all(counts[f"fault: {kind}"] for kind in LEADER_FAULTS), counts
-    assert all(counts[f"unknown: {reason}"] for reason in ("no_majority", "snapshot", "large_reply")), counts
+    assert all(counts[f"unknown: {reason}"] for reason in ("no_majority", "large_reply")), counts
     assert min(counts["broken streams"], counts["answered from the log"], counts["sent again"]) > 10, counts
+
+
+def test_a_snapshot_can_leave_an_outcome_unknown():
+    aimed = {"kinds": ("count",), "faults": ("leave_behind",), "request_seconds": 3.0}
+    assert any(ForwardingCluster(seed, **aimed).run().counts["unknown: snapshot"] for seed in range(SEEDS))
 
 
 def test_the_same_seed_is_the_same_run():

@@ -85,6 +85,9 @@ def without_collections() -> Iterator[None]:
 
 
 class Cluster:
+    judges_readiness = False
+    """Where nothing asks for it, its timer would only cost time."""
+
     def __init__(
         self,
         seed: int,

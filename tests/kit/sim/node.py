@@ -234,6 +234,7 @@ class SimNode:
             self.relay = process.relay
             if not profile.redis:
                 self.relay.client.stop()  # the clients call the stores, so its stream would only cost time
+            if not cluster.judges_readiness:
                 process.readiness.start = lambda: None
             self.invariants.started(self)
             self.loop.create_task(process.start())

@@ -25,8 +25,10 @@ RETURN_SECONDS = 8.0
 
 
 class LinksCluster(ShortRun):
-    def __init__(self, seed: int, faults: tuple[str, ...] = ()) -> None:
-        """`faults` replace what the seed would choose."""
+    judges_readiness = True
+
+    def __init__(self, seed: int, faults: tuple[str, ...] = (), at_leader: bool | None = None) -> None:
+        """`faults` and `at_leader` replace what the seed would choose."""
         rng = Random(f"links/{seed}")
         drawn = [*rng.sample(list(HIDDEN), rng.randint(0, 1)), rng.choice([*SILENCING, *PASSING, *PARTIAL, *PARTIAL])]
         profile = replace(
@@ -34,12 +36,13 @@ class LinksCluster(ShortRun):
         )
         super().__init__(seed, profile, rng)
         self.thresholds, self.entry_bytes = {}, 16 << 10
+        self._at_leader = rng.random() < 0.4 if at_leader is None else at_leader
         self._subscribers: dict[SimNode, Client] = {}
 
     def _run(self) -> Result:
         for id in self.founders:
             self.add_node(id).start()
-        self._finish(self._work(), "the run does not end")
+        self._finish(self._work(), "no node stays ready")
         return self._result()
 
     async def _work(self) -> None:
@@ -47,11 +50,11 @@ class LinksCluster(ShortRun):
         await self._become_ready(nodes)
         await self._subscribe(nodes)
         caches = [await caching(node, "cached") for node in nodes]
-        victim = self.rng.choice(nodes)
+        leader = await self.serving()
+        victim = leader if self._at_leader else self.rng.choice([node for node in nodes if node is not leader])
         worker = Client(victim)
         worker.send("BLPOP jobs 0")
         await asyncio.sleep(0.5 + self.rng.random() / 2)
-        leader = await self.serving()
         for kind in self.profile.faults:
             self.note(victim.id, "fault", kind)
             self.counts[f"fault: {kind}"] += 1
