@@ -98,7 +98,7 @@ class Peers:
         network, streams, recipients = self._network, self._streams, self._state.pubsub.recipients
         self.older.keep({node: address for node, address in members.items() if network.is_older(node)})
         for node in members:
-            if node not in streams.outgoing and not network.is_older(node):
+            if node not in streams.outgoing and network.hears(node) and not network.is_older(node):
                 with suppress(ConnectionError):  # the network reports why, and calls again when there is a link
                     stream = Outgoing(streams, node)
                     network.open(node, SERVICE, stream)
