@@ -90,7 +90,8 @@ async def test_the_nodes_that_log_a_forwarded_command(cluster: RedisCluster) -> 
     assert await logged("n2", "large-reply") == []
 
 
-def test_shutdown_safe_keeps_a_majority(client: DirectClient, node: RedisNode) -> None:
+async def test_shutdown_safe_keeps_a_majority(client: DirectClient, node: RedisNode) -> None:
+    node.network.hears = lambda _: True
     me, second, third, _ = healthy_status().members
     node.control.become(members=(me, replace(second, connected=True), replace(third, connected=False)))
     assert b"would not be a majority" in client.error("SHUTDOWN", "SAFE")
