@@ -31,8 +31,7 @@ from elastickv.transport.wire import PADDING
 logger = logging.getLogger(__name__)
 
 PADDED_TICKS: Final = 5 * TICKS
-"""So often the pings are large, so that an idle cluster notices that such packets vanish. This includes the links of
-Raft: a leader that has lost its channels gets no more writes, and its heartbeats would keep it in office."""
+"""So often one ping to each member is large, so that an idle cluster notices that such packets vanish."""
 LOG_TICKS: Final = 3 * TICKS
 """A fault is logged when it has lasted this long, so that an ordinary restart causes no warning."""
 
@@ -246,12 +245,11 @@ class Links:
         self._ticks += 1
         faults = self.faults()
         self._log(faults)
-        padding = b"" if self._ticks % PADDED_TICKS else PADDING
-        report = self._report(faults) + padding
+        report = self._report(faults)
         for pair in self._all():
             before = [link.silent for link in pair.links]
             for link in pair.links:
-                link.tick(report if pair.purpose == CHANNELS else padding)
+                link.tick((report if pair.purpose == CHANNELS else b"") + self._padding(pair, link))
             if before != [link.silent for link in pair.links]:
                 self._review(pair)
             for link in list(pair.links):
@@ -260,6 +258,16 @@ class Links:
                     reached("a silent link ends because the other one works")
                     self._close(pair, link)
             self._dial_if_needed(pair)
+
+    def _padding(self, pair: _Pair, link: Link) -> bytes:
+        """While the link for the large pings does not work, all others get them. Otherwise heartbeats would keep a
+        leader in office that has lost its channels, and so gets no more writes."""
+        if self._ticks % TICKS or link.silent:
+            return b""
+        for usual in self._pairs[pair.node_id][CHANNELS].links:
+            if usual.opened_by_us and not usual.silent:
+                return PADDING if link is usual and not self._ticks % PADDED_TICKS else b""
+        return PADDING
 
     def _report(self, faults: list[LinkFault]) -> bytes:
         """Return a ping with the members that this node misses, and that those miss which it hears."""
