@@ -106,7 +106,7 @@ def the_vote_is_not_written(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Group, "handle_rest", handle_rest)
 
 
-@inject(7)
+@inject(0)
 def the_term_is_not_synced(monkeypatch: pytest.MonkeyPatch) -> None:
     """The log keeps a new term and vote in memory."""
     original = DiskLog.persist
@@ -120,7 +120,7 @@ def the_term_is_not_synced(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(DiskLog, "persist", persist)
 
 
-@inject(5)
+@inject(9)
 def the_log_is_not_synced(monkeypatch: pytest.MonkeyPatch) -> None:
     class WithoutSync:
         def __getattr__(self, name: str) -> object:
@@ -144,7 +144,7 @@ def writes_are_reported_before_they_are_durable(monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setattr(LogWriter, "append", append)
 
 
-@inject(270, "lease_expiry", **LEASES)
+@inject(0, "paused_voters", **LEASES)
 def missed_ticks_are_executed_after_a_pause(monkeypatch: pytest.MonkeyPatch) -> None:
     """After a pause, a voter first answers the heartbeats in its buffers. Then the missed ticks make it believe that it
     has not heard from the leader for a long time."""
@@ -160,7 +160,7 @@ def missed_ticks_are_executed_after_a_pause(monkeypatch: pytest.MonkeyPatch) -> 
     monkeypatch.setattr(Group, "_tick", tick)
 
 
-@inject(2, "crash", "repeated_leader_loss", redis=True, keys=1, think_seconds=0.03, delay_seconds=0.04)
+@inject(1, "crash", "transfer", voters=3, fault_seconds=0.6, redis=True, keys=1, think_seconds=0.03, delay_seconds=0.04)
 def the_leader_serves_before_its_no_op_is_applied(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Lease, "granted", property(lambda lease: lease.until, lambda lease, value: None))
     original = Group._role_changed
@@ -173,7 +173,7 @@ def the_leader_serves_before_its_no_op_is_applied(monkeypatch: pytest.MonkeyPatc
     monkeypatch.setattr(Group, "_role_changed", role_changed)
 
 
-@inject(3, "lose_disk", "partition", "crash")
+@inject(1, "lose_disk", "partition", "crash")
 def a_member_with_a_new_disk_is_accepted(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Peers._reason_to_refuse
 
@@ -184,7 +184,7 @@ def a_member_with_a_new_disk_is_accepted(monkeypatch: pytest.MonkeyPatch) -> Non
     monkeypatch.setattr(Peers, "_reason_to_refuse", reason_to_refuse)
 
 
-@inject(44, "lease_expiry", "pace", **LEASES)
+@inject(10, "lease_expiry", "pace", **LEASES)
 def clock_speeds_differ_more_than_the_lease_allows(monkeypatch: pytest.MonkeyPatch) -> None:
     original = NodeClock.set_pace
     monkeypatch.setattr(NodeClock, "set_pace", lambda clock, pace: original(clock, 1.0 + 15 * (pace - 1.0)))
@@ -196,7 +196,7 @@ def a_lost_log_is_not_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(replica_module, "lost_part", lambda *_: "")
 
 
-@inject(6, "wall_clock", redis=True)
+@inject(3, "wall_clock", redis=True)
 def keys_expire_by_the_wall_clock_of_the_leader(monkeypatch: pytest.MonkeyPatch) -> None:
     original = ClusterClock._set
 
@@ -207,7 +207,7 @@ def keys_expire_by_the_wall_clock_of_the_leader(monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setattr(ClusterClock, "_set", set_)
 
 
-@inject(1, "scarce_disk")
+@inject(1, "scarce_disk", reads=0.3, think_seconds=0.05, voters=3)
 def a_full_disk_refuses_deletions(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Flushing._set_reason
 
@@ -218,7 +218,7 @@ def a_full_disk_refuses_deletions(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Flushing, "_set_reason", set_reason)
 
 
-@inject(6, "crash", reads=0.3)
+@inject(3, "crash", reads=0.3)
 def an_entry_may_have_any_size(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(View, "check_size", lambda view, size=-1: None)
 
@@ -290,7 +290,7 @@ def a_lease_read_does_not_wait_for_the_write_that_it_saw(monkeypatch: pytest.Mon
     monkeypatch.setattr(Executor, "settle", settle)
 
 
-@inject(9)
+@inject(10)
 def a_former_leader_reports_logged_writes_as_not_executed(monkeypatch: pytest.MonkeyPatch) -> None:
     """The next leader may still commit these writes."""
     original = Executor.end
@@ -320,7 +320,7 @@ def entries_of_older_terms_are_committed_by_counting(monkeypatch: pytest.MonkeyP
     monkeypatch.setattr(RaftLog, "maybe_commit", maybe_commit)
 
 
-@inject(7)
+@inject(2)
 def conflicting_entries_are_not_removed(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thesis 3.5: existing entries stay, whatever their term."""
 
@@ -330,7 +330,7 @@ def conflicting_entries_are_not_removed(monkeypatch: pytest.MonkeyPatch) -> None
     monkeypatch.setattr(RaftLog, "find_conflict", find_conflict)
 
 
-@inject(0, "isolate_leader", "repeated_leader_loss", **WRITES)
+@inject(4, "isolate_leader", "repeated_leader_loss", **WRITES)
 def the_previous_entry_is_not_compared(monkeypatch: pytest.MonkeyPatch) -> None:
     original = RaftLog.maybe_append
 
@@ -344,13 +344,13 @@ def the_previous_entry_is_not_compared(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(RaftLog, "maybe_append", maybe_append)
 
 
-@inject(0, "isolate_leader", "crash", **WRITES)
+@inject(5, "isolate_leader", "crash", **WRITES)
 def a_voter_does_not_compare_logs(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thesis 3.6.1."""
     monkeypatch.setattr(RaftLog, "is_up_to_date", lambda log, index, term: True)
 
 
-@inject(55, "isolate_leader", "repeated_leader_loss", **WRITES)
+@inject(4, "isolate_leader", "repeated_leader_loss", **WRITES)
 def a_heartbeat_commits_entries_that_may_differ(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Core.send
 
@@ -385,7 +385,7 @@ def voters_do_not_respect_the_lease(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(voter, "must_ignore", lambda core, message: False)
 
 
-@inject(224, "lease_expiry", **LEASES)
+@inject(4, "lease_expiry", **LEASES)
 def a_voter_ignores_the_lease_after_a_restart(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Core.__init__
 
@@ -396,7 +396,7 @@ def a_voter_ignores_the_lease_after_a_restart(monkeypatch: pytest.MonkeyPatch) -
     monkeypatch.setattr(Core, "__init__", init)
 
 
-@inject(1, "reset", **LEASES)
+@inject(0, "reset", **LEASES)
 def a_voter_ignores_the_lease_after_the_leader_has_disconnected(monkeypatch: pytest.MonkeyPatch) -> None:
     """Only the connection may have failed."""
     original = candidate.leader_disconnected
@@ -409,7 +409,7 @@ def a_voter_ignores_the_lease_after_the_leader_has_disconnected(monkeypatch: pyt
     monkeypatch.setattr(candidate, "leader_disconnected", leader_disconnected)
 
 
-@inject(1, "paused_leader")
+@inject(19, "paused_leader", **LEASES | {"delay_seconds": 0.04})
 def the_lease_begins_when_the_reply_arrives(monkeypatch: pytest.MonkeyPatch) -> None:
     original = replication.acknowledge_round
 
@@ -421,7 +421,7 @@ def the_lease_begins_when_the_reply_arrives(monkeypatch: pytest.MonkeyPatch) -> 
     monkeypatch.setattr(replication, "acknowledge_round", acknowledge_round)
 
 
-@inject(0, "isolate_leader", reads=0.6, keys=1, think_seconds=0.05, fault_seconds=1.5, **FAST)
+@inject(0, "paused_leader", "reset", reads=0.6, keys=1, think_seconds=0.05, fault_seconds=1.5, **FAST)
 def a_read_index_is_given_without_asking_a_majority(monkeypatch: pytest.MonkeyPatch) -> None:
     def add_read(core: Core, requester: NodeId, context: bytes) -> None:
         if core.leader_ready:
@@ -432,7 +432,18 @@ def a_read_index_is_given_without_asking_a_majority(monkeypatch: pytest.MonkeyPa
     monkeypatch.setattr(leader, "add_read", add_read)
 
 
-@inject(3, "crash", "repeated_leader_loss", reads=0.5, think_seconds=0.03, delay_seconds=0.04, flush_seconds=4.0)
+@inject(
+    5,
+    "crash",
+    voters=3,
+    fault_seconds=1.0,
+    down_seconds=0.1,
+    reads=0.5,
+    think_seconds=0.03,
+    delay_seconds=0.04,
+    max_append_bytes=1,
+    disk_seconds=0.03,
+)
 def a_read_index_is_given_before_the_no_op_is_committed(monkeypatch: pytest.MonkeyPatch) -> None:
     def add_read(core: Core, requester: NodeId, context: bytes) -> None:
         core.reads.add(requester, context, core.log.committed)
@@ -440,7 +451,7 @@ def a_read_index_is_given_before_the_no_op_is_committed(monkeypatch: pytest.Monk
     monkeypatch.setattr(leader, "add_read", add_read)
 
 
-@inject(5, "member", "isolate_leader")
+@inject(0, "member", "isolate_leader")
 def two_changes_of_membership_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thesis 4.1."""
 
@@ -451,7 +462,7 @@ def two_changes_of_membership_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(leader, "propose_config", propose_config)
 
 
-@inject(22, "member", "partition")
+@inject(5, "member", "partition")
 def a_joint_configuration_needs_only_one_majority(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thesis 4.3."""
     monkeypatch.setattr(
@@ -518,7 +529,7 @@ def a_digest_lacks_the_first_entry_after_the_flushed_state(monkeypatch: pytest.M
     monkeypatch.setattr(past_state, "_changes", lambda log, first, *rest: original(log, first + 1, *rest))
 
 
-@inject(1, upgrades=True)
+@inject(5, upgrades=True)
 def a_digest_does_not_consider_a_flush_in_progress(monkeypatch: pytest.MonkeyPatch) -> None:
     original = copies.digest_at
 

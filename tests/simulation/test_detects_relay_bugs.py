@@ -60,7 +60,7 @@ def a_blocked_client_that_is_served_has_no_receipt(monkeypatch):
     monkeypatch.setattr(RemoteClient, "record", record)
 
 
-@inject(0, "large_reply")
+@inject(1, "large_reply")
 def a_large_reply_leaves_no_trace_in_the_log(monkeypatch):
     original = frames.Frames.add
 
@@ -71,7 +71,7 @@ def a_large_reply_leaves_no_trace_in_the_log(monkeypatch):
     monkeypatch.setattr(frames.Frames, "add", add)
 
 
-@inject(2, "count", faults=("pause_follower",))
+@inject(0, "count", faults=("pause_follower",))
 def the_earlier_stream_stays_open(monkeypatch):
     original = RelayServer.serve
 
@@ -91,12 +91,12 @@ def a_stream_is_welcomed_before_earlier_writes_are_committed(monkeypatch):
     monkeypatch.setattr("elastickv.relay.server.View", ViewWithoutBarrier)
 
 
-@inject(162, "take_job", faults=("pause_follower",))
+@inject(4, "take_job", faults=("pause_follower",))
 def blocked_clients_of_a_closed_stream_stay_blocked(monkeypatch):
     monkeypatch.setattr(RelayService, "closed", lambda service, follower: None)
 
 
-@inject(2, "watch")
+@inject(34, "watch")
 def watches_that_were_lost_are_not_noticed(monkeypatch):
     original = RemoteClient.begin
 
@@ -122,7 +122,7 @@ def a_doubt_is_resolved_without_waiting(monkeypatch):
     monkeypatch.setattr(RelayClient, "_resolve", resolve)
 
 
-@inject(0, "count", faults=("leave_behind",), request_seconds=3.0)
+@inject(11, "count", faults=("leave_behind",), request_seconds=3.0)
 def the_gap_of_a_snapshot_is_ignored(monkeypatch):
     original = RelayClient._resolve
 
@@ -133,7 +133,7 @@ def the_gap_of_a_snapshot_is_ignored(monkeypatch):
     monkeypatch.setattr(RelayClient, "_resolve", resolve)
 
 
-@inject(0, "count", request_seconds=1.0)
+@inject(1, "count", faults=("power_loss",), request_seconds=0.5)
 def an_unknown_outcome_is_reported_as_not_executed(monkeypatch):
     original = RelayClient._fail
     monkeypatch.setattr(
@@ -141,7 +141,7 @@ def an_unknown_outcome_is_reported_as_not_executed(monkeypatch):
     )
 
 
-@inject(0, "count", request_seconds=1.0)
+@inject(0, "count", faults=("power_loss",), request_seconds=0.5)
 def an_unknown_outcome_is_not_counted(monkeypatch):
     original = RelayClient._give_up
 
@@ -152,7 +152,7 @@ def an_unknown_outcome_is_not_counted(monkeypatch):
     monkeypatch.setattr(RelayClient, "_give_up", give_up)
 
 
-@inject(1, "count", faults=("pause_follower",))
+@inject(2, "count", faults=("pause_follower",))
 def a_silent_stream_is_not_noticed(monkeypatch):
     monkeypatch.setattr(RelayClient, "_watch", lambda client, link: None)
     monkeypatch.setattr("elastickv.transport.link.Link.tick", lambda link, ping: None)

@@ -26,16 +26,17 @@ from tests.kit.sim.runner import first_violation
 from tests.kit.sim.server.cluster import ServerCluster
 
 BUGS = {}
-SEEDS = range(1000)
+SEEDS = range(3000)
 
 
-def inject(seed):
-    """Declare a function that injects a bug. `seed` has found it and is tried first.
+def inject(seed, *needs):
+    """Declare a function that injects a bug. `seed` has found it and is tried first. After it, only seeds are
+    tried that have the features and faults in `needs`.
 
     `python -m tests.simulation.test_detects_server_bugs [NAME ...]` prints the seeds that find the bugs now."""
 
     def declare(function):
-        BUGS[function.__name__] = function, seed
+        BUGS[function.__name__] = function, seed, needs
         return function
 
     return declare
@@ -58,7 +59,7 @@ def wrap_watch(monkeypatch, wrapper):
     monkeypatch.setattr(Route, "__init__", init)
 
 
-@inject(11)
+@inject(14)
 def an_aborted_job_loses_its_writes_so_far_and_goes_on(monkeypatch):
     original = Job.suspend
 
@@ -77,7 +78,7 @@ def an_aborted_job_loses_its_writes_so_far_and_goes_on(monkeypatch):
     monkeypatch.setattr(Job, "suspend", suspend)
 
 
-@inject(285)
+@inject(30, "watch")
 def watch_waits_only_for_writes_to_the_record_of_its_key(monkeypatch):
     def watch(handler, call):
         with patch.object(View, "depend_on_all"):
@@ -86,7 +87,7 @@ def watch_waits_only_for_writes_to_the_record_of_its_key(monkeypatch):
     wrap_watch(monkeypatch, watch)
 
 
-@inject(3)
+@inject(21, "watch")
 def watch_misses_the_writes_of_a_suspended_job(monkeypatch):
     beside_job, touch = pauses._beside_job, Databases.touch
     monkeypatch.setattr(
@@ -96,7 +97,7 @@ def watch_misses_the_writes_of_a_suspended_job(monkeypatch):
     wrap_watch(monkeypatch, lambda handler, call: unaware_of("in_job", call.databases, handler, call))
 
 
-@inject(70)
+@inject(70, "disconnects", "scripts")
 def a_client_that_dies_takes_the_arguments_of_its_suspended_command(monkeypatch):
     original = RemoteClient.cancel
 
@@ -114,7 +115,7 @@ def a_client_that_dies_takes_the_arguments_of_its_suspended_command(monkeypatch)
     )
 
 
-@inject(78)
+@inject(78, "large")
 def a_batch_is_refused_for_the_size_of_all_its_requests(monkeypatch):
     original = Executor._propose
 
@@ -130,12 +131,12 @@ def a_batch_is_refused_for_the_size_of_all_its_requests(monkeypatch):
     monkeypatch.setattr(View, "batch_is_large", by_executor)
 
 
-@inject(56)
+@inject(1, "tracking")
 def an_invalidation_overtakes_the_reply_of_a_job(monkeypatch):
     monkeypatch.setattr(UnsentReads, "hold", lambda self, key: False)
 
 
-@inject(29)
+@inject(29, "databases", "transfer")
 def a_job_that_is_dropped_leaves_its_client_in_another_database(monkeypatch):
     original = Session.use_settings
     monkeypatch.setattr(Session, "use_settings", lambda self, settings: original(self, (self.call.db, *settings[1:])))
@@ -144,14 +145,19 @@ def a_job_that_is_dropped_leaves_its_client_in_another_database(monkeypatch):
 # -- the test ---------------------------------------------------------------------------------------------------------
 
 
+def clusters(name):
+    _, seed, needs = BUGS[name]
+    yield ServerCluster(seed)
+    yield from (one for one in map(ServerCluster, SEEDS) if {*one.features, *one.profile.faults}.issuperset(needs))
+
+
 @pytest.mark.timeout(1800)
 @pytest.mark.skipif(os.environ.get("USE_MYPYC") == "1", reason="compiled code does not call replaced functions")
 @pytest.mark.parametrize("name", BUGS)
 def test_the_simulation_finds_the_bug(name):
-    function, seed = BUGS[name]
     with pytest.MonkeyPatch.context() as monkeypatch:
-        function(monkeypatch)
-        found = first_violation(map(ServerCluster, [seed, *SEEDS]))
+        BUGS[name][0](monkeypatch)
+        found = first_violation(clusters(name))
     assert found is not None, f"{name} was not noticed in {len(SEEDS)} seeds"
     assert first_violation([ServerCluster(found[0])]) is None, "the seed also fails without the bug"
 
@@ -160,4 +166,4 @@ if __name__ == "__main__":
     for name in sys.argv[1:] or BUGS:
         with pytest.MonkeyPatch.context() as monkeypatch:
             BUGS[name][0](monkeypatch)
-            sys.stdout.write(f"{name}: {first_violation(map(ServerCluster, SEEDS))}\n")
+            sys.stdout.write(f"{name}: {first_violation(clusters(name))}\n")

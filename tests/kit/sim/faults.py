@@ -54,6 +54,7 @@ class FaultSchedule:
             "lease_expiry": self._lease_expiry,
             "repeated_leader_loss": self._repeated_leader_loss,
             "paused_leader": self._paused_leader,
+            "paused_voters": self._paused_voters,
             "paused_machine": self._paused_machine,
             "hanging_sync": self._hanging_sync,
             "copy": self._copy,
@@ -301,6 +302,9 @@ class FaultSchedule:
         leader_id, rival = leader.id, rng.choice(others)
         self._cut_for([(leader_id, rival), (rival, leader_id)], 4.0)
         restarts, pause, handover = rng.random() < 0.4, rng.random() < 0.3, rng.random() < 0.3
+        if pause and restarts:  # a restart would undo the pause
+            self._paused_voters()
+            return
         resets = rng.random() < 0.5
         isolate_after = 0.7 + rng.random() * 1.5
         pause_seconds = min(isolate_after, 0.5 + rng.random() * 0.5)
@@ -313,7 +317,8 @@ class FaultSchedule:
             if handover:
                 cluster.nodes[leader_id].transfer(rng.choice(others))
                 # The leader does not hear of the election.
-                cluster.world.after(rng.random() * 0.1, lambda: self._cut_for(list(product(others, [leader_id])), 2.0))
+                delay = rng.random() * 2 * cluster.profile.delay_seconds
+                cluster.world.after(delay, lambda: self._cut_for(list(product(others, [leader_id])), 2.0))
             else:
                 # This leaves time for the responses of the resumed nodes.
                 cluster.world.after(0.05 if paused else 0.0, isolate)
@@ -343,6 +348,24 @@ class FaultSchedule:
 
         cluster.world.after(isolate_after - pause_seconds, pause_others)
         cluster.world.after(isolate_after, resume_and_isolate)
+
+    def _paused_voters(self) -> None:
+        """Pause the followers for an election timeout. They answer the heartbeats of that time, and get no more."""
+        cluster, leader = self._cluster, self._cluster.leader()
+        if leader is None:
+            return
+        others = {node.id: node for node in cluster.nodes.values() if node is not leader}
+        for node in others.values():
+            node.pause()
+
+        def resume() -> None:
+            for node in others.values():
+                node.resume(node.life)
+            self._cut_for(list(product([leader.id], others)), 1.0)
+            back = list(product(others, [leader.id]))
+            cluster.world.after(2 * cluster.profile.delay_seconds, lambda: self._cut_for(back, 1.0))
+
+        cluster.world.after(self._rng.uniform(1.0, 1.4), resume)
 
     def _paused_leader(self, *, with_clock: bool = False) -> None:
         """Pause a leader while responses to its heartbeats arrive, and cut its network before it is resumed."""
