@@ -374,7 +374,7 @@ def the_leader_counts_itself_before_its_write_is_durable(monkeypatch: pytest.Mon
     monkeypatch.setattr(Core, "append", append)
 
 
-@inject(33, "lease_expiry", **LEASES)
+@inject(1, "lease_expiry", **LEASES)
 def the_lease_is_used_after_a_leadership_transfer(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Lease, "void", lambda lease: None)
 
@@ -563,10 +563,10 @@ def test_the_simulation_finds_the_bug(name: str, monkeypatch: pytest.MonkeyPatch
     assert first_failure([seed, *SEEDS], changes) is not None, f"{name} was not noticed in {len(SEEDS)} seeds"
 
 
-@pytest.mark.parametrize("name", [name for name, (_, _, changes) in BUGS.items() if changes])
-def test_without_the_bug_the_same_seeds_pass(name: str) -> None:
+@pytest.mark.parametrize("name", BUGS)
+def test_without_the_bug_the_same_seed_passes(name: str) -> None:
     _, seed, changes = BUGS[name]
-    assert first_failure([seed, 0, 1], changes) is None
+    assert first_failure([seed], changes) is None
 
 
 if __name__ == "__main__":

@@ -97,7 +97,7 @@ def watch_misses_the_writes_of_a_suspended_job(monkeypatch):
     wrap_watch(monkeypatch, lambda handler, call: unaware_of("in_job", call.databases, handler, call))
 
 
-@inject(70, "disconnects", "scripts")
+@inject(180, "disconnects", "scripts")
 def a_client_that_dies_takes_the_arguments_of_its_suspended_command(monkeypatch):
     original = RemoteClient.cancel
 
@@ -136,7 +136,7 @@ def an_invalidation_overtakes_the_reply_of_a_job(monkeypatch):
     monkeypatch.setattr(UnsentReads, "hold", lambda self, key: False)
 
 
-@inject(29, "databases", "transfer")
+@inject(122, "databases", "transfer")
 def a_job_that_is_dropped_leaves_its_client_in_another_database(monkeypatch):
     original = Session.use_settings
     monkeypatch.setattr(Session, "use_settings", lambda self, settings: original(self, (self.call.db, *settings[1:])))
