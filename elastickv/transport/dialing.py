@@ -155,7 +155,7 @@ class Dialer:
                     await reader.read(1)  # a node that runs closes the connection
                 finally:
                     writer.close()
-        raise Unreachable(Cause.LARGE_PACKETS, LARGE_PACKETS)
+        raise Unreachable(Cause.LARGE_PACKETS, LARGE_PACKETS, inbound=True)  # the callee sends its certificate first
 
     async def _connect(self, ip: str, port: int) -> PacketStream:
         settings = self._settings
@@ -201,7 +201,8 @@ async def try_large_packets(stream: PacketStream, inbox: Inbox, peer: Hello, tim
             stream.send(packet)
             continue
         try:
-            async with asyncio.timeout(timeout):
+            # If the callee gave up first, the caller would report a refusal.
+            async with asyncio.timeout(timeout if calling else 2 * timeout):
                 received = await stream.read()
         except TimeoutError:
             raise Unreachable(Cause.LARGE_PACKETS, LARGE_PACKETS, inbound=packet == PADDING) from None

@@ -2,6 +2,7 @@
 
 import asyncio
 import socket
+import ssl
 from dataclasses import replace
 
 import pytest
@@ -169,13 +170,23 @@ async def test_a_packet_that_arrives_slowly_is_a_sign_of_life(pair):
 
 @pytest.mark.parametrize("inward", [True, False])
 async def test_no_link_is_made_while_large_packets_vanish(world, inward):
-    left, right = await world.add("n1", replace(BY_HAND, connect_seconds=0.3)), await world.add("n2", BY_HAND)
+    left = await world.add("n1", replace(BY_HAND, connect_seconds=0.3))
+    right = await world.add("n2", replace(BY_HAND, connect_seconds=0.25))  # its wait may begin earlier
     world.proxies[right].loses_large = inward
     left.know(right)
     await until(lambda: faults(left) == [(*(("n1", "n2") if inward else ("n2", "n1")), Cause.LARGE_PACKETS)])
     assert not links_of(left) + links_of(right)
     world.proxies[right].loses_large = None
     await until(lambda: left.transport.hears("n2") and not faults(left))
+
+
+async def test_a_certificate_that_vanishes_is_a_fault_on_the_way_back(monkeypatch):
+    options = {"ssl": ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)}
+    monkeypatch.setattr("elastickv.transport.dialing.options_for_nodes", lambda _: options)
+    async with await asyncio.get_running_loop().create_server(asyncio.Protocol, "127.0.0.1") as mute:
+        with pytest.raises(Unreachable, match="large ones vanish") as raised:
+            await Dialer(replace(SETTINGS, connect_seconds=1)).connect(f"127.0.0.1:{mute.sockets[0].getsockname()[1]}")
+    assert raised.value.inbound
 
 
 async def test_an_older_node_gets_neither_pings_nor_channels(world):
