@@ -108,6 +108,7 @@ def strain(network: RoutedNetwork, groups: CountingGroups, options: argparse.Nam
         end = time.monotonic() + 60 * options.minutes
         while time.monotonic() < end:
             node, value = next(nodes), os.urandom(options.megabytes << 20)
+            began = time.monotonic()
             try:
                 with node.redis(retry=None, socket_timeout=60) as client:
                     client.set("large", value)
@@ -116,6 +117,7 @@ def strain(network: RoutedNetwork, groups: CountingGroups, options: argparse.Nam
                 values += 1
             except redis.RedisError as error:
                 groups.errors.append(f"a large value at {node.id}: {error!r}")
+            print(f"a large value at {node.id}: {time.monotonic() - began:.1f} s", file=sys.stderr)
             time.sleep(1)
     elections, dropped = (now - then for then, now in zip(before, count(), strict=True))
     print(f"{values} values of {options.megabytes} MB; other clients waited up to {groups.take_longest_wait():.2f} s")
