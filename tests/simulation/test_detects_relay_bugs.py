@@ -83,7 +83,7 @@ def the_earlier_stream_stays_open(monkeypatch):
     monkeypatch.setattr(RelayServer, "serve", serve)
 
 
-@inject(1, "count", delay_seconds=0.002, disk_seconds=0.02)
+@inject(5, "count", delay_seconds=0.002, disk_seconds=0.02)
 def a_stream_is_welcomed_before_earlier_writes_are_committed(monkeypatch):
     class ViewWithoutBarrier:
         depend_on_all = staticmethod(lambda view: None)
