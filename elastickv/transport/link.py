@@ -46,6 +46,7 @@ class Link:
         self.ping = Ping()
         """The last one that has arrived."""
         self.on_recovered: Callable[[], None] = _nothing
+        self._pinged = False
         self._tick_seconds = tick_seconds
         self._on_packet: Callable[[bytes], None] | None = None
 
@@ -55,7 +56,7 @@ class Link:
 
     @property
     def late(self) -> bool:
-        return self.quiet_ticks >= LATE_TICKS or self.ping.deaf
+        return self.quiet_ticks >= LATE_TICKS or self.unheard_ticks > 0 or (self._pinged and self.ping.deaf)
 
     @property
     def silent(self) -> bool:
@@ -77,7 +78,7 @@ class Link:
     def _received(self, packet: bytes) -> None:
         is_ping = packet[:1] == _PING
         if is_ping:
-            self.ping = Ping.FromString(packet[1:])
+            self.ping, self._pinged = Ping.FromString(packet[1:]), True
         if self.quiet_ticks or self.unheard_ticks:
             was_silent = self.silent
             self.quiet_ticks = 0
@@ -94,9 +95,11 @@ class Link:
             return
         stream = self.stream
         self.quiet_ticks = 0 if stream.heard else self.quiet_ticks + 1
-        stream.heard = False
-        if self.ping.deaf:
+        if self.ping.deaf and self._pinged:
             self.unheard_ticks = max(self.unheard_ticks + 1, LATE_TICKS)
+        elif self.unheard_ticks and stream.heard:
+            self.unheard_ticks -= 1  # the ping that takes it back may wait behind a large packet
+        stream.heard = self._pinged = False
         if stream.is_writable:  # otherwise bytes are on their way
             stream.send(_PING + ping + (_DEAF if self.quiet_ticks >= LATE_TICKS else b""))
 

@@ -7,6 +7,7 @@ from dataclasses import replace
 
 import pytest
 
+from elastickv.pb.peer_pb2 import Ping
 from elastickv.formats import FormatRange
 from elastickv.network.nodes import Cause
 from elastickv.thresholds import THRESHOLDS
@@ -161,10 +162,13 @@ async def test_a_node_that_was_busy_keeps_its_links(world, pair):
 
 async def test_a_packet_that_arrives_slowly_is_a_sign_of_life(pair):
     link = links_of(pair[0])[0]
+    complaint = b"\0" + Ping(deaf=True).SerializeToString()  # this node was busy just before
+    link.stream.data_received(len(complaint).to_bytes(4, "little") + complaint)
     link.stream.data_received((1000).to_bytes(4, "little"))
     for _ in range(5 * TICKS):
         link.stream.data_received(b"x")
         link.tick(b"")
+        assert not link.silent
     assert not link.late
 
 
