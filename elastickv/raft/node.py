@@ -73,10 +73,12 @@ class RawNode:
         leader.report_unreachable(self._core, id)
 
     @property
-    def leader_is_silent(self) -> bool:
-        """Whether this follower has had no message from its leader for `election_ticks`."""
+    def leader_silence(self) -> float:
+        """For how many times `election_ticks` this follower has had no message from its leader; 0 if it has none."""
         core = self._core
-        return core.role is Role.FOLLOWER and bool(core.leader) and not core.bound_to_leader
+        if core.role is not Role.FOLLOWER or not core.leader:
+            return 0.0
+        return core.ticks_since_leader / core.config.election_ticks
 
     def report_disconnected(self, id: NodeId) -> None:
         """Note that this peer has closed its connections with this node, probably because its process has ended."""

@@ -198,7 +198,8 @@ class Group:
             replica.node.tick(now, proposing=self._pacing.proposing(now))
             if replica.node.role is not Role.LEADER:
                 break
-        if replica.node.leader_is_silent:
+        # Ticks come late on a busy machine, so the clock decides. The ticks show that this process was not paused.
+        if replica.node.leader_silence > 0.5 and not replica.answers(replica.node.leader):
             replica.node.report_disconnected(replica.node.leader)  # in turns, which is sooner than at a random time
         self.leaderless.tick()
         self._serve_if_leader()
