@@ -110,9 +110,11 @@ def summary(reports: Sequence[Report]) -> dict[str, Any]:
     # A node that was started on an empty disk answers, too, but it cannot vote. Nor can the others here.
     unable = ("amnesiac", "lost_log", "moved", "diverged", "disk stalled", "this node has deleted its old state")
     intact = [r["id"] for r in answers if r["members"] and not r["problem"].startswith(unable)]
-    # One that cannot catch up does not help to commit entries.
+    # One that cannot catch up, or is cut off, does not help to commit entries.
     stuck = stuck_members(reports)
-    intact = [node_id for node_id in intact if node_id not in stuck]
+    heard = leader.get("heard_members") if leader else None
+    cut_off = [r["id"] for r in answers if heard is not None and r["id"] not in heard and not r["leader_id"]]
+    intact = [node_id for node_id in intact if node_id not in stuck and node_id not in cut_off]
     working = [member for member in members if member["suffrage"] == "voter" and member["id"] in intact]
     can_lose = max(len(working) - quorum_of(members), 0)
     term = max((report["term"] for report in answers), default=0)

@@ -125,6 +125,11 @@ def test_a_node_that_another_one_hears_need_not_be_started():
     assert found == [("n3 at c:1 does not answer: not reachable", ""), ("n2 cannot reach n3: why", "")]
 
 
+def test_a_node_that_is_cut_off_has_failed_already():
+    reports = three(n1=report("n1", heard_members=["n2"]), n3=report("n3", leader_id=""))
+    assert (summary(three())["can_lose"], summary(reports)["can_lose"]) == (1, 0)
+
+
 def test_running_nodes_without_a_leader_need_not_be_started():
     lost = {"state": "follower", "leader_id": "", "not_ready": ["no leader is known"]}
     found = texts(n1=missing_n3("n1", "no_answer", **lost), n2=report("n2", **lost), n3=report("n3", **lost))
