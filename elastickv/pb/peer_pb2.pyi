@@ -205,14 +205,16 @@ class SnapshotEnd(_message.Message):
     def __init__(self, ok: _Optional[bool] = ..., code: _Optional[str] = ..., reason: _Optional[str] = ..., retry: _Optional[bool] = ...) -> None: ...
 
 class Ping(_message.Message):
-    __slots__ = ("deaf", "missed", "padding")
+    __slots__ = ("deaf", "missed", "padding", "tick_ms")
     DEAF_FIELD_NUMBER: _ClassVar[int]
     MISSED_FIELD_NUMBER: _ClassVar[int]
     PADDING_FIELD_NUMBER: _ClassVar[int]
+    TICK_MS_FIELD_NUMBER: _ClassVar[int]
     deaf: bool
     missed: _containers.RepeatedCompositeFieldContainer[Missed]
     padding: bytes
-    def __init__(self, deaf: _Optional[bool] = ..., missed: _Optional[_Iterable[_Union[Missed, _Mapping]]] = ..., padding: _Optional[bytes] = ...) -> None: ...
+    tick_ms: int
+    def __init__(self, deaf: _Optional[bool] = ..., missed: _Optional[_Iterable[_Union[Missed, _Mapping]]] = ..., padding: _Optional[bytes] = ..., tick_ms: _Optional[int] = ...) -> None: ...
 
 class Missed(_message.Message):
     __slots__ = ("node_id", "members")

@@ -98,6 +98,8 @@ class Links:
         """The ticks for which each fault has lasted."""
         self._ticks = 0
         self._tick_seconds = settings.silence_seconds / TICKS
+        self._tick_ms = max(1, round(1000 * self._tick_seconds))
+        self._ping = Ping(tick_ms=self._tick_ms).SerializeToString()
         self._timer = self._loop.call_later(self._tick_seconds, self._tick)
         self.dropped = 0
         """How many links were ended for their silence."""
@@ -208,6 +210,7 @@ class Links:
         pair.links.append(link)
         stream.closed.add_done_callback(lambda _: self._close(pair, link))
         pair.carrier.opened(link)
+        link.tick(self._ping)
         for older in replaced:
             reached("a new link replaces one that has not ended")
             older.stream.abort()
@@ -249,7 +252,8 @@ class Links:
         for pair in self._all():
             before = [link.silent for link in pair.links]
             for link in pair.links:
-                link.tick((report if pair.purpose == CHANNELS else b"") + self._padding(pair, link))
+                if not self._ticks % max(1, link.ping.tick_ms // self._tick_ms):  # its timeout may be longer
+                    link.tick(self._ping + (report if pair.purpose == CHANNELS else b"") + self._padding(pair, link))
             if before != [link.silent for link in pair.links]:
                 self._review(pair)
             for link in list(pair.links):

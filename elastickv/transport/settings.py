@@ -21,7 +21,7 @@ class TransportSettings:
     max_packet_bytes: int = 4 << 20
     """Queued messages are sent together in packets of at most this size. A single larger message is sent alone."""
     silence_seconds: float = 1.0
-    """The election timeout. Silence is noticed within this time, and then the link is dialled again."""
+    """The election timeout, or a shorter request timeout. A link that is silent for so long is dialled again."""
     connect_seconds: float = 2.0
     """Timeout for each step of opening a connection."""
     backoff_min_seconds: float = 0.05

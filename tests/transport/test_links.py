@@ -7,9 +7,9 @@ from dataclasses import replace
 
 import pytest
 
-from elastickv.pb.peer_pb2 import Ping
 from elastickv.formats import FormatRange
 from elastickv.network.nodes import Cause
+from elastickv.pb.peer_pb2 import Ping
 from elastickv.thresholds import THRESHOLDS
 from elastickv.transport.dialing import Dialer, Unreachable
 from elastickv.transport.link import TICKS
@@ -29,6 +29,7 @@ async def world(tmp_path):
 async def pair(world):
     nodes = await world.add("n1", BY_HAND), await world.add("n2", BY_HAND)
     await connect(*nodes)
+    await until(lambda: all(link.ping.tick_ms for node in nodes for link in links_of(node)))
     return nodes
 
 
@@ -158,6 +159,16 @@ async def test_a_node_that_was_busy_keeps_its_links(world, pair):
     await tick(*pair, times=2 * TICKS)
     assert links_of(left) == before
     assert not faults(left) + faults(right)
+
+
+async def test_the_longer_of_two_election_timeouts_applies(world):
+    quick, slow = await world.add("n1", BY_HAND), await world.add("n2", replace(BY_HAND, silence_seconds=20_000))
+    await connect(quick, slow)
+    await until(lambda: all(link.ping.tick_ms for link in links_of(quick)))
+    await tick(quick, times=2 * 5)
+    assert quick.transport.hears("n2")
+    await tick(quick, times=2 * 5)
+    assert not quick.transport.hears("n2")
 
 
 async def test_a_packet_that_arrives_slowly_is_a_sign_of_life(pair):
