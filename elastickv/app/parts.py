@@ -120,7 +120,9 @@ class Parts:
         data_dir = DataDirectory.open(self.settings.raft.data_dir, settings.node_id)
         reserve = snapshot_reserve(data_dir, settings.disk_reserve_bytes)
         limits = TransportSettings(
-            silence_seconds=settings.election_timeout, snapshot_reserve_bytes=reserve, tls=self.tls
+            silence_seconds=min(settings.election_timeout, settings.request_timeout),
+            snapshot_reserve_bytes=reserve,
+            tls=self.tls,
         )
         self.transport = TcpTransport(data_dir.incoming_dir, rng, limits)
         return Group(Replica(settings, data_dir, SystemClock(), loop, rng), self.transport)
@@ -145,7 +147,7 @@ class Parts:
         expires = self.tls.expires if self.tls is not None else 0
         archived_ms = self.replica.archives.restorable_ms(self.data_dir.cluster_id)
         return {
-            "warnings": self.warnings,
+            "warnings": self.warnings + self.redis.warnings(),
             "certificate_expires": expires,
             "certificate_authority": self.tls.expiring_authority if self.tls is not None else "",
             "backup_verified": self.backup_ms / 1000,

@@ -39,6 +39,7 @@ from elastickv.relay.frames import REDIS
 log = logging.getLogger(__name__)
 
 CRON_SECONDS: Final = 1.0
+LAST_MESSAGES_SECONDS: Final = 2.0
 TLS_REQUIRED: Final = b"-ERR this port requires TLS\r\n"
 
 
@@ -106,6 +107,9 @@ class RedisServer:
         """Return why messages or invalidations between this follower and its leader do not work now."""
         return self._peers.obstacles()
 
+    def warnings(self) -> list[str]:
+        return self._peers.older.warnings()
+
     def use_passwords(self, require_pass: str) -> None:
         """Apply the passwords that --redisRequirePass has now, as after a start with them."""
         self.state.use_passwords(require_pass)
@@ -138,6 +142,7 @@ class RedisServer:
         self.state.memory.stop()
         if self._cron is not None:
             self._cron.cancel()
+        await until(self._peers.delivered, min(deadline, loop.time() + LAST_MESSAGES_SECONDS))
         await self._peers.stop()
         for session in list(self.hub.clients.values()):
             session.link.abort()

@@ -143,6 +143,33 @@ async def test_publishers_wait_for_a_slow_node(cluster, subscriber, publisher, m
     assert not state_of(cluster, "n1").some_wait
 
 
+async def test_an_invalidation_passes_the_messages_that_wait_for_a_slow_node(cluster, publisher):
+    async with cluster.client("n2") as client:
+        for command in (("HELLO", "3"), ("CLIENT", "TRACKING", "ON"), ("GET", "k"), ("SUBSCRIBE", "c")):
+            await client.call(*command)
+        arrived = []
+        pubsub = state_of(cluster, "n2").pubsub
+        stream = pubsub.nodes._streams.incoming["n1"]
+        stream.handle = lambda commands: arrived.extend(argv[0] for argv in commands)
+        socket_of(cluster, "n1", "n2").pause_writing()
+        for _ in range(3):
+            await publisher.ask("PUBLISH c x", ":1")
+        await publisher.ask("SET k 1", "+OK")
+        socket_of(cluster, "n1", "n2").resume_writing()
+        await eventually(lambda: len(arrived) == 4)
+        assert arrived == [b"M", b"T", b"M", b"M"]
+
+
+async def test_a_node_that_stops_sends_its_last_messages(cluster, subscriber):
+    socket = socket_of(cluster, "n1", "n2")
+    socket.pause_writing()
+    async with cluster.client("n1") as client:
+        await client.ask("PUBLISH c x", ":1")
+    asyncio.get_running_loop().call_later(0.3, socket.resume_writing)
+    await cluster.nodes["n1"].server.stop(10)
+    await subscriber.expect(message("x"))
+
+
 @pytest.mark.parametrize("messages", [2, 5])
 async def test_messages_wait_for_a_silent_node_up_to_a_limit(cluster, subscriber, publisher, monkeypatch, messages):
     monkeypatch.setattr(streams, "SILENT_BYTES", 25_000)
@@ -222,14 +249,13 @@ async def test_obstacles_are_only_those_between_a_follower_and_its_leader(cluste
 
 
 @with_older_nodes
-async def test_the_closed_port_of_an_older_leader_is_an_obstacle_if_it_is_announced(cluster):
+async def test_the_closed_port_of_an_older_leader_is_a_warning_that_does_not_stop_the_upgrade(cluster):
     server, closed = cluster.nodes["n2"].server, f"127.0.0.1:{free_port()}"
     assert not server.obstacles()
     change_facts(cluster, "n2", redis_map={**server.state.facts.redis_map, RAFT["n1"]: closed})
     await eventually(lambda: server.state.pubsub.nodes.unreachable == {"n1"})
-    (obstacle,) = server.obstacles()
-    assert f"n2 do not reach n1: the older release of n1 needs the Redis listener at {closed}" in obstacle
-    change_facts(cluster, "n2", redis_map={**server.state.facts.redis_map, RAFT["n1"]: ""})
+    (warning,) = server.warnings()
+    assert f"needs its Redis listener at {closed}" in warning
     assert not server.obstacles()
     assert not server.state.tracking.covered
 

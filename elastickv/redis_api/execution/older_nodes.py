@@ -120,6 +120,16 @@ class OlderNodes:
     async def stop(self) -> None:
         await cancel(*self._tasks)
 
+    def warnings(self) -> list[str]:
+        """This is no reason not to be ready, because that would stop the upgrade which repairs it."""
+        leader = self._state.leader()
+        if leader is None or leader.id not in self.failures:
+            return []
+        return [
+            f"Redis messages do not reach the leader {leader.id}, whose older release needs its Redis listener at "
+            f"{self._state.redis_address(leader)} ({self.failures[leader.id]}): open that port, or finish the upgrade"
+        ]
+
     def accept(self, session: Session, node: str) -> None:
         session.peer = stream = _Incoming(self._streams, node, session)
         session.clients.pop(session.id, None)  # CLIENT LIST and CLIENT KILL must not see it

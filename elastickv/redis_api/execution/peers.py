@@ -42,7 +42,6 @@ class Peers:
         self._running = False
         self._members: dict[str, str] = {}
         """The Redis addresses of the other members, by ID."""
-        self._own_address = ""
         self._voters: list[str] = []
         self._term = 0
         self._leader_id = ""
@@ -56,6 +55,10 @@ class Peers:
     def start(self) -> None:
         self._running = True
         self.follow_cluster()
+
+    def delivered(self) -> bool:
+        """Whether no message waits here for a node that is heard."""
+        return not any(stream.awaited and stream.waiting_bytes for stream in self._streams.outgoing.values())
 
     async def stop(self) -> None:
         self._running = False
@@ -71,7 +74,7 @@ class Peers:
         state = self._state
         status = state.control.status()
         self._members = {member.id: state.redis_address(member) for member in status.members}
-        self._own_address = self._members.pop(self._id, "")
+        self._members.pop(self._id, "")
         self._voters = [member.id for member in status.members if member.voter]
         self._term = status.term
         self._review()
@@ -150,7 +153,7 @@ class Peers:
 
     def obstacles(self) -> list[str]:
         leader = self._state.leader()
-        if leader is None:
+        if leader is None or self._network.is_older(leader.id):
             return []
         found = self._broken(leader)
         if self._flows(leader.id) and not self._streams.outgoing[leader.id].confirmed:
@@ -159,19 +162,15 @@ class Peers:
 
     def _broken(self, leader: Leader) -> list[str]:
         """Describe the streams between this node and its leader that are missing or silent."""
-        older, address = self._network.is_older(leader.id), self._state.redis_address(leader)
-        if self._state.store.serving or (older and not (address and self._own_address)):
-            return []  # such a cluster was set up without Redis between its nodes
+        if self._state.store.serving or self._network.is_older(leader.id):
+            return []
         found = []
-        for stream, source, target, listener in (
-            (self._streams.outgoing.get(leader.id), self._id, leader.id, address),
-            (self._streams.incoming.get(leader.id), leader.id, self._id, self._own_address),
+        for stream, source, target in (
+            (self._streams.outgoing.get(leader.id), self._id, leader.id),
+            (self._streams.incoming.get(leader.id), leader.id, self._id),
         ):
             if stream is None or stream.silent:
                 cause = "no channel is open" if stream is None else "the link is silent"
-                if older:
-                    failure = self.older.failures.get(target, "no connection")
-                    cause = f"the older release of {leader.id} needs the Redis listener at {listener} ({failure})"
                 found.append(f"Redis messages of {source} do not reach {target}: {cause}")
         return found
 

@@ -92,7 +92,11 @@ class Outgoing(_Stream):
         self._counts: deque[bytes] = deque()
         """The I and A that follow it."""
         self._count_bytes = self._largest_write = 0
-        self._messages: list[bytes] = []
+        self._invalidations: list[bytes] = []
+        self._messages: deque[bytes] = deque()
+        """They wait here and not in the transport, so that invalidations can pass them."""
+        self._held_bytes = self._new_bytes = 0
+        """The size of both, and how much of it has come since the last `_write`."""
         self._input = b""
         self._paused = self._scheduled = False
 
@@ -160,12 +164,19 @@ class Outgoing(_Stream):
     # sending
 
     @property
+    def waiting_bytes(self) -> int:
+        return self._held_bytes + self.transport.get_write_buffer_size()
+
+    @property
     def congested(self) -> bool:
-        return self.awaited and self.transport.get_write_buffer_size() > CONGESTED_BYTES
+        return self.awaited and self.waiting_bytes > CONGESTED_BYTES
 
     def send(self, event: Event) -> None:
         kind, channel, message = event
-        self._messages.append(encode_command([_OPS[kind], channel, message]))
+        command = encode_command([_OPS[kind], channel, message])
+        (self._invalidations if kind is Kind.TRACKING else self._messages).append(command)
+        self._held_bytes += len(command)
+        self._new_bytes += len(command)
         self._write_soon()
 
     def send_count(self, kind: Kind, name: bytes, count: int) -> None:
@@ -193,24 +204,30 @@ class Outgoing(_Stream):
             self.loop.call_soon(self._write)
 
     def _write(self) -> None:
-        """Write the messages of this turn, and one step of the subscriptions."""
-        parts, self._messages, self._scheduled = self._messages, [], False
+        """Write the invalidations of this turn, and one step of the messages and of the subscriptions."""
+        parts, self._invalidations, self._scheduled = self._invalidations, [], False
         transport = self.transport
         if transport.is_closing():
             return
-        if self._counts and (parts or not self._paused):  # messages that keep it paused must not starve them
+        earlier, self._new_bytes = self.waiting_bytes - self._new_bytes, 0
+        size = sum(map(len, parts))
+        end = 0 if self._paused else size + THRESHOLDS.channel_piece_bytes
+        while self._messages and size < end:
+            parts.append(self._messages.popleft())
+            size += len(parts[-1])
+        self._held_bytes -= size
+        if self._counts and (parts or not self._paused):  # invalidations that keep it paused must not starve them
             parts += self._next_counts()
-        data = b"".join(parts)
-        self._largest_write = max(len(data), min(self._largest_write, transport.get_write_buffer_size()))
-        transport.write(data)
-        waiting = transport.get_write_buffer_size() - self._largest_write
+        transport.write(b"".join(parts))
+        self._largest_write = max(self.waiting_bytes - earlier, min(self._largest_write, earlier))
+        waiting = self.waiting_bytes - self._largest_write
         if waiting > (SLOW_BYTES if self.awaited else SILENT_BYTES - self._count_bytes):
             log.warning("node %s does not read its messages fast enough: they are dropped", self.node)
             self.abort()
         elif self.congested:
             self.streams.congested()
-        if self._counts and not self._paused:
-            reached("subscriptions are sent in several steps")
+        if (self._counts or self._messages) and not self._paused:
+            reached("messages or subscriptions are sent in several steps")
             self._write_soon()
 
     def _next_counts(self) -> list[bytes]:
