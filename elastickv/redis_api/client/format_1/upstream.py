@@ -190,12 +190,12 @@ class Upstream(asyncio.Protocol):
             self._held = b""
         if not_leader:
             data = data[: data.rindex(self._not_leader_line)]
-        elif unanswered:
+        else:
             # The NOTLEADER line may arrive in two pieces, and no part of it may reach the client.
             line = self._not_leader_line
             tail_start = data.rfind(b"\n") + 1
             tail = data[tail_start:]
-            if tail and line.startswith(tail[: len(line)]) and reader.has_data():
+            if tail and line.startswith(tail[: len(line)]):
                 self._held = tail
                 data = data[:tail_start]
         if data:
