@@ -97,7 +97,7 @@ def watch_misses_the_writes_of_a_suspended_job(monkeypatch):
     wrap_watch(monkeypatch, lambda handler, call: unaware_of("in_job", call.databases, handler, call))
 
 
-@inject(180, "disconnects", "scripts")
+@inject(105, "disconnects")
 def a_client_that_dies_takes_the_arguments_of_its_suspended_command(monkeypatch):
     original = RemoteClient.cancel
 
@@ -115,7 +115,7 @@ def a_client_that_dies_takes_the_arguments_of_its_suspended_command(monkeypatch)
     )
 
 
-@inject(78, "large")
+@inject(73, "large")
 def a_batch_is_refused_for_the_size_of_all_its_requests(monkeypatch):
     original = Executor._propose
 
@@ -136,7 +136,7 @@ def an_invalidation_overtakes_the_reply_of_a_job(monkeypatch):
     monkeypatch.setattr(UnsentReads, "hold", lambda self, key: False)
 
 
-@inject(122, "databases", "transfer")
+@inject(24, "databases", "transfer")
 def a_job_that_is_dropped_leaves_its_client_in_another_database(monkeypatch):
     original = Session.use_settings
     monkeypatch.setattr(Session, "use_settings", lambda self, settings: original(self, (self.call.db, *settings[1:])))

@@ -124,7 +124,8 @@ class Client:
         """Return the commands of a transaction or script. The first and the last show whether it is whole."""
         rng = self._rng
         body = self._commands.several(4)
-        body += [parse(f"APPEND text {rng.randrange(10)}")] * rng.choice([0, 0, 1, 3])
+        most = 12 if "disconnects" in self._features else 3  # it must still run when the leader hears of that
+        body += [parse(f"APPEND text {rng.randrange(10)}")] * rng.choice([0, 0, 1, most])
         if "databases" in self._features:
             body += [self._of_databases() for _ in range(rng.randint(0, 2))]
         if "large" in self._features and rng.random() < 0.3:

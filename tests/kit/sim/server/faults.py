@@ -42,7 +42,7 @@ class AimedFaults:
     def aim_at(self, connection: Connection, long: bool) -> None:
         """Called before each pipeline. It is `long` if it has a transaction or a script."""
         if "disconnects" in self._cluster.features and self._rng.random() < (0.4 if long else 0.08):
-            self._cluster.world.after(self._soon(), connection.close)
+            self._cluster.world.after(self._soon() * self._rng.choice([1, 4]), connection.close)
         if long and self._left and self._rng.random() < 0.35:
             kind = self._left.pop()
             self._cluster.world.after(self._soon(), lambda: self._cause(kind, connection.node))
