@@ -95,7 +95,7 @@ def test_one_of_three_nodes_survives(make_cluster: ClusterFactory) -> None:
     assert contents(first) == before
 
     third.start()  # a machine that was believed to be destroyed returns with its data
-    wait_until(lambda: third.status()["reachable"])
+    cluster.wait_until(lambda: third.http("/livez")[0] == 200, "n3 runs")
     refused = run("member", "add", "n3", third.address, "--timeout", "3s", "--address", first.address, code=1)
     assert found["cluster_id"] in refused.decode()
     third.stop()

@@ -84,7 +84,7 @@ async def test_space_that_xfs_has_allocated_ahead_is_free_for_the_log(single: Gr
     file = disk.path / "state" / "data.mdb"
     allocate = ["--keep-size", "--offset", str(file.stat().st_size), "--length", str(disk.free_bytes() - MIB // 2)]
     await asyncio.to_thread(subprocess.run, [program("fallocate"), *allocate, str(file)], check=True)
-    assert disk.free_bytes() < MIB
+    assert disk.free_bytes() < 4 * MIB  # XFS may take back what it had allocated ahead for other files
     space = measure(node.group.replica)
     assert space.tightest.free > 100 * MIB
     assert not space.scarce
