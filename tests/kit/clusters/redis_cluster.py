@@ -81,6 +81,8 @@ class RedisCluster:
             self._listeners[name] = listener, port
             self._relay_ports[name] = listener.sockets[0].getsockname()[1]
         await self.linked()
+        for node in self.nodes.values():
+            node.server._sentinel_events.update()  # before a test subscribes to all channels
 
     def _join(self, name):
         node = self.nodes[name]
