@@ -80,6 +80,20 @@ async def test_an_aborted_job_writes_nothing(cluster, connect, other, gate, faul
     assert await other.call("MGET", "from", "to") == ([b"90", b"110"] if fault == "stream" else [b"100", b"100"])
 
 
+@pytest.mark.parametrize("turns", [1, 10, 30])
+async def test_a_job_that_is_aborted_inside_of_pfadd_leaves_no_element_in_the_cache(client, node, turns):
+    client.run("PFADD", "h", "first")
+    client.run("MULTI")
+    client.run("PFADD", "h", *range(40))
+    THRESHOLDS.slice_ns, THRESHOLDS.steps_between_pauses = 0, 1
+    client.send("EXEC")
+    for _ in range(turns):
+        await asyncio.sleep(0)
+    node.server.state.jobs.abort_all(KvError(Fault.SHUTTING_DOWN))
+    assert (await client.later()).startswith(b"-")
+    assert (client.send("PFCOUNT h") or await client.later()) == b":1\r\n"
+
+
 async def test_watch_waits_for_an_uncommitted_edit_of_a_chunk(client, node):
     """Otherwise the next read, which a follower answers, is older than WATCH."""
     client.run("SETRANGE", "k", 10_000, "1")

@@ -59,7 +59,7 @@ def wrap_watch(monkeypatch, wrapper):
     monkeypatch.setattr(Route, "__init__", init)
 
 
-@inject(14)
+@inject(29)
 def an_aborted_job_loses_its_writes_so_far_and_goes_on(monkeypatch):
     original = Job.suspend
 

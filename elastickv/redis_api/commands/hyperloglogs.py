@@ -69,7 +69,7 @@ def _checked(handler: Handler) -> Handler:
 
 
 def _known(call: Call, record: Record) -> HyperLogLog:
-    """The parsed sketch from the cache. A caller that changes it must `_store` it."""
+    """The parsed sketch from the cache. Take it out before a change, because the request may be aborted at any step."""
     if record.chunked:  # its record does not show whether it has changed
         return _parsed(call, record)
     known = call.databases.decoded.known(record.physical, record.raw)
@@ -98,8 +98,8 @@ def pfadd(call: Call) -> Reply:
     if record is None:
         sketch = HyperLogLog()
     else:
-        # A long PFADD may be suspended, and its changes dropped: it must not change the cached sketch.
         sketch = _known(call, record) if len(elements) < THRESHOLDS.few_sketch_elements else _parsed(call, record)
+        call.databases.decoded.forget(record.physical)
     most = call.databases.limits.hll_sparse_bytes
     changed = record is None
     try:
@@ -115,6 +115,8 @@ def pfadd(call: Call) -> Reply:
         sketch.forget_cardinality()
         _store(call, name, record, sketch)
         call.db.notify(events.STRING, b"pfadd", name)
+    elif record is not None:
+        call.databases.decoded.put(record.physical, record.raw, sketch, sketch.kept_bytes)
     return int(changed)
 
 
@@ -136,6 +138,7 @@ def pfcount(call: Call) -> Reply:
         return 0
     sketch = _known(call, record)
     if sketch.cached is None:
+        call.databases.decoded.forget(record.physical)
         sketch.count()
         _store(call, names[0], record, sketch)
     return sketch.count()
