@@ -59,8 +59,11 @@ def write(store: redis.Redis, dynamodb: Any) -> None:
 
 
 def read(store: redis.Redis, dynamodb: Any) -> dict[str, str]:
-    """Return the serialized values."""
-    found = {key.decode(): repr(store.dump(key)) for key in sorted(store.scan_iter(f"{PREFIX}*", count=1000))}
+    """Return the serialized values. Strings are read plainly, because releases compress their DUMP differently."""
+    found = {
+        key.decode(): repr(store.get(key) if store.type(key) == b"string" else store.dump(key))
+        for key in sorted(store.scan_iter(f"{PREFIX}*", count=1000))
+    }
     found["function"] = repr(store.fcall("kept", 0))
     found["expires"] = str(store.expiretime(f"{PREFIX}expires"))
     found["pending"] = repr(store.xpending(f"{PREFIX}stream", "readers"))
