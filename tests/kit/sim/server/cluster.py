@@ -20,6 +20,7 @@ from tests.kit.sim.server.history import History
 from tests.kit.sim.server.journals import DynamoDB, Journals, TransactionalKV, check_journals
 from tests.kit.sim.server.judge import Judge
 from tests.kit.sim.server.reference import reference
+from tests.kit.sim.server.replies import succeeded
 from tests.kit.sim.short_run import ShortRun
 from tests.kit.sim.upgrades import OLD
 from tests.kit.sim.violation import expect
@@ -168,7 +169,7 @@ class ServerCluster(ShortRun):
             operations=len(requests),
             digest=crc32(repr([one.reply for one in requests]).encode()),
             decided=True,
-            commands=tuple(sorted(name.decode().lower() for name in judge.comparison.succeeded)),
+            commands=tuple(sorted({name for one in requests for name in succeeded(one.argv, one.reply, one.queue)})),
         )
 
     def _elect_early(self) -> None:

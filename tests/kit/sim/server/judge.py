@@ -50,7 +50,7 @@ class Judge:
         self._reference = reference
         self._committed = committed
         self._executed: list[Request] = []
-        self.comparison = Comparison(reference.rules)
+        self._comparison = Comparison(reference.rules)
 
     def check(self, requests: list[Request]) -> None:
         """Raise Violation if no order explains the replies. Afterwards the real server has the final data."""
@@ -126,9 +126,9 @@ class Judge:
         if request.unknown:
             return ""
         if queue is not None and elements(ours):
-            same = self.comparison.all_same(queue, elements(ours), elements(theirs))
+            same = self._comparison.all_same(queue, elements(ours), elements(theirs))
         else:
-            same = self.comparison.same(request.argv, ours, theirs)
+            same = self._comparison.same(request.argv, ours, theirs)
         return "" if same else f"the replies differ: {request}\n  ours:   {ours!r:.1500}\n  theirs: {theirs!r:.1500}"
 
     def check_messages(self, messages: list[bytes]) -> None:

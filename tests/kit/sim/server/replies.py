@@ -57,19 +57,23 @@ def is_refusal(reply: bytes) -> bool:
     return reply.startswith((b"-CLUSTERDOWN", b"-BUSY ", b"-UNBLOCKED")) or is_too_large(reply)
 
 
+def succeeded(argv: Words, reply: bytes | None, queue: list[Words] | None = None) -> set[str]:
+    """Return the names of the commands that have had another reply than an error, also in transactions and scripts."""
+    if reply is None or reply.startswith(b"-"):
+        return set()
+    inner = argv.commands if isinstance(argv, Script) else queue or []
+    return {argv[0].decode().lower()}.union(*map(succeeded, inner, elements(reply)))
+
+
 class Comparison:
     def __init__(self, rules: Rules) -> None:
         self._rules = rules
-        self.succeeded: set[bytes] = set()
-        """The names of the commands that have had another reply than an error."""
 
     def all_same(self, commands: list[Words], ours: list[bytes], theirs: list[bytes]) -> bool:
         return len(commands) == len(ours) == len(theirs) and all(map(self.same, commands, ours, theirs))
 
     def same(self, argv: Words, ours: bytes, theirs: bytes) -> bool:
         name = argv[0].upper()
-        if not ours.startswith(b"-"):
-            self.succeeded.add(name)
         if name == b"PUBLISH":
             return ours[0] == theirs[0]  # the real server has no subscribers
         if ours == theirs or self._rules.excused(argv, ours, theirs):
