@@ -17,6 +17,7 @@ from elastickv.drill.history import Outcome
 from elastickv.drill.recording import load
 from tests.kit.clients.programs import operate
 from tests.kit.clusters.local_cluster import LocalCluster
+from tests.kit.eventually import wait_until
 from tests.kit.ports import fresh_network
 
 pytestmark = pytest.mark.e2e
@@ -56,17 +57,11 @@ def report(out: Path) -> dict[str, Any]:
 
 
 def wait_for(path: Path) -> None:
-    deadline = time.monotonic() + 20
-    while not path.exists() or not path.stat().st_size:
-        assert time.monotonic() < deadline, f"{path} does not appear"
-        time.sleep(0.05)
+    wait_until(lambda: path.exists() and path.stat().st_size, f"{path} appears")
 
 
 def wait_for_text(path: Path, text: str) -> None:
-    deadline = time.monotonic() + 60
-    while not path.exists() or text not in path.read_text():
-        assert time.monotonic() < deadline, f"{path} does not contain {text}"
-        time.sleep(0.05)
+    wait_until(lambda: path.exists() and text in path.read_text(), f"{path} contains {text}")
 
 
 def wait_for_traffic(out: Path, cluster: LocalCluster) -> None:
@@ -174,7 +169,10 @@ def test_a_drill_can_be_stopped(cluster: LocalCluster, tmp_path: Path) -> None:
     summary = report(out)
     assert {node["id"] for node in summary["nodes"] if node["attempts"]} == {chosen}
     assert len(summary["nodes"]) == 3, "all are watched"
-    assert leftovers(cluster)
+    kept = leftovers(cluster)
+    assert kept
+    with cluster.running[0].redis() as client:
+        client.delete(*kept)  # other tests share the cluster
 
 
 def test_ctrl_c_ends_with_a_report(cluster: LocalCluster, tmp_path: Path) -> None:

@@ -66,8 +66,10 @@ def drill(valkey, tmp_path, monkeypatch):
 
 
 async def test_lost_requests_and_replies_cause_no_alarm(drill):
+    chance = random.Random(1)
+
     def lossy(data):
-        return b"" if random.random() < 0.03 else data
+        return b"" if chance.random() < 0.03 else data
 
     def enough(found):
         return min(found["long"], found["watched"], found["unknown"]) >= 5

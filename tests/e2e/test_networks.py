@@ -14,7 +14,7 @@ from uuid import uuid4
 import pytest
 import redis
 
-from tests.kit.clients.listening import Listener, workers
+from tests.kit.clients.listening import Listener, wait_until_messages_flow, workers
 from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster
 from tests.kit.clusters.routed_network import RoutedNetwork, routed_base
 from tests.kit.eventually import wait_until
@@ -50,7 +50,7 @@ def net(shared, logs):
         else:
             shared.boot(node)
     cluster.wait_until(lambda: all(map(writes, cluster.nodes)), "all nodes take writes", 90)
-    cluster.wait_until_ready()
+    wait_until_messages_flow(cluster)
     cluster.wait_until(lambda: not any(map(faults, cluster.nodes)), "all links work")
     return shared
 
@@ -146,14 +146,16 @@ def assert_messages_arrive(listener, key, publisher):
 
 
 @pytest.mark.parametrize("fault", ["power loss", "SIGSTOP"])
-def test_the_workers_of_a_silent_node_get_no_jobs(net, nodes, key, fault):
+def test_the_workers_of_a_silent_node_get_no_jobs(net, nodes, key, fault, report_time):
     leader, follower, _ = nodes
     with workers(follower, key, 20), workers(leader, key, 1) as (alive,):
         if fault == "SIGSTOP":
             follower.pause()
         else:
             net.power_off(follower)
-        time.sleep(3)
+        began = time.monotonic()
+        wait_until(lambda: follower.id not in leader.status()["heard_members"], "the leader notices it")
+        report_time(time.monotonic() - began, limit=3)
         call(leader, "LPUSH", key, *["job"] * 20)
         assert call(leader, "LLEN", key) >= 19
         alive.expect("job")
@@ -163,7 +165,7 @@ def test_nodes_need_only_one_port(net, nodes, listen, key):
     leader, follower, other = nodes
     net.admit_only(net.cluster.ports.grpc)
     follower.restart()
-    net.cluster.wait_until_ready()
+    wait_until_messages_flow(net.cluster)
     for publisher in (leader, other):
         assert_messages_arrive(listen(follower), key, publisher)
     assert_messages_arrive(listen(leader), key, follower)
@@ -180,6 +182,7 @@ def test_a_follower_that_cannot_dial_serves_under_a_new_leader(net, nodes, liste
     wait_for_fault(net, follower, other, cause)
     net.cluster.wait_until_ready()
     assert call(follower, "INCR", key) == 2
+    wait_until_messages_flow(net.cluster)
     assert_messages_arrive(listen(follower), key, other)
 
 
@@ -213,7 +216,7 @@ def test_messages_arrive_although_the_name_server_is_slow(net, nodes, listen, ke
     leader, follower, _ = nodes
     net.name_server.delay = 1.5
     follower.restart()
-    net.cluster.wait_until_ready()
+    wait_until_messages_flow(net.cluster)
     assert_messages_arrive(listen(follower), key, leader)
 
 
@@ -273,10 +276,8 @@ def test_a_leader_that_hears_nobody_is_replaced(net, nodes):
 
 
 def test_one_of_two_followers_that_cannot_reach_each_other_is_not_ready(net, nodes):
-    leader, *followers = nodes
-    net.separate(*followers)
-    wait_until(lambda: not all(node.ready() for node in followers), "a follower is not ready")
-    unready, ready = sorted(followers, key=lambda node: node.ready())
+    leader, ready, unready = nodes  # the higher ID gives way
+    net.separate(ready, unready)
     wait_until_unready(unready, f"{unready.id} cannot reach {ready.id}")
     for name in ("status", "doctor"):
         done = tool(net, leader, name)

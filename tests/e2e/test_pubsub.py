@@ -9,19 +9,22 @@ import redis
 from redis.client import PubSub
 
 from tests.e2e.conftest import ClusterFactory
+from tests.kit.clients.listening import wait_until_messages_flow
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 
 @pytest.fixture
 def cluster(make_cluster: ClusterFactory) -> LocalCluster:
-    return make_cluster(3)
+    cluster = make_cluster(3)
+    wait_until_messages_flow(cluster)
+    return cluster
 
 
 def subscribe(node: Node, stack: ExitStack) -> PubSub:
     client = stack.enter_context(node.redis(retry=None))
     pubsub: PubSub = stack.enter_context(client.pubsub())
     pubsub.subscribe("c")
-    confirmation = pubsub.get_message(timeout=5)
+    confirmation = pubsub.get_message(timeout=60)
     assert confirmation is not None
     assert confirmation["type"] == "subscribe"
     return pubsub
@@ -44,7 +47,6 @@ def reaches(client: redis.Redis, count: int) -> bool:
 
 def test_messages_reach_all_nodes_in_order_and_again_after_the_leader_is_gone(cluster: LocalCluster) -> None:
     leader = cluster.wait_for_leader()
-    cluster.wait_until_ready()
     with ExitStack() as stack:
         listeners = {node.id: subscribe(node, stack) for node in cluster.nodes}
         for publisher in cluster.nodes:
@@ -72,6 +74,7 @@ def test_messages_reach_all_nodes_in_order_and_again_after_the_leader_is_gone(cl
                 assert seen == [f"from {publisher.id}".encode()]
         leader.start()
         cluster.wait_until(leader.ready, "the killed node is back")
+        wait_until_messages_flow(cluster)
         listeners[leader.id] = subscribe(leader, stack)
         with new_leader.redis(retry=None) as client:
             assert client.publish("c", "all again") == 3
@@ -81,7 +84,6 @@ def test_messages_reach_all_nodes_in_order_and_again_after_the_leader_is_gone(cl
 
 def test_a_node_that_hangs_does_not_delay_publishers(cluster: LocalCluster) -> None:
     leader = cluster.wait_for_leader()
-    cluster.wait_until_ready()
     hung, other = [node for node in cluster.nodes if node is not leader]
     with ExitStack() as stack:
         subscribe(hung, stack)

@@ -101,7 +101,7 @@ def test_the_leader_keeps_its_leadership_during_a_long_script(make_cluster: Clus
     until = time.monotonic() + 7  # longer than a request may take, and than many elections
     while time.monotonic() < until:
         assert not quiet.ended
-        assert leader.leads()
+        assert leader.status()["state"] == "leader"
         time.sleep(0.2)
     assert leader.status()["term"] == term
     assert is_busy(leader)

@@ -12,6 +12,8 @@ _PORTS: Final = range(12_000 + _WORKER % 20 * 1000, 13_000 + _WORKER % 20 * 1000
 """Each process of pytest has its own. The system chooses the ports of clients from 32768 on, so none of these."""
 _next_ports: Final = islice(cycle(_PORTS), os.getpid() * 383 % len(_PORTS), None)
 """Runs at the same time begin at different ports, because a port stays free until its server has started."""
+_RUN: Final = os.getppid() if "PYTEST_XDIST_WORKER" in os.environ else os.getpid()
+"""The same in all workers of a run."""
 _NUMBERS: Final = count(1)
 
 
@@ -30,4 +32,4 @@ def free_port() -> int:
 
 def fresh_network() -> str:
     """Return a part of 127.0.0.0/8 ("127.x.y.") that no other test uses, and hardly any other run on this machine."""
-    return f"127.{64 + os.getpid() % 128}.{next(_NUMBERS)}."
+    return f"127.{64 + (_RUN + _WORKER) % 128}.{next(_NUMBERS)}."

@@ -5,9 +5,12 @@ from __future__ import annotations
 import socket
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
+from uuid import uuid4
+
+import redis
 
 from tests.kit.clients.resp import pipeline
-from tests.kit.clusters.local_cluster import Node
+from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.eventually import wait_until
 
 
@@ -58,3 +61,24 @@ def workers(node: Node, queue: str, count: int) -> Iterator[list[Listener]]:
                 worker.send("INCR workers", f"BRPOP {queue} 0")
             wait_until(lambda: client.get("workers") == b"%d" % count, "the workers wait")
         yield waiting
+
+
+def wait_until_messages_flow(cluster: LocalCluster) -> None:
+    """Wait until all running nodes are ready and learn of each other's subscriptions.
+
+    Readiness alone does not wait for the links between followers, and overlooks obstacles for a moment.
+    """
+
+    def flow() -> bool:
+        channel = uuid4().hex
+        with suppress(redis.ConnectionError, redis.exceptions.ClusterDownError), ExitStack() as stack:
+            clients = [stack.enter_context(node.redis(retry=None)) for node in cluster.running]
+            for client in clients:
+                subscriber = stack.enter_context(client.pubsub())
+                subscriber.subscribe(channel)
+                subscriber.get_message(timeout=10)
+            return all(client.pubsub_numsub(channel)[0][1] == len(clients) for client in clients)
+        return False
+
+    cluster.wait_until_ready()
+    cluster.wait_until(flow, "all nodes learn of new subscriptions")

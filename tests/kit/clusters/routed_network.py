@@ -30,7 +30,7 @@ OPENS = "tcp flags & (syn | ack) == syn"
 def routed_base() -> str:
     """Return the address for the first node, in a subnet that no other test on this machine uses."""
     while True:
-        prefix = f"127.{210 + secrets.randbelow(40)}.{secrets.randbelow(256)}"
+        prefix = f"127.{210 + secrets.randbelow(40)}.{16 + secrets.randbelow(240)}"  # other tests use lower ones
         if not Path("/sys/class/net", f"ekv{prefix}").exists():
             return f"{prefix}.11"
 
