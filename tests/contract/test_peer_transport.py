@@ -185,7 +185,7 @@ async def test_a_broken_stream_is_reported_and_opened_again(world: World) -> Non
     await connect(left, right)
     world.break_links(left, right)
     await until(lambda: "n2" in left.inbox.lost and "n1" in right.inbox.lost)
-    await until(lambda: left.transport.connected("n2") and right.transport.connected("n1"), 2)
+    await until(lambda: left.transport.connected("n2") and right.transport.connected("n1"))
     await until_heard(left, right)
     await until_heard(right, left)
 

@@ -14,6 +14,7 @@ from elastickv.grpc_api.calls import HOP_KEY
 from elastickv.kv.keyspace import BACKUP_KEY, u64
 from elastickv.pb import raftadmin_pb2 as pb
 from tests.kit.clusters.grpc_node import Node, follower_of, grpc_node, refused
+from tests.kit.eventually import eventually
 from tests.kit.fakes.control import healthy_status
 
 NOT_LEADER = KvError(Fault.NOT_LEADER, "not the leader", leader_id="n2", leader_address="10.0.0.12:50051")
@@ -394,10 +395,10 @@ async def test_a_change_continues_when_the_client_disconnects(node: Node) -> Non
             ended.append("end")
 
     node.control.add_learner = add_learner
-    error = await refused(node.call("RaftAdmin/AddLearner", id="n5", address="h:5", timeout=0.05))
+    error = await refused(node.call("RaftAdmin/AddLearner", id="n5", address="h:5", timeout=1))
     assert error.code() is grpc.StatusCode.DEADLINE_EXCEEDED
     await asyncio.sleep(0.05)
     assert ended == []
     node.control.gate.set()
-    await asyncio.sleep(0.05)
+    await eventually(lambda: ended)
     assert ended == ["end"]

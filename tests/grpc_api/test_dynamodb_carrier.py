@@ -9,6 +9,7 @@ import pytest
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Leader
 from tests.kit.clusters.grpc_node import Node, grpc_node
+from tests.kit.eventually import eventually
 
 
 class DynamoDb:
@@ -81,6 +82,7 @@ async def test_requests_wait_while_two_calls_are_in_flight(dynamodb: DynamoDb, l
     for number in range(10):
         tasks.append(asyncio.create_task(carry(follower, leader.address, b"%d" % number, write=True)))
         await asyncio.sleep(0.02)
+        await eventually(lambda: len(dynamodb.got) >= min(len(tasks), 2))
     assert len(dynamodb.got) == 2
     dynamodb.hold.set()
     assert await asyncio.gather(*tasks) == [b"reply to %d" % number for number in range(10)]

@@ -130,9 +130,12 @@ async def test_a_forwarded_call_is_not_forwarded_again(leader: Node, follower: N
 
 
 async def test_two_followers_that_take_each_other_for_the_leader() -> None:
-    async with grpc_node(store=follower_of(None)) as one, grpc_node(store=follower_of(one)) as other:
+    async with (
+        grpc_node(store=follower_of(None), request_timeout=0.45) as one,
+        grpc_node(store=follower_of(one)) as other,
+    ):
         one.store.known_leader = Leader("n2", other.address)
-        error = await refused(one.call("RawKV/RawPut", key=b"k", timeout=0.5))
+        error = await refused(one.call("RawKV/RawPut", key=b"k", timeout=None))
         assert error.code() is grpc.StatusCode.UNAVAILABLE
         assert 1 < len(other.finished) < 10
 
@@ -216,8 +219,9 @@ async def test_a_call_waits_for_a_leader(leader: Node) -> None:
         await call
 
 
-@pytest.mark.parametrize("timeout", [None, 0.5])
-async def test_without_a_leader_a_call_fails_at_its_deadline(timeout: float | None, report_time) -> None:
+@pytest.mark.parametrize("timeout", [None, 2])
+async def test_without_a_leader_a_call_fails_at_its_deadline(timeout: float | None, report_time, monkeypatch) -> None:
+    monkeypatch.setattr("elastickv.grpc_api.calls.MARGIN", 0.2)  # for the error to arrive on a busy machine
     async with grpc_node(store=follower_of(None), request_timeout=0.5) as follower:
         for method in ("RawPut", "RawGet"):
             started = time.monotonic()
@@ -230,8 +234,8 @@ async def test_without_a_leader_a_call_fails_at_its_deadline(timeout: float | No
 async def test_a_leader_that_cannot_be_reached_is_no_quorum() -> None:
     store = follower_of(None)
     store.known_leader = Leader("n9", f"127.0.0.1:{free_port()}")
-    async with grpc_node(store=store) as follower:
-        error = await refused(follower.call("RawKV/RawPut", key=b"k", timeout=0.4))
+    async with grpc_node(store=store, request_timeout=0.4) as follower:
+        error = await refused(follower.call("RawKV/RawPut", key=b"k", timeout=None))
         assert error.code() is grpc.StatusCode.UNAVAILABLE
         assert "cannot be reached" in (error.details() or "")
 

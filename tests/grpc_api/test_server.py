@@ -15,6 +15,7 @@ from elastickv.grpc_api.calls import CallLimit, service
 from elastickv.kv.view import View
 from elastickv.pb import rawkv_pb2
 from tests.kit.clusters.grpc_node import grpc_node
+from tests.kit.eventually import eventually
 
 
 async def test_health_and_administration_work_when_raw_kv_is_at_its_limit() -> None:
@@ -74,11 +75,18 @@ async def test_calls_are_counted_by_method_and_status() -> None:
         assert node.finished == [("/RawKV/RawPut", "OK"), ("/RawKV/RawPut", "INVALID_ARGUMENT")]
 
 
+async def held_call(node):
+    """Return a call that has arrived, and waits for the gate of the store."""
+    await eventually(lambda: node.store.executions)  # the purge
+    node.store.gate, before = asyncio.Event(), node.store.executions
+    call = asyncio.create_task(node.call("RawKV/RawPut", key=b"k", value=b"v"))
+    await eventually(lambda: node.store.executions > before)
+    return call
+
+
 async def test_stop_lets_calls_in_progress_finish() -> None:
     async with grpc_node() as node:
-        node.store.gate = asyncio.Event()
-        call = asyncio.create_task(node.call("RawKV/RawPut", key=b"k", value=b"v"))
-        await asyncio.sleep(0.1)
+        call = await held_call(node)
         stop = asyncio.create_task(node.server.stop(5))
         await asyncio.sleep(0.1)
         node.store.gate.set()
@@ -88,9 +96,7 @@ async def test_stop_lets_calls_in_progress_finish() -> None:
 
 async def test_stop_cancels_calls_after_the_grace_period(report_time) -> None:
     async with grpc_node() as node:
-        node.store.gate = asyncio.Event()
-        call = asyncio.create_task(node.call("RawKV/RawPut", key=b"k", value=b"v"))
-        await asyncio.sleep(0.1)
+        call = await held_call(node)
         started = time.monotonic()
         await node.server.stop(0.3)
         assert time.monotonic() - started > 0.2
@@ -136,6 +142,6 @@ async def test_the_server_works_with_a_health_library_that_has_other_rpcs(
 
 async def test_the_purge_runs_with_the_server() -> None:
     async with grpc_node() as node:
-        await asyncio.sleep(0.05)
+        await eventually(lambda: node.store.executions)
         assert node.store.executions == 1
         assert isinstance(node.store.view, View)

@@ -12,6 +12,7 @@ import pytest
 from elastickv.observability.health import HEALTHY, Health
 from elastickv.observability.http import Answer, Limits, MetricsServer, Request
 from elastickv.observability.metrics import Metrics
+from tests.kit.event_loop import until_idle
 
 Ask = Callable[[bytes], Awaitable[bytes]]
 Open = Callable[..., Awaitable[int]]
@@ -156,11 +157,11 @@ async def test_an_idle_connection_is_closed(serve: Open) -> None:
 async def test_more_connections_than_allowed(serve: Open) -> None:
     port = await serve(limits=Limits(connections=1))
     _, first = await asyncio.open_connection("127.0.0.1", port)
-    await asyncio.sleep(0.05)
+    await until_idle()
     assert await ask(port) == b""
     first.close()
     await first.wait_closed()
-    await asyncio.sleep(0.05)
+    await until_idle()
     assert status_of(await ask(port, get("/livez"))) == 200
 
 

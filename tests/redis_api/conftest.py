@@ -40,8 +40,13 @@ def older() -> bool:
 
 
 @pytest.fixture
-async def cluster(format_version: int, older: bool) -> AsyncIterator[RedisCluster]:
-    cluster = RedisCluster(format_version=format_version, older=older)
+def request_timeout() -> float:
+    return 1.0
+
+
+@pytest.fixture
+async def cluster(format_version: int, older: bool, request_timeout: float) -> AsyncIterator[RedisCluster]:
+    cluster = RedisCluster(format_version=format_version, older=older, request_timeout=request_timeout)
     await cluster.start()
     yield cluster
     await cluster.stop()

@@ -122,7 +122,7 @@ async def test_timeouts(clients: list[DirectClient], other: DirectClient) -> Non
     clients[2].send("HELLO 3")
     clients[2].wire.take()
     clients[2].send("BLPOP k 0.02", "PING")
-    await asyncio.sleep(0.1)
+    await eventually(lambda: all(client.wire.written for client in clients[:3]) and b"PONG" in clients[2].wire.written)
     assert clients[0].wire.take() == clients[1].wire.take() == NIL
     assert clients[2].wire.take() == b"_\r\n+PONG\r\n"
     assert other.send("LPUSH k x", "LLEN k") == b":1\r\n:1\r\n"
@@ -224,7 +224,7 @@ async def test_the_time_of_waiting_is_not_counted(
     clients[0].send("BLPOP k 0")
     stats = node.server.router.stats["blpop"]
     assert stats.calls == 0
-    await asyncio.sleep(0.1)
+    node.store.clock.advance(0.1)
     other.send("LPUSH k x")
     assert stats.calls == 1
     assert stats.ns < 50_000_000
@@ -237,7 +237,7 @@ async def test_timeouts_and_unblocked_commands_are_counted(
     figures = node.server.state.commands["blpop"]
     clients[0].send("BLPOP k 0.01")
     clients[1].send("CLIENT ID", "BLPOP k 0")
-    await asyncio.sleep(0.02)
+    await eventually(lambda: clients[0].wire.written)
     assert clients[0].wire.take() == NIL
     assert (figures.calls, figures.failed) == (1, 0)
     other.send(f"CLIENT UNBLOCK {clients[1].connection.session.id} ERROR")

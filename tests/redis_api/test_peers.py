@@ -18,6 +18,11 @@ BIG = "x" * 10_000
 with_older_nodes = pytest.mark.parametrize("older", [True])
 
 
+@pytest.fixture
+def request_timeout():
+    return 3600
+
+
 def state_of(cluster, name):
     return cluster.nodes[name].server.state
 
@@ -42,8 +47,6 @@ async def is_disconnected(client):
 
 @pytest.fixture
 async def subscriber(cluster):
-    """A client of n2, for which no timeout passes."""
-    change_facts(cluster, "n2", request_timeout=3600)
     async with cluster.client("n2") as client:
         await client.ask("SUBSCRIBE c", SUBSCRIBED)
         yield client
@@ -99,7 +102,6 @@ async def test_subscriptions_flow_in_steps_as_the_link_takes_them(cluster, subsc
 @pytest.mark.parametrize(("command", "reply"), [("SUBSCRIBE c", SUBSCRIBED), ("CLIENT TRACKING ON", "+OK")])
 @pytest.mark.parametrize("end", ["recover", "silence", "disconnect"])
 async def test_a_confirmation_waits_for_a_node_only_while_it_is_heard(cluster, publisher, command, reply, end):
-    change_facts(cluster, "n1", request_timeout=3600)
     cluster.link("silence", "n3", seconds=0)
     publisher.send(command)
     assert await publisher.silent()

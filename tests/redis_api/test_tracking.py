@@ -1,7 +1,6 @@
 """CLIENT TRACKING: on one node the same as in Redis, and through followers without outdated values."""
 
 import asyncio
-from dataclasses import replace
 
 import pytest
 
@@ -31,6 +30,11 @@ async def test_same_input_same_output(node: RedisNode, redis_reference: RedisRef
     expected = await asyncio.to_thread(BlockingClient(redis_reference.port).exchange, stream)
     got = await asyncio.to_thread(BlockingClient(node.port).exchange, stream)
     assert got.split(b"\r\n") == expected.split(b"\r\n")
+
+
+@pytest.fixture
+def request_timeout():
+    return 3600
 
 
 async def resp3(client: SocketClient) -> None:
@@ -363,8 +367,7 @@ async def test_nothing_stays_cached_while_invalidations_may_be_missed(cluster, n
 
 @without_relay
 async def test_a_redirected_invalidation_follows_the_reply_on_the_other_connection(cluster):
-    store, state = cluster.store("n1"), cluster.nodes["n2"].server.state
-    state.facts = replace(state.facts, request_timeout=60)
+    store = cluster.store("n1")
     async with cluster.client("n2") as client, cluster.client("n2") as target:
         await resp3(target)
         await track(client, f"REDIRECT {await target.call('CLIENT', 'ID')}")

@@ -74,8 +74,7 @@ async def test_the_log_is_truncated_after_a_flush_and_a_restart_still_works(tmp_
         for number in range(100):
             await store.execute(put(b"k%d" % number, b"v"))
         await group.flushing.flush()
-        await asyncio.sleep(0.2)
-        assert group.replica.log.first_index() > 50
+        await eventually(lambda: group.replica.log.first_index() > 50)
     async with node(tmp_path) as (_, store):
         assert [await store.execute(get(b"k%d" % number)) for number in range(100)] == [b"v"] * 100
 

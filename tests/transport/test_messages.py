@@ -20,6 +20,7 @@ from elastickv.transport.messages import Messages
 from elastickv.transport.packets import HEADER_BYTES, PacketStream
 from elastickv.transport.settings import TransportSettings
 from tests.kit.clusters.transport_worlds import RecordingInbox
+from tests.kit.event_loop import until_idle
 from tests.kit.fakes.wire import Wire
 
 
@@ -160,7 +161,7 @@ async def test_log_entries_use_the_stream_of_the_first_node_and_heartbeats_the_o
         await ours.allow()
         await theirs.allow()
         links.post(Message(kind, "n2", node_id))
-        await asyncio.sleep(0.001)
+        await until_idle()
         by_us = first_opener == (node_id == "n1")
         assert (len(ours.packets), len(theirs.packets)) == ((1, 0) if by_us else (0, 1))
 
@@ -182,7 +183,7 @@ async def test_on_a_single_stream_a_heartbeat_is_sent_before_queued_entries() ->
     stream = FakeStream()
     async with carried(links, stream):
         links.post(message(1))
-        await asyncio.sleep(0.001)
+        await until_idle()
         links.post(message(2))
         links.post(Message(Kind.HEARTBEAT, "n2", "n1", term=3))
         await stream.allow(3)
@@ -195,10 +196,10 @@ async def test_queued_messages_use_the_other_stream_when_one_breaks() -> None:
     async with carried(links, theirs, opened_by_us=False):
         async with carried(links, ours):
             links.post(message(1))
-            await asyncio.sleep(0.001)
+            await until_idle()
             links.post(message(2))
             ours.end()
-            await asyncio.sleep(0.001)
+            await until_idle()
             await theirs.allow(2)
         assert ours.terms() == [[1]]
         assert theirs.terms() == [[2]]
@@ -209,7 +210,7 @@ async def test_a_stream_of_the_same_opener_replaces_the_older_one() -> None:
     links, _ = make_links()
     older, newer = FakeStream(), FakeStream()
     first = asyncio.create_task(links.carry(older, hello("n2"), opened_by_us=False))
-    await asyncio.sleep(0.001)
+    await until_idle()
     async with carried(links, newer, opened_by_us=False):
         await asyncio.wait_for(first, 1)
         links.post(message(1))
@@ -222,7 +223,7 @@ async def test_an_invalid_packet_ends_the_stream_and_is_not_delivered() -> None:
     stream = FakeStream()
     async with carried(links, stream):
         stream.receive_packet(b"\xff" * 20)
-        await asyncio.sleep(0.001)
+        await until_idle()
         assert not links.links.hears("n2")
     assert not inbox.delivered
 
@@ -230,7 +231,7 @@ async def test_an_invalid_packet_ends_the_stream_and_is_not_delivered() -> None:
 async def test_stopping_ends_all_streams_and_reports_nothing() -> None:
     links, inbox = make_links()
     task = asyncio.create_task(links.carry(FakeStream(), hello("n2"), opened_by_us=True))
-    await asyncio.sleep(0.001)
+    await until_idle()
     links.messages.close()
     await links.links.stop()
     await asyncio.wait_for(task, 1)

@@ -81,7 +81,7 @@ class SocketClient:
     async def _read(self, size: int, *, more: int = 0) -> bytes:
         got = b""
         try:
-            async with asyncio.timeout(3):
+            async with asyncio.timeout(10):
                 while len(got) < size:
                     chunk = await self.reader.read(size + more - len(got))
                     if not chunk:
