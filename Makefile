@@ -172,7 +172,8 @@ scenario-%:
 		echo "$*: passed after $$SECONDS s"
 
 .PHONY: soak
-soak: $(READY) ## run the simulation with new seeds for MINUTES_OF_SOAK=30 minutes, 5000 of the whole server, and a long failover test
+soak: $(READY) ## run with new seeds: property tests, the simulation for MINUTES_OF_SOAK=30 minutes, 5000 of the whole server; then long failover tests
+	@pytest -q -n auto -m hypothesis --hypothesis-profile=soak
 	@$(PYTHON) -m tests.kit.sim --seeds 100000000 --start "$$(date +%s)" --minutes $(MINUTES_OF_SOAK)
 	@$(PYTHON) -m tests.kit.sim --server --seeds 5000 --start "$$(date +%s)"
 	@$(PYTHON) -m tests.e2e.failover --kills 100 --transfers 100

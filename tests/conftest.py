@@ -1,6 +1,7 @@
 """Settings for all tests.
 
-Property tests have no time limits for generating and running examples, because the machine may be busy.
+Property tests have no time limits for generating and running examples, because the machine may be busy. They draw the
+same examples in each run, and new ones with --hypothesis-profile=soak.
 """
 
 from __future__ import annotations
@@ -11,12 +12,25 @@ from collections.abc import Callable, Iterator
 
 import pytest
 from hypothesis import HealthCheck, settings
+from hypothesis.internal.conjecture import providers
 
 from tests.kit.event_loop import EventLoop
 from tests.kit.thresholds import thresholds
 
-settings.register_profile("untimed", deadline=None, suppress_health_check=[HealthCheck.too_slow])
-settings.load_profile("untimed")
+settings.register_profile(
+    "soak", settings.get_profile("default"), deadline=None, suppress_health_check=[HealthCheck.too_slow]
+)
+settings.register_profile("seeded", settings.get_profile("soak"), derandomize=True, database=None)
+settings.load_profile("seeded")
+
+
+@pytest.fixture(autouse=True, scope="session")
+def same_examples_in_any_order() -> Iterator[None]:
+    """Hypothesis also draws constants from the modules that earlier tests have imported. No setting turns this off."""
+    with pytest.MonkeyPatch.context() as patch:
+        if settings().derandomize:
+            patch.setattr(providers, "_get_local_constants", providers.Constants)
+        yield
 
 
 @pytest.fixture(autouse=True)

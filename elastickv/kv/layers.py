@@ -123,6 +123,8 @@ class Layer:
 
     def delete_range(self, start: bytes, end: bytes) -> None:
         """Delete all keys with start <= key < end, in this layer and in the older ones."""
+        if end and end <= start:
+            return  # joined with an adjacent range, it would shorten that one
         keys = self.keys(start, end)
         low = bisect_left(keys, start)
         high = bisect_left(keys, end) if end else len(keys)

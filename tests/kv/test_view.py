@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from elastickv.kv.batch import Batch
@@ -83,6 +83,8 @@ def play(view: View, engine: DictEngine, model: dict[bytes, bytes], steps: list[
 
 @settings(max_examples=400)
 @given(STEPS, KEYS, ENDS)
+@example([("put", b"c", b""), ("propose",), ("delete_range", b"d", b"b"), ("delete_range", b"b", b"")], b"a", b"")
+@example([("put", b"c", b""), ("propose",), ("delete_range", b"a", b"d"), ("delete_range", b"d", b"b")], b"a", b"")
 def test_any_history_reads_like_a_dict(steps: list[tuple[object, ...]], start: bytes, end: bytes) -> None:
     view, engine = new_view()
     model: dict[bytes, bytes] = {}
