@@ -37,7 +37,8 @@ FORMATS: Final = {
     3: Format(
         "0.3.0",
         "Links between nodes have pings, and channels for all traffic besides Raft. "
-        "New nodes promise one node that it may create the cluster.",
+        "New nodes promise one node that it may create the cluster. "
+        "Checksums in the state, regular comparisons of the data, and requests to repair a damaged state.",
     ),
 }
 """What each version means. The format before them has no number in its files; `format_0` describes and migrates it."""

@@ -19,6 +19,7 @@ from elastickv.errors import KvError
 from elastickv.network.tls import TlsError
 from elastickv.process import allocator, descriptors
 from elastickv.process.watchdog import Watchdog
+from elastickv.storage import damage
 from elastickv.storage.data_dir import DataDirectoryError
 
 __all__ = ["Node", "StartError", "run"]
@@ -28,7 +29,10 @@ _log = logging.getLogger(__name__)
 
 async def _serve(settings: Settings, load: Callable[[], Settings]) -> int:
     loop = asyncio.get_running_loop()
+    damage.check_after_crash(settings.raft.data_dir, settings.raft.id)
+    damage.note_crashes(settings.raft.data_dir)
     node = Node(settings, loop)
+    damage.note_crashes(settings.raft.data_dir)  # at the first start, the directory exists only now
     for number in (signal.SIGTERM, signal.SIGINT):
         loop.add_signal_handler(number, node.request_stop)
     loop.add_signal_handler(signal.SIGHUP, node.reload_credentials, load)

@@ -68,6 +68,10 @@ class Node(Parts):
         await self._listen_for_grpc()
         members = tuple(Member(one.id, str(one.address)) for one in settings.raft.bootstrap_members)
         await self.group.start(bootstrap=settings.raft.bootstrap, members=members)
+        while self.replica.has_stand_in:  # without its users, this node would let everybody in
+            if self.stop_requested.is_set():
+                return
+            await asyncio.sleep(settings.raft.heartbeat_interval)
         await _listen("Redis", "redisAddress", settings.redis.address, self.redis.start())
         await _listen("DynamoDB", "dynamoAddress", settings.dynamo.address, self.dynamo.start())
         self.readiness.start()
@@ -142,6 +146,7 @@ class Node(Parts):
         await self.grpc.stop(remaining())
         self.relay.client.stop()
         self.replica.stopping = True
+        await self.comparisons.stop()
         await self.transport.stop()
         self.figures.recorder.stop()
         await self.figures.server.close()

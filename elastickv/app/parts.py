@@ -24,6 +24,7 @@ from elastickv.redis_api.execution.state import NodeFacts
 from elastickv.redis_api.server import RedisServer
 from elastickv.redis_api.values.databases import Databases
 from elastickv.relay import Relay
+from elastickv.runtime.comparisons import Comparisons
 from elastickv.runtime.control import GroupControl
 from elastickv.runtime.disk_space import snapshot_reserve
 from elastickv.runtime.group import Group
@@ -56,6 +57,7 @@ class Parts:
         self.port = SharedPort(self.transport.accept, self.tls)
         clock = self.replica.clock
         self.store = GroupStore(self.group)
+        self.comparisons = Comparisons(self.group, self.transport, settings.storage.compare_interval)
         self.warnings = [*settings.warnings, *format_0.warnings(self.data_dir)]
         self.control = GroupControl(self.group, shutdown, self.facts)
         self.relay = Relay(

@@ -480,6 +480,13 @@ class StorageSettings:
         "that eight times this size (without the flag, 256mb) waits for it, further writes of Redis clients wait, but "
         "reads do not",
     )
+    compare_interval: float = flag(
+        "storageCompareInterval",
+        duration(least=0, most=365 * 86400),
+        "24h",
+        "how often the members read all their data and compare them, so that a damaged copy is found and repaired; 0 "
+        "turns this off. The value of the leader counts",
+    )
     map_bytes: int = flag(
         "storageMapBytes",
         size(least=16 << 20, most=1 << 44),

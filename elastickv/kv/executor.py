@@ -29,11 +29,12 @@ from __future__ import annotations
 import math
 from collections import deque
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 
 from elastickv.clock import Clock
-from elastickv.errors import Fault, KvError
+from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.batch import Batch
 from elastickv.kv.effects import Encoding, encode
 from elastickv.kv.hooks import Hooks
@@ -53,6 +54,13 @@ GATHER_ROUNDS = 8
 GATHER_SHARE = 8
 """See `Executor.committed`."""
 _PAUSED_SECONDS = 0.01
+
+
+def _call_all(hooks: list[Callable[[], None]]) -> None:
+    for hook in hooks:
+        # It has met a damaged state. Nothing is served from that, and all hooks run again before this node serves.
+        with suppress(NotServing):
+            hook()
 
 
 class _FixedLease:
@@ -343,8 +351,8 @@ class Executor:
         if self.view.pinned is batch:
             self.view.pinned = None
         self._fresh_batch()
-        for hook in self.hooks.on_serving if self.serving else ():
-            hook()
+        if self.serving:
+            _call_all(self.hooks.on_serving)
         self.view.dependency = None
         for dropped in [*earlier, batch]:
             for waiter in dropped.waiters:
@@ -443,9 +451,13 @@ class Executor:
         self._lease = self._replicator.lease
         self.serving = self.view.writable = True
         self._fresh_batch()
-        for hook in self.hooks.on_serving:
-            hook()
+        _call_all(self.hooks.on_serving)
         self.view.dependency = None
+
+    def give_up_lease(self) -> None:
+        """Let all further replies wait for an entry or a round. Unlike `end`, this may be called during a request."""
+        if self.serving:
+            self._lease = _FixedLease(-math.inf)
 
     def end(self) -> None:
         """Stop serving: this node is not the leader any more. The view loses the writes that are not committed."""
@@ -463,8 +475,7 @@ class Executor:
         round, self._round = self._round, None
         if round is not None:
             self.read_failed(round, KvError(Fault.NOT_LEADER))
-        for hook in self.hooks.on_not_serving:
-            hook()
+        _call_all(self.hooks.on_not_serving)
 
     def check_deadlines(self) -> None:
         """Fail the requests that have waited longer than the request timeout. Called every half second."""

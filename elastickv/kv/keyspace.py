@@ -30,6 +30,7 @@ META: Final = b"m"
 DYNAMO: Final = b"D"
 TRANSACTION: Final = b"t"
 
+AFTER_META: Final = bytes([META[0] + 1])
 BACKUP_KEY: Final = META + b"backup"
 """When the newest verified backup was made, in milliseconds since 1970."""
 

@@ -13,6 +13,7 @@ from collections.abc import Callable
 from typing import Final
 
 from elastickv.clock import Clock
+from elastickv.errors import NotServing
 from elastickv.kv.ports import Store
 from elastickv.marks import reached
 
@@ -62,6 +63,9 @@ class LocalReads:
             self._ask()
         confirmed = confirmed and self.allowed  # this may have changed meanwhile
         if confirmed:
-            self.prepare()
+            try:
+                self.prepare()
+            except NotServing:  # the state is damaged
+                confirmed = False
         for read in waiting:
             read(confirmed)

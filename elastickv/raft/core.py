@@ -81,6 +81,9 @@ class Core:
         self.awaited = (0, 0)
         """Index and term of a committed entry that the log lacks, if the caller has deleted its state. Then this node
         takes no entries, only a snapshot that contains this one. It still votes."""
+        self.damaged = False
+        """The caller cannot use its state. Then this node takes no entries, only a snapshot that is at least as up to
+        date as its log. It still votes."""
         self.acknowledged: Mapping[NodeId, int] = {}
         """The index up to which each node has acknowledged committed entries, as far as the caller knows. A voter with
         a shorter log has lost entries (see `Tracker.record_vote`)."""
@@ -201,6 +204,8 @@ class Core:
             return "it has lost data and has not been replaced"
         if self.dismissed:
             return "it is excluded from its cluster"
+        if self.damaged:
+            return "its state is damaged"
         if self.awaited[0]:
             return "it has deleted its state and waits for a snapshot"
         return "" if self.log.unstable.snapshot is None else "it is installing a snapshot"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from elastickv.raft import candidate, confchange
 from elastickv.raft.core import Core
-from elastickv.raft.types import SNAPSHOT_REQUEST, Kind, Message, NodeId, ReadState, SnapshotMeta
+from elastickv.raft.types import REPAIR_REQUEST, SNAPSHOT_REQUEST, Kind, Message, NodeId, ReadState, SnapshotMeta
 
 
 def on_append(core: Core, message: Message) -> None:
@@ -12,6 +12,8 @@ def on_append(core: Core, message: Message) -> None:
     if core.awaited[0]:
         _ask_for_snapshot(core, message.sender)
         return
+    if core.damaged:
+        return  # each heartbeat is answered with a request
     log = core.log
     if message.index < log.committed:
         last = min(len(message.entries), log.committed - message.index)
@@ -58,6 +60,21 @@ def _ask_for_snapshot(core: Core, leader: NodeId) -> None:
     )
 
 
+def _ask_for_repair(core: Core, leader: NodeId) -> None:
+    core.send_after_append(
+        Message(
+            Kind.APPEND_REPLY,
+            leader,
+            core.id,
+            core.term,
+            log_term=core.log.last_term,
+            reject=True,
+            reject_hint=core.log.last_index,
+            context=REPAIR_REQUEST,
+        )
+    )
+
+
 def _acknowledge(core: Core, leader: NodeId, index: int, round: int) -> None:
     core.send_after_append(Message(Kind.APPEND_REPLY, leader, core.id, core.term, index=index, round=round))
 
@@ -88,6 +105,8 @@ def on_heartbeat(core: Core, message: Message) -> None:
         # The term must be on disk first: after a restart in term 0 this node would not know that a leader may have a
         # lease.
         core.send_after_append(reply)
+    if core.damaged and not core.awaited[0]:
+        _ask_for_repair(core, message.sender)
 
 
 def on_snapshot(core: Core, message: Message) -> None:
@@ -105,14 +124,15 @@ def _restore(core: Core, snapshot: SnapshotMeta) -> bool:
     starts no elections.
     """
     log = core.log
-    if snapshot.index <= log.committed or snapshot.index < core.awaited[0]:
+    repairs = core.damaged and (snapshot.index, snapshot.term) == (log.last_index, log.last_term)
+    if (snapshot.index <= log.committed and not repairs) or snapshot.index < core.awaited[0]:
         return False
-    if log.has(snapshot.index, snapshot.term):
+    if log.has(snapshot.index, snapshot.term) and not repairs:
         # The log already has all entries of the snapshot, and perhaps later ones, which must be kept.
         log.commit_to(snapshot.index)
         return False
     log.restore(snapshot)
-    core.awaited = (0, 0)
+    core.awaited, core.damaged = (0, 0), False
     core.adopt_config(confchange.from_conf_state(snapshot.conf_state))
     core.config_index = snapshot.index
     return True

@@ -10,7 +10,7 @@ from elastickv.raft.core import Core
 from elastickv.raft.progress import Progress, ProgressState
 from elastickv.raft.proposal import DropReason, ProposalDropped
 from elastickv.raft.read_index import decode_round
-from elastickv.raft.types import NO_NODE, SNAPSHOT_REQUEST, EntryKind, Kind, Message, NodeId, Role
+from elastickv.raft.types import NO_NODE, REPAIR_REQUEST, SNAPSHOT_REQUEST, EntryKind, Kind, Message, NodeId, Role
 
 # -- proposals ----------------------------------------------------------------------------------------------------
 
@@ -105,6 +105,9 @@ def on_append_reply(core: Core, message: Message) -> None:
     if message.reject and message.context == SNAPSHOT_REQUEST:
         _on_snapshot_request(core, message, progress)
         return
+    if message.reject and message.context == REPAIR_REQUEST:
+        _on_repair_request(core, message, progress)
+        return
     if message.reject and progress.shows_loss(message.index, message.round):
         _on_loss(core, message.sender, progress)
         return
@@ -128,6 +131,18 @@ def _on_snapshot_request(core: Core, message: Message, progress: Progress) -> No
     progress.become_probe()
     progress.paused_flow = True  # after the next heartbeat, another append brings another request
     if log.applied >= message.commit:
+        replication.send_snapshot(core, message.sender, progress)
+
+
+def _on_repair_request(core: Core, message: Message, progress: Progress) -> None:
+    """The follower needs a snapshot that is at least as up to date as its log (see `Core.damaged`)."""
+    log = core.log
+    if progress.match > message.reject_hint or progress.state is ProgressState.SNAPSHOT:
+        return  # a delayed request
+    progress.recent_active = True
+    progress.become_probe()
+    progress.paused_flow = True
+    if (log.term_or_zero(log.applied), log.applied) >= (message.log_term, message.reject_hint):
         replication.send_snapshot(core, message.sender, progress)
 
 

@@ -211,6 +211,15 @@ class RawNode:
         self._core.awaited = entry
 
     @property
+    def damaged(self) -> bool:
+        """Whether the caller needs a snapshot in place of its state, whatever the log has. The snapshot resets this."""
+        return self._core.damaged
+
+    @damaged.setter
+    def damaged(self, damaged: bool) -> None:
+        self._core.damaged = damaged
+
+    @property
     def acknowledged(self) -> Mapping[NodeId, int]:
         """The index up to which each other node has acknowledged committed entries in any term."""
         return self._core.acknowledged

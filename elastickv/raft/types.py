@@ -14,6 +14,9 @@ NodeId = str
 NO_NODE: NodeId = ""
 SNAPSHOT_REQUEST = b"snapshot"
 """The context of an APPEND_REPLY by which a follower asks for a snapshot with the entry (`commit`, `log_term`)."""
+REPAIR_REQUEST = b"repair"
+"""The same for a follower with a damaged state, whose log ends with the entry (`reject_hint`, `log_term`). Leaders of
+earlier releases take it for a delayed refusal, and ignore it."""
 
 
 class Role(Enum):

@@ -35,16 +35,21 @@ class Acknowledged:
         self._recorded_to = 0
         """Entries up to this index need no new record; it includes the last record itself."""
         self._reported: set[str] = set()
+        self._record: bytes | None = None
+        replica.machine.observe(KEY, self._use)
+
+    def _use(self, record: bytes | None) -> None:
+        self._record = record
 
     def tick(self, now: float) -> None:
         replica, executor = self._replica, self._executor
         self._report(replica.node.doubtful_voters)
-        if now < self._next_at or replica.paused:
+        if now < self._next_at or replica.paused or replica.damage:
             return
         self._next_at = now + SECONDS
         if replica.node.leader:
             self._reported.clear()
-        known: dict[str, int] = orjson.loads(replica.machine.applied_at(KEY) or b"{}")
+        known: dict[str, int] = orjson.loads(self._record or b"{}")
         members = replica.peers.members.values()
         replica.node.acknowledged = {one.id: known[one.instance] for one in members if one.instance in known}
         if not executor.serving or executor.refusal is not None or len(members) < 2:

@@ -57,7 +57,12 @@ class Copies(Operations):
 
 async def digest_at(replica: Replica, flushing: Flushing, index: int) -> Digest:
     """Calculate the digest of the state after the log entry `index`. Raises the errors of `PastState`."""
-    state = PastState(replica, flushing, index)
+    return await digest_of(replica, PastState(replica, flushing, index))
+
+
+async def digest_of(replica: Replica, state: PastState) -> Digest:
+    """Calculate the digest of this state, and close it."""
+    index = state.index
 
     def calculate() -> Digest:
         total = xxhash.xxh3_128()

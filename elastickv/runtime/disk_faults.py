@@ -82,18 +82,12 @@ class DiskFaults:
         leadership again. So each node waits for a while before it does this once more.
         """
         replica = self._replica
-        status = replica.node.status()
-        candidates = {
-            one: progress.match
-            for one, progress in status.progress.items()
-            if one in replica.peers.voters and one != status.id and replica.answers(one)
-        }
+        target = replica.successor()
         # Without its log this node cannot vote. If the others commit nothing without it, they cannot elect a leader
         # either, and the transfer would only end the reads.
-        if not candidates or (self._log_stalled and status.commit <= replica.node.durable_index):
+        if not target or (self._log_stalled and replica.node.commit <= replica.node.durable_index):
             return
         self._may_yield_at = now + (self._limit if self.stalled else _FULL_SECONDS)
-        target = max(candidates, key=lambda one: (candidates[one], one))
         fault = "has stalled" if self.stalled else "is full"
         _log.warning("the disk %s: transferring the leadership", fault, extra={"member": target})
         reached("a leader hands over because of its disk")

@@ -26,7 +26,7 @@ import asyncio
 import logging
 from collections import deque
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from math import inf
 from operator import attrgetter
 
@@ -34,11 +34,14 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.executor import Executor
 from elastickv.kv.layers import Layer
 from elastickv.kv.write_buffer import Block
+from elastickv.marks import reached
 from elastickv.observability.durations import Durations
 from elastickv.process import allocator
 from elastickv.runtime.buffering import Buffering, Point, chunks_of, commits_of
 from elastickv.runtime.disk_space import measure
 from elastickv.runtime.replica import Replica
+from elastickv.storage import checksums
+from elastickv.storage.codec import DamagedState
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.log_writer import LogWriter
 from elastickv.storage.threads import Threads, Worker
@@ -106,6 +109,8 @@ class Flushing:
         self._stop_at = inf
         self._holding = asyncio.Lock()
         self._task: asyncio.Task[None] | None = None
+        self._checksum_task: asyncio.Task[None] | None = None
+        self._checksums_at = 0.0
         self._logged_bytes = 0
         self._space_checked_bytes = 0
         self._marks: deque[tuple[int, int]] = deque()
@@ -138,6 +143,36 @@ class Flushing:
             self._space_checked_bytes = self._logged_bytes
             self._check_space()
         replica.view.buffer.free_some()
+        self._begin_if_due(now)
+        if replica.engine.lacks_checksums and now >= self._checksums_at and self._may_add_checksums():
+            self._checksums_at = inf
+            self._checksum_task = replica.loop.create_task(self._add_checksums(), name="checksums")
+
+    def _may_add_checksums(self) -> bool:
+        """A flush that is due may have to wait for the log, and must then find the state free."""
+        replica = self._replica
+        if self.busy or self.scarce or replica.paused or replica.stopping or replica.awaits_snapshot:
+            return False
+        allowed = replica.engine.applied().conf_state.format_version >= checksums.FORMAT_VERSION
+        return allowed and not self._callers and replica.view.applied.size_bytes < self.buffering.layer_bytes
+
+    async def _add_checksums(self) -> None:
+        """Give some older records their checksums. This takes a quarter of the time, until all have them."""
+        replica, pause = self._replica, _RETRY_SECONDS
+        async with self.held():
+            began = replica.clock.monotonic()
+            if self._may_add_checksums():
+                with suppress(KvError):  # flushes report a full disk, and the engine reports damage
+                    await self._commit(WriteBatch(replica.engine.applied(), adds_checksums=True), pause=False)
+                    reached("older records get their checksums")
+                    pause = 3 * (replica.clock.monotonic() - began)
+                self.writing_since = None
+                if not replica.engine.lacks_checksums:
+                    _log.info("all records of the state have checksums now")
+        self._checksums_at = replica.clock.monotonic() + pause
+
+    def _begin_if_due(self, now: float) -> None:
+        replica = self._replica
         applied = replica.view.applied
         if not applied and self.flushed_index == replica.machine.index:
             self._unflushed_since = None
@@ -159,7 +194,7 @@ class Flushing:
     def _begin(self) -> bool:
         """Freeze the applied layer and start to write it. Return False when there is nothing to write yet."""
         replica = self._replica
-        if self.busy or replica.paused or self._stopped or self._holding.locked():
+        if self.busy or replica.paused or replica.damage or self._stopped or self._holding.locked():
             return False
         if replica.machine.index == self.flushed_index or replica.machine.index > replica.node.durable_index:
             return False
@@ -247,6 +282,9 @@ class Flushing:
             if began > self._stop_at:
                 raise _TimeToStop
             self._stop_at = min(self._stop_at, began + replica.settings.stop_flush_seconds)
+        if replica.damage:
+            raise DamagedState(replica.damage)
+        batch.format_version = replica.view.format_version
         self.writing_since = began
         await self._thread.run(lambda: engine.write(batch))
         self.writing_since = None
@@ -315,7 +353,7 @@ class Flushing:
         elif isinstance(error, KvError) and error.fault is Fault.DISK_FULL:
             self._retry_at = replica.clock.monotonic() + _RETRY_SECONDS
             self._set_disk_full(str(error))
-        else:
+        elif not isinstance(error, DamagedState):  # a snapshot replaces that
             _log.critical("the state cannot be written", exc_info=error)
             replica.fatal(f"the state cannot be written: {error}")
 
@@ -331,6 +369,8 @@ class Flushing:
         while self.flushed_index < target:
             if replica.stopping:
                 raise KvError(Fault.SHUTTING_DOWN)
+            if replica.damage:
+                raise DamagedState(replica.damage)
             self._callers += 1
             try:
                 if not self.busy and not self._begin():
@@ -429,10 +469,12 @@ class Flushing:
 
     def _check_space(self) -> None:
         replica = self._replica
-        if replica.paused:
-            return  # a snapshot is being installed, so the engine is closed
+        if replica.paused or replica.damage:
+            return  # the engine is closed for a snapshot, or must not be read
         try:
             space = measure(replica)
+        except DamagedState:
+            return
         except OSError as error:
             self._set_disk_full(f"the free space of the data directory cannot be determined: {error}")
             return

@@ -15,6 +15,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import deque
+from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 from typing import Final
@@ -41,6 +42,7 @@ from elastickv.runtime.bootstrap import Bootstrap
 from elastickv.runtime.disk_faults import DiskFaults
 from elastickv.runtime.elections import ElectionLog
 from elastickv.runtime.flushing import Flushing
+from elastickv.runtime.healing import Healing
 from elastickv.runtime.leaderless import Leaderless
 from elastickv.runtime.making_room import make_room
 from elastickv.runtime.membership import Membership
@@ -101,6 +103,9 @@ class Group:
         self.flushing = Flushing(replica, self.executor, self.writer, threads)
         self.snapshots = Snapshots(replica, self.flushing, transport, self.process_ready, self._snapshot_installed)
         self.disk_faults = DiskFaults(replica, self.writer, self.flushing, self.schedule_processing)
+        self._healing = Healing(replica, self.executor, self.schedule_processing)
+        self.checks: list[Callable[[], None]] = []
+        """Called about twice a second."""
         self.stragglers = Stragglers(replica, self.snapshots)
         self._acknowledged = Acknowledged(replica, self.executor)
         self._elections = ElectionLog(replica)
@@ -202,6 +207,7 @@ class Group:
         if replica.node.leader_silence > 0.5 and not replica.answers(replica.node.leader):
             replica.node.report_disconnected(replica.node.leader)  # in turns, which is sooner than at a random time
         self.leaderless.tick()
+        self._healing.tick()
         self._serve_if_leader()
         self.membership.tick(now)
         self.process_ready()
@@ -217,6 +223,8 @@ class Group:
             if self.executor.serving:
                 replica.clock.follow_majority(replica.peers.voters)
             replica.clock.check()
+            for check in self.checks:
+                check()
         # The executor proposes a batch when most clients have joined it. This is for one that it had to keep.
         forming = replica.view.forming
         if forming and forming.sequence == self._forming_at_tick:
@@ -413,7 +421,8 @@ class Group:
         for entry in entries:
             index, term = entry.index, entry.term
             if entry.kind is EntryKind.CONFIG:
-                self._apply_config(entry)
+                if not replica.has_stand_in:  # it does not know the configuration before
+                    self._apply_config(entry)
                 machine.skip(index, term)
             else:
                 own = executor.take_own(index, term) if entry.data else None
@@ -436,7 +445,7 @@ class Group:
         """Begin to execute commands, when this node has become the leader and knows the time."""
         executor, replica = self.executor, self.replica
         node, machine, voters = replica.node, replica.machine, replica.peers.voters
-        if executor.serving or not node.leader_ready or machine.index < node.noop_index:
+        if executor.serving or not node.leader_ready or machine.index < node.noop_index or replica.damage:
             return
         if not replica.clock.may_begin(node.term, voters):
             return  # `_tick` repeats this
@@ -481,6 +490,8 @@ class Group:
     # executor.Replicator
 
     def propose(self, data: bytes) -> int:
+        if self.replica.damage:
+            raise KvError(Fault.NOT_LEADER)
         try:
             return self._pacing.propose(data)
         except ProposalDropped as dropped:
@@ -501,4 +512,4 @@ class Group:
         return self.replica.node.lease
 
     def begin_read(self, round: ReadRound) -> bool:
-        return self.rounds.start(round)
+        return not self.replica.damage and self.rounds.start(round)

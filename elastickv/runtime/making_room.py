@@ -12,7 +12,7 @@ import threading
 from typing import Final
 
 from elastickv.errors import KvError
-from elastickv.kv.keyspace import META
+from elastickv.kv.keyspace import AFTER_META, META
 from elastickv.marks import reached
 from elastickv.process.tasks import on_thread
 from elastickv.raft.types import Message, SnapshotMeta
@@ -22,7 +22,6 @@ from elastickv.runtime.replica import Replica
 _log = logging.getLogger(__name__)
 
 FORMAT_VERSION: Final = 2
-_AFTER_META: Final = bytes([META[0] + 1])
 
 
 async def make_room(replica: Replica, flushing: Flushing, offer: Message, lacking_bytes: int) -> str:
@@ -40,7 +39,7 @@ async def make_room(replica: Replica, flushing: Flushing, offer: Message, lackin
                 return "its state is in use"
             try:
                 # The users and the access keys stay, so that the node still refuses strangers.
-                await on_thread(threading.Event(), replica.engine.keep_only, META, _AFTER_META)
+                await on_thread(threading.Event(), replica.engine.keep_only, META, AFTER_META)
             finally:
                 replica.engine.refresh()
     except (KvError, OSError) as error:
@@ -54,6 +53,8 @@ def _obstacle(replica: Replica, offer: Message, meta: SnapshotMeta, lacking_byte
     node, log = replica.node, replica.log
     if replica.paused or replica.stopping:
         return "its state is in use"
+    if replica.damage:
+        return "it keeps its damaged state until it has a sound one"
     if lacking_bytes > replica.engine.size_bytes():
         return "deleting its old state would not be enough"
     if meta.conf_state.format_version < FORMAT_VERSION:

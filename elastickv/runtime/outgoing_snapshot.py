@@ -1,6 +1,7 @@
 """A snapshot on its way to a member. Its files exist on no disk of the sender: they are read from the state.
 
-The state is read twice, because a transfer begins with the size and the checksum of each file.
+Its records are checked first. Then it is copied twice, because a transfer begins with the size and the checksum of
+each file.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from pathlib import Path
 
 import xxhash
 
+from elastickv.errors import Fault, KvError
 from elastickv.raft.types import SnapshotMeta
 from elastickv.storage.lmdb_copy import BLOCK_BYTES
 from elastickv.storage.lmdb_engine import LmdbEngine
@@ -27,10 +29,17 @@ class OutgoingSnapshot:
         self._conf_index = applied.conf_index
         self._cluster_id = cluster_id
         self._manifest = b""
+        self._why_closed = ""
         self._reading = self._has_read = False
+        self._records = engine.snapshot()
         self._copy = engine.copy()
 
     def scan(self, stop: threading.Event) -> list[tuple[str, int, bytes]]:
+        self._reading = True
+        try:
+            self._records.check(stop)
+        except KvError as error:
+            raise (KvError(Fault.OVERLOAD, self._why_closed) if self._why_closed else error) from None
         total, size = xxhash.xxh3_128(), 0
         while block := self.read(DATA_FILE, size, BLOCK_BYTES, stop):
             total.update(block)
@@ -56,4 +65,7 @@ class OutgoingSnapshot:
 
     def close(self, why: str) -> None:
         """Let the state use the pages of the snapshot again. Waits for the disk."""
+        self._why_closed = why
         self._copy.close(why)
+        with self._records.in_use:
+            self._records.close()

@@ -28,6 +28,7 @@ from elastickv.storage.losses import AWAITS_SNAPSHOT
 from elastickv.thresholds import THRESHOLDS
 
 _POLL_SECONDS: Final = 0.005
+USUAL_PAUSES: Final = 2
 
 
 async def on_disk(replica: Replica, index: int) -> None:
@@ -48,13 +49,15 @@ class PastState:
             # The lost entries may have been needed to complete a flush.
             raise KvError(Fault.COMPACTED, "this node has lost data, so its state may not be that of any index")
         if replica.awaits_snapshot:
-            raise KvError(Fault.COMPACTED, AWAITS_SNAPSHOT)
+            raise KvError(Fault.COMPACTED, replica.damage or AWAITS_SNAPSHOT)
         if replica.paused or index < max(flushing.written_index, replica.replaced_at):
             raise KvError(
                 Fault.COMPACTED,
                 f"this node no longer has the state at index {index}: repeat the request with a newer index",
             )
         self.index = index
+        self.pauses = USUAL_PAUSES
+        """A pause is so many times as long as reading a step. The caller needs about as long for it as the reading."""
         self.stop = threading.Event()
         """Setting this, on any thread, ends `steps` with KvError(SHUTTING_DOWN)."""
         self._flushed = replica.engine.snapshot()
@@ -77,7 +80,7 @@ class PastState:
             if not step:
                 break
             yield step
-            if self.stop.wait(2 * used):  # the caller needs about as long for a step
+            if self.stop.wait(self.pauses * used):
                 raise KvError(Fault.SHUTTING_DOWN)
         if self.stop.is_set():  # the state may have been closed before its end
             raise KvError(Fault.SHUTTING_DOWN)

@@ -8,15 +8,18 @@ from __future__ import annotations
 import asyncio
 import logging
 import random
+from collections import deque
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import ExitStack, closing, suppress
 from math import inf
 
 from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError
 from elastickv.kv.hybrid_clock import HybridClock
+from elastickv.kv.keyspace import AFTER_META, META
 from elastickv.kv.state_machine import StateMachine
 from elastickv.kv.view import View
+from elastickv.marks import reached
 from elastickv.metadata.archives import ARCHIVES_KEY, Archives
 from elastickv.raft.node import DropReason, ProposalDropped, RawNode
 from elastickv.raft.types import ConfState, NodeId, Role, SnapshotMeta
@@ -24,13 +27,19 @@ from elastickv.runtime.cluster_clock import ClusterClock
 from elastickv.runtime.group_log import GroupLog
 from elastickv.runtime.peers import Peers
 from elastickv.runtime.settings import GroupSettings
+from elastickv.storage import damage
+from elastickv.storage.codec import DamagedState
 from elastickv.storage.data_dir import DataDirectory
-from elastickv.storage.engine import Applied
+from elastickv.storage.durable import remove_tree
+from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.lmdb_env import DATA_FILE, SMALLEST_MAP_BYTES
 from elastickv.storage.losses import has_entry, lost_part
 from elastickv.transport.base import Hello
 
 _log = logging.getLogger(__name__)
+
+_STAND_IN = "stand-in.draft"
 
 
 class Replica:
@@ -49,10 +58,16 @@ class Replica:
         self.loop = loop
         self.rng = rng
         self.peers = Peers(settings.node_id, self.hello, self.clock.monotonic)
-        self.engine = self.open_engine()
+        self.damage = ""
+        """Why the state is damaged; empty when no damage is known."""
+        self.on_damage: Callable[[str], None] = self.distrust_state
+        """Called with the reason, on any thread, by whatever notices damage (`healing`)."""
         self.log = GroupLog(
             data_dir.log_dir, cache_bytes=settings.log_cache_bytes, segment_bytes=settings.log_segment_bytes
         )
+        self.engine = self._open_sound_engine() or self._open_stand_in()
+        self.has_stand_in = bool(self.damage)
+        """Whether the state was damaged at the start. Then this node knows neither the members nor the users."""
         self._reconcile()
         applied = self.engine.applied()
         self.conf_state: ConfState = applied.conf_state
@@ -64,8 +79,8 @@ class Replica:
         self.machine = StateMachine(self.view, applied.index, applied.term)
         self.archives = Archives()
         self.machine.observe(ARCHIVES_KEY, self.archives.use)
-        self.awaits_snapshot = applied.index < data_dir.awaited[0]
-        """Whether the data in the state are deleted to make room for a snapshot. Then nothing may read them."""
+        self.awaits_snapshot = applied.index < data_dir.awaited[0] or bool(self.damage)
+        """Whether the data are damaged, or deleted to make room for a snapshot. Then nothing may read them."""
         self.node = self._new_node()
         self.replaced_at = 0
         """The index at which this node was replaced after a loss of data. From there on, its state is whole again."""
@@ -80,14 +95,52 @@ class Replica:
         """Called when the leader, the members or the health of this node may have changed."""
 
     def open_engine(self) -> LmdbEngine:
-        return LmdbEngine(self.data_dir.state_dir, first_map_bytes=self.settings.map_bytes)
+        return LmdbEngine(self.data_dir.state_dir, first_map_bytes=self.settings.map_bytes, on_damage=self._damaged)
+
+    def _damaged(self, reason: str) -> None:
+        self.on_damage(reason)
+
+    def _open_sound_engine(self) -> LmdbEngine | None:
+        file = self.data_dir.state_dir / DATA_FILE
+        reason = damage.recorded(file.parent)
+        if not reason and self.log.first_index() > 1 and file.exists() and not file.stat().st_size:
+            reason = f"{file} is empty"
+        if not reason:
+            try:
+                with ExitStack() as stack:
+                    engine = stack.enter_context(closing(self.open_engine()))
+                    # The start needs these records. If that of the users had a damaged key, everybody could log in.
+                    deque(engine.scan(META, AFTER_META), maxlen=0)
+                    stack.pop_all()
+                    return engine
+            except DamagedState as error:
+                if not self.data_dir.cluster_id:
+                    raise
+                reason = error.message
+        self.distrust_state(reason)
+        return None
+
+    def _open_stand_in(self) -> LmdbEngine:
+        """Return an empty state that matches the log. The damaged one stays until a snapshot replaces it."""
+        index = max(self.log.initial_state()[0].commit, self.log.first_index() - 1)
+        engine = LmdbEngine(self.data_dir.state_dir / _STAND_IN, first_map_bytes=SMALLEST_MAP_BYTES)
+        engine.write(WriteBatch(Applied(index, self.log.term(index))))
+        reached("a node starts with a damaged state")
+        return engine
+
+    def distrust_state(self, reason: str) -> None:
+        if not self.damage:
+            _log.critical("the state of this node is damaged, and is not used until it is repaired: %s", reason)
+            self.damage, self.awaits_snapshot = reason, True
+            damage.record(self.data_dir.state_dir, reason)
 
     def _new_node(self) -> RawNode:
         """Create the Raft core, which reads the log's state only at this time."""
         now = self.clock.monotonic()
         node = RawNode(self.settings.raft_config(), self.log, self.rng, applied=self.engine.applied().index, now=now)
-        if self.awaits_snapshot:
+        if self.engine.applied().index < self.data_dir.awaited[0]:
             node.awaited = self.data_dir.awaited
+        node.damaged = bool(self.damage)
         return node
 
     def _reconcile(self) -> None:
@@ -126,11 +179,22 @@ class Replica:
         self.view.use_flushed(self.engine)
         self.machine.restore(applied.index, applied.term)
         self.conf_state, self.conf_index = applied.conf_state, applied.conf_index
+        if self.damage:
+            self._repaired()
         if self.awaits_snapshot:
             self.awaits_snapshot = False
             with suppress(KvError):  # the record has no effect on a state that contains the entry
                 self.data_dir.set_awaited(0, 0)
             self.notify()
+
+    def _repaired(self) -> None:
+        reason, self.damage, self.has_stand_in = self.damage, "", False
+        reached("a damaged state is repaired")
+        _log.warning("the state is repaired with a snapshot from the leader; the damage was: %s", reason)
+        damage.record(self.data_dir.state_dir, "")
+        with suppress(KvError, OSError):
+            remove_tree(self.data_dir.state_dir / _STAND_IN)
+            self.data_dir.add_repair(self.clock.wall_ms(), reason)
 
     def use_format(self) -> None:
         """Write in the format version of the configuration from now on. The data directory records it before, so that
@@ -180,6 +244,13 @@ class Replica:
         """Report whether this node has received a message from the member within the last election timeout."""
         heard_at = self.peers.last_message_at.get(node_id, -inf)
         return self.clock.monotonic() - heard_at <= self.settings.election_timeout
+
+    def successor(self) -> NodeId:
+        """On the leader, return the most up-to-date other voter that answers; empty when there is none."""
+        voters = self.peers.voters - {self.settings.node_id, *self.node.lost_peers}
+        progress = self.node.status().progress
+        answering = [one for one in progress if one in voters and self.answers(one)]
+        return max(answering, key=lambda one: (progress[one].match, one), default="")
 
     def applied_mark(self) -> Applied:
         return Applied(

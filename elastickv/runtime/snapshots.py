@@ -129,7 +129,7 @@ class Snapshots:
 
     def _reason_to_end(self, taken: _Taken, now: float) -> str:
         replica = self._replica
-        if replica.node.role is not Role.LEADER or replica.paused:
+        if replica.node.role is not Role.LEADER or replica.paused or replica.damage:
             return f"{replica.settings.node_id} is no longer the leader"
         if taken.snapshot.is_active():
             taken.read_at = now
@@ -261,7 +261,12 @@ class Snapshots:
         if peer in self._sending or peer in self._pausing:
             self._withdraw()
             return  # the core gets the result of that transfer
-        if taken is None or message.snapshot is None or message.snapshot.index != taken.snapshot.meta.index:
+        if (
+            replica.damage
+            or taken is None
+            or message.snapshot is None
+            or message.snapshot.index != taken.snapshot.meta.index
+        ):
             replica.node.report_snapshot(peer, False)
             return
         meta = taken.snapshot.meta

@@ -105,6 +105,8 @@ def _problem(group: Group) -> str:
     if replica.stopping:
         return "shutting down"
     problem = replica.peers.problem or group.bootstrap.problem or replica.failure or group.disk_faults.problem
+    if replica.damage and not problem:
+        return f"damaged: {replica.damage}"
     return problem or (AWAITS_SNAPSHOT if replica.awaits_snapshot else "")
 
 

@@ -12,7 +12,7 @@ from typing import Any
 
 import orjson
 
-from elastickv.errors import Fault, KvError
+from elastickv.errors import Fault, KvError, NotServing
 from elastickv.formats import SUPPORTED, newer
 from elastickv.raft.types import (
     ConfChange,
@@ -34,10 +34,17 @@ _MEMBER_FIELDS = tuple(field.name for field in fields(Member))
 
 
 class Corruption(KvError):
-    """Data on disk is not what was written. The node cannot repair this, so it must stop."""
+    """Data on disk is not what was written."""
 
     def __init__(self, message: str) -> None:
         super().__init__(Fault.INTERNAL, message)
+
+
+class DamagedState(Corruption, NotServing):
+    """The state of this node is damaged, so another node must execute the request."""
+
+    def __init__(self, message: str) -> None:
+        NotServing.__init__(self, message)
 
 
 class NewerFormat(Corruption):

@@ -1,6 +1,6 @@
 """The data directory of a node: its lock, its identity and its structure.
 
-    LOCK             locked with flock by the process that uses the directory
+    LOCK             locked with flock by the process that uses the directory; has the report of a crash (`damage`)
     identity.json    node ID, instance ID, cluster ID and secret, format version; readable only for the node's user
     cluster-secret   optional, from the operator: replaces the cluster secret at the next start, and is deleted then
     playbooks.json   optional, from the playbooks: how they were run (`admin.playbooks`)
@@ -178,6 +178,14 @@ class DataDirectory:
     def set_awaited(self, index: int, term: int) -> None:
         if (index, term) != self.awaited:
             self._rewrite({"awaited": [index, term]})
+
+    @property
+    def repairs(self) -> list[tuple[int, str]]:
+        """When (Unix milliseconds) and why a damaged state was replaced, for the last ten times."""
+        return [(unix_ms, reason) for unix_ms, reason in self._identity.get("repairs", ())]
+
+    def add_repair(self, unix_ms: int, reason: str) -> None:
+        self._rewrite({"repairs": [*self.repairs[-9:], (unix_ms, reason)]})
 
     def _rewrite(self, changes: dict[str, Any]) -> None:
         identity = self._identity | changes

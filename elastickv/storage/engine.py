@@ -37,6 +37,10 @@ class WriteBatch:
     """None deletes the key."""
     ranges: list[tuple[bytes, bytes]] = field(default_factory=list)
     """Ranges [start, end) to delete. An empty end is the end of the keyspace."""
+    format_version: int = 1
+    """That of the cluster, if it is newer than the one in `applied`."""
+    adds_checksums: bool = False
+    """Whether some of the records from before format version 3 get their checksums."""
 
 
 class ReadView(Protocol):

@@ -16,6 +16,7 @@ from typing import Final
 import lmdb
 
 from elastickv.errors import Fault, KvError
+from elastickv.storage.lmdb_read_ahead import WINDOW_BYTES, ReadAhead
 
 BLOCK_BYTES: Final = 1 << 20
 
@@ -23,8 +24,12 @@ BLOCK_BYTES: Final = 1 << 20
 class _Pass:
     """A thread that writes the copy from its beginning, as fast as it is read."""
 
-    def __init__(self, environment: lmdb.Environment, transaction: lmdb.Transaction[bytes]) -> None:
+    def __init__(
+        self, environment: lmdb.Environment, transaction: lmdb.Transaction[bytes], ahead: ReadAhead | None
+    ) -> None:
         self.position = 0
+        self._requests = None if ahead is None else ahead.for_copy()
+        self._requested = 0
         self._error: lmdb.Error | None = None
         # Not a socket: after EPIPE, LMDB waits for a SIGPIPE, which only a pipe is sure to send.
         reading, writing = os.pipe()
@@ -44,13 +49,18 @@ class _Pass:
         self._thread.start()
 
     def read(self, size: int) -> bytes:
+        """Raises lmdb.Error."""
+        while self._requests and self._requested < self.position + WINDOW_BYTES and (more := next(self._requests, 0)):
+            self._requested += more
         data = self._pipe.read(size)
         if len(data) < size and self._error is not None:
-            raise KvError(Fault.INTERNAL, f"the state cannot be copied: {self._error}")
+            raise self._error
         self.position += len(data)
         return data
 
     def close(self) -> None:
+        if self._requests is not None:
+            self._requests.close()
         self._pipe.close()
         self._thread.join()
 
@@ -58,9 +68,17 @@ class _Pass:
 class LmdbCopy:
     """Its methods wait for the disk. They may be called on any thread."""
 
-    def __init__(self, environment: lmdb.Environment, closed: Callable[[LmdbCopy], None]) -> None:
+    def __init__(
+        self,
+        environment: lmdb.Environment,
+        closed: Callable[[LmdbCopy], None],
+        read_ahead: Callable[[lmdb.Transaction[bytes]], ReadAhead | None] = lambda _: None,
+        damage: Callable[[Exception], KvError | None] = lambda _: None,
+    ) -> None:
         self._environment = environment
         self._transaction = environment.begin()
+        self._ahead = read_ahead(self._transaction)
+        self._damage = damage
         self._closed = closed
         self._lock = threading.Lock()
         self._pass: _Pass | None = None
@@ -69,13 +87,19 @@ class LmdbCopy:
     def read(self, offset: int, size: int, stop: threading.Event) -> bytes:
         """Return `size` bytes, or fewer at the end. Any other offset than the next one costs as much as reading all
         that comes before it. Raises KvError when the copy is closed, or `stop` is set."""
+        try:
+            return self._read(offset, size, stop)
+        except lmdb.Error as error:
+            raise self._damage(error) or KvError(Fault.INTERNAL, f"the state cannot be copied: {error}") from error
+
+    def _read(self, offset: int, size: int, stop: threading.Event) -> bytes:
         while not stop.is_set():
             with self._lock:
                 if self._why_closed:
                     break
                 if self._pass is None or self._pass.position > offset:
                     self._end_pass()
-                    self._pass = _Pass(self._environment, self._transaction)
+                    self._pass = _Pass(self._environment, self._transaction, self._ahead)
                 gap = offset - self._pass.position
                 if not gap:
                     return self._pass.read(size)

@@ -1,6 +1,7 @@
 """The storage engine with LMDB.
 
-One environment contains two databases: the data, and the record of the last log entry in it.
+One environment contains two databases: the data, and the record of the last log entry in it (the *mark*). Reads
+test the `checksums`, and raise DamagedState.
 
 Reads on the event loop's thread share a read transaction until the next `refresh`. So they see a consistent state, and
 a `get` is a single call of LMDB (0.2 µs). `write` runs on a worker thread at the same time.
@@ -13,15 +14,15 @@ before the next write.
 from __future__ import annotations
 
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import closing
 from itertools import islice
 from pathlib import Path
-from typing import cast
 
 import lmdb
 
-from elastickv.storage.codec import decode_applied, encode_applied
+from elastickv.storage.checksums import ALL_KEYS, FORMAT_VERSION, NO_KEYS, checked, join_mark, split_mark, with_checksum
+from elastickv.storage.codec import Corruption, NewerFormat, decode_applied, encode_applied
 from elastickv.storage.engine import MAX_KEY_BYTES, Applied, WriteBatch, check_keys
 from elastickv.storage.lmdb_copy import LmdbCopy
 from elastickv.storage.lmdb_env import (
@@ -50,7 +51,9 @@ class LmdbEngine:
         *,
         map_limit_bytes: int = MAP_LIMIT_BYTES,
         first_map_bytes: int | None = None,
+        on_damage: Callable[[str], None] | None = None,
     ) -> None:
+        """Once the engine is open, `on_damage` is called before DamagedState is raised, on the same thread."""
         self._environment = LmdbEnvironment(
             directory,
             databases=(DATA, MARK),
@@ -60,18 +63,23 @@ class LmdbEngine:
         try:
             self._applied = self._read_applied()
             self._generation = self._environment.generation
-            self._transaction: ReadTransaction = self._environment.begin(DATA)
+            self._transaction, self._bound = self._begin()
         except BaseException:
             self._environment.close()
             raise
         self._get = self._transaction.get
+        if on_damage is not None:
+            self._environment.on_damage = on_damage
 
     # -- reads, on the event loop's thread ----------------------------------------------------------------------------
 
     def get(self, key: bytes) -> bytes | None:
         try:
-            return self._get(key)
-        except lmdb.Error as error:
+            value = self._get(key)
+            if value is not None and (self._bound is ALL_KEYS or key < self._bound):
+                return checked(key, value)
+            return value
+        except (lmdb.Error, Corruption) as error:
             if not key:
                 return None
             self._refresh_if_replaced(error)
@@ -84,15 +92,38 @@ class LmdbEngine:
 
     def refresh(self) -> None:
         self._generation = self._environment.generation
-        fresh = self._environment.begin(DATA)
+        fresh, self._bound = self._begin()
         self._transaction.abort()
         self._transaction = fresh
         self._get = fresh.get
 
+    @property
+    def lacks_checksums(self) -> bool:
+        return self._bound != ALL_KEYS
+
+    def _begin(self) -> tuple[ReadTransaction, bytes]:
+        """Return a new transaction, and the bound of the checksums in it."""
+        while True:
+            generation = self._environment.generation
+            transaction = self._environment.begin(DATA)
+            try:
+                return transaction, self._mark(transaction)[0]
+            except (lmdb.Error, Corruption) as error:
+                if generation == self._environment.generation:
+                    raise self._environment.translated(error, "a read") from error
+
+    def _mark(self, transaction: ReadTransaction) -> tuple[bytes, bytes]:
+        mark = transaction.get(APPLIED_KEY, db=self._environment.handle(MARK))
+        if mark is None and transaction.stat(self._environment.handle(DATA))["entries"]:
+            raise Corruption("the applied mark is missing")
+        return (NO_KEYS, b"") if mark is None else split_mark(mark)
+
     def snapshot(self) -> LmdbSnapshot:
         """Raises KvError(OVERLOAD) unless some readers remain, because `refresh` must not fail."""
-        transactions = [self._environment.begin(DATA) for _ in range(1 + _RESERVED_READERS)]
-        return LmdbSnapshot(transactions[0], seek, seek_before, self._environment, DATA)
+        reserved = [self._environment.begin(DATA) for _ in range(1 + _RESERVED_READERS)]
+        reserved.clear()
+        transaction, bound = self._begin()
+        return LmdbSnapshot(transaction, seek, seek_before, self._environment, DATA, bound)
 
     def _scan_up(self, start: bytes, end: bytes) -> Iterator[tuple[bytes, bytes]]:
         last: bytes | None = None
@@ -102,16 +133,18 @@ class LmdbEngine:
                 cursor = transaction.cursor()
                 if not (seek(cursor, start) if last is None else seek_after(cursor, last)):
                     return
-                for pair in cursor.iternext():
-                    last = pair[0]
-                    if end and last >= end:
+                for key, stored in cursor.iternext():
+                    # Also that of the first key beyond the range, which may be there because it is damaged.
+                    value = checked(key, stored) if self._bound is ALL_KEYS or key < self._bound else stored
+                    if end and key >= end:
                         return
-                    yield pair
+                    last = key
+                    yield key, value
                     if self._transaction is not transaction:
                         break  # refreshed meanwhile: continue after `last` in the newer state
                 else:
                     return
-            except lmdb.Error as error:
+            except (lmdb.Error, Corruption) as error:
                 if self._transaction is transaction:
                     self._refresh_if_replaced(error)
 
@@ -123,20 +156,21 @@ class LmdbEngine:
                 cursor = transaction.cursor()
                 if not seek_before(cursor, bound):
                     return
-                for pair in cursor.iterprev():
-                    if pair[0] < start:
+                for key, stored in cursor.iterprev():
+                    value = checked(key, stored) if self._bound is ALL_KEYS or key < self._bound else stored
+                    if key < start:
                         return
-                    bound = pair[0]
-                    yield pair
+                    bound = key
+                    yield key, value
                     if self._transaction is not transaction:
                         break
                 else:
                     return
-            except lmdb.Error as error:
+            except (lmdb.Error, Corruption) as error:
                 if self._transaction is transaction:
                     self._refresh_if_replaced(error)
 
-    def _refresh_if_replaced(self, error: lmdb.Error) -> None:
+    def _refresh_if_replaced(self, error: Exception) -> None:
         """After a failed read, refresh if the environment was replaced, otherwise raise the error."""
         if self._generation == self._environment.generation:
             raise self._environment.translated(error, "a read") from error
@@ -150,13 +184,17 @@ class LmdbEngine:
     def write(self, batch: WriteBatch) -> None:
         mark = encode_applied(batch.applied)
         check_keys(batch.puts)
+        version = max(batch.format_version, batch.applied.conf_state.format_version)
 
         def body(transaction: WriteTransaction) -> None:
             data = self._environment.handle(DATA)
             for start, end in batch.ranges:
                 delete_range(transaction, data, start, end)
-            put_sorted(transaction, data, batch.puts)
-            transaction.put(APPLIED_KEY, mark, db=self._environment.handle(MARK))
+            bound = self._mark(transaction)[0]
+            if version >= FORMAT_VERSION and (batch.adds_checksums or not transaction.stat(data)["entries"]):
+                bound = _add_checksums(transaction, data, bound)
+            put_sorted(transaction, data, batch.puts, bound)
+            transaction.put(APPLIED_KEY, join_mark(bound, mark), db=self._environment.handle(MARK))
 
         self._environment.transact(body)
         self._applied = batch.applied
@@ -190,10 +228,17 @@ class LmdbEngine:
         self._environment.close()
 
     def _read_applied(self) -> Applied:
-        transaction = self._environment.begin(MARK)
+        transaction = self._environment.begin()
         try:
-            mark = transaction.get(APPLIED_KEY)
-            return Applied() if mark is None else decode_applied(mark)
+            # If the name of a database is damaged, opening it has created an empty one.
+            if transaction.stat(self._environment.handle(b""))["entries"] != 2:
+                raise Corruption("its list of databases is wrong")
+            mark = self._mark(transaction)[1]
+            return decode_applied(mark) if mark else Applied()
+        except NewerFormat:
+            raise
+        except (lmdb.Error, Corruption) as error:
+            raise self._environment.translated(error, "a read") from error
         finally:
             transaction.abort()
 
@@ -238,16 +283,41 @@ def delete_range(transaction: WriteTransaction, database: lmdb._Database, start:
             found = cursor.delete() and bool(cursor.key())
 
 
-def put_sorted(transaction: WriteTransaction, database: lmdb._Database, puts: dict[bytes, bytes | None]) -> None:
-    """Write the puts in chunks that are sorted by key, which is the fastest order for a B+ tree."""
+def _add_checksums(transaction: WriteTransaction, database: lmdb._Database, bound: bytes) -> bytes:
+    """Add checksums to some records from `bound` on, and return the new bound."""
+    puts: dict[bytes, bytes | None] = {}
+    size, reached = 0, ALL_KEYS
+    with transaction.cursor(database) as cursor:
+        if seek(cursor, bound):
+            for key, value in cursor.iternext():
+                if len(puts) >= THRESHOLDS.checksum_step_records or size >= THRESHOLDS.commit_bytes:
+                    reached = key
+                    break
+                puts[key] = value
+                size += len(value)
+    put_sorted(transaction, database, puts, reached)
+    return reached
+
+
+def put_sorted(
+    transaction: WriteTransaction, database: lmdb._Database, puts: dict[bytes, bytes | None], bound: bytes = NO_KEYS
+) -> None:
+    """Write the puts in chunks that are sorted by key, which is the fastest order for a B+ tree. Those before `bound`
+    get checksums."""
     with transaction.cursor(database) as cursor:
         rest = iter(puts)
         while keys := list(islice(rest, THRESHOLDS.engine_sorted_puts)):
             keys.sort()
-            values = list(map(puts.__getitem__, keys))
-            if None in values:
-                for key in [key for key, value in zip(keys, values, strict=True) if value is None]:
+            pairs: list[tuple[bytes, bytes]] = []
+            size = 0
+            for key in keys:
+                value = puts[key]
+                if value is None:
                     transaction.delete(key, db=database)
-                cursor.putmulti([(key, value) for key, value in zip(keys, values, strict=True) if value is not None])
-            else:
-                cursor.putmulti(cast(Iterator[tuple[bytes, bytes]], zip(keys, values, strict=True)))
+                    continue
+                pairs.append((key, with_checksum(key, value) if bound is ALL_KEYS or key < bound else value))
+                size += len(value)
+                if size >= THRESHOLDS.commit_bytes:  # the values with checksums are copies
+                    cursor.putmulti(pairs)
+                    pairs, size = [], 0
+            cursor.putmulti(pairs)

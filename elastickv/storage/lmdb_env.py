@@ -24,14 +24,15 @@ import os
 import threading
 from collections.abc import Callable
 from contextlib import closing
+from functools import partial
 from pathlib import Path
-from typing import TypeAlias, TypeVar
+from typing import Any, TypeAlias, TypeVar
 
 import lmdb
 
 from elastickv.errors import Fault, KvError
 from elastickv.files import sync_path
-from elastickv.storage.codec import Corruption
+from elastickv.storage.codec import Corruption, DamagedState
 from elastickv.storage.durable import (
     DISK_ERRORS,
     disk_error,
@@ -42,6 +43,7 @@ from elastickv.storage.durable import (
 )
 from elastickv.storage.file_systems import release_deleted
 from elastickv.storage.lmdb_copy import BLOCK_BYTES, LmdbCopy
+from elastickv.storage.lmdb_read_ahead import ReadAhead
 
 logger = logging.getLogger(__name__)
 
@@ -59,6 +61,22 @@ _UNSYNCED_BYTES = 16 << 20
 
 DATA_FILE = "data.mdb"
 LOCK_FILE = "lock.mdb"
+
+_DAMAGE = (
+    Corruption,
+    lmdb.BadTxnError,  # an earlier read of the transaction has met damage
+    lmdb.CorruptedError,
+    lmdb.CursorFullError,
+    lmdb.IncompatibleError,
+    lmdb.InvalidError,
+    lmdb.KeyExistsError,
+    lmdb.MapResizedError,
+    lmdb.NotFoundError,
+    lmdb.PageFullError,
+    lmdb.PageNotFoundError,
+    lmdb.VersionMismatchError,
+)
+"""No other process uses the file, and the binding returns None for a missing key. So only damage explains these."""
 
 
 class LmdbEnvironment:
@@ -78,6 +96,8 @@ class LmdbEnvironment:
         may grow up to `map_limit_bytes`.
         """
         self.directory = directory
+        self.on_damage: Callable[[str], None] = lambda reason: None
+        """Called before DamagedState is raised, on the same thread."""
         self.generation = 0
         """How often the environment was replaced. Transactions of an earlier generation are invalid."""
         self._databases = databases
@@ -139,18 +159,26 @@ class LmdbEnvironment:
                 return result
             except lmdb.MapFullError:
                 self._grow()
-            except lmdb.Error as error:
+            except (lmdb.Error, Corruption) as error:
                 self._recover()
                 raise self.translated(error, "a write") from error
 
     # -- copy, size and close -----------------------------------------------------------------------------------------
 
+    def read_ahead(self, transaction: ReadTransaction, database: bytes) -> ReadAhead:
+        """Raises lmdb.Error."""
+        record = transaction.get(database, db=self.handle(b"")) if database else None
+        return ReadAhead(self.directory / DATA_FILE, record or b"", transaction.stat(self.handle(database))["psize"])
+
     def copy(self) -> LmdbCopy:
-        """Return a compact copy of the latest state. It ends when the environment is closed or replaced."""
+        """Return a compact copy of the latest state. It ends when the environment is closed or replaced.
+
+        The pages of the first database are read ahead."""
         with self._replacing:
             self._ensure_open()
             try:
-                copy = LmdbCopy(self._environment, self._copies.discard)
+                ahead = partial(self.read_ahead, database=min(self._databases, default=b""))
+                copy = LmdbCopy(self._environment, self._copies.discard, ahead, self.damage)
             except lmdb.Error as error:
                 raise self.translated(error, "a read") from error
             self._copies.add(copy)
@@ -208,9 +236,9 @@ class LmdbEnvironment:
         transaction = self.begin(database)
         try:
             figures = transaction.stat(self.handle(database))
-        except lmdb.Error:
+        except lmdb.Error as error:
             if generation == self.generation:
-                raise
+                raise self.translated(error, "a read") from error
             return self.used_bytes(database)  # the writer's thread has replaced the environment
         finally:
             transaction.abort()
@@ -254,6 +282,9 @@ class LmdbEnvironment:
 
     def _open(self, size: int) -> tuple[lmdb.Environment, dict[bytes, lmdb._Database]]:
         """Open the environment. Raises lmdb.MemoryError when the map is too large; other errors are translated."""
+        file = self.directory / DATA_FILE
+        # New files have the format of LMDB 0.9, whatever the binding prefers. Others keep theirs.
+        version: dict[str, Any] = {} if file.exists() and file.stat().st_size else {"lib_version": 0}
         try:
             environment = lmdb.Environment(
                 str(self.directory),
@@ -263,6 +294,7 @@ class LmdbEnvironment:
                 max_spare_txns=1,
                 readahead=False,  # most reads are of single, random keys
                 mode=0o644,
+                **version,
             )
         except lmdb.MemoryError:
             raise
@@ -333,15 +365,21 @@ class LmdbEnvironment:
         self.generation += 1
         self._environment.close()
 
-    def translated(self, error: lmdb.Error, what: str) -> Exception:
+    def damage(self, error: Exception) -> DamagedState | None:
+        """If this error shows that the file is damaged, report that, and return the error to raise."""
+        if not isinstance(error, _DAMAGE):
+            return None
+        damage = DamagedState(f"the database in {self.directory} is damaged: {error}")
+        self.on_damage(damage.message)
+        return damage
+
+    def translated(self, error: Exception, what: str) -> Exception:
         """Convert an error of LMDB to an error of this project; `what` completes "the disk refused …"."""
         code = getattr(error, "code", 0)  # errors of the Python binding have none
         if code in DISK_ERRORS:
             return disk_error(f"{what} ({self.directory})", code)
-        if isinstance(
-            error, lmdb.CorruptedError | lmdb.PageNotFoundError | lmdb.InvalidError | lmdb.VersionMismatchError
-        ):
-            return Corruption(f"the database in {self.directory} is damaged: {error}")
+        if damage := self.damage(error):
+            return damage
         if isinstance(error, lmdb.PanicError):
             return KvError(Fault.DISK_FULL, f"the disk refused {what} ({self.directory}): {error}")
         if isinstance(error, lmdb.ReadersFullError):

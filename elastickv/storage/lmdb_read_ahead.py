@@ -8,7 +8,8 @@ a file that is larger than the memory. It is only advice: a page that is not as 
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
+from contextlib import suppress
 from itertools import islice
 from pathlib import Path
 from struct import Struct
@@ -38,7 +39,9 @@ class ReadAhead:
         """`database` is the record that describes it, from a transaction that stays open during the scan."""
         self._file = file
         self._page_bytes = page_bytes
-        self._depth, leaves, overflow, self._root = _DATABASE.unpack(database)
+        known = len(database) == _DATABASE.size  # LMDB 1.0 has another record
+        self._depth, leaves, overflow, self._root = _DATABASE.unpack(database) if known else (0, 0, 0, 0)
+        self._gap_pages = _GAP_PAGES
         # Only the leaves know the pages of large values, and reading them twice is not worth it for a few.
         self._large_values = overflow * 10 > leaves
 
@@ -65,6 +68,14 @@ class ReadAhead:
                 else:
                     return
 
+    def for_copy(self) -> Generator[int, None, None]:
+        """Request some pages in each step, and yield how many bytes they are in a compact copy."""
+        self._gap_pages = 0
+        with suppress(OSError), self._file.open("rb", buffering=0) as file:
+            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_RANDOM)
+            for _, size in self._requests(file.fileno()):
+                yield size
+
     def _requests(self, descriptor: int) -> Iterator[tuple[bytes, int]]:
         """Request some pages in each step. Yield the key from which on they are no longer needed, and their size."""
         try:
@@ -73,7 +84,7 @@ class ReadAhead:
                     start, size = first * self._page_bytes, (end - first) * self._page_bytes
                     os.posix_fadvise(descriptor, start, size, os.POSIX_FADV_WILLNEED)
                 yield key, sum(end - first for first, end in runs) * self._page_bytes
-        except (OSError, OverflowError, StructError, ValueError):
+        except (OSError, OverflowError, RecursionError, StructError, TypeError, ValueError):
             return
 
     def _walk(self, descriptor: int, number: int, depth: int) -> Iterator[tuple[bytes, list[Run]]]:
@@ -95,17 +106,17 @@ class ReadAhead:
                 (first,) = _PAGE_NUMBER.unpack_from(page, key_end)
                 yield key, [(first, first + (_PAGE.size + low - 1) // self._page_bytes + 1)]
         if children:
-            yield (key if depth == 2 else b""), _runs(children)
+            yield (key if depth == 2 else b""), _runs(children, self._gap_pages)
         if depth > 2 or self._large_values:
             for child in children:
                 yield from self._walk(descriptor, child, depth - 1)
 
 
-def _runs(pages: list[int]) -> list[Run]:
+def _runs(pages: list[int], gap_pages: int) -> list[Run]:
     pages = sorted(pages)
     runs = [(pages[0], pages[0] + 1)]
     for page in islice(pages, 1, None):
-        if page - runs[-1][1] <= _GAP_PAGES:
+        if page - runs[-1][1] <= gap_pages:
             runs[-1] = (runs[-1][0], page + 1)
         else:
             runs.append((page, page + 1))

@@ -6,14 +6,18 @@ few snapshots, for a short time. A snapshot becomes invalid when the environment
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, suppress
+from itertools import islice
 
 import lmdb
 
 from elastickv.errors import Fault, KvError
-from elastickv.storage.lmdb_env import DATA_FILE, LmdbEnvironment, ReadTransaction
-from elastickv.storage.lmdb_read_ahead import ReadAhead
+from elastickv.storage.checksums import NO_KEYS, checked
+from elastickv.storage.codec import Corruption
+from elastickv.storage.lmdb_env import LmdbEnvironment, ReadTransaction
+from elastickv.thresholds import THRESHOLDS
 
 Seek = Callable[["lmdb.Cursor[bytes]", bytes], bool]
 
@@ -22,8 +26,16 @@ class LmdbSnapshot:
     """Implements `engine.Snapshot`."""
 
     def __init__(
-        self, transaction: ReadTransaction, seek: Seek, seek_before: Seek, environment: LmdbEnvironment, database: bytes
+        self,
+        transaction: ReadTransaction,
+        seek: Seek,
+        seek_before: Seek,
+        environment: LmdbEnvironment,
+        database: bytes,
+        bound: bytes = NO_KEYS,
     ) -> None:
+        """The records before `bound` have checksums."""
+        self._bound = bound
         self.in_use: AbstractContextManager[object] = environment.in_use
         self._environment = environment
         self._database = database
@@ -33,44 +45,58 @@ class LmdbSnapshot:
 
     def get(self, key: bytes) -> bytes | None:
         try:
-            return self._transaction.get(key) if key else None
-        except lmdb.Error as error:
-            raise _invalid() from error
+            value = self._transaction.get(key) if key else None
+            return value if value is None or key >= self._bound else checked(key, value)
+        except (lmdb.Error, Corruption) as error:
+            raise self._environment.damage(error) or _invalid() from error
 
     def scan(self, start: bytes, end: bytes, *, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]:
         if end and end <= start:
             return
         try:
             cursor = self._transaction.cursor()
-            if reverse:
-                if not self._seek_before(cursor, end):
+            if not (self._seek_before(cursor, end) if reverse else self._seek(cursor, start)):
+                return
+            for key, stored in cursor.iterprev() if reverse else cursor.iternext():
+                # Also that of the first key beyond the range, which may be there because it is damaged.
+                value = checked(key, stored) if key < self._bound else stored
+                if (key < start) if reverse else (end and key >= end):
                     return
-                for pair in cursor.iterprev():
-                    if pair[0] < start:
-                        return
-                    yield pair
-            else:
-                if not self._seek(cursor, start):
-                    return
-                for pair in cursor.iternext():
-                    if end and pair[0] >= end:
-                        return
-                    yield pair
-        except lmdb.Error as error:
-            raise _invalid() from error
+                yield key, value
+        except (lmdb.Error, Corruption) as error:
+            raise self._environment.damage(error) or _invalid() from error
 
     def everything(self) -> Iterator[tuple[bytes, bytes]]:
-        """Like a scan of all keys, but faster when the file is not in the page cache."""
+        """Like a scan of all keys, but faster when the file is not in the page cache. It also notices records
+        that are missing, or not in their order."""
         try:
-            record = self._transaction.get(self._database, db=self._environment.handle(b""))
-            page_bytes = self._transaction.stat(self._environment.handle(self._database))["psize"]
+            left = self._transaction.stat(self._environment.handle(self._database))["entries"]
+            ahead = self._environment.read_ahead(self._transaction, self._database)
         except (lmdb.Error, KeyError) as error:
-            raise _invalid() from error
-        file = self._environment.directory / DATA_FILE
+            raise self._environment.damage(error) or _invalid() from error
+        last = b""
         try:
-            yield from ReadAhead(file, record or b"", page_bytes).beside(self.scan(b"", b""))
+            for pair in ahead.beside(self.scan(b"", b"")):
+                if pair[0] <= last:
+                    raise self._environment.translated(Corruption("its keys are not in order"), "a read")
+                last = pair[0]
+                left -= 1
+                yield pair
         except FileNotFoundError as error:
             raise _invalid() from error
+        if left:
+            with suppress(lmdb.Error):  # a scan may also end because its transaction does
+                self._transaction.id()
+                raise self._environment.translated(Corruption("it has a wrong number of records"), "a read")
+            raise _invalid()
+
+    def check(self, stop: threading.Event) -> None:
+        """Read everything, on any thread, unless `stop` is set before. Raises DamagedState."""
+        pairs = self.everything()
+        while not stop.is_set():
+            with self.in_use:
+                if not sum([1 for _ in islice(pairs, THRESHOLDS.past_step_pairs)]):
+                    return
 
     def close(self) -> None:
         self._transaction.abort()

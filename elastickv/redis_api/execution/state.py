@@ -224,12 +224,14 @@ class ServerState:
 
     def reload(self) -> None:
         """Read everything again that is cached from the view, because writes were dropped or the leader has changed."""
-        self.databases.load()
-        self.shared.reload()
-        self.users.reload()
-        self.memory.begin()
-        self.scripts.reset()
-        self.update_growth_refusal()
+        try:
+            self.databases.load()
+        finally:  # also with a damaged state, no change of the users may stay that was not committed
+            self.shared.reload()
+            self.users.reload()
+            self.memory.begin()
+            self.scripts.reset()
+            self.update_growth_refusal()
 
     @property
     def node_secret(self) -> bytes:

@@ -84,11 +84,11 @@ class Databases:
         self.dirty.clear()
         self.reservoirs.clear()
         self.clearing.reset()
+        self._followed = None
         seed = self.view.get(_SEED_KEY)
         if seed is None and self.view.writable:
             seed = u64(self.rng.getrandbits(64))
             self.view.put(_SEED_KEY, seed)
-        self._followed = None
         self._use(seed or u64(0), self.view.get(_CATALOG_KEY))
 
     def touch(self, name: bytes) -> None:
@@ -120,9 +120,9 @@ class Databases:
         view = self.view
         found = (view.get_often(_SEED_KEY), view.get_often(_CATALOG_KEY))
         if found != self._followed:
-            self._followed = found
             self.dirty.clear()
             self._use(found[0] or u64(0), found[1])
+            self._followed = found
 
     def _use(self, seed: bytes, catalog: bytes | None) -> None:
         self.view.hash_seed = read_u64(seed)

@@ -25,6 +25,7 @@ from elastickv.kv.layers import Layer, Puts
 from elastickv.kv.state_machine import TIMESTAMP_KEY, merge_entries
 from elastickv.raft.confchange import changed, from_conf_state, to_conf_state
 from elastickv.raft.types import ConfChange, ConfState, Entry, EntryKind, HardState, Member, SnapshotMeta
+from elastickv.storage import damage
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.codec import decode_conf_change
 from elastickv.storage.data_dir import IDENTITY, DataDirectory, DataDirectoryError, has_data
@@ -93,7 +94,7 @@ def restore(
             header = reader.header
             with closing(LmdbEngine(directory.state_dir)) as engine:
                 for puts in _batches(reader.pairs()):
-                    engine.write(WriteBatch(Applied(), puts))
+                    engine.write(WriteBatch(Applied(), puts, format_version=header.format_version))
                 mark = Applied(header.index, header.term, ConfState(format_version=header.format_version))
                 for entries in _collected(later):
                     mark = _apply(engine, mark, entries)
@@ -171,6 +172,8 @@ def _opened(path: Path) -> Iterator[tuple[DataDirectory, LmdbEngine, DiskLog]]:
         node_id = str(orjson.loads((path / IDENTITY).read_bytes())["node_id"])
     except (OSError, ValueError, KeyError, TypeError):
         raise DataDirectoryError(f"{path} is not the data directory of a node: {IDENTITY} cannot be read") from None
+    if reason := damage.recorded(path / "state"):
+        raise DataDirectoryError(f"{path} cannot be used, because its state is damaged: {reason}")
     with (
         closing(DataDirectory.open(path, node_id)) as directory,
         closing(LmdbEngine(directory.state_dir)) as engine,

@@ -6,6 +6,7 @@ python -m tests.kit.sim --forwarding --seeds 20000               short runs that
 python -m tests.kit.sim --server --seeds 20000                   short runs of all commands, compared with Valkey
 python -m tests.kit.sim --links --seeds 1000                     lasting faults of the network; ready nodes must serve
 python -m tests.kit.sim --founding --seeds 1000                  several nodes have --raftBootstrap
+python -m tests.kit.sim --damage --seeds 1000                    like --server, and one state must be repaired
 """
 
 from __future__ import annotations
@@ -35,6 +36,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     kinds.add_argument("--server", dest="kind", action="store_const", const="server", help="test the whole server")
     kinds.add_argument("--links", dest="kind", action="store_const", const="links", help="test links and readiness")
     kinds.add_argument("--founding", dest="kind", action="store_const", const="founding", help="test --raftBootstrap")
+    kinds.add_argument("--damage", dest="kind", action="store_const", const="damage", help="test damaged states")
     parser.set_defaults(kind="")
     options = parser.parse_args(argv)
     if options.show:

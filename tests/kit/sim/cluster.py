@@ -87,6 +87,7 @@ def without_collections() -> Iterator[None]:
 class Cluster:
     judges_readiness = False
     """Where nothing asks for it, its timer would only cost time."""
+    compare_seconds = 86400.0
 
     def __init__(
         self,

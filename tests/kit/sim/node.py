@@ -264,7 +264,10 @@ class SimNode:
             dynamo=DynamoSettings(address=Address("127.0.0.1", self.redis_port + 1000)),
             metrics=MetricsSettings(address=None, console=False),
             storage=StorageSettings(
-                flush_interval=profile.flush_seconds, map_bytes=64 << 20, reserve_bytes=RESERVE_BYTES
+                flush_interval=profile.flush_seconds,
+                map_bytes=64 << 20,
+                reserve_bytes=RESERVE_BYTES,
+                compare_interval=cluster.compare_seconds,
             ),
             node=NodeSettings(request_timeout=profile.request_seconds),
         )

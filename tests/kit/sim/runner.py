@@ -16,6 +16,7 @@ from itertools import islice
 from multiprocessing import get_context
 
 from tests.kit.sim.cluster import Cluster, Result, without_collections
+from tests.kit.sim.damage import DamageCluster
 from tests.kit.sim.forwarding.cluster import ForwardingCluster
 from tests.kit.sim.founding import FoundingCluster
 from tests.kit.sim.links.cluster import LinksCluster
@@ -23,7 +24,13 @@ from tests.kit.sim.server.cluster import ServerCluster
 from tests.kit.sim.violation import Violation
 
 MISFITS = (TypeError, AttributeError, NameError, ImportError)
-KINDS = {"forwarding": ForwardingCluster, "server": ServerCluster, "links": LinksCluster, "founding": FoundingCluster}
+KINDS = {
+    "forwarding": ForwardingCluster,
+    "server": ServerCluster,
+    "links": LinksCluster,
+    "founding": FoundingCluster,
+    "damage": DamageCluster,
+}
 SECONDS = 10.0
 """Virtual seconds with faults in one run."""
 BATCH = 5

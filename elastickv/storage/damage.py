@@ -1,0 +1,106 @@
+"""What a node knows about damage of its state across restarts.
+
+The file state/damaged has the reason, until a snapshot replaces the state. While it exists, the node does not open the
+state, because LMDB may end the process when it meets a damaged page.
+
+If the process has ended like that, its last words are in the file LOCK. The next start then lets a child process read
+the state. A crash alone proves nothing: a request that crashes one node after the other must not condemn all copies.
+"""
+
+from __future__ import annotations
+
+import faulthandler
+import logging
+import os
+import signal
+import subprocess
+import sys
+import threading
+from contextlib import closing, suppress
+from pathlib import Path
+from typing import Final
+
+from elastickv.storage.codec import DamagedState
+from elastickv.storage.data_dir import DataDirectory
+from elastickv.storage.durable import remove_tree, write_file
+from elastickv.storage.lmdb_engine import LmdbEngine
+
+_log = logging.getLogger(__name__)
+
+FILE: Final = "damaged"
+_CRASHES: Final = (signal.SIGSEGV, signal.SIGBUS, signal.SIGABRT, signal.SIGFPE, signal.SIGILL)
+_DAMAGED_EXIT_CODE: Final = 3
+
+
+def recorded(state_dir: Path) -> str:
+    """Return why the state is damaged; empty when no damage is known."""
+    try:
+        return (state_dir / FILE).read_text(encoding="utf-8", errors="replace").strip() or "no reason is recorded"
+    except FileNotFoundError:
+        return ""
+
+
+def record(state_dir: Path, reason: str) -> None:
+    """An empty reason says that the state is sound. If this fails, the damage is found, or repaired, once more."""
+    try:
+        if reason:
+            write_file(state_dir / FILE, f"{reason}\n".encode(errors="replace"))
+        else:
+            remove_tree(state_dir / FILE)
+    except OSError as error:
+        _log.error("%s cannot be changed: %s", state_dir / FILE, error.strerror)
+
+
+def note_crashes(data_dir: Path) -> None:
+    """From now on, leave a report when a signal such as SIGSEGV ends this process. Needs an existing directory."""
+    with suppress(OSError):
+        faulthandler.enable(os.fdopen(os.open(data_dir / "LOCK", os.O_WRONLY | os.O_APPEND), "wb"), all_threads=False)
+
+
+def check_after_crash(data_dir: Path, node_id: str) -> None:
+    """If the last process has crashed, find out whether its state is damaged. Raises DataDirectoryError."""
+    try:
+        report = (data_dir / "LOCK").read_text(encoding="utf-8", errors="replace").partition("Fatal Python error: ")[2]
+    except OSError:
+        return
+    if not report:
+        return
+    with closing(DataDirectory.open(data_dir, node_id)) as directory:
+        _log.error("the last process of this node has crashed, so its state is checked: %s", report.strip())
+        if not recorded(directory.state_dir):
+            record(directory.state_dir, examine(directory.state_dir))
+
+
+def examine(state_dir: Path) -> str:
+    """Let a child process read a state that is not in use. Return why it is damaged; empty when it seems sound."""
+    child = subprocess.run(
+        [sys.executable, "-P", "-m", __name__, state_dir],
+        env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)},
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        errors="replace",
+        check=False,
+    )
+    if child.returncode == _DAMAGED_EXIT_CODE:
+        return child.stdout.strip()
+    if -child.returncode in _CRASHES:
+        return f"reading the database in {state_dir} ends a process with {signal.Signals(-child.returncode).name}"
+    if child.returncode:
+        _log.error("the state could not be checked (exit code %d): %s", child.returncode, child.stderr.strip())
+    return ""
+
+
+def _read_everything(state_dir: Path) -> int:
+    try:
+        with closing(LmdbEngine(state_dir)) as engine, closing(engine.copy()) as copy:
+            engine.snapshot().check(threading.Event())
+            copy.read(sys.maxsize, 1, threading.Event())  # this also reads the list of free pages
+    except DamagedState as error:
+        sys.stdout.write(error.message)
+        return _DAMAGED_EXIT_CODE
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(_read_everything(Path(sys.argv[1])))
