@@ -58,12 +58,15 @@ READER_TABLE_BYTES = 64 << 10
 
 _UNSYNCED_BYTES = 16 << 20
 """A copy is synced in steps, because syncs of the log may have to wait for all that the disk has not written yet."""
+_MOST_UNWRITTEN_BYTES = 16 << 30
+"""A sound file may lack its last pages, if one transaction has taken and freed them."""
 
 DATA_FILE = "data.mdb"
 LOCK_FILE = "lock.mdb"
 
 _DAMAGE = (
     Corruption,
+    lmdb.BadDbiError,  # the record of a database cannot be found
     lmdb.BadTxnError,  # an earlier read of the transaction has met damage
     lmdb.CorruptedError,
     lmdb.CursorFullError,
@@ -311,6 +314,9 @@ class LmdbEnvironment:
 
     def _grow(self) -> None:
         size = self.map_bytes()
+        claimed = self._environment.info()["last_pgno"] * self._environment.stat()["psize"]
+        if claimed > (self.directory / DATA_FILE).stat().st_size + _MOST_UNWRITTEN_BYTES:
+            raise self.translated(Corruption("its last page is far beyond the end of the file"), "a write")
         larger = min(_whole_pages(size * 2), self._map_limit)
         if larger <= size:
             raise KvError(Fault.DISK_FULL, f"{self.directory} has reached its limit of {size} bytes")
@@ -367,7 +373,8 @@ class LmdbEnvironment:
 
     def damage(self, error: Exception) -> DamagedState | None:
         """If this error shows that the file is damaged, report that, and return the error to raise."""
-        if not isinstance(error, _DAMAGE):
+        # For a wrong version in the header, the binding has neither a class nor a code.
+        if not isinstance(error, _DAMAGE) and "LMDB data format" not in str(error):
             return None
         damage = DamagedState(f"the database in {self.directory} is damaged: {error}")
         self.on_damage(damage.message)

@@ -1,0 +1,36 @@
+"""Damage in the structure of a state, which the checksum of a record that is read does not show."""
+
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from elastickv.storage.codec import DamagedState
+from elastickv.storage.engine import Applied, WriteBatch
+from elastickv.storage.lmdb_engine import LmdbEngine
+from tests.kit.clusters.damage import PAGE, StateFile
+
+RECORDS = {b"key-%03d" % number: bytes(100) for number in range(200)}
+
+
+@pytest.fixture
+def file(tmp_path: Path) -> StateFile:
+    with closing(LmdbEngine(tmp_path)) as engine:
+        engine.write(WriteBatch(Applied(1, 1), dict(RECORDS), format_version=3))
+    return StateFile(tmp_path)
+
+
+@pytest.mark.parametrize("offset", [20, 139], ids=["version", "last page"])
+def test_a_damaged_header(tmp_path: Path, file: StateFile, offset: int) -> None:
+    for start in (0, PAGE):
+        file.flip(start + offset, 0x10)
+    with pytest.raises(DamagedState), closing(LmdbEngine(tmp_path)) as engine:
+        engine.write(WriteBatch(Applied(2, 1), dict(RECORDS)))
+
+
+def test_a_damaged_name_of_a_database(tmp_path: Path, file: StateFile) -> None:
+    with closing(LmdbEngine(tmp_path)) as engine:
+        for offset in file.find(b"mark"):
+            file.flip(offset, 1)
+        with pytest.raises(DamagedState):
+            engine.refresh()
