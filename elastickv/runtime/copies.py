@@ -67,7 +67,7 @@ async def digest_of(replica: Replica, state: PastState) -> Digest:
     def calculate() -> Digest:
         total = xxhash.xxh3_128()
         keys = 0
-        for step in state.steps():
+        for step in state.steps(look_up=True):
             keys += len(step)
             for key, value in step:
                 total.update(encode_lengths(key, value) + key)

@@ -65,13 +65,15 @@ class PastState:
         self._buffer = replica.view.buffer.copy(self._flushed)
         self._first = flushing.buffering.end.mark.index + 1
 
-    def steps(self) -> Iterator[list[Pair]]:
+    def steps(self, *, look_up: bool = False) -> Iterator[list[Pair]]:
         """Yield all pairs, some at a time, in the order of the keys. Call this on a worker thread, after `on_disk`.
 
+        For `look_up`, see `LmdbSnapshot.everything`.
         Raises KvError: COMPACTED, or OVERLOAD when the database was replaced meanwhile.
         """
         newer = _changes(self._log, self._first, self.index, self.stop)
-        pairs = merged([newer], self._buffer.over(self._flushed.everything()), b"", b"", lambda _: None, reverse=False)
+        flushed = self._flushed.everything(look_up=look_up)
+        pairs = merged([newer], self._buffer.over(flushed), b"", b"", lambda _: None, reverse=False)
         while True:
             # Only the processor's time counts: clients lose nothing while the disk or the receiver is awaited.
             began = time.thread_time()

@@ -66,9 +66,10 @@ class LmdbSnapshot:
         except (lmdb.Error, Corruption) as error:
             raise self._environment.damage(error) or _invalid() from error
 
-    def everything(self) -> Iterator[tuple[bytes, bytes]]:
+    def everything(self, *, look_up: bool = False) -> Iterator[tuple[bytes, bytes]]:
         """Like a scan of all keys, but faster when the file is not in the page cache. It also notices records
-        that are missing, or not in their order."""
+        that are missing, or not in their order. With `look_up`, it notices those that `get` misses because of a
+        damaged key in a branch page, which no scan reads."""
         try:
             left = self._transaction.stat(self._environment.handle(self._database))["entries"]
             ahead = self._environment.read_ahead(self._transaction, self._database)
@@ -80,10 +81,12 @@ class LmdbSnapshot:
                 if pair[0] <= last:
                     raise self._environment.translated(Corruption("its keys are not in order"), "a read")
                 last = pair[0]
+                if look_up and self._transaction.get(last) is None:
+                    raise self._environment.translated(Corruption("a record cannot be found by its key"), "a read")
                 left -= 1
                 yield pair
-        except FileNotFoundError as error:
-            raise _invalid() from error
+        except (FileNotFoundError, lmdb.Error) as error:
+            raise self._environment.damage(error) or _invalid() from error
         if left:
             with suppress(lmdb.Error):  # a scan may also end because its transaction does
                 self._transaction.id()
@@ -92,7 +95,7 @@ class LmdbSnapshot:
 
     def check(self, stop: threading.Event) -> None:
         """Read everything, on any thread, unless `stop` is set before. Raises DamagedState."""
-        pairs = self.everything()
+        pairs = self.everything(look_up=True)
         while not stop.is_set():
             with self.in_use:
                 if not sum([1 for _ in islice(pairs, THRESHOLDS.past_step_pairs)]):

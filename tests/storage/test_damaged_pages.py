@@ -1,5 +1,6 @@
 """Damage in the structure of a state, which the checksum of a record that is read does not show."""
 
+import threading
 from contextlib import closing
 from pathlib import Path
 
@@ -34,3 +35,13 @@ def test_a_damaged_name_of_a_database(tmp_path: Path, file: StateFile) -> None:
             file.flip(offset, 1)
         with pytest.raises(DamagedState):
             engine.refresh()
+
+
+@pytest.mark.parametrize("letter", [b"a", b"z"])
+def test_a_check_finds_a_damaged_key_in_a_branch(tmp_path: Path, file: StateFile, letter: bytes) -> None:
+    (branch,) = [page for page, kind in file.pages().items() if kind == "branch"]
+    file.write(list(file.nodes(branch))[1] + 8, letter)
+    with closing(LmdbEngine(tmp_path)) as engine, closing(engine.snapshot()) as state:
+        assert dict(state.everything()) == RECORDS
+        with pytest.raises(DamagedState, match="cannot be found by its key"):
+            state.check(threading.Event())
