@@ -52,8 +52,13 @@ class LmdbEngine:
         map_limit_bytes: int = MAP_LIMIT_BYTES,
         first_map_bytes: int | None = None,
         on_damage: Callable[[str], None] | None = None,
+        vital_byte: int = -1,
     ) -> None:
-        """Once the engine is open, `on_damage` is called before DamagedState is raised, on the same thread."""
+        """Once the engine is open, `on_damage` is called before DamagedState is raised, on the same thread.
+
+        A record with a damaged key seems to be missing. `get` rules that out for keys that begin with `vital_byte`."""
+        self._vital_byte = vital_byte
+        self._absent: set[bytes] = set()
         self._environment = LmdbEnvironment(
             directory,
             databases=(DATA, MARK),
@@ -76,14 +81,30 @@ class LmdbEngine:
     def get(self, key: bytes) -> bytes | None:
         try:
             value = self._get(key)
-            if value is not None and (self._bound is ALL_KEYS or key < self._bound):
-                return checked(key, value)
-            return value
+            if value is not None:
+                return checked(key, value) if self._bound is ALL_KEYS or key < self._bound else value
+            if key and key[0] == self._vital_byte and key not in self._absent:
+                self._confirm_absence(key)
+            return None
         except (lmdb.Error, Corruption) as error:
             if not key:
                 return None
             self._refresh_if_replaced(error)
             return self.get(key)
+
+    def _confirm_absence(self, key: bytes) -> None:
+        """A search that a damaged key has misled ends beside that key, or between records that do not enclose `key`."""
+        cursor = self._transaction.cursor()
+        after = [cursor.item()] if seek(cursor, key) else []
+        before = [cursor.item()] if seek_before(cursor, key) else []
+        for neighbour, stored in before + after:
+            if neighbour < self._bound:
+                checked(neighbour, stored)
+        if (before and before[0][0] >= key) or (after and after[0][0] <= key):
+            raise Corruption("a record cannot be found by its key")
+        if len(self._absent) >= THRESHOLDS.often_read_records:
+            self._absent.clear()
+        self._absent.add(key)
 
     def scan(self, start: bytes, end: bytes, *, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]:
         if end and end <= start:
@@ -96,6 +117,7 @@ class LmdbEngine:
         self._transaction.abort()
         self._transaction = fresh
         self._get = fresh.get
+        self._absent.clear()
 
     @property
     def lacks_checksums(self) -> bool:

@@ -45,3 +45,19 @@ def test_a_check_finds_a_damaged_key_in_a_branch(tmp_path: Path, file: StateFile
         assert dict(state.everything()) == RECORDS
         with pytest.raises(DamagedState, match="cannot be found by its key"):
             state.check(threading.Event())
+
+
+@pytest.mark.parametrize("letter", [b"a", b"z"])
+@pytest.mark.parametrize("kind", ["branch", "leaf"])
+def test_vital_records_never_seem_missing(tmp_path: Path, file: StateFile, kind: str, letter: bytes) -> None:
+    nodes = max((list(file.nodes(page)) for page, found in file.pages().items() if found == kind), key=len)
+    with closing(LmdbEngine(tmp_path, vital_byte=ord("k"))) as engine:
+        assert {engine.get(key) for key in (b"k", b"k" * 511, *(key + b"!" for key in RECORDS))} == {None}
+        file.write(nodes[len(nodes) // 2] + 8, letter)
+        outcomes = set()
+        for key in RECORDS:
+            try:
+                outcomes.add(engine.get(key))
+            except DamagedState:
+                outcomes.add("damaged")
+        assert outcomes == {bytes(100), "damaged"}
