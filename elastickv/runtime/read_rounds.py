@@ -77,7 +77,9 @@ class ReadRounds:
         ticket = self._started.pop(context, None)
         if ticket is None:
             return
-        if index <= self._replica.machine.index and not self._replica.awaits_snapshot:
+        if isinstance(ticket, ReadRound) and self._replica.damage:
+            self._executor.read_failed(ticket, KvError(Fault.NOT_LEADER))  # its clients must not wait for the repair
+        elif index <= self._replica.machine.index and not self._replica.awaits_snapshot:
             self._release(ticket, cluster_ms)
         else:
             self._unapplied.append((index, ticket, cluster_ms))
