@@ -145,7 +145,7 @@ def wait(call: Call) -> Reply:
     return Later(_wait(call.session, number, _rest_of(call, timeout)))
 
 
-@command("waitaof", arity=4, flags=Flag.NOSCRIPT | Flag.BLOCKING, group="generic", categories=("connection",))
+@command("waitaof", arity=4, flags=Flag.BLOCKING, group="generic", categories=("connection",))
 def waitaof(call: Call) -> Reply:
     """Waits until more members have synced the client's writes. This is the same as WAIT, because a member acknowledges
     only entries that it has synced."""

@@ -17,3 +17,8 @@ async def test_waitaof() -> None:
         ]:
             client.send(command)
             assert await client.reader.readline() == text
+
+
+async def test_a_script_does_not_wait() -> None:
+    async with RedisNode() as node, connected(node.port) as client:
+        assert await client.call("EVAL", "return redis.call('WAITAOF', 1, 5, 0)", 0) == [1, 0]
