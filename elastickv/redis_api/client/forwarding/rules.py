@@ -17,6 +17,20 @@ def watches(commands: list[Words]) -> bool:
     return any(argv[0].lower() == b"watch" for argv in commands)
 
 
+def _block_option(argv: Words) -> bytes | None:
+    """The value of BLOCK in XREAD or XREADGROUP. Groups, consumers and keys may have the names of options."""
+    found: bytes | None = None
+    at = 1
+    while at + 1 < len(argv):
+        option = argv[at].upper()
+        if option == b"STREAMS":
+            break
+        if option == b"BLOCK":
+            found = argv[at + 1]
+        at += {b"NOACK": 1, b"GROUP": 3}.get(option, 2)
+    return found
+
+
 class ForwardingRules:
     """Derives the rules from the command table, for commands and transactions."""
 
@@ -96,11 +110,11 @@ class ForwardingRules:
         """Return the timeout of a command that may wait for data, and otherwise 0."""
         if not self.may_wait(argv):
             return 0.0
-        words = [word.lower() for word in argv]
+        name = argv[0].lower()
         try:
-            if words[0].startswith(b"xread"):
-                return int(words[words.index(b"block") + 1]) / 1000 or inf
-            return max(0.0, float(words[1 if words[0].endswith(b"mpop") else -1]) or inf)
+            if name.startswith(b"xread"):
+                return int(_block_option(argv) or b"") / 1000 or inf
+            return max(0.0, float(argv[1 if name.endswith(b"mpop") else -1]) or inf)
         except (ValueError, IndexError, OverflowError):
             return 0.0
 
@@ -111,7 +125,4 @@ class ForwardingRules:
         route = self._router.get(argv)
         if route is None or not route.blocking or Flag.REPEATABLE in route.command.flags:
             return False
-        if route.name not in ("xread", "xreadgroup"):
-            return True
-        options = [word.upper() for word in argv[1:]]
-        return b"BLOCK" in options[: options.index(b"STREAMS") if b"STREAMS" in options else None]
+        return route.name not in ("xread", "xreadgroup") or _block_option(argv) is not None
