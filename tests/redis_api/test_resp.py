@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import encode
-from elastickv.redis_api.codecs.resp import INLINE_MAX_BYTES, Parser, Words, encode_command, split_words
+from elastickv.redis_api.codecs.resp import INLINE_MAX_BYTES, REFUSED, Parser, Words, encode_command, split_words
 from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.references.redis_server import RedisReference
 
@@ -177,6 +177,12 @@ MALFORMED = [
     b"*1\r\n$4x\r\nPING\r\n",
     b"*1\r\n$99999999999\r\n",
     b"*1\r\n\r\n",
+    b"*1\rx$4\r\nPING\r\n",
+    b"*x\rx",
+    b"*1\r\n$4\rxPING\r\n",
+    b"*1\r\n+4\rxPING\r\n",
+    b"*1\r\n$4\r\nPINGx\n",
+    b"*1\r\n$4\r\nPING\rx",
     b'ECHO "abc\r\n',
     b"*" + b"1" * (INLINE_MAX_BYTES + 10),
     b"*1\r\n$" + b"1" * (INLINE_MAX_BYTES + 10),
@@ -192,6 +198,18 @@ def test_errors_are_those_of_redis(stream: bytes, redis_reference: RedisReferenc
     assert BlockingClient(redis_reference.port).exchange(b"PING\r\n" + stream) == b"+PONG\r\n" + encode(
         RedisError(b"ERR " + error)
     )
+
+
+@pytest.mark.parametrize("too_large", [False, True])
+def test_other_bytes_in_place_of_a_crlf_are_refused_in_any_pieces(too_large: bool) -> None:
+    valid = encode_command([b"SET", b"", b"value"])
+    for at in (at for at, byte in enumerate(valid) if byte in b"\r\n"):
+        data = valid[:at] + b"x" + valid[at + 1 :] + b"PING\r\n"
+        for cuts in itertools.combinations(range(len(data)), 2):
+            parser = Parser(usual_bytes=4, refusal=lambda *_: b"too large" if too_large else b"")
+            found = [argv for chunk in pieces(data, list(cuts)) for argv in parser.feed(chunk)]
+            assert parser.error
+            assert found in ([], [[REFUSED, b"too large"]])
 
 
 def test_empty_commands_are_skipped() -> None:

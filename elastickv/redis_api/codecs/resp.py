@@ -11,9 +11,8 @@ There are three parsers for the same format:
   with CRLF, and malformed input. It keeps its state between chunks, and copies the chunks of a long value only once, so
   the time is linear, however the input is divided.
 
-Rules, limits and error texts are those of Redis 7.2 (`processMultibulkBuffer`, `processInlineBuffer`, `sdssplitargs`).
-Like Redis, the parser does not check the byte after a CR and the two bytes after a value. It allocates no memory for
-announced lengths: `*1000000` costs nothing before the words arrive.
+Rules, limits and error texts are those of Valkey 9.1, which also refuses other bytes in place of a CRLF. The parser
+allocates no memory for announced lengths: `*1000000` costs nothing before the words arrive.
 """
 
 from __future__ import annotations
@@ -33,6 +32,8 @@ UNAUTHENTICATED_BULK: Final = 16384
 UNAUTHENTICATED_COMMANDS: Final = 256
 """The number of commands that are parsed at once before authentication, because the connection may be closed soon."""
 _MAY_AUTHENTICATE: Final = frozenset({b"auth", b"hello", b"elastickv.session", b"elastickv.peer"})
+
+_INVALID_CRLF: Final = b"invalid CRLF in request"
 
 _HEADERS: Final = tuple(b"$%d" % length for length in range(2048))
 _COUNTS: Final = {b"*%d" % count: count for count in range(1, 1025)}
@@ -158,13 +159,8 @@ class Parser:
             self._at = 0
             return commands
         if self._bulk >= 0:
-            if data and not self._discarding:
-                self._chunks.append(data)
-            self._have += len(data)
-            beyond = self._have - self._bulk - 2
+            beyond = self._continue_word(data)
             if beyond < 0:
-                if self._have > THRESHOLDS.joined_word_bytes and self._have <= self._bulk and not self._discarding:
-                    self._copy_chunks()
                 return commands
             if self._discarding:
                 self.missing -= 1
@@ -215,6 +211,20 @@ class Parser:
         self.waiting = commands[-1][0].lower() in _MAY_AUTHENTICATE or len(commands) >= UNAUTHENTICATED_COMMANDS
         return self.waiting
 
+    def _continue_word(self, data: bytes) -> int:
+        """Take a chunk of an incomplete word. Returns the number of bytes after its CRLF; negative if there is none."""
+        left = self._bulk - self._have
+        if left < len(data):
+            ending = b"\r" + data[:1] if left < 0 else data[left : left + 2]
+            if not b"\r\n".startswith(ending):
+                return self._fail(_INVALID_CRLF, -1)
+        self._have += len(data)
+        if data and not self._discarding:
+            self._chunks.append(data)
+            if THRESHOLDS.joined_word_bytes < self._have <= self._bulk:
+                self._copy_chunks()
+        return self._have - self._bulk - 2
+
     def _copy_chunks(self) -> Builder:
         builder = self._builder
         if builder is None:
@@ -250,6 +260,8 @@ class Parser:
             line_end = self._line_end(data, position, b"too big mbulk count string")
             if line_end < 0:
                 return end
+            if data[line_end + 1] != _LF:
+                return self._fail(_INVALID_CRLF, end)
             count = string_to_integer(data[position + 1 : line_end])
             if count is None or count > INT_MAX:
                 return self._fail(b"invalid multibulk length", end)
@@ -272,6 +284,8 @@ class Parser:
                 return end
             if data[position] != _DOLLAR:
                 return self._fail(b"expected '$', got '%c'" % data[position], end)
+            if data[line_end + 1] != _LF:
+                return self._fail(_INVALID_CRLF, end)
             length = string_to_integer(data[position + 1 : line_end])
             if length is None or length < 0 or length > self.max_bulk_bytes:
                 return self._fail(b"invalid bulk length", end)
@@ -283,11 +297,15 @@ class Parser:
             position = line_end + 2
             after = position + length
             if after + 2 > end:
+                if after < end and data[after] != _CR:
+                    return self._fail(_INVALID_CRLF, end)
                 self._bulk = length
                 self._have = end - position
                 if position < end and not self._discarding:
                     self._chunks.append(data[position:])
                 return end
+            if data[after] != _CR or data[after + 1] != _LF:
+                return self._fail(_INVALID_CRLF, end)
             if not self._discarding:
                 argv.append(data[position:after])
             position = after + 2
@@ -359,8 +377,7 @@ class Parser:
 
     def _fail(self, error: bytes, position: int) -> int:
         self.error = b"Protocol error: " + error
-        self.rest = b""
-        self._argv = []
+        self.clear()
         self.missing = 0
         return position
 
@@ -418,6 +435,7 @@ def _fast(data: bytes, position: int, commands: list[Words]) -> int:
 _STAR: Final = ord("*")
 _DOLLAR: Final = ord("$")
 _CR: Final = ord("\r")
+_LF: Final = ord("\n")
 _THREE: Final = ord("3")
 
 _blank_lines: Final = re.compile(rb"\s*\n").match
