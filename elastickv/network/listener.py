@@ -5,12 +5,14 @@ from __future__ import annotations
 import asyncio
 import errno
 import logging
+import math
 import socket
 from collections.abc import Callable
 from typing import Any, Final
 
 from elastickv.network.addresses import addresses, is_absent
 from elastickv.network.tls import Port, Tls, reason_of
+from elastickv.network.tls_shutdown import TlsShutdown
 from elastickv.process.descriptors import is_scarce
 
 log = logging.getLogger(__name__)
@@ -18,8 +20,6 @@ log = logging.getLogger(__name__)
 SILENCE_SECONDS: Final = 10.0
 """A client that has sent nothing for this time does not use TLS, because TLS clients begin at once."""
 HANDSHAKE_SECONDS: Final = 10.0
-SHUTDOWN_SECONDS: Final = 1.0
-"""How long a closed TLS connection waits for the client to close it, too."""
 REPORT_SECONDS: Final = 1.0
 """The log has at most one line about refused clients in this time, so that strangers cannot flood it."""
 TLS_REQUIRED: Final = (
@@ -50,6 +50,7 @@ class Listener:
         """Connections whose first byte or TLS handshake is not there yet."""
         self._reported_at = float("-inf")
         self._turn = asyncio.Lock()
+        self._shutdown = TlsShutdown()
 
     async def start(self, host: str, port: int, backlog: int = 511) -> int:
         """Listen, and return the port, which the system chooses if `port` is 0. Raises OSError."""
@@ -126,13 +127,14 @@ class Listener:
                 async with self._turn:
                     # One handshake in each turn of the event loop, because each needs milliseconds of CPU time.
                     await asyncio.sleep(0)
-                await self._loop.connect_accepted_socket(
+                transport, _ = await self._loop.connect_accepted_socket(
                     self._protocol,
                     connection,
                     ssl=tls.server(self._kind),
                     ssl_handshake_timeout=HANDSHAKE_SECONDS,
-                    ssl_shutdown_timeout=SHUTDOWN_SECONDS,
+                    ssl_shutdown_timeout=math.inf,
                 )
+                self._shutdown.watch(transport)
             else:
                 await self._loop.connect_accepted_socket(self._protocol, connection)
             accepted = True

@@ -525,3 +525,13 @@ def test_pipelines_in_any_pieces_from_a_client_that_reads_now_and_then(stopping:
     with running_node() as node:
         for seed in range(100):
             asyncio.run_coroutine_threadsafe(play(node, Random(seed)), node.loop).result(60)
+
+
+def test_a_node_that_stops_waits_for_the_output_of_a_closed_connection(node: DynamoNode) -> None:
+    wire, connection = Wire(), connection_module.Connection(node.server.context)
+    node.do(lambda: connection.connection_made(wire))
+    wire.closed, wire.unread = True, 1000
+    assert not node.do(connection.close_between_requests)
+    wire.unread = 0
+    assert node.do(connection.close_between_requests)
+    node.do(lambda: connection.connection_lost(None))

@@ -1,14 +1,16 @@
 from __future__ import annotations
 
 import asyncio
+import socket
 import ssl
 from collections.abc import AsyncIterator
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any, ClassVar
 
 import pytest
+import uvloop
 
 from elastickv.network import listener
 from elastickv.network.listener import Listener
@@ -216,3 +218,45 @@ def test_a_certificate_that_cannot_be_used_changes_nothing(authority: Authority,
             tls.reload()
         assert "\n" not in str(caught.value)
         assert tls.contents == contents
+
+
+def test_slow_clients_get_all_output_before_the_end(authority: Authority, monkeypatch: pytest.MonkeyPatch) -> None:
+    """On the event loop of nodes. The output waits in the kernel, below TLS, or also in TLS."""
+    monkeypatch.setattr("elastickv.network.tls_shutdown.CHECK_SECONDS", 0.05)
+    sizes, closed, lost = (10, 25_000, 1_000_000), [], []
+
+    class LastReply(asyncio.Protocol):
+        def connection_made(self, transport):
+            self.transport = transport
+            transport.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 4096)
+
+        def data_received(self, data):
+            for _ in range(2):
+                self.transport.write(bytes(int(data)))
+            self.transport.close()
+            closed.append(self)
+
+        def connection_lost(self, error):
+            lost.append(error)
+
+    def request(stack, port, size):
+        context = ssl.create_default_context(cafile=authority.certificate)
+        client = stack.enter_context(context.wrap_socket(socket.socket(), server_hostname="127.0.0.1"))
+        client.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+        client.settimeout(60)
+        client.connect(("127.0.0.1", port))
+        client.sendall(b"%d" % size)
+        return stack.enter_context(client.makefile("rb"))
+
+    async def run():
+        with ExitStack() as stack:
+            made = Listener(LastReply, node(authority), Port.REDIS)
+            port = await made.start("127.0.0.1", 0)
+            stack.callback(made.close)
+            replies = [await asyncio.to_thread(request, stack, port, size) for size in sizes]
+            await eventually(lambda: len(closed) == len(sizes), timeout=60)
+            await asyncio.sleep(1.2)
+            assert [len(await asyncio.to_thread(reply.read)) for reply in replies] == [2 * size for size in sizes]
+            await eventually(lambda: lost == [None] * len(sizes), timeout=60)  # although no client has closed its side
+
+    uvloop.run(run())

@@ -9,10 +9,12 @@ from contextlib import asynccontextmanager
 import pytest
 
 from elastickv.network.closing import IDLE_SECONDS
+from elastickv.redis_api.client.stopping import close_between_commands
+from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.socket_client import SocketClient, connected
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
-from tests.kit.eventually import eventually
+from tests.kit.eventually import eventually, turns
 
 
 @pytest.fixture
@@ -178,3 +180,13 @@ async def test_commands_that_other_nodes_forward_are_not_lost(cluster: RedisClus
         cluster.lead("n3")
         async with stopping(node):
             await client.ask("INCR a", ":2")
+
+
+async def test_the_node_waits_for_the_output_of_a_closed_connection(node: RedisNode) -> None:
+    client = DirectClient(node)
+    client.wire.closed, client.wire.unread = True, 1000
+    closing = asyncio.create_task(close_between_commands(node.server.hub.clients, float("inf")))
+    await turns()
+    assert not closing.done()
+    client.wire.unread = 0
+    await closing

@@ -205,7 +205,7 @@ class Connection(asyncio.Protocol):
         whether the connection is closed; if not, call this again."""
         transport = self._transport
         if transport is None or transport.is_closing():
-            return True
+            return transport is None or not transport.get_write_buffer_size()
         is_busy = bool(self._outbox or self._backlog != EMPTY or self._reader.buffered_bytes or self.held.size)
         if is_busy:
             self.last_active = self._context.loop.time()
