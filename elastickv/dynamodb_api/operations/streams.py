@@ -18,11 +18,12 @@ from elastickv.dynamodb_api.model.kinds import Double, Integer, String, Struct, 
 from elastickv.dynamodb_api.model.registry import READ, STREAMS, Call, Operation, operation, tables_in
 from elastickv.dynamodb_api.model.shapes import TABLE_NAME, Shape
 from elastickv.dynamodb_api.tables.arns import stream_arn
-from elastickv.dynamodb_api.tables.streams import Stream, horizon, latest, read, streams_of
+from elastickv.dynamodb_api.tables.streams import Stream, has_lost, horizon, latest, read, streams_of
 from elastickv.dynamodb_api.tables.tables import name_of
 from elastickv.kv.hybrid_clock import earliest, milliseconds
 
 MAX_STREAMS: Final = 100
+_TRIMMED: Final = "The operation attempted to read past the oldest stream record in a shard."
 
 
 @operation(
@@ -127,17 +128,25 @@ def get_shard_iterator(call: Call) -> dict[str, Any]:
         position = stream.first if kind == "TRIM_HORIZON" else latest(call.view, stream)
     elif kind == "AT_TIMESTAMP":
         position = max(stream.first, _at(request.get("Timestamp"), call.now_ms))
+        if has_lost(call.view, stream, position, call.now_ms):
+            position = stream.first
     elif number is None:
         raise ValidationException(f"{INVALID}SequenceNumber is required for {kind}")
     else:
-        position = stream_arguments.parse_sequence_number(number)
-        if position < max(stream.first, horizon(call.now_ms)) and position != stream.first:
-            raise TrimmedDataAccessException(
-                "The operation attempted to read past the oldest stream record in a shard."
-            )
-        if kind == "AFTER_SEQUENCE_NUMBER":
-            position += 1
+        position = _at_number(call, stream, number, after=kind == "AFTER_SEQUENCE_NUMBER")
     return {"ShardIterator": stream_arguments.make_iterator(call, stream, position)}
+
+
+def _at_number(call: Call, stream: Stream, text: str, *, after: bool) -> int:
+    """The position at or after a sequence number."""
+    number = stream_arguments.parse_sequence_number(text)
+    if number == stream.first:
+        return number
+    position = number + 1 if after else number
+    may_have_lost = stream.trimmed is None and number < horizon(call.now_ms)
+    if number < stream.first or may_have_lost or has_lost(call.view, stream, position, call.now_ms):
+        raise TrimmedDataAccessException(_TRIMMED)
+    return position
 
 
 def _at(seconds: float | None, now_ms: int) -> int:
@@ -170,8 +179,11 @@ def _authorize_get_records(call: Call, operation: Operation) -> None:
 def get_records(call: Call) -> dict[str, Any]:
     """Read stream records from the position of a shard iterator."""
     stream, position = stream_arguments.parse_iterator(call, call.request["ShardIterator"])
-    position = max(position, horizon(call.now_ms))
-    found, ended = read(call.view, stream, position, call.request.get("Limit", MAX_RECORDS), MAX_BYTES)
+    # No record has the number `first`. As a position, it stands for the oldest record that is left.
+    if position != stream.first and has_lost(call.view, stream, position, call.now_ms):
+        raise TrimmedDataAccessException(_TRIMMED)
+    start = max(position, horizon(call.now_ms))
+    found, ended = read(call.view, stream, start, call.request.get("Limit", MAX_RECORDS), MAX_BYTES)
     response: dict[str, Any] = {"Records": [_record(call, stream, stamp, change) for stamp, change in found]}
     if not (ended and stream.closed):
         following = found[-1][0] + 1 if found else position

@@ -11,7 +11,7 @@ stream was disabled or its table deleted, its records can still be read for this
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass, replace
 from datetime import UTC, datetime
 from typing import Any, Final
 
@@ -33,6 +33,8 @@ MODIFY: Final = "MODIFY"
 REMOVE: Final = "REMOVE"
 
 RETENTION_MS: Final = 24 * 3600 * 1000
+FORMAT_VERSION: Final = 3
+"""Earlier formats lack the optional fields of `Stream`, and their releases refuse them."""
 
 Item = Mapping[str, Any]
 """Attribute names and their values in DynamoDB JSON."""
@@ -59,6 +61,9 @@ class Stream:
     closed: int
     """The largest sequence number; 0 while the stream is enabled."""
     closed_ms: int
+    trimmed: int | None = None
+    """The sequence number of the last deleted record, or 0. None if it is unknown, because the stream is from an
+    earlier format and no record was deleted since."""
 
     @property
     def prefix(self) -> bytes:
@@ -116,7 +121,8 @@ def _load(raw: bytes) -> Stream:
 
 
 def _save(view: View, stream: Stream) -> None:
-    view.put(_key(stream.table, stream.label), orjson.dumps(stream))
+    fields = {name: value for name, value in asdict(stream).items() if value is not None}
+    view.put(_key(stream.table, stream.label), orjson.dumps(fields))
 
 
 def open_stream(view: View, table: str, view_type: str, key_schema: list[dict[str, str]]) -> dict[str, Any]:
@@ -126,7 +132,8 @@ def open_stream(view: View, table: str, view_type: str, key_schema: list[dict[st
     while view.get(_key(table, _label(created_ms))) is not None:
         created_ms += 1
     label = _label(created_ms)
-    stream = Stream(fresh_id(view), table, label, view_type, key_schema, created_ms, view.timestamp(), 0, 0)
+    trimmed = 0 if view.format_version >= FORMAT_VERSION else None
+    stream = Stream(fresh_id(view), table, label, view_type, key_schema, created_ms, view.timestamp(), 0, 0, trimmed)
     _save(view, stream)
     return {"Id": stream.id, "Label": stream.label, "StreamViewType": view_type, "Enabled": True}
 
@@ -138,20 +145,7 @@ def close_stream(view: View, table: Table) -> None:
         return
     found = find_stream(view, table.name, known["Label"])
     assert found is not None
-    _save(
-        view,
-        Stream(
-            found.id,
-            found.table,
-            found.label,
-            found.view_type,
-            found.key_schema,
-            found.created_ms,
-            found.first,
-            view.timestamp(),
-            view.now_ms,
-        ),
-    )
+    _save(view, replace(found, closed=view.timestamp(), closed_ms=view.now_ms))
 
 
 def _label(moment_ms: int) -> str:
@@ -206,6 +200,14 @@ def horizon(now_ms: int) -> int:
     return earliest(now_ms - RETENTION_MS)
 
 
+def has_lost(view: View, stream: Stream, position: int, now_ms: int) -> bool:
+    """Whether a record at or after a position is known to be deleted, or is too old to be read."""
+    if stream.trimmed and position <= stream.trimmed:
+        return True
+    start, end = stream.prefix + u64(position), stream.prefix + u64(horizon(now_ms))
+    return start < end and any(view.scan(start, end))
+
+
 def trim(view: View, limit: int) -> int:
     """Delete at most `limit` records that are older than 24 hours, and disabled streams without records. Returns the
     number of deletions, or `limit` if the step has ended earlier because the records are large."""
@@ -218,6 +220,8 @@ def trim(view: View, limit: int) -> int:
         )
         if old:
             view.delete_range(prefix, old[-1][0] + b"\0")
+            if view.format_version >= FORMAT_VERSION:
+                _save(view, replace(stream, trimmed=read_u64(old[-1][0], len(prefix))))
             removed += len(old)
             size += sum(len(raw) for _, raw in old)
         elif stream.closed and stream.closed_ms + RETENTION_MS < view.now_ms:

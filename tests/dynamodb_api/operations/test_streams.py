@@ -218,3 +218,64 @@ def test_missing_resources(dynamodb: Any, reader: Any) -> None:
         reader.get_shard_iterator(
             StreamArn=arn, ShardId="shardId-00000000000000000000-00000000", ShardIteratorType="LATEST"
         )
+
+
+def pass_minutes(node: DynamoNode, minutes: int, *, trim: bool) -> None:
+    node.do(lambda: node.store.clock.jump_wall(minutes * 60_000))
+    if trim:
+        node.run(lambda view: streams.trim(view, 1000))
+
+
+def keys_at(reader: Any, place: str) -> list[str]:
+    return [one["dynamodb"]["Keys"]["a"]["S"] for one in reader.get_records(ShardIterator=place)["Records"]]
+
+
+@pytest.mark.parametrize("trim", [False, True])
+def test_exactly_the_readers_that_have_missed_a_record_are_told(node, dynamodb, reader, trim) -> None:
+    node.store.view.format_version = 3
+    arn = make(dynamodb)
+    pass_minutes(node, 1, trim=trim)
+    began = node.store.clock.wall_ms() / 1000
+    for key in ("one", "two"):
+        change(node, streams.INSERT, key, None, "1")
+    pass_minutes(node, 24 * 60 - 5, trim=trim)
+    oldest = iterator(reader, arn)
+    slow, fast = (reader.get_records(ShardIterator=oldest, Limit=limit) for limit in (1, 2))
+    one, two = (record["dynamodb"]["SequenceNumber"] for record in fast["Records"])
+    change(node, streams.INSERT, "three", None, "1")
+    pass_minutes(node, 10, trim=trim)
+    with pytest.raises(ClientError, match="TrimmedDataAccessException"):
+        keys_at(reader, slow["NextShardIterator"])
+    for kind, number in (("AFTER_SEQUENCE_NUMBER", one), ("AT_SEQUENCE_NUMBER", two)):
+        with pytest.raises(ClientError, match="TrimmedDataAccessException"):
+            iterator(reader, arn, kind, SequenceNumber=number)
+    checkpoint = iterator(reader, arn, "AFTER_SEQUENCE_NUMBER", SequenceNumber=two)
+    for place in (
+        oldest,
+        fast["NextShardIterator"],
+        checkpoint,
+        iterator(reader, arn, "AT_TIMESTAMP", Timestamp=began),
+    ):
+        assert keys_at(reader, place) == ["three"]
+
+
+def test_a_reader_skips_nothing_when_the_time_is_set_back(node, dynamodb, reader) -> None:
+    arn = make(dynamodb)
+    pass_minutes(node, 48 * 60, trim=False)
+    place = reader.get_records(ShardIterator=iterator(reader, arn))["NextShardIterator"]
+    pass_minutes(node, -48 * 60, trim=False)
+    change(node, streams.INSERT, "one", None, "1")
+    assert keys_at(reader, place) == ["one"]
+
+
+def test_old_checkpoints_are_refused_if_an_earlier_format_may_have_trimmed(node, dynamodb, reader) -> None:
+    node.store.view.format_version = 2
+    arn = make(dynamodb)
+    for key in ("one", "two"):
+        change(node, streams.INSERT, key, None, "1")
+    one = reader.get_records(ShardIterator=iterator(reader, arn))["Records"][0]["dynamodb"]["SequenceNumber"]
+    pass_minutes(node, 25 * 60, trim=True)
+    assert node.run(lambda view: [stream.trimmed for stream in streams.streams_of(view, "abc", None)]) == [None]
+    node.store.view.format_version = 3
+    with pytest.raises(ClientError, match="TrimmedDataAccessException"):
+        iterator(reader, arn, "AFTER_SEQUENCE_NUMBER", SequenceNumber=one)
