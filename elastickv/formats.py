@@ -37,7 +37,7 @@ FORMATS: Final = {
     3: Format(
         "0.3.0",
         "Links between nodes have pings, and channels for all traffic besides Raft. "
-        "DynamoDB streams have the number of their last trimmed record. "
+        "DynamoDB streams have tags, and the number of their last trimmed record. "
         "New nodes promise one node that it may create the cluster. "
         "Checksums in the state, regular comparisons of the data, and requests to repair a damaged state.",
     ),

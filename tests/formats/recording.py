@@ -467,6 +467,9 @@ def _write_dynamodb(version: int) -> tuple[Data, Replies]:
             StreamSpecification={"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"},
             Tags=[{"Key": "k", "Value": "v"}],
         )
+    if version >= 3:
+        stream = store.call("DescribeTable", TableName="table")["Table"]["LatestStreamArn"]
+        store.call("TagResource", ResourceArn=stream, Tags=[{"Key": "of", "Value": "stream"}])
     store.call("UpdateTimeToLive", TableName="table", TimeToLiveSpecification={"AttributeName": "ttl", "Enabled": True})
     store.call("PutItem", TableName="table", Item=ITEM)
     store.call("PutItem", TableName="table", Item={**ITEM, "sk": {"N": "2"}, "large": {"S": "x" * 2000}})

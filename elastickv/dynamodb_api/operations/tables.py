@@ -12,7 +12,7 @@ from elastickv.dynamodb_api.model.kinds import Integer, String, required
 from elastickv.dynamodb_api.model.registry import ADMIN, READ, Call, operation, tables_in
 from elastickv.dynamodb_api.model.shapes import ADMINISTERED_TABLE, NAME, TABLE_NAME, Shape
 from elastickv.dynamodb_api.tables import backups, streams, tables
-from elastickv.dynamodb_api.tables.arns import table_of_resource_arn
+from elastickv.dynamodb_api.tables.arns import find_resource
 from elastickv.dynamodb_api.tables.descriptions import describe
 from elastickv.dynamodb_api.tables.tables import described_table
 from elastickv.metadata import events
@@ -88,7 +88,7 @@ def delete_table(call: Call) -> dict[str, Any]:
 )
 def get_resource_policy(call: Call) -> dict[str, Any]:
     """Return the policy of a table."""
-    table_of_resource_arn(call, "GetResourcePolicy")
+    find_resource(call, "GetResourcePolicy")
     raise PolicyNotFoundException(
         f"Resource-based policy not found for the provided ResourceArn: {call.request['ResourceArn']}"
     )

@@ -8,9 +8,12 @@ from typing import Any, Final
 from elastickv.dynamodb_api.model.attributes import INVALID
 from elastickv.dynamodb_api.model.errors import AccessDeniedException, ResourceNotFoundException, ValidationException
 from elastickv.dynamodb_api.model.registry import ACCOUNT, Call
+from elastickv.dynamodb_api.tables.streams import Stream, find_stream
 from elastickv.dynamodb_api.tables.tables import Table, find
 
-_TABLE_ARN: Final = re.compile(r"arn:aws[a-z-]*:dynamodb:[^:]+:(\d+):table/([a-zA-Z0-9_.-]{3,255})")
+_RESOURCE_ARN: Final = re.compile(
+    r"arn:aws[a-z-]*:dynamodb:[^:]+:(\d+):table/([a-zA-Z0-9_.-]{3,255})(?:/stream/([0-9T:.-]{1,64}))?"
+)
 _PART_ARN: Final = re.compile(r"arn:aws[a-z-]*:dynamodb:[^:]+:\d+:table/[^/]+/(index|backup)/.*")
 
 
@@ -30,8 +33,8 @@ def backup_arn(region: str, name: str, backup: str) -> str:
     return f"{table_arn(region, name)}/backup/{backup}"
 
 
-def table_of_resource_arn(call: Call, operation: str) -> Table:
-    """Return the table of the parameter ResourceArn."""
+def find_resource(call: Call, operation: str) -> Table | Stream:
+    """Return the table or stream of the parameter ResourceArn."""
     arn: Any = call.request.get("ResourceArn")
     if arn is None:
         raise ValidationException("Invalid TableArn")
@@ -44,14 +47,14 @@ def table_of_resource_arn(call: Call, operation: str) -> Table:
             if part[1] == "index"
             else f"{INVALID}Provided Arn is not a DynamoDB resource arn: {arn}"
         )
-    parts = _TABLE_ARN.fullmatch(arn)
+    parts = _RESOURCE_ARN.fullmatch(arn)
     if parts is None:
         raise ValidationException(f"Invalid TableArn: Invalid ResourceArn provided as input {arn}")
     if parts[1] != ACCOUNT:
         raise AccessDeniedException(
             f"User: arn:aws:iam::{ACCOUNT}:root is not authorized to perform: dynamodb:{operation} on resource: {arn}"
         )
-    found = find(call.view, parts[2])
+    found = find_stream(call.view, parts[2], parts[3]) if parts[3] else find(call.view, parts[2])
     if found is None:
         raise ResourceNotFoundException(f"Requested resource not found: ResourcArn: {arn} not found")
     return found

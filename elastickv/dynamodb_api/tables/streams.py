@@ -64,6 +64,7 @@ class Stream:
     trimmed: int | None = None
     """The sequence number of the last deleted record, or 0. None if it is unknown, because the stream is from an
     earlier format and no record was deleted since."""
+    tags: dict[str, str] | None = None
 
     @property
     def prefix(self) -> bytes:
@@ -120,7 +121,7 @@ def _load(raw: bytes) -> Stream:
     return Stream(**orjson.loads(raw))
 
 
-def _save(view: View, stream: Stream) -> None:
+def save(view: View, stream: Stream) -> None:
     fields = {name: value for name, value in asdict(stream).items() if value is not None}
     view.put(_key(stream.table, stream.label), orjson.dumps(fields))
 
@@ -134,7 +135,7 @@ def open_stream(view: View, table: str, view_type: str, key_schema: list[dict[st
     label = _label(created_ms)
     trimmed = 0 if view.format_version >= FORMAT_VERSION else None
     stream = Stream(fresh_id(view), table, label, view_type, key_schema, created_ms, view.timestamp(), 0, 0, trimmed)
-    _save(view, stream)
+    save(view, stream)
     return {"Id": stream.id, "Label": stream.label, "StreamViewType": view_type, "Enabled": True}
 
 
@@ -145,7 +146,7 @@ def close_stream(view: View, table: Table) -> None:
         return
     found = find_stream(view, table.name, known["Label"])
     assert found is not None
-    _save(view, replace(found, closed=view.timestamp(), closed_ms=view.now_ms))
+    save(view, replace(found, closed=view.timestamp(), closed_ms=view.now_ms))
 
 
 def _label(moment_ms: int) -> str:
@@ -221,7 +222,7 @@ def trim(view: View, limit: int) -> int:
         if old:
             view.delete_range(prefix, old[-1][0] + b"\0")
             if view.format_version >= FORMAT_VERSION:
-                _save(view, replace(stream, trimmed=read_u64(old[-1][0], len(prefix))))
+                save(view, replace(stream, trimmed=read_u64(old[-1][0], len(prefix))))
             removed += len(old)
             size += sum(len(raw) for _, raw in old)
         elif stream.closed and stream.closed_ms + RETENTION_MS < view.now_ms:

@@ -1,6 +1,7 @@
 from typing import Any
 
 import pytest
+from botocore.exceptions import ClientError
 
 from tests.dynamodb_api.definitions import PLAIN
 from tests.kit.clusters.dynamo_node import DynamoNode
@@ -8,8 +9,8 @@ from tests.kit.clusters.dynamo_node import DynamoNode
 ARN = "arn:aws:dynamodb:us-east-1:123456789012:table/abc"
 
 
-def tags(dynamodb: Any) -> dict[str, str]:
-    return {one["Key"]: one["Value"] for one in dynamodb.list_tags_of_resource(ResourceArn=ARN)["Tags"]}
+def tags(dynamodb: Any, arn: str = ARN) -> dict[str, str]:
+    return {one["Key"]: one["Value"] for one in dynamodb.list_tags_of_resource(ResourceArn=arn)["Tags"]}
 
 
 def test_adding_changing_and_removing_tags(dynamodb: Any) -> None:
@@ -20,6 +21,25 @@ def test_adding_changing_and_removing_tags(dynamodb: Any) -> None:
     assert tags(dynamodb) == {"a": "2", "b": ""}
     dynamodb.untag_resource(ResourceArn=ARN, TagKeys=["a", "nothing"])
     assert tags(dynamodb) == {"b": ""}
+
+
+def test_each_stream_has_its_own_tags(node: DynamoNode, dynamodb: Any) -> None:
+    enabled = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
+    given = [{"Key": "a", "Value": "1"}, {"Key": "b", "Value": "2"}]
+    node.store.view.format_version = 2
+    made = dynamodb.create_table(**PLAIN, StreamSpecification=enabled, Tags=given[:1])
+    stream = made["TableDescription"]["LatestStreamArn"]
+    with pytest.raises(ClientError, match="elastickv finalize"):
+        dynamodb.tag_resource(ResourceArn=stream, Tags=given)
+    assert tags(dynamodb, stream) == {}
+    node.store.view.format_version = 3
+    dynamodb.tag_resource(ResourceArn=stream, Tags=given)
+    dynamodb.untag_resource(ResourceArn=stream, TagKeys=["a"])
+    dynamodb.update_table(TableName="abc", StreamSpecification={"StreamEnabled": False})
+    second = dynamodb.update_table(TableName="abc", StreamSpecification=enabled)["TableDescription"]["LatestStreamArn"]
+    assert [tags(dynamodb, arn) for arn in (ARN, stream, second)] == [{"a": "1"}, {"b": "2"}, {}]
+    with pytest.raises(ClientError, match="ResourceNotFoundException"):
+        tags(dynamodb, stream + "1")
 
 
 def test_responses_to_changes_of_tags_are_empty(node: DynamoNode, dynamodb: Any) -> None:
