@@ -24,6 +24,7 @@ def test_other_formats_are_refused() -> None:
             "local function outer()\n local x, y = 1, 2\n return redis.call('get', x and y, y or x)\nend outer()",
             3,
         ),
+        ("local function f(x) if x then\nreturn redis.call('nosuch') end end\nf(1)", 2),
         ("return 1 and\nredis.call('nosuch', (function() return redis.call('ping') end)())", 2),
     ],
 )
@@ -40,3 +41,33 @@ def test_programs_have_the_same_result() -> None:
         "return {lib.sum(many()), select('#', many()), (many()), string.rep('a', 3), #{unpack({1, 2})}}"
     )
     assert server.eval(script) == [6, 3, 1, b"aaa", 2]
+
+
+@pytest.mark.parametrize(
+    "call",
+    [
+        "M.f(M, n - 1)",
+        "self:f(n - 1)",
+        "self.f(M, n - 1)",
+        "assert(M.f)(M, n - 1)",
+        "ARGV.f(M, n - 1)",
+        "_G.ARGV.f(M, n - 1)",
+        "(M.f or tostring)(M, n - 1)",
+        "(M or redis).f(M, n - 1)",
+        "(M.f or redis.call)(M, n - 1)",
+        "M.loaded(M, n - 1)",
+    ],
+)
+def test_own_functions_can_recurse_without_limit(call: str) -> None:
+    script = (
+        "local M = {loaded = loadstring('local M, n = ... return M:f(n)')} "
+        f"function M:f(n) if n == 0 then return 'end' end return {call} end ARGV.f = M.f return M:f(30000)"
+    )
+    assert DirectClient.alone().eval(script) == b"end"
+
+
+def test_a_long_constructor_keeps_all_elements() -> None:
+    """From the 512th block of 50 elements on, the number of the block is among the instructions."""
+    elements = "math.pi," * 33_000
+    script = f"local n = 0 for _ in pairs({{{elements}}}) do n = n + 1 end return n"
+    assert DirectClient.alone().eval(script) == 33_000
