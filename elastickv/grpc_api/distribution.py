@@ -2,32 +2,40 @@
 
 There is one group with all keys, so every node can return the routes, which are the ranges of its --shardRanges.
 Timestamps come from the leader. They are committed before they are returned, so that the next leader cannot return the
-same or a smaller one.
+same or a smaller one. Where writes need a token, they are committed in advance, many at once: everybody may ask for
+one, but must not cause a log entry with each call.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import Final
 
-from elastickv.config.groups import ShardRange
+from elastickv.config import GrpcSettings
 from elastickv.grpc_api.calls import Methods
 from elastickv.grpc_api.errors import Context
 from elastickv.grpc_api.forwarding import Method
 from elastickv.grpc_api.leader_calls import LeaderCalls
+from elastickv.kv import reserved_timestamps
+from elastickv.kv.view import View
 from elastickv.pb import distribution_pb2 as pb
 
 CATALOG_VERSION: Final = 1
+MAX_AGE_MS: Final = 500
 
 # The call may be repeated: this only skips a timestamp.
 _TIMESTAMP = Method("/Distribution/GetTimestamp", pb.GetTimestampResponse, write=False)
 
 
 class Distribution:
-    def __init__(self, calls: LeaderCalls, ranges: Sequence[ShardRange]) -> None:
-        """The ranges are in order, and together have all keys."""
-        self._timestamp = calls.add(_TIMESTAMP, lambda view, _: pb.GetTimestampResponse(timestamp=view.timestamp()))
-        self._ranges = ranges
+    def __init__(self, calls: LeaderCalls, settings: GrpcSettings) -> None:
+        self._timestamp = calls.add(_TIMESTAMP, self._get_timestamp)
+        self._ranges = settings.routes
+        self._reserves = settings.tokens_file is not None
+        self._max_age_ms = min(MAX_AGE_MS, int(settings.raw_retention * 1000) // 10)
+
+    def _get_timestamp(self, view: View, _: pb.GetTimestampRequest) -> pb.GetTimestampResponse:
+        stamp = reserved_timestamps.take(view, self._max_age_ms) if self._reserves else view.timestamp()
+        return pb.GetTimestampResponse(timestamp=stamp)
 
     def methods(self) -> Methods:
         return {"GetTimestamp": self._timestamp, "GetRoute": self.get_route, "ListRoutes": self.list_routes}

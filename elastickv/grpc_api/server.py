@@ -122,7 +122,7 @@ class GrpcServer:
         )
         self._raw_purge = RawPurge(store, retention_seconds=settings.raw_retention)
         transactional = TransactionalKv(raw, calls)
-        distribution = Distribution(calls, settings.routes)
+        distribution = Distribution(calls, settings)
         self.dynamodb = DynamoDbCarrier(self._forwarder, serve_dynamodb)
         self._admin = RaftAdmin(
             store, control, self._forwarder, self._futures, lambda: judged(control.status(), ready(), network), limits

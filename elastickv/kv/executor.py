@@ -267,7 +267,7 @@ class Executor:
         view.write_out()
         # The timestamp of an entry is not older than any of its requests. So the clock of the next leader does not
         # start at an earlier time, and followers do not show keys that had expired for one of these requests.
-        batch.timestamp = view.hybrid_clock.next()
+        batch.timestamp = view.hybrid_clock.for_entry()
         step_bytes = min(THRESHOLDS.step_bytes, view.most_bytes // SHARED)
         if self._sealed or batch.size_bytes > step_bytes or len(batch.puts) > THRESHOLDS.step_writes:
             self._sealed.append(Encoding(batch, step_bytes))
@@ -448,6 +448,7 @@ class Executor:
         """Begin to serve: this node is the leader in `term` and has applied its own no-op, so the view has everything
         that was committed before."""
         self._term = term
+        self.view.hybrid_clock.observe(self.view.hybrid_clock.reserved)  # as the leaders in between have done
         self._lease = self._replicator.lease
         self.serving = self.view.writable = True
         self._fresh_batch()

@@ -13,15 +13,24 @@ _COUNTER_BITS = 16
 
 
 class HybridClock:
-    __slots__ = ("_clock", "last")
+    __slots__ = ("_clock", "headroom", "last", "reserved")
 
     def __init__(self, clock: Clock, last: int = 0) -> None:
         self._clock = clock
         self.last = last
+        self.headroom = 0
+        """How many timestamps each log entry of this node reserves (`reserved_timestamps`)."""
+        self.reserved = 0
+        """The timestamp of its last entry."""
 
     def next(self) -> int:
         self.last = max(self._clock.wall_ms() << _COUNTER_BITS, self.last + 1)
         return self.last
+
+    def for_entry(self) -> int:
+        """Return the timestamp of a log entry, after which later leaders continue."""
+        self.reserved = self.next() + self.headroom
+        return self.reserved
 
     def observe(self, stamp: int) -> None:
         """Advance the clock to a timestamp that another leader created."""

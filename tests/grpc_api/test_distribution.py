@@ -2,7 +2,9 @@ import grpc
 
 from elastickv.config import load
 from elastickv.kv.hybrid_clock import milliseconds
+from elastickv.kv.keyspace import u64
 from elastickv.kv.ports import Leader
+from elastickv.kv.state_machine import TIMESTAMP_KEY
 from elastickv.pb import distribution_pb2 as pb
 from tests.kit.clusters.grpc_node import Node, grpc_node, refused
 from tests.kit.fakes.clock import ManualClock
@@ -18,6 +20,26 @@ async def test_timestamps_grow_also_when_the_clock_runs_backwards() -> None:
             stamps.append((await node.call("Distribution/GetTimestamp")).timestamp)
     assert stamps == sorted(set(stamps))
     assert milliseconds(stamps[0]) == 1_700_000_000_000
+
+
+async def test_a_client_without_a_token_causes_two_entries_a_second(tmp_path) -> None:
+    (tmp_path / "tokens").write_text("for-reading read\n")
+    store, entries, stamps = FakeStore(), [], []
+
+    def log_entry():
+        if store.view.forming.timestamp:
+            store.view.forming.timestamp = 0
+            entries.append(store.view.hybrid_clock.for_entry())
+            store.view.put(TIMESTAMP_KEY, u64(entries[-1]))
+
+    store.hooks.before_proposal.append(log_entry)
+    async with grpc_node(store=store, tokens_file=tmp_path / "tokens") as node:
+        for _ in range(20):
+            store.clock.jump_wall(50)
+            stamps.append((await node.call("Distribution/GetTimestamp")).timestamp)
+            assert stamps[-1] <= entries[-1]
+    assert len(entries) == 2
+    assert stamps == sorted(set(stamps))
 
 
 async def test_there_is_one_route_and_it_holds_all_keys(node: Node) -> None:

@@ -6,11 +6,13 @@ from collections.abc import Callable
 import pytest
 
 from elastickv.errors import Fault, KvError, NotServing
+from elastickv.kv import reserved_timestamps
 from elastickv.kv.batch import Batch
 from elastickv.kv.effects import decode
 from elastickv.kv.executor import GATHER_ROUNDS, Executor, ReadRound
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Layer
+from elastickv.kv.state_machine import merge_effects
 from elastickv.kv.view import View
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.fakes.clock import ManualClock
@@ -656,3 +658,31 @@ def test_an_interrupted_read_does_not_let_the_next_reply_wait_for_a_committed_ba
     leader.view.get(b"k")
     leader.commit(1)
     assert leader.read().results == ["at once"]
+
+
+def test_reserved_timestamps_need_no_entry_and_no_later_leader_repeats_them() -> None:
+    leader = Leader()
+    view = leader.view
+
+    def take() -> int:
+        view.now_ms = leader.clock.wall_ms()
+        return reserved_timestamps.take(view, 500)
+
+    stamps = [take()]
+    assert leader.settle().results == []
+    leader.end_turns()
+    stamps.append(take())
+    assert leader.settle().results == []  # the reservation is not committed yet
+    entry = decode(leader.log.entries[0])
+    merge_effects(view.applied, entry)
+    for jump in (0, 400, -5000, 0):
+        leader.clock.jump_wall(jump)
+        stamps.append(take())
+        assert view.dependency is None
+    stamps += [view.timestamp(), take()]
+    assert stamps == sorted(set(stamps))
+    assert stamps[-1] <= entry.timestamp
+    leader.executor.end()
+    leader.executor.begin(term=5)
+    assert take() > entry.timestamp
+    assert view.dependency is view.forming
