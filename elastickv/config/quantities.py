@@ -18,7 +18,7 @@ _SIZE_UNITS |= {letter + end: _SIZE_UNITS[letter + "b"] for letter in "kmgt" for
 
 def parse_size(text: str) -> int:
     """Parse a size exactly as Redis does: 1k is 1000 bytes, 1kb is 1024 bytes. Letters may have any case."""
-    match = re.fullmatch(r"([0-9]{1,18})([a-z]{0,2})", text.lower())
+    match = re.fullmatch(r"([0-9]{1,19})([a-z]{0,2})", text.lower())
     if match is None or match[2] not in _REDIS_UNITS:
         raise ValueError("a size is expected, such as 64mb, 512kb or 1048576")
     return int(match[1]) * _REDIS_UNITS[match[2]]
@@ -79,11 +79,11 @@ def parse_duration(text: str) -> float:
 
 def show_duration(seconds: float) -> str:
     if seconds and seconds < 1:
-        return f"{seconds * 1000:g}ms"
+        return f"{seconds * 1000:.12g}ms"
     for unit, name in ((3600, "h"), (60, "m")):
         if seconds and seconds % unit == 0:
-            return f"{seconds / unit:g}{name}"
-    return f"{seconds:g}s"
+            return f"{seconds / unit:.12g}{name}"
+    return f"{seconds:.12g}s"
 
 
 # ---- times ----------------------------------------------------------------------------------------------------------

@@ -294,7 +294,7 @@ class RedisSettings:
         "redisTcpKeepalive",
         whole("seconds", most=10**6),
         "300",
-        "idle seconds after which TCP keepalive probes are sent; 0 is never",
+        "idle seconds after which TCP keepalive probes are sent; 0 is never, and more than 32767 counts as 32767",
     )
     busy_reply_threshold: int = flag(
         "redisBusyReplyThreshold",

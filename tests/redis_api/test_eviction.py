@@ -260,3 +260,10 @@ async def test_deleted_data_count_only_for_a_short_time(client: DirectClient) ->
     await settled(client)
     assert len(names(client)) == 20
     assert figure(client, "evicted_keys") == 0
+
+
+async def test_the_greatest_number_of_samples_does_not_read_all_keys(client: DirectClient) -> None:
+    limit(client, "volatile-lru", 1 << 30)
+    assert client.ask("CONFIG", "SET", "maxmemory-samples", str(2**31 - 1)) == OK
+    await fill(client, "k", 200, "EX", "1000")
+    assert len(client.state.memory.eviction._next_run({})) == 64

@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import socket
-from typing import Any
+from typing import Any, Final
+
+MAX_KEEPALIVE_SECONDS: Final = 32767
+"""Linux refuses more."""
 
 
 def address_of(name: Any) -> bytes:
@@ -16,6 +19,7 @@ def address_of(name: Any) -> bytes:
 def set_socket_options(raw_socket: Any, keepalive_seconds: int) -> None:
     raw_socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     if keepalive_seconds:
+        keepalive_seconds = min(keepalive_seconds, MAX_KEEPALIVE_SECONDS)
         # As Redis' anetKeepAlive: the first probe after the interval, then three more, a third of it apart.
         raw_socket.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
         raw_socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, keepalive_seconds)

@@ -37,6 +37,8 @@ _RUN: Final = 32
 """The number of successive keys that are sampled together."""
 _RUN_BYTES: Final = 1 << 20
 """A run ends early when its values, which are read with the keys, exceed this size."""
+_MOST_SAMPLES: Final = 64
+"""A greater `maxmemory-samples` has no more effect, because a run is read in one step."""
 _POOL: Final = 64
 """The number of candidates that are kept for the next time (16 in Redis, whose samples are smaller)."""
 _INDEXED: Final = len(EXPIRY) + 8
@@ -171,10 +173,10 @@ class Eviction:
             [database] = self._databases.rng.choices(databases, [one.size for one in databases])
             prefix, skipped = database.prefix, 0
             first = prefix + u64(self._databases.rng.getrandbits(64))
-        view = self._view
+        view, samples = self._view, min(self.samples, _MOST_SAMPLES)
         # Scanning only flushed data is faster, and recently written keys are bad candidates anyway. But that still has
         # the keys that were evicted since the last flush. If the samples reach those again, scan everything.
-        mostly_new = sum(one.size for one in by_prefix.values()) < self.samples * view.unflushed
+        mostly_new = sum(one.size for one in by_prefix.values()) < samples * view.unflushed
         scan = view.scan if mostly_new else view.scan_flushed
         run = []
         position = prefix
@@ -182,7 +184,7 @@ class Eviction:
         for key, value in scan(self._positions.get(prefix, first), prefix_end(prefix)):
             run.append(key[skipped:])
             left -= len(value)
-            if len(run) >= self.samples and (len(run) >= _RUN or left <= 0):
+            if len(run) >= samples and (len(run) >= _RUN or left <= 0):
                 position = key + b"\0"
                 break
         self._positions[prefix] = position

@@ -1,13 +1,14 @@
 """CONFIG GET and SET, also for parameters that can only have one value."""
 
 import logging
+import re
 
 import pytest
 
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.commands.parameters import PARAMETERS
 from tests.kit.clients.direct_client import DirectClient
-from tests.kit.clients.socket_client import BlockingClient
+from tests.kit.clients.socket_client import BlockingClient, connected
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.references.redis_server import RedisReference
 
@@ -132,3 +133,36 @@ def test_requirepass_is_the_password_of_the_default_user(server: DirectClient) -
     server.run("CONFIG", "SET", "requirepass", "")
     assert b" nopass " in server.run("ACL", "LIST")[0]
     assert server.error("AUTH", "two").startswith(b"ERR AUTH <password> called without any password configured")
+
+
+def ends_of(parameter) -> tuple[str, ...]:
+    """The least and the greatest value of a number, from the error for one that is too large."""
+    for text in (f"{1 << 40}gb", str(-(1 << 63))):
+        try:
+            (parameter.parse or str)(text)
+        except ValueError as error:
+            if found := re.search(r"between (\S+) and (\S+) inclusive", str(error)):
+                return found.groups()
+    return ()
+
+
+@pytest.mark.parametrize("end", [0, 1], ids=["least", "greatest"])
+async def test_new_clients_are_served_with_all_numbers_at_an_end_of_their_range(end: int) -> None:
+    values = {name: ends[end] for name, parameter in PARAMETERS.items() if (ends := ends_of(parameter))}
+    assert {"tcp-keepalive", "maxmemory", "list-max-listpack-size", "lua-time-limit"} <= values.keys()
+    text = (
+        "SET s v EX 100, GET s, APPEND s v, OBJECT FREQ s, HSET h f v, SADD i 1, SADD t m, ZADD z 1 m, RPUSH l a b, "
+        "LINSERT l AFTER a c, PFADD p a, XADD x IDMP p 1 * f v, XADD x MAXLEN ~ 1 * f v, XINFO STREAM x, "
+        "EVAL return(1) 0, CLIENT TRACKING ON, GET s, SLOWLOG GET, LATENCY LATEST, ACL LOG, INFO ALL, MEMORY STATS"
+    )
+    commands = text.split(", ")
+    commands += [f"{command} {key}" for key in "shitzlpx" for command in ("DUMP", "OBJECT ENCODING", "MEMORY USAGE")]
+    async with RedisNode() as node:
+        node.store.view.format_version = 3
+        admin = DirectClient(node)
+        for name, value in {**values, "maxmemory-policy": "allkeys-lfu"}.items():
+            assert admin.ask("CONFIG", "SET", name, value) == b"+OK\r\n", name
+        admin.connection.connection_lost(None)
+        async with connected(node.port) as client:
+            for command in commands:
+                assert not isinstance(await client.call(*command.split()), Exception), command
