@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 import uuid
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import Any, Final
 
 from elastickv.dynamodb_api.model.attributes import INVALID
@@ -88,9 +88,11 @@ def check(request: dict[str, Any]) -> None:  # noqa: C901
     if len(schema) > len(defined):
         raise ValidationException("Invalid KeySchema: Some index key attribute have no definition")
     table_rules.check_key_schema(schema, defined)
-    for number, one in enumerate(defined):
-        if one in defined[:number]:
+    distinct: dict[str, None] = {}
+    for one in defined:
+        if one in distinct:
             raise ValidationException(f"Attribute Name is duplicated: {one}")
+        distinct[one] = None
     local = request.get("LocalSecondaryIndexes")
     global_indexes = request.get("GlobalSecondaryIndexes")
     if local is None and global_indexes is None and len(schema) != len(defined):
@@ -108,9 +110,9 @@ def check(request: dict[str, Any]) -> None:  # noqa: C901
         )
     index_names: set[str] = set()
     if local is not None:
-        _check_local(schema, local, defined, index_names)
+        _check_local(schema, local, distinct, index_names)
     if global_indexes is not None:
-        _check_global(global_indexes, defined, index_names, pay_per_request)
+        _check_global(global_indexes, distinct, index_names, pay_per_request)
     table_rules.check_projected(indexes)
     table_rules.check_on_demand(request.get("OnDemandThroughput"), pay_per_request, new=True)
     check_new(request.get("WarmThroughput"), throughput, "table")
@@ -129,7 +131,7 @@ def check(request: dict[str, Any]) -> None:  # noqa: C901
 
 
 def _check_local(
-    schema: Sequence[dict[str, str]], indexes: list[dict[str, Any]], defined: list[str], index_names: set[str]
+    schema: Sequence[dict[str, str]], indexes: list[dict[str, Any]], defined: Collection[str], index_names: set[str]
 ) -> None:
     if not indexes:
         raise ValidationException(f"{INVALID}List of LocalSecondaryIndexes is empty")
@@ -158,7 +160,7 @@ def _check_local(
 
 
 def _check_global(
-    indexes: list[dict[str, Any]], defined: list[str], index_names: set[str], pay_per_request: bool
+    indexes: list[dict[str, Any]], defined: Collection[str], index_names: set[str], pay_per_request: bool
 ) -> None:
     if not indexes:
         raise ValidationException(f"{INVALID}List of GlobalSecondaryIndexes is empty")

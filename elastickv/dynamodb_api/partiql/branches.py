@@ -9,8 +9,10 @@ github.com/paritysuite/dynamodb-conformance.)
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
+from itertools import islice
 from typing import Any, Final
 
 from elastickv.dynamodb_api.expressions.nodes import Both, Comparison, Condition, Either, In, Not, Path, ValueRef
@@ -98,7 +100,8 @@ def reads_of(
             return found
         spans = [Span()] if len(keys) == 1 else _spans(branch, keys[1], values, typed)
         number += len(partitions) * max(len(spans), 1)
-        reads += [(partition, span) for partition in partitions for span in spans]
+        if number <= MAX_READS:
+            reads += [(partition, span) for partition in partitions for span in spans]
     if number > MAX_READS:
         raise ValidationException(TOO_MANY)
     for index, (partition, span) in enumerate(reads):
@@ -159,8 +162,8 @@ def _partitions(branch: Branch, attribute: KeyAttribute, values: Values, typed: 
 
 def _spans(branch: Branch, attribute: KeyAttribute, values: Values, typed: bool) -> list[Span]:
     """Return the ranges of sort keys that a branch reads. The list is empty if it has a negative condition on the sort
-    key."""
-    spans = [Span()]
+    key, and ends when it has more than are allowed."""
+    spans = Counter([Span()])
     for part in branch:
         if _is_negative(part, attribute):
             return []
@@ -178,9 +181,21 @@ def _spans(branch: Branch, attribute: KeyAttribute, values: Values, typed: bool)
                     check_type(value, attribute)
                 elif attribute.type not in value:
                     return []
-        intersections = [span.intersection(_span(condition)) for span in spans for condition in conditions]
-        spans = [span for span in intersections if not span.empty]
-    return spans
+        spans = _intersections(spans, Counter(map(_span, conditions)))
+    return list(islice(spans.elements(), MAX_READS + 1))
+
+
+def _intersections(spans: Counter[Span], others: Counter[Span]) -> Counter[Span]:
+    """Equal ranges are only counted, because each IN with repeated values multiplies their number."""
+    found: Counter[Span] = Counter()
+    for span, times in spans.items():
+        is_key = span.low is not None and span.low == span.high
+        # Several ranges are the single keys of an IN, so a key can only meet itself there.
+        for other in (span,) if is_key and len(others) > 1 else others:
+            common = span.intersection(other)
+            if others[other] and not common.empty:
+                found[common] = min(found[common] + times * others[other], MAX_READS + 1)
+    return found
 
 
 def _is_negative(part: Condition, attribute: KeyAttribute) -> bool:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any, Final
 from unicodedata import category
 
@@ -94,7 +94,7 @@ def check_throughput(throughput: Mapping[str, Any]) -> None:
             raise ValidationException(f"Given value {throughput[member]} for {member} is out of bounds")
 
 
-def check_key_schema(schema: Sequence[Mapping[str, str]], defined: Sequence[str]) -> None:
+def check_key_schema(schema: Sequence[Mapping[str, str]], defined: Collection[str]) -> None:
     """Check the key schema of a table or local index."""
     keys = names(schema)
     _check_defined(keys, defined)
@@ -105,7 +105,7 @@ def check_key_schema(schema: Sequence[Mapping[str, str]], defined: Sequence[str]
         raise ValidationException("Invalid KeySchema: The second KeySchemaElement is not a RANGE key type")
 
 
-def check_global_key_schema(schema: Sequence[Mapping[str, str]], defined: Sequence[str]) -> None:
+def check_global_key_schema(schema: Sequence[Mapping[str, str]], defined: Collection[str]) -> None:
     """Check the key schema of a global index. It has up to four attributes for the partition key, followed by up to
     four for the sort key."""
     keys = names(schema)
@@ -125,8 +125,9 @@ def check_global_key_schema(schema: Sequence[Mapping[str, str]], defined: Sequen
             )
 
 
-def _check_defined(keys: Sequence[str], defined: Sequence[str]) -> None:
-    if any(key not in defined for key in keys):
+def _check_defined(keys: Sequence[str], defined: Collection[str]) -> None:
+    known = set(defined) if len(keys) > 2 * MAX_ATTRIBUTES else defined
+    if any(key not in known for key in keys):
         raise ValidationException(
             f"{INVALID}Some index key attributes are not defined in AttributeDefinitions. "
             f"Keys: {bracketed(keys)}, "

@@ -81,6 +81,12 @@ def test_too_many_reads_are_refused(store: DynamoStore) -> None:
     assert found(store, f"p IN {some(51)} OR n = 1") == ["p1", "q1"]
 
 
+def test_repeated_values_do_not_multiply_the_work(store: DynamoStore) -> None:
+    where = "p = 'p'" + " AND s IN ['1', '1', '2']" * 40
+    assert store.refuse("ExecuteStatement", Statement=f"SELECT * FROM tab WHERE {where}") == TOO_MANY
+    assert found(store, f"{where} AND s IN ['2', '3']") == ["p2"]
+
+
 def test_only_the_partitions_in_the_clause_are_read(store: DynamoStore) -> None:
     for partition in "opqr":
         item = {"p": {"S": partition}, "s": {"S": "large"}, "filler": {"S": "x" * 100_000}}
