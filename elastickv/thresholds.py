@@ -59,6 +59,10 @@ class Thresholds:
     """Sessions that the leader keeps for forwarded requests."""
     gather_writes: int = _threshold(256, least=0)
     """After an entry with so many writes, the next batch does not wait for clients (`Executor.committed`)."""
+    untracked_keys: int = _threshold(1000, least=1)
+    """So many keys are invalidated in one turn after `tracking-table-max-keys` was lowered."""
+    few_key_patterns: int = _threshold(32, least=0)
+    """Up to this many patterns of a user are compared with a key one by one."""
     often_read_records: int = _threshold(4096, least=1)
     """The size of the cache of `View.get_often`."""
 
@@ -128,6 +132,8 @@ class Thresholds:
     """So many elements are sorted without a pause."""
     combined_at_once: int = _threshold(128, least=1)
     """ZUNION and similar commands read so many entries without a pause."""
+    dumped_members: int = _threshold(1024, least=0)
+    """DUMP expects that a hash or set with up to this many members is small enough for the compact forms."""
     few_sketch_elements: int = _threshold(64, least=0)
     """PFADD with fewer elements uses the cached sketch."""
     hashed_together: int = _threshold(512, least=1)

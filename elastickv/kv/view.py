@@ -423,7 +423,9 @@ class View:
         if unwritten:
             dependency = self.dependency
             while unwritten:
-                self._write_out(next(iter(unwritten)))
+                for key in list(unwritten):
+                    if key in unwritten:
+                        self._write_out(key)
             self.dependency = dependency
 
     def _write_out(self, key: bytes) -> None:

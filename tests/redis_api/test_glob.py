@@ -1,12 +1,18 @@
 """Patterns: documented examples, special cases of Redis, and random ones compared with a copy of its C code."""
 
 import time
+from random import Random
 
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from elastickv.redis_api.codecs.glob import literal, matches
+from elastickv.redis_api.codecs.glob import literal, matcher
+from elastickv.redis_api.codecs.patterns import Patterns
+
+
+def matches(pattern: bytes, string: bytes, nocase: bool = False) -> bool:
+    return bool(matcher(pattern, nocase=nocase)(string))
 
 
 def reference(pattern: bytes, string: bytes, nocase: bool) -> bool:  # noqa: C901
@@ -123,6 +129,25 @@ def test_literal(pattern: bytes, only: bytes) -> None:
 @pytest.mark.parametrize("pattern", [b"a*", b"?", b"[a]"])
 def test_not_literal(pattern: bytes) -> None:
     assert literal(pattern) is None
+
+
+def test_a_set_of_patterns_finds_those_that_match_in_their_order() -> None:
+    rng, patterns, present, found = Random(1), Patterns(), {}, 0
+    for _ in range(2000):
+        pattern = bytes(rng.choices(b"aaabb***?[]^-\\\n", k=rng.randrange(8)))
+        patterns.add(pattern)
+        present[pattern] = matcher(pattern)
+        if len(present) > 300:
+            patterns.discard(pattern := rng.choice(list(present)))
+            del present[pattern]
+        string = bytes(rng.choices(b"aaabb*[]^-\\\n", k=rng.randrange(6)))
+        expected = [pattern for pattern, accepts in present.items() if accepts(string)]
+        assert patterns.matching(string) == expected
+        found += len(expected)
+    assert found > 2000
+    for pattern in present:
+        patterns.discard(pattern)
+    assert not any((patterns._filed, patterns._anchors, patterns._matchers))
 
 
 def test_many_stars_cost_no_more_than_pattern_times_string(report_time) -> None:

@@ -9,7 +9,6 @@ from itertools import pairwise
 from typing import Final
 
 from elastickv.redis_api.acl.rules import READ, WRITE, Selector, User
-from elastickv.redis_api.codecs import glob
 from elastickv.redis_api.codecs.arguments import string_to_integer
 from elastickv.redis_api.table.registry import Command, Flag
 
@@ -165,7 +164,7 @@ def _refused_key(selector: Selector, keys: Sequence[tuple[bytes, int]]) -> tuple
 
 def may_touch(selector: Selector, key: bytes, needed: int) -> bool:
     return selector.all_keys or any(
-        access & needed == needed and glob.matches(pattern, key) for pattern, access in selector.keys.items()
+        selector.keys[pattern] & needed == needed for pattern in selector.key_patterns.matching(key)
     )
 
 
@@ -195,4 +194,4 @@ def may_subscribe(selector: Selector, channel: bytes, *, is_pattern: bool) -> bo
         return True
     if is_pattern:
         return channel in selector.channels
-    return any(glob.matches(pattern, channel) for pattern in selector.channels)
+    return bool(selector.channel_patterns.matching(channel))

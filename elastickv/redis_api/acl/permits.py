@@ -7,11 +7,13 @@ patterns. If that is not enough to allow the command, `denial` decides. So this 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 
-from elastickv.redis_api.acl.permissions import NAME_DATABASES, may_run, most_needed
+from elastickv.redis_api.acl.permissions import NAME_DATABASES, may_run, may_touch, most_needed
 from elastickv.redis_api.acl.rules import Selector, User
 from elastickv.redis_api.codecs import glob
 from elastickv.redis_api.table.registry import Command, KeyFinder
+from elastickv.thresholds import THRESHOLDS
 
 
 class _Grant:
@@ -25,6 +27,9 @@ class _Grant:
         self._prefixes: list[bytes] = []
         self._matchers: list[glob.Matcher] = []
         needed = most_needed(command)
+        if len(selector.keys) > THRESHOLDS.few_key_patterns:
+            self._matchers.append(partial(may_touch, selector, needed=needed))
+            return
         for pattern, access in selector.keys.items():
             if access & needed == needed:
                 prefix = pattern[:-1]

@@ -13,10 +13,12 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from hashlib import sha256
 from typing import Final
 
 from elastickv.redis_api.acl.categories import CATEGORIES, all_commands, members
+from elastickv.redis_api.codecs.patterns import Patterns
 from elastickv.redis_api.codecs.resp import split_words
 from elastickv.redis_api.table.registry import COMMANDS, Command
 
@@ -61,7 +63,7 @@ def hash_password(password: bytes) -> bytes:
     return sha256(password).hexdigest().encode()
 
 
-@dataclass(slots=True)
+@dataclass
 class Selector:
     """A set of permissions. A command must be allowed completely by one selector."""
 
@@ -80,8 +82,19 @@ class Selector:
     channels: dict[bytes, None] = field(default_factory=dict)
     databases: frozenset[int] | None = None
     """None for all."""
-    rules: list[bytes] = field(default_factory=list)
-    """The command rules, for `describe_commands`."""
+    rules: dict[bytes, bytes] = field(default_factory=dict)
+    """The command rules, for `describe_commands`, by what follows their sign."""
+    subrules: dict[bytes, set[bytes]] = field(default_factory=dict)
+    """For each command the names in `rules` of its subcommands or first arguments."""
+
+    @cached_property
+    def key_patterns(self) -> Patterns:
+        """Only for use after the last `apply`, like `channel_patterns`."""
+        return Patterns(self.keys)
+
+    @cached_property
+    def channel_patterns(self) -> Patterns:
+        return Patterns(self.channels)
 
     def copy(self) -> Selector:
         first_args = {name: set(words) for name, words in self.first_args.items()}
@@ -91,7 +104,8 @@ class Selector:
             first_args=first_args,
             keys=dict(self.keys),
             channels=dict(self.channels),
-            rules=list(self.rules),
+            rules=dict(self.rules),
+            subrules={name: set(names) for name, names in self.subrules.items()},
         )
 
     def apply(self, word: bytes) -> None:
@@ -208,17 +222,21 @@ class Selector:
         self.allowed = {command.name for command in all_commands()} if allow else set()
         self.first_args.clear()
         self.rules.clear()
+        self.subrules.clear()
 
     def _add_rule(self, mark: bytes, name: bytes) -> None:
         """Add a rule, and remove older ones about the same command or category, and about its subcommands."""
-        below = name + b"|"
-        self.rules = [rule for rule in self.rules if rule[1:] != name and not rule[1:].startswith(below)]
-        self.rules.append(mark + name)
+        for older in (name, *self.subrules.pop(name, ())):
+            self.rules.pop(older, None)
+        self.rules[name] = mark + name
+        command, bar, _ = name.partition(b"|")
+        if bar:
+            self.subrules.setdefault(command, set()).add(name)
 
     # describing
 
     def describe_commands(self) -> bytes:
-        return b" ".join([b"+@all" if self.future_commands else b"-@all", *self.rules])
+        return b" ".join([b"+@all" if self.future_commands else b"-@all", *self.rules.values()])
 
     def describe_keys(self) -> bytes:
         if self.all_keys:
@@ -303,45 +321,55 @@ class User:
     def changed(self, words: Sequence[bytes]) -> User:
         """Return this user with these rules applied; raise RuleError if one is not valid. `merge_selectors` must have
         joined the rules in parentheses."""
-        user = replace(self, selectors=tuple(selector.copy() for selector in self.selectors))
-        for word in words:
-            user = user._with_rule(word)
-        return user
+        draft = _Draft(self)
+        for word in filter(None, words):
+            if word.lower() == b"reset":
+                draft = _Draft(User(self.name))
+            else:
+                draft.apply(word)
+        passwords, selectors = tuple(draft.passwords), tuple(draft.selectors)
+        return User(self.name, draft.enabled, draft.no_password, draft.sanitize, passwords, selectors)
 
-    def _with_rule(self, word: bytes) -> User:  # noqa: C901
-        match word.lower():
-            case b"":
-                return self
-            case b"on" | b"off":
-                return replace(self, enabled=word.lower() == b"on")
-            case b"nopass":
-                return replace(self, no_password=True, passwords=())
-            case b"resetpass":
-                return replace(self, no_password=False, passwords=())
-            case b"sanitize-payload" | b"skip-sanitize-payload":
-                return replace(self, sanitize=word[:2].lower() != b"sk")
-            case b"clearselectors":
-                return replace(self, selectors=self.selectors[:1])
-            case b"reset":
-                return User(self.name)
-        mark, rest = word[:1], word[1:]
-        if mark in (b">", b"#"):
-            if mark == b"#" and not _HASH(rest):
-                raise RuleError(word, BAD_HASH)
-            digest = rest if mark == b"#" else hash_password(rest)
-            passwords = self.passwords if digest in self.passwords else (*self.passwords, digest)
-            return replace(self, no_password=False, passwords=passwords)
-        if mark in (b"<", b"!"):
-            if mark == b"!" and not _HASH(rest):
-                raise RuleError(word, BAD_HASH)
-            digest = rest if mark == b"!" else hash_password(rest)
-            if digest not in self.passwords:
+
+class _Draft:
+    """A user while rules are applied. These change only the root selector."""
+
+    def __init__(self, user: User) -> None:
+        self.enabled, self.no_password, self.sanitize = user.enabled, user.no_password, user.sanitize
+        self.passwords = dict.fromkeys(user.passwords)
+        self.selectors = [user.root.copy(), *user.selectors[1:]]
+
+    def apply(self, word: bytes) -> None:
+        lowered, mark = word.lower(), word[:1]
+        if lowered in (b"on", b"off"):
+            self.enabled = lowered == b"on"
+        elif lowered in (b"nopass", b"resetpass"):
+            self.no_password = lowered == b"nopass"
+            self.passwords.clear()
+        elif lowered in (b"sanitize-payload", b"skip-sanitize-payload"):
+            self.sanitize = lowered == b"sanitize-payload"
+        elif lowered == b"clearselectors":
+            del self.selectors[1:]
+        elif mark in (b">", b"#"):
+            self.no_password = False
+            self.passwords[_digest(word)] = None
+        elif mark in (b"<", b"!"):
+            if (digest := _digest(word)) not in self.passwords:
                 raise RuleError(word, NO_SUCH_PASSWORD)
-            return replace(self, passwords=tuple(one for one in self.passwords if one != digest))
-        if mark == b"(" and word.endswith(b")"):
-            return replace(self, selectors=(*self.selectors, _selector(word)))
-        self.root.apply(word)
-        return self
+            del self.passwords[digest]
+        elif mark == b"(" and word.endswith(b")"):
+            self.selectors.append(_selector(word))
+        else:
+            self.selectors[0].apply(word)
+
+
+def _digest(word: bytes) -> bytes:
+    """Return the hash of the password that a rule adds or removes."""
+    if word[:1] in (b">", b"<"):
+        return hash_password(word[1:])
+    if not _HASH(word[1:]):
+        raise RuleError(word, BAD_HASH)
+    return word[1:]
 
 
 def _selector(word: bytes) -> Selector:

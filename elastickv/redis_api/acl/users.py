@@ -22,6 +22,7 @@ from elastickv.redis_api.values.shared import SharedRecord
 log = logging.getLogger(__name__)
 
 DEFAULT: Final = b"default"
+_PLAIN_BYTES: Final = bytes(byte for byte in range(32, 127) if byte not in b'"\\')
 
 
 class Users:
@@ -71,11 +72,13 @@ class Users:
     def put(self, user: User) -> None:
         self._write({**self._recorded, user.name: user})
 
-    def delete(self, name: bytes) -> bool:
-        if name not in self._recorded:
-            return False
-        self._write({other: user for other, user in self._recorded.items() if other != name})
-        return True
+    def delete(self, names: list[bytes]) -> list[bytes]:
+        """Return the names of the users that existed."""
+        kept = dict(self._recorded)
+        deleted = [name for name in names if kept.pop(name, None) is not None]
+        if deleted:
+            self._write(kept)
+        return deleted
 
     def require_passwords(self, digests: bytes, node: str) -> None:
         """Apply the --redisRequirePass of a node that has started or received SIGHUP."""
@@ -191,5 +194,5 @@ def _quoted_words(selector: Selector) -> bytes:
 
 
 def _quoted(word: bytes) -> bytes:
-    plain = all(32 <= byte < 127 and byte not in b'"\\' for byte in word)
+    plain = not word.translate(None, _PLAIN_BYTES)
     return b'"%b"' % (word if plain else b"".join(b"\\x%02x" % byte for byte in word))

@@ -24,6 +24,7 @@ Matcher = Callable[[bytes], object]
 """Returns a true value if a string matches."""
 
 _ESCAPE: Final = re.compile(rb"\\(.)", re.DOTALL)
+_NOT_LITERAL: Final = re.compile(rb"[*?]+|\\.|\[\^?(?:\\.|[^\]]-.|[^\]])*\]?", re.DOTALL)
 _ANY_BYTE: Final = rb"[\x00-\xff]"
 _NO_BYTE: Final = rb"(?!)"
 
@@ -35,16 +36,17 @@ def matcher(pattern: bytes, *, nocase: bool = False) -> Matcher:
     return _cached(pattern, nocase)
 
 
-def matches(pattern: bytes, string: bytes, *, nocase: bool = False) -> bool:
-    return bool(matcher(pattern, nocase=nocase)(string))
-
-
 def literal(pattern: bytes) -> bytes | None:
     """The only string that matches `pattern`; None when the pattern has wildcards."""
     unescaped = _ESCAPE.sub(b"", pattern)
     if any(special in unescaped for special in (b"*", b"?", b"[")):
         return None
     return _ESCAPE.sub(rb"\1", pattern)
+
+
+def literal_parts(pattern: bytes) -> list[bytes]:
+    """Parts of `pattern` that every matching string contains."""
+    return list(filter(None, _NOT_LITERAL.split(pattern)))
 
 
 @lru_cache(maxsize=256)

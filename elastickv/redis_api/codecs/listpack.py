@@ -40,10 +40,13 @@ def entry_size(item: bytes) -> int:
 
 def _entry(item: bytes | int) -> bytes:
     if isinstance(item, bytes):
-        number = string_to_integer(item) if 0 < len(item) <= _LONGEST_INTEGER and item[0] <= _NINE else None
+        size = len(item)
+        number = string_to_integer(item) if 0 < size <= _LONGEST_INTEGER and item[0] <= _NINE else None
         if number is not None:
             return _entry(number)
-        data = _string(item)
+        if size < 1 << 6:
+            return _BYTES[0x80 | size] + item + _BYTES[size + 1]
+        data = _long_string(item)
     elif 0 <= item < 1 << 7:
         return _SMALL_INTEGERS[item]
     else:
@@ -51,10 +54,8 @@ def _entry(item: bytes | int) -> bytes:
     return data + _backwards(len(data))
 
 
-def _string(item: bytes) -> bytes:
+def _long_string(item: bytes) -> bytes:
     size = len(item)
-    if size < 1 << 6:
-        return _BYTES[0x80 | size] + item
     if size < 1 << 12:
         return bytes((0xE0 | size >> 8, size & 0xFF)) + item
     return b"\xf0" + size.to_bytes(4, "little") + item

@@ -40,6 +40,8 @@ _SHORT_LENGTHS: Final = [bytes((size,)) for size in range(1 << 6)]
 _INT8, _INT16, _INT32, _LZF = range(4)
 _INT_SIZES: Final = {_INT8: 1, _INT16: 2, _INT32: 4}
 
+_NINE: Final = 0x39
+"""No number begins with a higher byte."""
 _COMPRESS_ABOVE: Final = 20
 """Shorter strings are not compressed, as in Redis."""
 COMPRESS_UP_TO: Final = 1 << 20
@@ -92,7 +94,7 @@ def check_footer(payload: bytes) -> None:
 def string(value: bytes | memoryview) -> list[bytes | memoryview]:
     """Encode a string in the same form as Redis. Returns the parts of the result."""
     size = len(value)
-    if size <= 11:
+    if 0 < size <= 11 and value[0] <= _NINE:
         number = _small_integer(bytes(value))
         if number is not None:
             kind = _INT8 if -(1 << 7) <= number < 1 << 7 else _INT16 if -(1 << 15) <= number < 1 << 15 else _INT32

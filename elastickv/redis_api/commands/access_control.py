@@ -65,9 +65,8 @@ def acl_setuser(call: Call) -> Reply:
         users.put(user)
     finally:
         users.acting = None
-    passwords = [rule for rule in call.argv[3:] if rule[:1] in (b">", b"<", b"#", b"!")]
-    others = [rule for rule in call.argv[3:] if rule not in passwords]
-    call.session.record("ACL SETUSER", {"name": name, "rules": others, "passwords": len(passwords)})
+    others = [rule for rule in call.argv[3:] if rule[:1] not in (b">", b"<", b"#", b"!")]
+    call.session.record("ACL SETUSER", {"name": name, "rules": others, "passwords": len(call.argv) - 3 - len(others)})
     return OK
 
 
@@ -76,7 +75,7 @@ def _new_in_format_2(user: User) -> bytes:
     for selector in user.selectors:
         if selector.databases is not None:
             return selector.describe_databases() or b"resetdbs"
-        for rule in selector.rules:
+        for rule in selector.rules.values():
             command = COMMANDS.named(rule[1:]) or COMMANDS.named(rule[1:].partition(b"|")[0])
             if command is not None and (command.name == "restore-asking" or _since(command) > (7, 2)):
                 return rule
@@ -95,7 +94,7 @@ def acl_deluser(call: Call) -> Reply:
         raise RedisError(b"ERR The 'default' user cannot be removed")
     users.acting = call.session
     try:
-        deleted = [name for name in names if users.delete(name)]
+        deleted = users.delete(names)
     finally:
         users.acting = None
     if deleted:

@@ -229,7 +229,7 @@ def client_trackinginfo(call: Call) -> Reply:
         flags.append(b"noloop")
     if mode.broken:
         flags.append(b"broken_redirect")
-    return {b"flags": Members(flags), b"redirect": mode.redirect, b"prefixes": sorted(mode.prefixes)}
+    return {b"flags": Members(flags), b"redirect": mode.redirect, b"prefixes": list(mode.prefixes)}
 
 
 @_sub("tracking", -3)
@@ -310,8 +310,21 @@ def _check_switch(old: TrackingOptions | None, new: TrackingOptions, prefixes: l
             b"ERR You can't switch OPTIN/OPTOUT mode before disabling tracking for this client, and then re-enabling "
             b"it with a different mode."
         )
-    known = old.prefixes if old is not None else []
+    _check_overlaps(old.prefixes if old is not None else [], prefixes)
+
+
+def _check_overlaps(known: list[bytes], prefixes: list[bytes]) -> None:
+    """Raise for the first prefix that overlaps with another. In sorted order, a prefix is followed by all that begin
+    with it."""
+    given, overlapping, shortest = set(prefixes), set[bytes](), None
+    for prefix in sorted([one for one in known if one not in given] + prefixes):
+        if shortest is not None and prefix.startswith(shortest):
+            overlapping.update((shortest, prefix))
+        else:
+            shortest = prefix
     for position, prefix in enumerate(prefixes):
+        if prefix not in overlapping:
+            continue
         for other in known:
             if prefix != other and (prefix.startswith(other) or other.startswith(prefix)):
                 raise RedisError(

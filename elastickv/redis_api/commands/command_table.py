@@ -156,8 +156,8 @@ def command_info(call: Call) -> Reply:
     names = call.argv[2:]
     if not names:
         return command(call)
-    found = [COMMANDS.named(name) for name in names]
-    return [None if one is None else describe(one) for one in found]
+    found = {name: describe(one) for name in set(names) if (one := COMMANDS.named(name)) is not None}
+    return [found.get(name) for name in names]
 
 
 @_sub("list", -2)
@@ -217,7 +217,8 @@ def command_docs(call: Call) -> Reply:
     if not names:
         header = b"%%%d\r\n" % len(COMMANDS) if call.protocol == 3 else b"*%d\r\n" % (2 * len(COMMANDS))
         return _of_all(call, header, _encoded_docs)
-    return {one.name.encode(): document(one) for one in map(COMMANDS.named, names) if one is not None}
+    found = {one.name: one for one in map(COMMANDS.named, names) if one is not None}
+    return {name.encode(): document(one) for name, one in found.items()}
 
 
 def _parsed(call: Call) -> tuple[Command, list[bytes]]:

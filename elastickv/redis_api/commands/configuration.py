@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from collections import Counter
 from collections.abc import Sequence
 from functools import partial
 from typing import Final
@@ -10,6 +11,7 @@ from typing import Final
 from elastickv.config import parse_size
 from elastickv.redis_api.codecs import glob
 from elastickv.redis_api.codecs.errors import RedisError, wrong_arity
+from elastickv.redis_api.codecs.patterns import Patterns
 from elastickv.redis_api.codecs.replies import OK
 from elastickv.redis_api.commands.help import container
 from elastickv.redis_api.commands.parameters import PARAMETERS, Parameter
@@ -29,14 +31,17 @@ container("config", group="server")
 
 @command("config|get", arity=-3, flags=_ADMIN)
 def config_get(call: Call) -> Reply:
-    state = call.state
-    found: dict[bytes, bytes] = {}
-    for pattern in call.argv[2:]:
-        wanted = glob.matcher(pattern.lower())
-        for name, parameter in PARAMETERS.items():
-            if wanted(name.encode()):
-                found[name.encode()] = str(parameter.show(state)).encode()
-    return found
+    names: dict[bytes, list[str]] = {pattern.lower(): [] for pattern in call.argv[2:]}
+    if len(names) == 1:
+        wanted = glob.matcher(call.argv[2].lower())
+        found = [name for name in PARAMETERS if wanted(name.encode())]
+    else:
+        patterns = Patterns(names)
+        for name in PARAMETERS:
+            for first in patterns.matching(name.encode())[:1]:
+                names[first].append(name)
+        found = [name for matched in names.values() for name in matched]
+    return {name.encode(): str(PARAMETERS[name].show(call.state)).encode() for name in found}
 
 
 def _is_for_leader(argv: Sequence[bytes]) -> bool:
@@ -66,8 +71,9 @@ def config_set(call: Call) -> Reply:  # noqa: C901
         raise wrong_arity("config|set")
     chosen: list[tuple[Parameter, object]] = []
     names = [name.lower() for name in argv[2::2]]
+    counts = Counter(names)
     for name in argv[2::2]:
-        if names.count(name.lower()) > 1:
+        if counts[name.lower()] > 1:
             raise _refused(name, "duplicate parameter")
     for position in range(2, len(argv), 2):
         name, text = argv[position], argv[position + 1]

@@ -76,7 +76,8 @@ def latency_histogram(call: Call) -> Reply:
         # A command with subcommands selects all of these.
         chosen = [
             stats
-            for name in names
+            for name in dict.fromkeys(names)
+            if name.partition("|")[0] in COMMANDS or name in commands
             for stats in commands.values()
             if stats.name == name or stats.name.startswith(name + "|")
         ]

@@ -286,7 +286,7 @@ def _stats(call: Call) -> Lines:
     )
     tracking = state.tracking
     yield "tracking_total_keys", len(tracking.keys)
-    yield "tracking_total_items", sum(map(len, tracking.keys.values()))
+    yield "tracking_total_items", tracking.keys.items
     yield "tracking_total_prefixes", len(tracking.prefixes)
     yield from _unused("unexpected_error_replies")
     yield "total_error_replies", sum(stats.errors.values())

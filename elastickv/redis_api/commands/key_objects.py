@@ -113,6 +113,8 @@ def dump(call: Call) -> Reply:
         if length <= rdb.COMPRESS_UP_TO:
             return rdb.dump_string(part_of(call.view, record, 0, length))
     if record.type is RecordType.STRING or record.field_deadlines or incarnation_of(record.raw) is not None:
+        if members := rdb_saving.few_members(call.db, record, _COMPACT_BYTES):
+            return rdb_values.dump(record.type, KINDS[record.type].encoding(call.db, record), members, call.view.pause)
         pieces = rdb_saving.payload_pieces(call.db, record, call.state.rdb_dialect)
         size = sum(map(len, pieces))
         if record.field_deadlines or size > _COMPACT_BYTES:

@@ -158,7 +158,7 @@ def pubsub_numsub(call: Call) -> Reply:
 
 @_sub("numpat", 2)
 def pubsub_numpat(call: Call) -> Reply:
-    return len(call.state.pubsub.counts(Kind.PATTERN))
+    return call.state.pubsub.pattern_count()
 
 
 @_sub("shardchannels", -2)

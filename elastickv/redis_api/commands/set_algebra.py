@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from functools import partial
 from typing import Final
 
+from elastickv.kv.view import View
 from elastickv.redis_api.codecs.arguments import INT64_MAX, string_to_integer
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
 from elastickv.redis_api.codecs.replies import Members
@@ -18,13 +19,15 @@ from elastickv.redis_api.values.sets import Set
 command = partial(COMMANDS.command, group="set")
 
 _STORE: Final = Flag.WRITE | Flag.DENYOOM
+_MEMBERS_PER_STEP: Final = 64
+"""The view does not count the work on small sets, which are in memory. It adds up if there are many."""
 
 
 def _sources(call: Call, names: Sequence[bytes]) -> list[Set | None]:
     return [sets.read(call.db, name) for name in names]
 
 
-def _intersection(sources: Sequence[Set | None], limit: int = 0) -> tuple[Set | None, list[bytes]]:
+def _intersection(view: View, sources: Sequence[Set | None], limit: int = 0) -> tuple[Set | None, list[bytes]]:
     """Returns (smallest set, common members). The set is None when one of the keys does not exist."""
     existing = [one for one in sources if one is not None]
     if len(existing) < len(sources):
@@ -32,7 +35,10 @@ def _intersection(sources: Sequence[Set | None], limit: int = 0) -> tuple[Set | 
     existing.sort(key=len)
     smallest, others = existing[0], existing[1:]
     common: list[bytes] = []
+    steps = len(others) // _MEMBERS_PER_STEP
     for member in smallest.members():
+        if steps:
+            view.step(steps)
         if all(member in other for other in others):
             common.append(member)
             if len(common) == limit:
@@ -40,15 +46,16 @@ def _intersection(sources: Sequence[Set | None], limit: int = 0) -> tuple[Set | 
     return smallest, common
 
 
-def _union(sources: Sequence[Set | None]) -> list[bytes]:
+def _union(view: View, sources: Sequence[Set | None]) -> list[bytes]:
     united: dict[bytes, None] = {}
     for one in sources:
         if one is not None:
+            view.step(len(one) // _MEMBERS_PER_STEP)
             united.update(dict.fromkeys(one.members()))
     return list(united)
 
 
-def _difference(sources: Sequence[Set | None]) -> tuple[list[bytes], list[bytes]]:
+def _difference(view: View, sources: Sequence[Set | None]) -> tuple[list[bytes], list[bytes]]:
     """Returns (members of the difference, members that Redis would add to the result at first).
 
     The latter determine the encoding of the result. As in Redis, either each member of the first set is looked up in
@@ -60,11 +67,18 @@ def _difference(sources: Sequence[Set | None]) -> tuple[list[bytes], list[bytes]
     existing = [one for one in others if one is not None]
     if len(first) * (len(existing) + 1) // 2 <= len(first) + sum(map(len, existing)):
         existing.sort(key=len, reverse=True)
-        kept = [member for member in first.members() if not any(member in other for other in existing)]
+        kept: list[bytes] = []
+        steps = len(existing) // _MEMBERS_PER_STEP
+        for member in first.members():
+            if steps:
+                view.step(steps)
+            if not any(member in other for other in existing):
+                kept.append(member)
         return kept, kept
     initial = list(first.members())
     left = dict.fromkeys(initial)
     for other in existing:
+        view.step(len(other) // _MEMBERS_PER_STEP)
         for member in other.members():
             left.pop(member, None)
     return list(left), initial
@@ -97,12 +111,12 @@ def _encoding_of_intersection(limits: EncodingLimits, smallest: Set | None, memb
 
 @command("sinter", arity=-2, flags=Flag.READONLY, keys=ALL_KEYS, key_access=("RO ACCESS",))
 def sinter(call: Call) -> Reply:
-    return Members(_intersection(_sources(call, call.argv[1:]))[1])
+    return Members(_intersection(call.view, _sources(call, call.argv[1:]))[1])
 
 
 @command("sinterstore", arity=-3, flags=_STORE, keys=ALL_KEYS, key_access=("OW UPDATE", "RO ACCESS"))
 def sinterstore(call: Call) -> Reply:
-    smallest, members = _intersection(_sources(call, call.argv[2:]))
+    smallest, members = _intersection(call.view, _sources(call, call.argv[2:]))
     return _store(call, members, _encoding_of_intersection(call.databases.limits, smallest, members), b"sinterstore")
 
 
@@ -124,7 +138,7 @@ def sintercard(call: Call) -> Reply:
         if options[at].upper() != b"LIMIT" or at + 1 == len(options):
             raise SYNTAX
         limit = _between(options[at + 1], 0, RedisError(b"ERR LIMIT can't be negative"))
-    return len(_intersection(_sources(call, argv[2 : 2 + count]), limit)[1])
+    return len(_intersection(call.view, _sources(call, argv[2 : 2 + count]), limit)[1])
 
 
 def _between(word: bytes, low: int, error: RedisError) -> int:
@@ -136,21 +150,21 @@ def _between(word: bytes, low: int, error: RedisError) -> int:
 
 @command("sunion", arity=-2, flags=Flag.READONLY, keys=ALL_KEYS, key_access=("RO ACCESS",))
 def sunion(call: Call) -> Reply:
-    return Members(_union(_sources(call, call.argv[1:])))
+    return Members(_union(call.view, _sources(call, call.argv[1:])))
 
 
 @command("sunionstore", arity=-3, flags=_STORE, keys=ALL_KEYS, key_access=("OW UPDATE", "RO ACCESS"))
 def sunionstore(call: Call) -> Reply:
-    members = _union(_sources(call, call.argv[2:]))
+    members = _union(call.view, _sources(call, call.argv[2:]))
     return _store(call, members, _encoding_from_intset(call.databases.limits, members), b"sunionstore")
 
 
 @command("sdiff", arity=-2, flags=Flag.READONLY, keys=ALL_KEYS, key_access=("RO ACCESS",))
 def sdiff(call: Call) -> Reply:
-    return Members(_difference(_sources(call, call.argv[1:]))[0])
+    return Members(_difference(call.view, _sources(call, call.argv[1:]))[0])
 
 
 @command("sdiffstore", arity=-3, flags=_STORE, keys=ALL_KEYS, key_access=("OW UPDATE", "RO ACCESS"))
 def sdiffstore(call: Call) -> Reply:
-    members, initial = _difference(_sources(call, call.argv[2:]))
+    members, initial = _difference(call.view, _sources(call, call.argv[2:]))
     return _store(call, members, _encoding_from_intset(call.databases.limits, initial), b"sdiffstore")

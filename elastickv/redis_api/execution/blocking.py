@@ -21,7 +21,7 @@ from __future__ import annotations
 
 import asyncio
 from abc import abstractmethod
-from collections import OrderedDict
+from collections import OrderedDict, deque
 from collections.abc import Iterator
 from typing import Final
 
@@ -157,9 +157,9 @@ class Blocking:
         self._loop = loop
         self._queues: dict[tuple[Database, bytes], _Queue] = {}
         self._clients: dict[Blocked, None] = {}
-        self.ready: list[_Queue] = []
-        """Queues whose key has changed, in this order. The list is never replaced, so that hot loops can keep it."""
-        self._served: list[Client] = []
+        self.ready: OrderedDict[_Queue, None] = OrderedDict()
+        """Queues whose key has changed, in this order. It is never replaced, so that hot loops can keep it."""
+        self._served: deque[Client] = deque()
         """Clients that have got a reply since the last `conclude`."""
         self._scheduled = False
         self._nobody = Recipient(Announcements(state))
@@ -191,15 +191,11 @@ class Blocking:
             blocked.again.cancel()
             blocked.again = None
         if 0 < after_ms < _LONGEST_TIMER * 1000:
-            blocked.again = self._loop.call_later(after_ms / 1000, self._make_ready, blocked.queues[0])
+            blocked.again = self._loop.call_later(after_ms / 1000, self.key_changed, blocked.queues[0])
 
     def _wake(self, database: Database, key: bytes) -> None:
         queue = self._queues.get((database, key))
         if queue is not None:
-            self._make_ready(queue)
-
-    def _make_ready(self, queue: _Queue) -> None:
-        if queue not in self.ready:
             self.key_changed(queue)
 
     def remove(self, blocked: Blocked) -> None:
@@ -227,7 +223,7 @@ class Blocking:
             blocked.client.leader_lost(blocked)
 
     def key_changed(self, queue: _Queue) -> None:
-        self.ready.append(queue)
+        self.ready[queue] = None
         self.serve_soon()
 
     def serve_soon(self) -> None:
@@ -264,7 +260,7 @@ class Blocking:
                 ticket = state.store.settle()
             recipient.send(ticket)
             while served:
-                served.pop(0).send(ticket)
+                served.popleft().send(ticket)
             if state.outgoing:  # last, so that a client that publishes to itself gets the reply before the message
                 recipient.announcements.after(ticket)
             if not (used and self.ready) or self._databases.in_job:
@@ -324,26 +320,33 @@ class Blocking:
     def serve(self) -> None:
         """Run the commands of clients in the ready queues. Call this between requests, and `conclude` in the end."""
         ready = self.ready
+        in_vain: set[Blocked] = set()
         while ready and not self._databases.in_job and not self._must_conclude():
-            queue = ready.pop(0)
+            queue = ready.popitem(last=False)[0]
             if queue.clients:
                 queue.name = self._databases.watch(queue.database, queue.key, queue)
-                self._serve_queue(queue)
+                self._serve_queue(queue, in_vain)
 
-    def _serve_queue(self, queue: _Queue) -> None:
+    def _serve_queue(self, queue: _Queue, in_vain: set[Blocked]) -> None:
+        """`in_vain` has the clients that have found nothing since the last change. A command reads all its keys, so
+        it need not run again for each of them."""
         for blocked in queue.each():
             if self._must_conclude():
-                self.ready.insert(0, queue)
+                self.ready[queue] = None
+                self.ready.move_to_end(queue, last=False)
                 return
             record = queue.database.lookup(queue.key)
             if record is None and not queue.any_change:
                 return
             if blocked.kind is not None and (record is None or record.type is not blocked.kind):
                 continue
-            if blocked.client.turn_away(blocked):
+            if blocked in in_vain or blocked.client.turn_away(blocked):
                 continue
             reply = self._run_again(blocked)
-            if type(reply) is not Block:
+            if type(reply) is Block:
+                in_vain.add(blocked)
+            else:
+                in_vain.clear()
                 self._answer(blocked, reply)
 
     def _run_again(self, blocked: Blocked) -> object:

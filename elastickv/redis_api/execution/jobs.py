@@ -149,7 +149,7 @@ class Writing(RequestJob):
         if self.fault is not None:
             self.discard()
         while state.deferred:
-            state.deferred.pop(0)()
+            state.deferred.popleft()()
         if state.users_changed:
             state.users.announce(self.call.session)
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from typing import Any, Protocol
@@ -90,7 +91,7 @@ class ServerState:
         self.jobs = Jobs(store, clock)
         self.on_job_ended: Callable[[], None] = lambda: None
         """Called when a job has ended for which other clients may have waited."""
-        self.deferred: list[Callable[[], None]] = []
+        self.deferred: deque[Callable[[], None]] = deque()
         self.users_changed = False
         """Users have changed during a job, and the other sessions do not know it yet."""
         self.stats = Statistics()

@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from enum import Enum
 from typing import Final, Protocol
 
-from elastickv.redis_api.codecs import glob
+from elastickv.redis_api.codecs.patterns import Patterns
 
 
 class Kind(Enum):
@@ -85,24 +85,28 @@ class Tracker(Protocol):
 class RemoteSubscribers:
     """The numbers of subscribers on another node."""
 
-    __slots__ = ("counts",)
+    __slots__ = ("_patterns", "counts")
 
     def __init__(self) -> None:
         self.counts: Counts = {kind: {} for kind in Kind}
+        self._patterns = Patterns()
 
     def note(self, kind: Kind, name: bytes, count: int) -> None:
         if count:
             self.counts[kind][name] = count
+            if kind is Kind.PATTERN:
+                self._patterns.add(name)
         else:
             self.counts[kind].pop(name, None)
+            if kind is Kind.PATTERN:
+                self._patterns.discard(name)
 
     def receivers(self, kind: Kind, channel: bytes) -> int:
         counts = self.counts
         total = counts[kind].get(channel, 0)
         if kind is Kind.CHANNEL:
-            for pattern, count in counts[Kind.PATTERN].items():
-                if glob.matches(pattern, channel):
-                    total += count
+            for pattern in self._patterns.matching(channel):
+                total += counts[Kind.PATTERN][pattern]
         return total
 
 
@@ -163,6 +167,7 @@ class PubSub:
 
     def __init__(self) -> None:
         self.listeners: dict[Kind, dict[bytes, dict[Subscriber, None]]] = {kind: {} for kind in Kind}
+        self._patterns = Patterns()
         self.remote_subscribers: dict[str, RemoteSubscribers] = {}
         """The subscribers of the other nodes, by node ID."""
         self.recipients: dict[str, RemoteSubscribers] = {}
@@ -188,6 +193,8 @@ class PubSub:
         names[name] = None
         listeners = self.listeners[kind].setdefault(name, {})
         listeners[session] = None
+        if kind is Kind.PATTERN:
+            self._patterns.add(name)
         self._send_count(kind, name, len(listeners))
         return True
 
@@ -200,6 +207,8 @@ class PubSub:
         del listeners[session]
         if not listeners:
             del self.listeners[kind][name]
+            if kind is Kind.PATTERN:
+                self._patterns.discard(name)
         self._send_count(kind, name, len(listeners))
         return True
 
@@ -270,9 +279,8 @@ class PubSub:
                 push_all(clients, (b"pmessage", pattern, channel, message))
 
     def _matching(self, channel: bytes) -> Iterator[tuple[bytes, dict[Subscriber, None]]]:
-        for pattern, clients in self.listeners[Kind.PATTERN].items():
-            if glob.matches(pattern, channel):
-                yield pattern, clients
+        for pattern in self._patterns.matching(channel):
+            yield pattern, self.listeners[Kind.PATTERN][pattern]
 
     # numbers of subscribers
 
@@ -283,6 +291,12 @@ class PubSub:
             for name, count in subscribers.counts[kind].items():
                 totals[name] = totals.get(name, 0) + count
         return totals
+
+    def pattern_count(self) -> int:
+        """Return the number of different patterns in the cluster."""
+        own = self.listeners[Kind.PATTERN]
+        others = set[bytes]().union(*(one.counts[Kind.PATTERN] for one in self.remote_subscribers.values()))
+        return len(own) + len(others.difference(own))
 
     def count(self, kind: Kind, name: bytes) -> int:
         total = len(self.listeners[kind].get(name, ()))

@@ -14,6 +14,8 @@ changes by prefix and remembers nothing.
 
 from __future__ import annotations
 
+import asyncio
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import Final, Protocol
@@ -22,13 +24,16 @@ from elastickv.marks import reached
 from elastickv.redis_api.acl.permissions import keys_with_access
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, Push, encode
 from elastickv.redis_api.messages.pubsub import Event, Kind, PubSub, Subscriber
+from elastickv.redis_api.messages.tracked_keys import TrackedKeys
 from elastickv.redis_api.messages.unsent_reads import UnsentReads
 from elastickv.redis_api.table.registry import Command
+from elastickv.thresholds import THRESHOLDS
 
 _ONE_KEY: Final = b"k"
 _EVERYTHING: Final = b"f"
 _READ: Final = b"r"
-_REDIRECTED: Final = b"__redis__:invalidate"
+_INVALIDATE: Final = b">2\r\n$10\r\ninvalidate\r\n"
+_REDIRECTED: Final = b"*3\r\n$7\r\nmessage\r\n$20\r\n__redis__:invalidate\r\n"
 
 
 def changed(key: bytes) -> Event:
@@ -61,6 +66,7 @@ class TrackingOptions:
         self.optout = optout
         self.noloop = noloop
         self.prefixes: list[bytes] = []
+        """Sorted."""
         self.caching = False
         """CLIENT CACHING was the last command, so the rule of OPTIN or OPTOUT does not apply to the next one."""
         self.broken = False
@@ -99,9 +105,10 @@ class Tracking:
     def __init__(self, node: str, pubsub: PubSub) -> None:
         self.max_keys = 1_000_000
         """tracking-table-max-keys; 0: no limit."""
-        self.keys: dict[bytes, dict[int, None]] = {}
-        """For each key the IDs of the clients that may have cached it."""
+        self.keys = TrackedKeys()
+        self._shrinking = False
         self.prefixes: dict[bytes, dict[TrackingClient, None]] = {}
+        self._prefix_lengths: Counter[int] = Counter()
         self._changed: dict[bytes, dict[bytes, bytes]] = {}
         """For each prefix in broadcasting mode: the keys that have changed since the last flush, and who changed
         them."""
@@ -120,14 +127,17 @@ class Tracking:
 
     def start(self, session: TrackingClient, mode: TrackingOptions, prefixes: Sequence[bytes]) -> None:
         old = session.tracking
-        mode.prefixes = list(old.prefixes) if old is not None else []
+        mode.prefixes = old.prefixes if old is not None else []
         session.tracking = mode
         session.unsent_reads = session.unsent_reads or UnsentReads(partial(self._send, session))
         if mode.broadcast:
             for prefix in prefixes or ([] if mode.prefixes else [b""]):
-                if prefix not in mode.prefixes:
+                listeners = self.prefixes.setdefault(prefix, {})
+                if session not in listeners:
+                    listeners[session] = None
                     mode.prefixes.append(prefix)
-                    self.prefixes.setdefault(prefix, {})[session] = None
+                    self._prefix_lengths[len(prefix)] += 1
+            mode.prefixes.sort()
         self.clients = session.clients
         self.sessions[session.id] = session
         session.sync_epoch += 1  # the leader must know who tracks
@@ -147,6 +157,7 @@ class Tracking:
             listeners.pop(session, None)
             if not listeners:
                 self.prefixes.pop(prefix, None)
+        self._prefix_lengths -= Counter(map(len, mode.prefixes))
         self.sessions.pop(session.id, None)
         if not self.sessions:
             self.keys.clear()
@@ -180,8 +191,8 @@ class Tracking:
                 unsent.hold(key)
         elif not mode.broadcast:
             for key in keys:
-                self.keys.setdefault(key, {})[session.id] = None
-            self._forget_some()
+                self.keys.add(key, session.id)
+            self._forget_some(len(keys))
 
     def expect_changes(self, session: TrackingClient, command: Command, argv: Sequence[bytes]) -> None:
         """A tracking client has sent a write to the leader. As in Redis, its reply precedes its invalidations."""
@@ -216,17 +227,25 @@ class Tracking:
         if session.unsent_reads.runs_script:
             session.unsent_reads.add([key])
         if session.tracking.scripts:
-            self.keys.setdefault(key, {})[session.id] = None
-            self._forget_some()
+            self.keys.add(key, session.id)
+            self._forget_some(1)
 
     def limit(self, max_keys: int) -> None:
         self.max_keys = max_keys
-        self._forget_some()
+        if not self._shrinking:
+            self._shrink()
 
-    def _forget_some(self) -> None:
-        """If there are too many keys, invalidate the oldest ones, as Redis does."""
-        while 0 < self.max_keys < len(self.keys):
-            self._invalidate(next(iter(self.keys)), b"")
+    def _shrink(self) -> None:
+        self._forget_some(THRESHOLDS.untracked_keys)
+        self._shrinking = 0 < self.max_keys < len(self.keys)
+        if self._shrinking:
+            asyncio.get_running_loop().call_soon(self._shrink)
+
+    def _forget_some(self, most: int) -> None:
+        """If there are too many keys, invalidate old ones."""
+        while most and 0 < self.max_keys < len(self.keys):
+            self._invalidate(self.keys.next_to_forget(), b"")
+            most -= 1
 
     # invalidations
 
@@ -238,17 +257,18 @@ class Tracking:
         elif message[:1] == _READ:
             self._take_read(key, message[1:])
         else:
-            self._invalidate(key, message[1:])
+            origin = message[1:]
+            self._invalidate(key, origin)
+            for length in self._prefix_lengths:
+                if key[:length] in self.prefixes:
+                    self._changed.setdefault(key[:length], {})[key] = origin
 
     def _invalidate(self, key: bytes, origin: bytes) -> None:
-        for number in self.keys.pop(key, ()):
+        for number in self.keys.pop(key):
             session = self.sessions.get(number)
             mode = session.tracking if session is not None else None
             if session is not None and mode is not None and not mode.broadcast:
                 self._send_unless_own(session, mode, key, origin)
-        for prefix in self.prefixes:
-            if key.startswith(prefix):
-                self._changed.setdefault(prefix, {})[key] = origin
 
     def flush(self) -> None:
         """Send clients in broadcasting mode the keys that have changed since the last call, in one message per
@@ -257,11 +277,16 @@ class Tracking:
             return
         changed, self._changed = self._changed, {}
         for prefix, origins in changed.items():
+            keys, writers = list(origins), set(origins.values())
+            encoded = encode(keys)
             for session in self.prefixes.get(prefix, ()):
-                mode = session.tracking
+                mode, unsent = session.tracking, session.unsent_reads
                 assert mode is not None
                 own = self.origin(session) if mode.noloop else None
-                self._send_or_hold(session, [key for key, origin in origins.items() if origin != own])
+                if own in writers or (unsent is not None and unsent.requests):
+                    self._send_or_hold(session, [key for key, origin in origins.items() if origin != own])
+                else:
+                    self._send(session, keys, encoded)
 
     def _send_unless_own(self, session: TrackingClient, mode: TrackingOptions, key: bytes, origin: bytes) -> None:
         if not (mode.noloop and origin == self.origin(session)):
@@ -289,7 +314,8 @@ class Tracking:
             session.unsent_reads.add([])
             session.unsent_reads.hold_all()
 
-    def _send(self, session: TrackingClient, keys: list[bytes] | None) -> None:
+    def _send(self, session: TrackingClient, keys: list[bytes] | None, encoded: bytes = b"") -> None:
+        """`encoded` has the keys in RESP, if many clients get them."""
         target, mode, what = session, session.tracking, keys or NULL_ARRAY
         assert mode is not None
         if mode.redirect:
@@ -301,6 +327,6 @@ class Tracking:
                 return
             target = found
         if target.call.protocol == 3:
-            target.link.push_unheld(encode(Push([b"invalidate", what]), 3))
+            target.link.push_unheld(_INVALIDATE + (encoded or encode(what, 3)))
         elif mode.redirect and target.subscriptions:
-            target.link.push_out(encode([b"message", _REDIRECTED, what], 2))
+            target.link.push_out(_REDIRECTED + (encoded or encode(what, 2)))

@@ -131,6 +131,7 @@ class Functions:
         With `replace`, libraries may replace those of the same name. `flush` removes all other libraries.
         """
         libraries = {} if flush else dict(self.libraries)
+        taken = set() if flush else set(self._functions)
         names = []
         for code in codes:
             name = library_head(code).name
@@ -140,13 +141,12 @@ class Functions:
                     (b"ERR Library %b already exists" if restoring else b"ERR Library '%b' already exists") % name
                 )
             library = self._read(code)
-            for other in libraries.values():
-                if other.name != name:
-                    taken = {function.lower() for function in other.functions}
-                    for function in library.functions:
-                        if function.lower() in taken:
-                            raise RedisError(b"ERR Function %b already exists" % function)
-            libraries.pop(name, None)
+            if name in libraries:
+                taken.difference_update(map(bytes.lower, libraries.pop(name).functions))
+            for function in library.functions:
+                if function.lower() in taken:
+                    raise RedisError(b"ERR Function %b already exists" % function)
+            taken.update(map(bytes.lower, library.functions))
             libraries[name] = library
             names.append(name)
         self._write(libraries)

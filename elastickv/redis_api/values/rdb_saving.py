@@ -42,6 +42,9 @@ _LAST_REDIS_DEADLINE: Final = (1 << 46) - 1
 
 _LIST, _SET, _HASH, _ZSET, _REDIS_HASH = 1, 2, 4, 5, 24
 _FUNCTION, _SIZES, _DEADLINE, _SELECT, _END = b"\xf5", b"\xfb", b"\xfc", b"\xfe", b"\xff"
+_MOST_LENGTH_BYTES: Final = 5
+_MOST_FRAME_BYTES: Final = 16
+"""The type, the count and the footer of a payload."""
 _DOUBLE: Final = Struct("<d")
 _TIME: Final = Struct("<q")
 
@@ -78,6 +81,30 @@ def payload_pieces(db: Database, record: Record, dialect: str) -> list[bytes]:
             piece.clear()
     piece += (_VERSIONS[dialect] if record.field_deadlines else rdb.WRITTEN_VERSION).to_bytes(2, "little")
     return [*pieces, bytes(piece) + crc64(piece, crc).to_bytes(8, "little")]
+
+
+def few_members(db: Database, record: Record, most_bytes: int) -> list[object] | None:
+    """Return what `Kind.load` does, for a hash or set whose `payload_pieces` certainly have at most `most_bytes`.
+    Otherwise return None."""
+    found: list[object] = []
+    room = most_bytes - _MOST_FRAME_BYTES
+    if record.type is RecordType.HASH and not record.field_deadlines:
+        fields = hashes.opened(db, record)
+        if len(fields) <= THRESHOLDS.dumped_members:
+            for pair in fields.items():
+                room -= len(pair[0]) + len(pair[1]) + 2 * _MOST_LENGTH_BYTES
+                if room < 0:
+                    return None
+                found.append(pair)
+    elif record.type is RecordType.SET:
+        members = sets.opened(db, record)
+        if len(members) <= THRESHOLDS.dumped_members:
+            for member in members.members():
+                room -= len(member) + _MOST_LENGTH_BYTES
+                if room < 0:
+                    return None
+                found.append(member)
+    return found if found else None
 
 
 def databases_with_keys(view: View) -> list[Database]:

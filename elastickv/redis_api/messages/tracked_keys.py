@@ -1,0 +1,57 @@
+"""The table of CLIENT TRACKING: for each key the IDs of the clients that may have cached it."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from itertools import islice
+
+
+class TrackedKeys:
+    def __init__(self) -> None:
+        self._readers: dict[bytes, int | dict[int, None]] = {}
+        """Most keys have one reader, for which a dict would triple the memory."""
+        self._oldest: list[bytes] = []
+        self.items = 0
+        """The number of pairs of a key and a client."""
+
+    def __len__(self) -> int:
+        return len(self._readers)
+
+    def __iter__(self) -> Iterator[bytes]:
+        return iter(self._readers)
+
+    def add(self, key: bytes, client: int) -> None:
+        readers = self._readers.get(key)
+        if readers is None:
+            self._readers[key] = client
+        elif isinstance(readers, int):
+            if readers == client:
+                return
+            self._readers[key] = {readers: None, client: None}
+        elif client in readers:
+            return
+        else:
+            readers[client] = None
+        self.items += 1
+
+    def pop(self, key: bytes) -> Collection[int]:
+        """Forget a key, and return its readers."""
+        found = self._readers.pop(key, ())
+        readers = (found,) if isinstance(found, int) else found
+        self.items -= len(readers)
+        return readers
+
+    def next_to_forget(self) -> bytes:
+        """Return one of the keys that were added first. The table must not be empty."""
+        while True:
+            if not self._oldest:
+                # An iteration skips the places of all removed keys first, so it must not begin again for each one.
+                self._oldest = list(islice(self, len(self) // 64 + 1))[::-1]
+            key = self._oldest.pop()
+            if key in self._readers:
+                return key
+
+    def clear(self) -> None:
+        self._readers.clear()
+        self._oldest.clear()
+        self.items = 0
