@@ -1,17 +1,38 @@
 """The benchmark `growth` covers all Redis commands, and measures what it says."""
 
+import re
 from dataclasses import replace
 
 import pytest
 
-from tests.bench.growth import redis_cases
+from elastickv.redis_api.table.documentation import documentation_of
+from tests.bench.growth import many_cases, redis_cases
+from tests.bench.growth.__main__ import all_cases
+from tests.bench.growth.accepted import ACCEPTED, is_accepted
 from tests.bench.growth.cases import Cost, Growth, missed_marks
-from tests.kit.clients.large_calls import all_commands
+from tests.kit.clients.large_calls import all_commands, large_calls
 
 
 def test_every_command_that_is_supported_has_a_case() -> None:
     supported = {command.name for command in all_commands() if not command.refusal}
     assert {case.command for case in redis_cases.cases()} == supported
+
+
+def test_every_command_with_repeated_arguments_has_a_case_with_many() -> None:
+    def repeats(arguments) -> bool:
+        return any("multiple" in one.get("flags", ()) or repeats(one.get("arguments", ())) for one in arguments)
+
+    wanted = {one.name for one in all_commands() if not one.refusal and repeats(documentation_of(one).arguments)}
+    large = {name for name, calls in large_calls(1000).items() if any(len(call) > 700 for call in calls)}
+    many = {case.command for case in many_cases.cases() if "[" in case.title.rpartition(" => ")[2]}
+    assert wanted - large - many == set()
+
+
+def test_accepted_misses_belong_to_cases() -> None:
+    cases = all_cases()
+    for titles in ACCEPTED.values():
+        assert [title for title in titles if not any(re.fullmatch(title, case.title) for case in cases)] == []
+    assert not any(is_accepted(case, "cpu-growth") for case in many_cases.cases())
 
 
 SMALL = Cost(cpu_seconds=0.001, written_bytes=10_000, pause_seconds=0.001)

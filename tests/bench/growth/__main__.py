@@ -12,7 +12,8 @@ from functools import cache
 
 from elastickv import is_compiled
 from tests.bench import growth
-from tests.bench.growth import dynamodb_cases, redis_cases
+from tests.bench.growth import dynamodb_cases, many_cases, redis_cases
+from tests.bench.growth.accepted import is_accepted
 from tests.bench.growth.cases import GROWTH_MARKS, Case, Cost, Refused, missed_marks
 from tests.bench.growth.servers import Node, Target, running_node, running_reference
 from tests.kit.references.redis_server import Server
@@ -21,7 +22,7 @@ HEADING = "  CPU µs at n, 10 n  growth      bytes at n, 10 n  pause ms  referen
 
 
 def all_cases() -> list[Case]:
-    return [*redis_cases.cases(), *dynamodb_cases.cases()]
+    return [*redis_cases.cases(), *many_cases.cases(), *dynamodb_cases.cases()]
 
 
 def measure(case: Case, target: Target, size: int) -> Cost:
@@ -74,12 +75,13 @@ class Run:
     def _check_at(self, case: Case, size: int, title: str, undecided: Collection[str]) -> list[str]:
         small, large, reference = self._costs(case, size)
         for _ in range(self._attempts - 1):  # a busy machine has slow moments
-            if set(missed_marks(case.growth, small, large, reference)).difference(undecided):
+            missed = missed_marks(case.growth, small, large, reference, case.times_the_reference)
+            if any(mark not in undecided and not is_accepted(case, mark) for mark in missed):
                 again = self._costs(case, size)
                 small, large = small.least(again[0]), large.least(again[1])
                 reference = reference and reference.least(again[2])
-        missed = missed_marks(case.growth, small, large, reference)
-        shown = " ".join(mark for mark in missed if mark not in undecided)
+        missed = missed_marks(case.growth, small, large, reference, case.times_the_reference)
+        shown = " ".join(f"({mark})" if is_accepted(case, mark) else mark for mark in missed if mark not in undecided)
         beside = reference and f"{reference.cpu_seconds * 1e6:13.0f} {large.cpu_seconds / reference.cpu_seconds:6.1f}"
         print(
             f"{small.cpu_seconds * 1e6:9.0f} {large.cpu_seconds * 1e6:9.0f}"
@@ -110,10 +112,10 @@ def main() -> int:
         run = Run(servers, options.scale, options.attempts)
         for case in cases:
             for mark in run.check(case):
-                missed[mark].append(case.command)
-    for mark, commands in missed.items():
-        print(f"{mark}: {len(commands)} cases of {' '.join(dict.fromkeys(commands))}")
-    return 1 if missed else 0
+                missed[not is_accepted(case, mark), mark].append(case.command)
+    for (new, mark), commands in sorted(missed.items()):
+        print(f"{'NEW' if new else 'accepted'}, {mark}: {len(commands)} cases of {' '.join(dict.fromkeys(commands))}")
+    return int(any(new for new, _ in missed))
 
 
 if __name__ == "__main__":

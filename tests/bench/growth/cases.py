@@ -47,6 +47,7 @@ class Case:
     beyond_thresholds: int = 0
     """If the cost grows too much from n to 10 n, this multiple of n decides. The layout of a value, or the way in which
     a command runs, may change once in between."""
+    times_the_reference: int = TIMES_THE_REFERENCE
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,11 +66,13 @@ class Cost:
         )
 
 
-def missed_marks(growth: Growth, small: Cost, large: Cost, reference: Cost | None) -> list[str]:
+def missed_marks(
+    growth: Growth, small: Cost, large: Cost, reference: Cost | None, times: int = TIMES_THE_REFERENCE
+) -> list[str]:
     missed = {
         "cpu-growth": large.cpu_seconds > growth.value * small.cpu_seconds,
         "bytes-growth": large.written_bytes > growth.value * small.written_bytes + SPARE_BYTES,
         "pause": max(small.pause_seconds, large.pause_seconds) > LONGEST_PAUSE_SECONDS,
-        "reference": reference is not None and large.cpu_seconds > TIMES_THE_REFERENCE * reference.cpu_seconds,
+        "reference": reference is not None and large.cpu_seconds > times * reference.cpu_seconds,
     }
     return [mark for mark, is_missed in missed.items() if is_missed]

@@ -47,14 +47,22 @@ class Client:
         """Return the last reply."""
         self.socket.sendall(b"".join(encode_command(words(*command)) for command in commands))
         reply = None
-        for _ in commands:
-            while (reply := self._reader.gets()) is False:
-                if not (data := self.socket.recv(1 << 20)):
-                    raise Refused("the connection was closed")
-                self._reader.feed(data)
+        for _ in range(sum(len(one) - 1 if str(one[0]).endswith("SUBSCRIBE") else 1 for one in commands)):
+            reply = self._reply()
             if isinstance(reply, hiredis.ReplyError) and not errors:
                 raise Refused(reply)
         return reply
+
+    def _reply(self) -> Any:
+        """Skips invalidations."""
+        while True:
+            reply = self._reader.gets()
+            if reply is False:
+                if not (data := self.socket.recv(1 << 20)):
+                    raise Refused("the connection was closed")
+                self._reader.feed(data)
+            elif not (isinstance(reply, list) and reply[:1] == [b"invalidate"]):
+                return reply
 
     def work(self, requests: Sequence[Sequence[Words]], *, errors: bool = False) -> Work:
         self.send(["PING"])  # the server has accepted the connection
@@ -83,7 +91,7 @@ def _keys_in(commands: Sequence[Words]) -> set[str]:
     return {str(key) for key in named} or {"*"}
 
 
-def _name_of(command: Words) -> str:
+def name_of(command: Words) -> str:
     found = COMMANDS.find(words(*command[:2]))
     assert found is not None, command
     return found.name
@@ -127,14 +135,14 @@ def _from_lines(
 
     for line in lines.strip().splitlines():
         before, _, measured = line.rpartition(" => ")
-        name = _name_of(measured.rpartition("; *")[2].split())
+        name = name_of(measured.rpartition("; *")[2].split())
         yield _Case(name, line, growth, partial(prepare, before, measured), compared=compared, flags=flags)
 
 
 def _large_cases() -> Iterator[Case]:
     def prepare(name: str, number: int, target: Target, size: int) -> Work:
         *earlier, call = _large_calls(size)[name][: number + 1]
-        before = [one for one in earlier if _name_of(one) != name]
+        before = [one for one in earlier if name_of(one) != name]
         client = _load(target, size, _keys_in([call]))
         if before:
             target.holds = None
@@ -147,7 +155,7 @@ def _large_cases() -> Iterator[Case]:
     for name, calls in _large_calls(1000).items():
         complexity = documentation()[name].complexity
         for number, call in enumerate(calls):
-            if name in own or _name_of(call) != name or call.count("PERSIST") > 1:
+            if name in own or name_of(call) != name or call.count("PERSIST") > 1:
                 continue
             linear = "O(" in _CONSTANT_TERMS.sub("", complexity) or len(call) > 100 or name in _LINEAR_IN_THE_REPLY
             title = " ".join(str(word)[:20] for word in call[:9]) + (" ..." if len(call) > 9 else "")
@@ -271,7 +279,7 @@ def _coded_cases() -> Iterator[Case]:
     ):
         for call in map(str.split, calls):
             prepare = partial(_at_the_limit, fill, call)
-            yield linear(_name_of(call), f"{' '.join(call)}, a {what}", prepare=prepare, size=kilobytes)
+            yield linear(name_of(call), f"{' '.join(call)}, a {what}", prepare=prepare, size=kilobytes)
 
 
 def cases() -> list[Case]:

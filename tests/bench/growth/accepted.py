@@ -1,0 +1,36 @@
+"""The marks that cases are known to miss, always or in some runs. docs/performance.md gives the reasons."""
+
+import re
+
+from elastickv import is_compiled
+from tests.bench.growth.cases import Case, Growth
+
+_RANDOM_BEHIND_DELETIONS = r".* \.\.\. => (RANDOMKEY|SRANDMEMBER set)"
+_WIDE_ITEMS = r".*, items of n attributes"
+
+ACCEPTED = {
+    "cpu-growth": (_RANDOM_BEHIND_DELETIONS, _WIDE_ITEMS, r"LRANGE huge .* 100 times 1 MB"),
+    "reference": (
+        _RANDOM_BEHIND_DELETIONS,
+        r"COPY string new|BITOP NOT new string",
+        r".*ACL (SETUSER|DELUSER) [^=]*",
+        r"PFCOUNT hll other-hll hll .*",
+        r"many: .* => (EVAL return\(-.*|XREADGROUP .*|INFO clients|CONFIG SET tracking-table-max-keys 1)",
+        r"many: (.* => )?([SZ](INTER|UNION|DIFF)\w*|[LZ]MPOP|PFCOUNT|PFMERGE|BITOP|GEOSEARCHSTORE) .*",
+        r"many: (HSETEX|COMMAND INFO) .*",
+        *([] if is_compiled() else [r"many: .*thirty-bytes.* => DUMP h"]),
+    ),
+    "pause": (
+        _WIDE_ITEMS,
+        r"(SADD .* \.\.\.|SUNION .*|GEORADIUS.* 20000 km.*)",
+        r"UpdateTimeToLive .*",
+        r"many: .* full tracking table",
+    ),
+}
+"""Regular expressions for titles."""
+
+
+def is_accepted(case: Case, mark: str) -> bool:
+    if mark == "pause" and case.title.startswith("many: ") and case.growth is Growth.LINEAR:
+        return True
+    return any(re.fullmatch(title, case.title) for title in ACCEPTED.get(mark, ()))
