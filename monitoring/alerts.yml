@@ -97,6 +97,23 @@ groups:
           summary: "{{ $labels.member_id }} is {{ $value }} log entries behind"
           runbook: docs/runbooks.md#elastickvfollowerlags
 
+      - alert: ElastickvComparisonOverdue
+        expr: max by (cluster) (elastickv_storage_comparison_overdue) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The regular comparison of the data is overdue
+          runbook: docs/runbooks.md#elastickvcomparisonoverdue
+
+      # The result of a slower voter may still make a majority.
+      - alert: ElastickvDataDiffer
+        expr: max by (cluster) (elastickv_storage_disputed) == 1
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: The data of the members differ, and no majority agrees
+          runbook: docs/runbooks.md#elastickvdatadiffer
+
   - name: elastickv-machines
     rules:
       - alert: ElastickvDiskFull
@@ -115,6 +132,28 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.node_id }} is almost full, or will be within a day"
           runbook: docs/runbooks.md#elastickvdiskalmostfull
+
+      - alert: ElastickvDiskBroken
+        expr: elastickv_storage_disk_broken == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.node_id }} has I/O errors, or is read-only"
+          runbook: docs/runbooks.md#elastickvdiskbroken
+
+      - alert: ElastickvStateDamaged
+        expr: elastickv_storage_damaged == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The state of {{ $labels.node_id }} is damaged, and not repaired yet"
+          runbook: docs/runbooks.md#elastickvstatedamaged
+
+      - alert: ElastickvRepairedOften
+        expr: elastickv_storage_recent_repairs >= 3
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node_id }} has needed {{ $value }} repairs in 30 days: give it a new disk"
+          runbook: docs/runbooks.md#elastickvrepairedoften
 
       - alert: ElastickvSlowLogSync
         expr: histogram_quantile(0.99, rate(elastickv_raft_log_sync_duration_seconds_bucket[5m])) > 0.25

@@ -26,6 +26,11 @@ tests:
       # A member that does not answer raises other alerts.
       - {series: 'elastickv_raft_member_match_index{instance="a", member_id="n4"}', values: 0x70}
       - {series: 'elastickv_storage_disk_full{instance="a"}', values: 0x70}
+      - {series: 'elastickv_storage_disk_broken{instance="a"}', values: 0x70}
+      - {series: 'elastickv_storage_damaged{instance="a"}', values: 0x70}
+      - {series: 'elastickv_storage_recent_repairs{instance="a"}', values: 2x70}
+      - {series: 'elastickv_storage_comparison_overdue{instance="a"}', values: 0x70}
+      - {series: 'elastickv_storage_disputed{instance="a"}', values: 0x70}
       - {series: 'elastickv_storage_disk_bytes{instance="a"}', values: 1000x70}
       - {series: 'elastickv_storage_free_bytes{instance="a"}', values: 900-0.1x70}
       - {series: 'elastickv_raft_log_sync_duration_seconds_bucket{instance="a", le="0.1"}', values: 0+100x70}
@@ -188,6 +193,24 @@ tests:
           - {labels: '{alertname="ElastickvRequestsFail"}', value: 3}
           - {labels: '{alertname="ElastickvSlowLogSync"}', value: 1}
           - {labels: '{alertname="ElastickvSlowNetwork"}', value: 1}
+
+  - name: Damaged data
+    interval: 1m
+    input_series:
+      - {series: 'elastickv_storage_disk_broken{instance="a"}', values: 1x20}
+      - {series: 'elastickv_storage_damaged{instance="a"}', values: 1x20}
+      - {series: 'elastickv_storage_recent_repairs{instance="a"}', values: 3x20}
+      - {series: 'elastickv_storage_comparison_overdue{instance="a"}', values: 1x20}
+      - {series: 'elastickv_storage_disputed{instance="a"}', values: 1x20}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="ElastickvComparisonOverdue"}', value: 1}
+          - {labels: '{alertname="ElastickvDataDiffer"}', value: 1}
+          - {labels: '{alertname="ElastickvDiskBroken"}', value: 1}
+          - {labels: '{alertname="ElastickvRepairedOften"}', value: 1}
+          - {labels: '{alertname="ElastickvStateDamaged"}', value: 1}
 
   - name: The disk will be full within a day
     interval: 1m

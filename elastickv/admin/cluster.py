@@ -108,7 +108,16 @@ def summary(reports: Sequence[Report]) -> dict[str, Any]:
     members = source["members"] if source else []
     cluster_ids = sorted({report["cluster_id"] for report in answers} - {""})
     # A node that was started on an empty disk answers, too, but it cannot vote. Nor can the others here.
-    unable = ("amnesiac", "lost_log", "moved", "diverged", "disk stalled", "this node has deleted its old state")
+    unable = (
+        "amnesiac",
+        "lost_log",
+        "moved",
+        "diverged",
+        "damaged",
+        "disk broken",
+        "disk stalled",
+        "this node has deleted its old state",
+    )
     intact = [r["id"] for r in answers if r["members"] and not r["problem"].startswith(unable)]
     # One that cannot catch up, or is cut off, does not help to commit entries.
     stuck = stuck_members(reports)

@@ -29,6 +29,8 @@ FREE_DISK: Final = 0.1
 """Warn when a smaller part of the disk is free."""
 NEW_ENTRIES: Final = 10_000
 """A cluster with fewer log entries is new, and may do without a backup."""
+REPAIRS: Final = 3
+"""Ask for a new disk when a node has needed so many repairs in 30 days."""
 LAG_ENTRIES: Final = 10_000
 """Warn when a node has not applied more entries than this."""
 
@@ -82,6 +84,27 @@ REMEDIES: Final[tuple[tuple[str, str, str, *tuple[tuple[str, str], ...]], ...]] 
         r"(?P<node>\S+) reports: amnesiac: ",
         "Replace the node: it receives all data again.",
         _REPLACE,
+    ),
+    (
+        r"\S+ reports: damaged: ",
+        "The node repairs itself if a sound majority runs, and its disk has room for a second copy of the data. Stop "
+        "no other node meanwhile.",
+        "",
+        (
+            "If no sound majority is left, stop all nodes and recover from a sound one, or restore a backup.",
+            f"{_PLAYBOOK}recover",
+        ),
+        (
+            "If this is the last copy, stop the node, copy its data directory, delete the file `state/damaged` and "
+            "start it. It then serves until it meets the damage again.",
+            "",
+        ),
+    ),
+    (
+        r"(?P<node>\S+) reports: disk broken: ",
+        "Check the disk and the kernel's log. Repair the file system, and restart the node.",
+        "",
+        ("If it needs a new disk, replace the node afterwards.", _REPLACE),
     ),
     (
         r"\S+ reports: (disk full: |the disk refused )",
@@ -200,6 +223,7 @@ def notices(
     if any(_MOVED.search(each.text) for each in found):
         # Nodes that seem to be down may run at other addresses. The notice about these has the remedy.
         found = [Notice(each.level, each.text) if _START in each.command else each for each in found]
+    found += _comparison(answers) + _repairs(answers, playbooks)
     found += _space(answers)
     found += _certificates(answers, now, playbooks)
     leader = leader_of(reports)
@@ -228,6 +252,34 @@ def _with_cause(problem: Notice, reports: Sequence[Report], links: LinkFaults) -
     elif faults := [fault for fault in links.all if str(fault) in problem.text]:
         return replace(problem, remedy=remedy_for(faults))
     return problem
+
+
+def _comparison(answers: Sequence[Report]) -> list[Notice]:
+    leader = leader_of(answers)
+    if leader and (digests := leader.get("disputed_digests")):
+        each = ", ".join(f"{member} {digest[:8]}" for member, digest in sorted(digests.items()))
+        remedy = (
+            "If a voter is missing in this list, start it or wait for its result. Otherwise no node can tell which "
+            "copy is right: docs/runbooks.md has the steps under ElastickvDataDiffer."
+        )
+        return [Notice(WARNING, f"the data of the members differ, and no majority agrees: {each}", remedy)]
+    if leader and leader.get("comparison_overdue"):
+        remedy = "Every member must run and complete it. Their logs say why they do not."
+        return [Notice(WARNING, "the regular comparison of the data is overdue", remedy)]
+    return []
+
+
+def _repairs(answers: Sequence[Report], playbooks: Playbooks) -> list[Notice]:
+    return [
+        Notice(
+            WARNING,
+            f"{report['id']} has needed {report['recent_repairs']} repairs in 30 days",
+            "Give its machine a new disk, and test its memory. Then replace the node.",
+            _complete(_REPLACE, report["id"], playbooks),
+        )
+        for report in answers
+        if report.get("recent_repairs", 0) >= REPAIRS
+    ]
 
 
 def _space(answers: Sequence[Report]) -> list[Notice]:

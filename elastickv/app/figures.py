@@ -127,11 +127,23 @@ class Figures:
         metrics.register_value(m.STORAGE_LOG_BYTES, group.replica.log.size_bytes, group_id)
         metrics.register_value(m.TLS_EXPIRY, lambda: parts.tls.expires if parts.tls is not None else 0)
         metrics.register_value(m.BACKUP_VERIFIED, lambda: parts.backup_ms / 1000)
-        metrics.register_value(m.STORAGE_DISK_FULL, lambda: int(bool(group.flushing.disk_full)), group_id)
         metrics.register_value(m.LOG_SYNC_DURATION, lambda: group.writer.durations, group_id)
         metrics.register_value(m.STORAGE_FLUSH_DURATION, lambda: group.flushing.durations, group_id)
         metrics.register_value(m.CLOCK_DIFFERENCE, lambda: group.replica.clock.difference)
         metrics.register_source(self._other_points)
+        metrics.register_source(self._storage_faults)
+
+    def _storage_faults(self) -> Iterator[m.Point]:
+        parts = self._parts
+        flushing, facts, group_id = parts.group.flushing, parts.soundness.facts(), parts.replica.settings.group_id
+        yield m.STORAGE_DISK_FULL(int(bool(flushing.disk_full) and not flushing.disk_broken), group_id)
+        yield m.STORAGE_DISK_BROKEN(int(flushing.disk_broken), group_id)
+        yield m.STORAGE_DAMAGED(int(bool(parts.replica.damage)), group_id)
+        yield m.STORAGE_RECENT_REPAIRS(facts["recent_repairs"], group_id)
+        yield m.STORAGE_LACKS_CHECKSUMS(int(facts["lacks_checksums"]), group_id)
+        yield m.STORAGE_AGREED(facts["data_agreed"] or 0, group_id)
+        yield m.STORAGE_COMPARISON_OVERDUE(int(facts["comparison_overdue"]), group_id)
+        yield m.STORAGE_DISPUTED(int(bool(facts["disputed_digests"])), group_id)
 
     def _other_points(self) -> Iterator[m.Point]:
         """The metrics that are not always there, or whose labels change."""

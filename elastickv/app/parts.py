@@ -9,6 +9,7 @@ from collections.abc import Awaitable, Callable
 
 from elastickv import __version__, format_0
 from elastickv.app.readiness import Readiness
+from elastickv.app.soundness import Soundness
 from elastickv.clock import SystemClock
 from elastickv.config import Settings, TlsSettings
 from elastickv.dynamodb_api.server import DynamoServer
@@ -58,6 +59,7 @@ class Parts:
         clock = self.replica.clock
         self.store = GroupStore(self.group)
         self.comparisons = Comparisons(self.group, self.transport, settings.storage.compare_interval)
+        self.soundness = Soundness(self.group, self.comparisons, settings.storage.compare_interval)
         self.warnings = [*settings.warnings, *format_0.warnings(self.data_dir)]
         self.control = GroupControl(self.group, shutdown, self.facts)
         self.relay = Relay(
@@ -149,6 +151,7 @@ class Parts:
         expires = self.tls.expires if self.tls is not None else 0
         archived_ms = self.replica.archives.restorable_ms(self.data_dir.cluster_id)
         return {
+            **self.soundness.facts(),
             "warnings": self.warnings + self.redis.warnings(),
             "certificate_expires": expires,
             "certificate_authority": self.tls.expiring_authority if self.tls is not None else "",

@@ -356,6 +356,37 @@ STORAGE_DISK_FULL = _gauge(
     "1 while there is so little disk space that a leader refuses requests that add data.",
     "group",
 )
+STORAGE_DISK_BROKEN = _gauge(
+    "elastickv_storage_disk_broken",
+    "1 while writes fail with an I/O error, or because the file system is read-only.",
+    "group",
+)
+STORAGE_DAMAGED = _gauge(
+    "elastickv_storage_damaged", "1 while the state of this node is damaged and not repaired yet.", "group"
+)
+STORAGE_RECENT_REPAIRS = _gauge(
+    "elastickv_storage_recent_repairs",
+    "How often a damaged state of this node was replaced in the last 30 days; at most 10.",
+    "group",
+)
+STORAGE_LACKS_CHECKSUMS = _gauge(
+    "elastickv_storage_lacks_checksums", "1 until all records in the state of this node have checksums.", "group"
+)
+STORAGE_AGREED = _gauge(
+    "elastickv_storage_agreed_timestamp_seconds",
+    "When the last regular comparison began in which all members had the same data; 0 when there was none.",
+    "group",
+)
+STORAGE_COMPARISON_OVERDUE = _gauge(
+    "elastickv_storage_comparison_overdue",
+    "1 on the leader when the members have not agreed for twice `--storageCompareInterval`.",
+    "group",
+)
+STORAGE_DISPUTED = _gauge(
+    "elastickv_storage_disputed",
+    "1 when the voters had different data in the last comparison, and no majority had the same.",
+    "group",
+)
 
 # ---------------------------------------------------------------------------------------------------------------------
 

@@ -6,7 +6,13 @@ from dataclasses import dataclass, field
 from typing import Final, TypedDict
 
 _STUCK: Final = "cannot_catch_up."
-_JSON: Final = ("not_ready", "link_faults", "heard_members")
+_JSON: Final = ("not_ready", "link_faults", "heard_members", "disputed_digests", "repairs")
+
+
+class Repair(TypedDict):
+    time: float
+    """Unix time."""
+    reason: str
 
 
 class Facts(TypedDict, total=False):
@@ -33,6 +39,18 @@ class Facts(TypedDict, total=False):
     """When the newest verified backup was made, in Unix time; 0 when there is none, None when it is unknown."""
     atomic_transactions: bool
     """False for earlier releases, which can commit half a transaction, and lose updates in spite of WATCH."""
+    data_agreed: float | None
+    """When all members last had the same data, in Unix time; 0 when no comparison has shown that, None if unknown."""
+    comparison_overdue: bool
+    """On the leader: whether that is too long ago."""
+    disputed_digests: dict[str, str]
+    """The digest of each voter in the last comparison, if they differ and none has a majority; otherwise empty."""
+    lacks_checksums: bool
+    """Whether the state may have records without a checksum."""
+    repairs: list[Repair]
+    """The last ten times that a damaged state was replaced, the oldest first."""
+    recent_repairs: int
+    """How many of them were in the last 30 days."""
     not_ready: list[str] | None
     """The reasons of /readyz. Like the next two, it is only calculated for `Stats`, and None for earlier releases."""
     link_faults: list[dict[str, str]] | None
@@ -138,6 +156,12 @@ def from_stats(stats: Mapping[str, str]) -> Facts:
         "archive_restorable": time("archive_restorable"),
         "backup_verified": time("backup_verified"),
         "atomic_transactions": stats.get("atomic_transactions") == "True",
+        "data_agreed": time("data_agreed"),
+        "comparison_overdue": stats.get("comparison_overdue") == "True",
+        "disputed_digests": json.loads(stats.get("disputed_digests", "{}")),
+        "lacks_checksums": stats.get("lacks_checksums") != "False",
+        "repairs": json.loads(stats.get("repairs", "[]")),
+        "recent_repairs": int(stats.get("recent_repairs", "0")),
         "not_ready": json.loads(stats.get("not_ready", "null")),
         "link_faults": json.loads(stats.get("link_faults", "null")),
         "heard_members": json.loads(stats.get("heard_members", "null")),

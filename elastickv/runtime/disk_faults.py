@@ -1,4 +1,4 @@
-"""Notices a disk that completes no writes, and transfers the leadership away from a disk that is full or has stalled.
+"""Notices a disk that completes no writes, and transfers the leadership away from a full, broken or stalled disk.
 
 A leader whose syncs hang still sends heartbeats, so nobody replaces it. The followers commit without it for a while,
 but it cannot flush its state, and all writes stop when its memory is full.
@@ -88,7 +88,7 @@ class DiskFaults:
         if not target or (self._log_stalled and replica.node.commit <= replica.node.durable_index):
             return
         self._may_yield_at = now + (self._limit if self.stalled else _FULL_SECONDS)
-        fault = "has stalled" if self.stalled else "is full"
+        fault = "has stalled" if self.stalled else "is broken" if self._flushing.disk_broken else "is full"
         _log.warning("the disk %s: transferring the leadership", fault, extra={"member": target})
         reached("a leader hands over because of its disk")
         replica.node.transfer_leadership(target)

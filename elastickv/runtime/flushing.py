@@ -38,10 +38,11 @@ from elastickv.marks import reached
 from elastickv.observability.durations import Durations
 from elastickv.process import allocator
 from elastickv.runtime.buffering import Buffering, Point, chunks_of, commits_of
-from elastickv.runtime.disk_space import measure
+from elastickv.runtime.disk_space import measure, unallocated
 from elastickv.runtime.replica import Replica
 from elastickv.storage import checksums
 from elastickv.storage.codec import DamagedState
+from elastickv.storage.durable import shows_broken_disk
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.log_writer import LogWriter
 from elastickv.storage.threads import Threads, Worker
@@ -64,6 +65,8 @@ _LONGEST_PAUSE_SECONDS = 0.02
 _MOST_STEPS = 4
 _TRIM_BYTES = 1 << 20
 """After a flush of more than this, free memory is returned to the system."""
+_LAST_BYTES = 8 << 20
+"""A file system may refuse writes while it still reports so much as free."""
 
 
 class _TimeToStop(Exception):
@@ -84,6 +87,8 @@ class Flushing:
         """How long the flushes took."""
         self.disk_full = ""
         """Why this node refuses requests that add data when it is the leader; empty when it does not."""
+        self.disk_broken = False
+        """Whether that is an error of the disk, and not a lack of space."""
         self.space: tuple[int, int] | None = None
         """The free space and the size of the fullest file system in bytes, when they were checked last."""
         self.state_bytes = replica.engine.size_bytes()
@@ -352,7 +357,7 @@ class Flushing:
             )
         elif isinstance(error, KvError) and error.fault is Fault.DISK_FULL:
             self._retry_at = replica.clock.monotonic() + _RETRY_SECONDS
-            self._set_disk_full(str(error))
+            self._set_disk_full(str(error), may_be_short_write=self._state_cannot_grow())
         elif not isinstance(error, DamagedState):  # a snapshot replaces that
             _log.critical("the state cannot be written", exc_info=error)
             replica.fatal(f"the state cannot be written: {error}")
@@ -483,13 +488,22 @@ class Flushing:
         self.scarce = space.scarce
         self.buffering.adapt(space)
         self.space = max(room.free, 0), room.total
-        if room.free < room.reserve:
+        still_broken = self.disk_broken and (self._log_problem or replica.view.frozen is not None)
+        if (room.free < room.reserve or (self.disk_broken and not space.ample)) and not still_broken:
             self._set_disk_full(f"disk full: {room}")
         elif self.disk_full and not self._log_problem and space.ample and replica.view.frozen is None:
             self._clear_disk_full()
         elif self.disk_full and not self.busy and replica.view.frozen is not None:
             self._retry_at = 0.0
             self._begin()
+
+    def _state_cannot_grow(self) -> bool:
+        """Then an EIO of LMDB stands for a short write."""
+        try:
+            room = unallocated(self._replica)
+        except OSError:
+            return False
+        return room.free < max(room.reserve, _LAST_BYTES)
 
     def log_disk_full(self, reason: str) -> None:
         """Refuse all writes, because the Raft log cannot be written. The log writer tries again by itself."""
@@ -503,13 +517,17 @@ class Flushing:
         self._executor.refusal = None
         self._check_space()
 
-    def _set_disk_full(self, reason: str) -> None:
-        if not self.disk_full:
-            _log.error("little disk space; as the leader, this node refuses requests that add data: %s", reason)
-        self._set_reason(reason)
+    def _set_disk_full(self, reason: str, *, may_be_short_write: bool = False) -> None:
+        broken = shows_broken_disk(reason, may_be_short_write=may_be_short_write)
+        if not self.disk_full or broken != self.disk_broken:
+            fault = "the disk is broken" if broken else "little disk space"
+            _log.error("%s; as the leader, this node refuses requests that add data: %s", fault, reason)
+        self.disk_broken = broken
+        self._set_reason(f"disk broken: {reason}" if broken else reason)
 
     def _clear_disk_full(self) -> None:
-        _log.warning("there is enough disk space again")
+        _log.warning("the disk works again" if self.disk_broken else "there is enough disk space again")
+        self.disk_broken = False
         self._set_reason("")
 
     def _set_reason(self, reason: str) -> None:

@@ -104,10 +104,10 @@ def _problem(group: Group) -> str:
     replica = group.replica
     if replica.stopping:
         return "shutting down"
-    problem = replica.peers.problem or group.bootstrap.problem or replica.failure or group.disk_faults.problem
+    problem = replica.peers.problem or group.bootstrap.problem or replica.failure
     if replica.damage and not problem:
         return f"damaged: {replica.damage}"
-    return problem or (AWAITS_SNAPSHOT if replica.awaits_snapshot else "")
+    return problem or group.disk_faults.problem or (AWAITS_SNAPSHOT if replica.awaits_snapshot else "")
 
 
 def upgrade_of(group: Group) -> Upgrade:

@@ -29,6 +29,11 @@ def disk_error(what: str, code: int) -> KvError:
     return KvError(Fault.DISK_FULL, f"the disk refused {what}: {os.strerror(code)}")
 
 
+def shows_broken_disk(message: str, *, may_be_short_write: bool) -> bool:
+    """Return whether more space would not help against the error with this message."""
+    return os.strerror(errno.EROFS) in message or (os.strerror(errno.EIO) in message and not may_be_short_write)
+
+
 @contextmanager
 def disk_faults(what: str) -> Iterator[None]:
     """Convert errors of the disk to KvError(DISK_FULL); `what` completes the message "the disk refused …"."""

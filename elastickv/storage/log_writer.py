@@ -281,7 +281,7 @@ class LogWriter:
                     raise
                 if not self._refused:
                     self._refused = True
-                    logger.warning("the log waits for free disk space: %s", error.message)
+                    logger.warning("the log waits until the disk accepts writes: %s", error.message)
                     post(self._loop, self._on_error, error)
                 if last_chance:
                     raise
@@ -291,7 +291,7 @@ class LogWriter:
                 self.durations.observe(int((self._monotonic() - began) * 1e9))
                 if self._refused:
                     self._refused = False
-                    logger.warning("there is free disk space for the log again")
+                    logger.warning("the disk accepts writes to the log again")
                     post(self._loop, self._on_recovered)
                 return
             finally:

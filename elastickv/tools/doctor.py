@@ -47,6 +47,7 @@ def _doctor(call: Call[DoctorSettings]) -> int:
     from elastickv.admin.cluster import ask_members, problems, summary
     from elastickv.admin.notices import PROBLEM, notice_lines, notices
     from elastickv.admin.playbooks import read_playbooks
+    from elastickv.admin.soundness import soundness, soundness_lines
     from elastickv.tools.load import ask_load
 
     settings, secret = call.settings, call.use_credentials()
@@ -55,10 +56,10 @@ def _doctor(call: Call[DoctorSettings]) -> int:
     playbooks = read_playbooks(settings.secret_dir)
     found = notices(reports, problems(reports), time.time(), playbooks)
     found += [*about_members(reports, playbooks), *about_machines(figures)]
-    lines = [summary(reports)["message"], *notice_lines(found)]
+    lines = [summary(reports)["message"], *soundness_lines(reports, time.time()), *notice_lines(found)]
     lines += [f"the machine of {node_id} was not examined: {error}" for node_id, error in errors.items()]
     text = "\n".join(lines if found or errors else [*lines, "Nothing needs attention."])
-    call.result({"notices": list(map(dataclasses.asdict, found)), "not_examined": errors}, text)
+    call.result({"notices": list(map(dataclasses.asdict, found)), "not_examined": errors, **soundness(reports)}, text)
     return FAILED if any(each.level == PROBLEM for each in found) else OK
 
 

@@ -12,6 +12,7 @@ Usage: elastickv inspect [flags]
 
 Shows what the data directory of a stopped node contains. When a cluster has lost its quorum, the node with the highest
 last term has the newest data, and among those with the same term, the one with the highest last index.
+It reads all data, and fails if they are damaged.
 
 """
 
@@ -19,7 +20,7 @@ last term has the newest data, and among those with the same term, the one with 
 def _inspect(call: Call[DirectorySettings]) -> None:
     from elastickv.tools.backups import directories
 
-    facts = asdict(directories.inspect(call.settings.data_dir))
+    facts = asdict(directories.inspect(call.settings.data_dir, check=True))
     width = max(map(len, facts))
     lines = [f"{name:{width}}  {', '.join(it) if isinstance(it, tuple) else it}" for name, it in facts.items()]
     call.result(facts, "\n".join(lines))

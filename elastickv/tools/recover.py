@@ -26,7 +26,7 @@ def _recover(call: Call[NodeSettings]) -> None:
     from elastickv.tools.backups import directories
 
     settings = call.settings
-    before = directories.inspect(settings.data_dir)
+    before = directories.inspect(settings.data_dir, check=True)
     if before.cluster_id != call.operands[0]:
         raise UsageError(f"{settings.data_dir} belongs to cluster {before.cluster_id}, not to {call.operands[0]}")
     made = directories.recover(settings.data_dir, str(settings.address))

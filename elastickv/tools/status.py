@@ -70,6 +70,7 @@ def _status(call: Call[StatusSettings]) -> int:
     )
     from elastickv.admin.notices import age_text, archived_until, notice_lines, notices
     from elastickv.admin.playbooks import read_playbooks
+    from elastickv.admin.soundness import soundness, soundness_lines
 
     settings, show = call.settings, call.show
     if "address" in call.given and settings.nodes:
@@ -96,6 +97,7 @@ def _status(call: Call[StatusSettings]) -> int:
         "problems": wrong,
         "format_version": max((report["format_version"] for report in reports if report["reachable"]), default=0),
         "upgrade": upgrade_of(reports),
+        **soundness(reports),
     }
     if settings.digest:
         nodes = {report["id"]: report["address"] for report in reports if report["reachable"]}
@@ -119,7 +121,8 @@ def _status(call: Call[StatusSettings]) -> int:
         others = [each for each in found if each.text != facts["upgrade"]]
         until = archived_until(reports)
         archive = f"archive: restorable until {age_text(time.time() - until)} ago" if until else ""
-        lines = [*table(facts), formats, cluster, archive, _reclaimable(reports), compared, *notice_lines(others)]
+        lines = [*table(facts), formats, cluster, *soundness_lines(reports, time.time())]
+        lines += [archive, _reclaimable(reports), compared, *notice_lines(others)]
         show("\n".join(filter(None, lines)))
     return FAILED if wrong else OK
 

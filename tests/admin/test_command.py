@@ -13,7 +13,8 @@ from tests.admin.conftest import Served
 
 def test_status_as_a_table(two_nodes: tuple[Served, Served], capsys: pytest.CaptureFixture[str]) -> None:
     assert cli.main(["status", "--address", two_nodes[1].address]) == 0
-    header, leader, learner, summary, formats, cluster = capsys.readouterr().out.splitlines()
+    header, leader, learner, summary, formats, cluster, data = capsys.readouterr().out.splitlines()
+    assert data.startswith("data: records still lack checksums on n1")
     assert header.split() == ["NODE", "ADDRESS", "ROLE", "TERM", "APPLIED", "LAG", "VERSION", "REMARK"]
     assert leader.split() == ["n1", two_nodes[0].address, "leader", "3", "12", "0", "1.0"]
     assert learner.split() == ["n2", two_nodes[1].address, "learner", "3", "11", "1", "1.1"]

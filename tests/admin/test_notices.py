@@ -152,3 +152,18 @@ def test_the_problem_of_an_excluded_node_is_not_repeated():
     excluded = report("n3", problem="removed: by n1", not_ready=["removed: by n1"])
     ((text, _),) = texts(n2=missing_n3("n2", "refused"), n3=excluded)
     assert text == "n3 reports: removed: by n1"
+
+
+@pytest.mark.parametrize(
+    ("problem", "remedy", "otherwise"),
+    [
+        ("damaged: a zeroed page", "The node repairs itself", ".recover"),
+        ("disk broken: the disk refused a write: Input/output error", "Check the disk", "elastickv_replace=n3"),
+    ],
+)
+def test_a_node_with_a_bad_disk_is_not_intact(problem: str, remedy: str, otherwise: str) -> None:
+    reports = three(n3=report("n3", problem=problem))
+    (found,) = notices(reports, problems(reports), NOW)
+    assert found.remedy.startswith(remedy)
+    assert found.alternatives[0].command.endswith(otherwise)
+    assert summary(reports)["intact"] == ["n1", "n2"]

@@ -16,7 +16,7 @@ from tests.docs.pages import files, pages, rows, section, text
 PAGE = "docs/problems.md"
 WRITERS = {
     "admin/cluster.py": ("problems", "compare_data", "wait_until_healthy", "upgrade_of"),
-    "admin/notices.py": ("notices", "_space", "_certificates", "_archive", "_backup"),
+    "admin/notices.py": ("notices", "_comparison", "_repairs", "_space", "_certificates", "_archive", "_backup"),
     "app/readiness.py": ("judge", "_obstacles"),
     "config/load.py": ("_probable_mistakes",),
     "runtime/addresses.py": ("_moved",),

@@ -152,7 +152,9 @@ def test_what_needs_attention(page: Page) -> None:
         for node in state["summary"]["nodes"]:
             node.update(disk_bytes=1000, disk_free_bytes=250, certificate_expires=now - 1)
             node.update(archive_restorable=now - 200, backup_verified=now - 27.5)
+            node.update(data_agreed=now - 310, comparison_overdue=True, lacks_checksums=True)
         state["summary"]["nodes"][1]["not_ready"] = [HOSTILE]
+        state["summary"]["nodes"][1].update(recent_repairs=1, repairs=[{"time": now - 610, "reason": "a zeroed page"}])
 
     pretend(page, change)
     expect(page.get_by_title(HOSTILE)).to_have_text("not ready")
@@ -161,7 +163,9 @@ def test_what_needs_attention(page: Page) -> None:
     expect(page.locator(".attention code")).to_have_text([HOSTILE, "--tls", "docs/tls.md", "elastickv_tls: true"])
     expect(page.locator(".attention strong").first).to_have_text(f"n2 reports: {HOSTILE} {HOSTILE}")
     expect(page.locator(".attention")).to_contain_text("see docs/tls.md in Elastickv's repository")
-    expect(page.locator(".tile.warning b")).to_have_text(["3 min ago", "expired"])
+    expect(page.locator(".tile.warning b")).to_have_text(["5 min ago", "3 min ago", "expired"])
+    expect(tile(page, "Copies agreed")).to_contain_text("records lack checksums")
+    expect(page.locator("tr").filter(has_text="a zeroed page")).to_contain_text("10 minutes ago")
     expect(tile(page, "Verified backup").locator("b")).to_have_text("27 s ago")
     expect(page.locator(".disk .free").first).to_have_attribute("width", "25")
     page.set_viewport_size({"width": 360, "height": 740})

@@ -1,6 +1,7 @@
 """The metrics of a real node count what their descriptions say."""
 
 import asyncio
+import errno
 from collections.abc import AsyncIterator
 from pathlib import Path
 
@@ -10,6 +11,7 @@ from elastickv.app import Node
 from elastickv.config import load
 from elastickv.errors import Fault, KvError
 from elastickv.kv.layers import Layer
+from elastickv.storage.durable import disk_error
 from tests.kit.eventually import eventually
 from tests.kit.ports import free_port
 
@@ -56,3 +58,48 @@ async def test_a_membership_change_whose_outcome_is_unknown_has_failed(node: Nod
     with pytest.raises(KvError, match="was not confirmed in time"):
         await node.control.add_learner("n2", f"127.0.0.1:{free_port()}", 0, timeout=0)
     assert value(node, "elastickv_raft_proposals_failed_total") == 1
+
+
+async def test_damage_is_shown_even_if_the_disk_is_full(node: Node) -> None:
+    assert value(node, "elastickv_storage_damaged") == 0
+    node.group.flushing.disk_full = "disk full: 0 MiB free"
+    node.replica.on_damage("a zeroed page")
+    assert node.control.status().problem == "damaged: a zeroed page"
+    assert value(node, "elastickv_storage_damaged") == 1
+
+
+@pytest.mark.parametrize(
+    ("part", "code", "free", "broken"),
+    [
+        ("state", errno.EIO, 1 << 39, True),
+        ("state", errno.EIO, 0, False),
+        ("state", errno.EROFS, 0, True),
+        ("state", errno.EDQUOT, 1 << 39, False),
+        ("log", errno.EIO, 0, True),
+        ("log", errno.ENOSPC, 0, False),
+    ],
+)
+async def test_a_broken_disk_is_not_called_full(node, monkeypatch, caplog, part, code, free, broken):
+    def refuse(*arguments, **options):
+        raise disk_error("a write", code)
+
+    def shown():
+        return value(node, "elastickv_storage_disk_broken"), value(node, "elastickv_storage_disk_full")
+
+    flushing = node.group.flushing
+    with monkeypatch.context() as patch:
+        patch.setattr(node.data_dir, "space_of", lambda place: (free, 1 << 40))
+        if part == "log":
+            flushing.log_disk_full(str(disk_error("a write", code)))
+        else:
+            patch.setattr(flushing, "_commit", refuse)
+            await node.store.execute(lambda view: view.put(b"k", b""))
+            await eventually(lambda: not flushing.busy)
+            with pytest.raises(KvError):
+                await flushing.flush()
+        flushing._check_space()
+        assert shown() == (broken, not broken)
+        assert node.control.status().problem.startswith("disk broken: the disk refused a write") == broken
+        assert ("the disk is broken" in caplog.text) == broken
+    flushing.log_disk_recovered()
+    await eventually(lambda: shown() == (0, 0) and not node.control.status().problem)

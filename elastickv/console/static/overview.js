@@ -15,6 +15,7 @@ export function view(app) {
     ${attention(state)}
     ${tiles(state)}
     ${members(app)}
+    ${repairs(state)}
     ${state.user.may.info ? load(app) : nothing}`;
 }
 
@@ -61,6 +62,10 @@ function tiles(state) {
   const certificates = answering.map((node) => node.certificate_expires).filter((value) => value !== null);
   const expires = Math.min(...certificates.filter(Boolean));
   const sizes = Object.values(state.figures).map(({data_bytes}) => data_bytes ?? 0);
+  const agreed = Math.max(...answering.map((node) => node.data_agreed ?? 0));
+  const leader = answering.find(({id}) => id === summary.leader);
+  const doubtful = leader?.comparison_overdue || Object.keys(leader?.disputed_digests ?? {}).length;
+  const unchecked = answering.some((node) => node.lacks_checksums);
   const warning = (condition) => (condition ? "warning" : "");
   const short = (seconds) => age(seconds).replace(/seconds?/, "s").replace(/minutes?/, "min");
   const ago = (time) => (time > 0 ? `${short(now - time)} ago` : "none yet");
@@ -69,6 +74,7 @@ function tiles(state) {
     ${tile("Nodes", `${answering.length} of ${summary.nodes.length}`,
       summary.can_lose ? `${summary.can_lose} more may fail` : "none may fail", summary.silent.length ? "problem" : "")}
     ${sizes.length ? tile("Data per node", size(Math.max(...sizes)), "") : nothing}
+    ${tile("Copies agreed", agreed > 0 ? ago(agreed) : "not yet", unchecked ? "records lack checksums" : "", warning(doubtful))}
     ${tile("Verified backup", ago(backup), "", warning(backup > 0 && now - backup >= limits.backup))}
     ${archives.length ? tile("Archive", ago(archive), "newest restore point", warning(now - archive >= limits.archive)) : nothing}
     ${tile("Certificates", !Number.isFinite(expires) ? "no TLS" : expires > now ? `${short(expires - now)} left` : "expired", "",
@@ -105,6 +111,12 @@ function members(app) {
   return html`<section><h2>Members</h2>
     ${table(["Node", "Role", ["Lag", "number"], ["CPU", "number"], ["Memory", "number"], "Free disk",
       ["Certificate", "number"], ["Version", "number"], ["", "number"]], rows)}</section>`;
+}
+
+function repairs({summary, now}) {
+  const rows = summary.nodes.filter((node) => node.recent_repairs).flatMap((node) =>
+    node.repairs.slice(-node.recent_repairs).map(({time, reason}) => [node.id, `${age(now / 1000 - time)} ago`, reason]));
+  return rows.length ? html`<section><h2>Repairs in the last 30 days</h2>${table(["Node", "When", "Damage"], rows)}</section>` : nothing;
 }
 
 function disk({disk_bytes: all, disk_free_bytes: free}) {

@@ -240,7 +240,7 @@ def _persistence(call: Call) -> Lines:
     yield "aof_last_bgrewrite_status", "err" if state.last_save_failed else "ok"
     yield "aof_rewrites", state.saves
     yield "aof_rewrites_consecutive_failures", state.failed_saves
-    yield "aof_last_write_status", "err" if "disk full" in status.problem else "ok"
+    yield "aof_last_write_status", "err" if status.problem.startswith(("disk full", "disk broken")) else "ok"
     yield from _unused(
         "aof_last_cow_size module_fork_in_progress module_fork_last_cow_size slot_migration_fork_in_progress"
     )

@@ -166,25 +166,26 @@ def _begin_cluster(directory: DataDirectory, engine: Engine, mark: Applied, addr
 
 
 @contextmanager
-def _opened(path: Path) -> Iterator[tuple[DataDirectory, LmdbEngine, DiskLog]]:
+def _opened(path: Path, *, check: bool = False) -> Iterator[tuple[DataDirectory, LmdbEngine, DiskLog]]:
     """Open the data directory of a node that does not run."""
     try:
         node_id = str(orjson.loads((path / IDENTITY).read_bytes())["node_id"])
     except (OSError, ValueError, KeyError, TypeError):
         raise DataDirectoryError(f"{path} is not the data directory of a node: {IDENTITY} cannot be read") from None
-    if reason := damage.recorded(path / "state"):
-        raise DataDirectoryError(f"{path} cannot be used, because its state is damaged: {reason}")
-    with (
-        closing(DataDirectory.open(path, node_id)) as directory,
-        closing(LmdbEngine(directory.state_dir)) as engine,
-        closing(DiskLog(directory.log_dir)) as log,
-    ):
-        yield directory, engine, log
+    with closing(DataDirectory.open(path, node_id)) as directory:
+        if reason := damage.recorded(directory.state_dir) or (check and damage.examine(directory.state_dir)):
+            # The word "damaged" lets the playbook go on with the other nodes.
+            raise DataDirectoryError(f"{path} cannot be used, because its state is damaged: {reason}")
+        with closing(LmdbEngine(directory.state_dir)) as engine, closing(DiskLog(directory.log_dir)) as log:
+            yield directory, engine, log
 
 
-def inspect(path: Path) -> Contents:
-    """Return what a data directory contains. Raises DataDirectoryError, also while its node runs."""
-    with _opened(path) as (directory, engine, log):
+def inspect(path: Path, *, check: bool = False) -> Contents:
+    """Return what a data directory contains. Raises DataDirectoryError, also while its node runs.
+
+    With `check`, the whole state is read, to find damage that the node has not met.
+    """
+    with _opened(path, check=check) as (directory, engine, log):
         return _contents(directory, engine, log)
 
 

@@ -1,0 +1,57 @@
+"""Judges the comparisons of the data and the repairs of this node, for its status and its metrics."""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import Final
+
+from elastickv.observability.status import Facts
+from elastickv.runtime.comparisons import FORMAT_VERSION, Comparisons
+from elastickv.runtime.group import Group
+
+_OVERDUE: Final = 2
+"""After so many intervals without agreement, several attempts have failed."""
+_GRACE: Final = 1 / 4
+"""A cluster that was stopped or restored has an old agreement, and gets this share of an interval for a new one."""
+_RECENT_MS: Final = 30 * 86400 * 1000
+
+
+class Soundness:
+    def __init__(self, group: Group, comparisons: Comparisons, interval: float) -> None:
+        self._replica = group.replica
+        self._comparisons = comparisons
+        self._interval = interval
+        self._possible_since: float | None = None
+        """Since when (monotonic) this node has run in a cluster whose format allows comparisons."""
+        group.checks.append(self._note_format)
+
+    def _note_format(self) -> None:
+        if self._possible_since is None and self._replica.view.format_version >= FORMAT_VERSION:
+            self._possible_since = self._replica.clock.monotonic()
+
+    def facts(self) -> Facts:
+        replica = self._replica
+        repairs, now_ms = replica.data_dir.repairs, replica.clock.wall_ms()
+        return {
+            "data_agreed": self._comparisons.results.agreed_ms / 1000,
+            "comparison_overdue": self._is_overdue(now_ms),
+            "disputed_digests": self._disputed(),
+            "lacks_checksums": replica.engine.lacks_checksums,
+            "repairs": [{"time": unix_ms / 1000, "reason": reason} for unix_ms, reason in repairs],
+            "recent_repairs": sum(now_ms - unix_ms < _RECENT_MS for unix_ms, _ in repairs),
+        }
+
+    def _is_overdue(self, now_ms: int) -> bool:
+        replica, agreed_ms = self._replica, self._comparisons.results.agreed_ms
+        # Only the interval of the leader counts.
+        if not self._interval or self._possible_since is None or replica.node.leader != replica.settings.node_id:
+            return False
+        running = replica.clock.monotonic() - self._possible_since
+        age = (now_ms - agreed_ms) / 1000 if agreed_ms else running
+        return age > _OVERDUE * self._interval and running > _GRACE * self._interval
+
+    def _disputed(self) -> dict[str, str]:
+        voters = self._replica.peers.voters
+        digests = {member: digest for member, digest in self._comparisons.results.digests.items() if member in voters}
+        votes = Counter(digests.values())
+        return digests if len(votes) > 1 and 2 * max(votes.values()) <= len(voters) else {}
