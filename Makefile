@@ -172,12 +172,13 @@ scenario-%:
 		echo "$*: passed after $$SECONDS s"
 
 .PHONY: soak
-soak: $(READY) ## run with new seeds: property tests, the simulation for MINUTES_OF_SOAK=30 minutes, 5000 of the whole server; then long failover tests
+soak: $(READY) ## run with new seeds: property tests, the simulation for MINUTES_OF_SOAK=30 minutes, 5000 of the whole server; then long tests of failover and damage
 	@pytest -q -n auto -m hypothesis --hypothesis-profile=soak
 	@$(PYTHON) -m tests.kit.sim --seeds 100000000 --start "$$(date +%s)" --minutes $(MINUTES_OF_SOAK)
 	@$(PYTHON) -m tests.kit.sim --server --seeds 5000 --start "$$(date +%s)"
 	@$(PYTHON) -m tests.e2e.failover --kills 100 --transfers 100
 	@$(PYTHON) -m tests.e2e.failover --drill --kills 100
+	@$(PYTHON) -m tests.e2e.damage --rounds 300 --seed "$$(date +%s)"
 
 .PHONY: bench
 bench: $(READY) ## compare clusters with Valkey and dynalite for docs/performance.md; ROUNDS=5, SHORT=1

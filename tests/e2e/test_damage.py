@@ -1,0 +1,148 @@
+"""Real nodes with damaged state files. `python -m tests.e2e.damage` tries random damage."""
+
+import os
+import signal
+from contextlib import suppress
+
+import pytest
+import redis
+from redis.backoff import NoBackoff
+from redis.retry import Retry
+
+from elastickv.admin.client import AdminClient, AdminError
+from elastickv.kv.keyspace import USERS_KEY
+from elastickv.pb import raftadmin_pb2 as pb
+from tests.e2e.conftest import ClusterFactory
+from tests.kit.clusters.damage import PAGE, flush, is_sound, last_repair, restart_ended, state_of
+from tests.kit.clusters.local_cluster import LocalCluster, Node
+
+PASSWORD = "only in the state"
+FLAGS = ["--storageFlushInterval=60s", "--requestTimeout=60s"]
+"""No node moves a record while a test damages it."""
+
+
+def say(node: Node, *words: object, password: str | None = PASSWORD) -> object:
+    with node.redis(password=password, socket_timeout=90, retry=Retry(NoBackoff(), 0)) as client:
+        return client.execute_command(*words)
+
+
+@pytest.fixture(scope="module")
+def cluster(make_shared_cluster: ClusterFactory) -> LocalCluster:
+    cluster = make_shared_cluster(3, extra_flags=FLAGS)
+    leader = cluster.wait_for_leader()
+    say(leader, "MSET", *(word for number in range(200) for word in (number, "x" * 100)), password=None)
+    say(leader, "ACL", "SETUSER", "default", f">{PASSWORD}", password=None)
+    cluster.wait_until(lambda: is_sound(cluster), "all nodes have the password")
+    return cluster
+
+
+def store(cluster: LocalCluster, node: Node, key: str, value: bytes) -> None:
+    say(node, "SET", key, value)
+    cluster.wait_until(lambda: is_sound(cluster), "all nodes have the value")
+    flush(node)
+
+
+def flip(node: Node, text: bytes) -> None:
+    file = state_of(node)
+    for offset in file.find(text):
+        file.flip(offset, 8)
+
+
+def offer_leadership(cluster: LocalCluster, node: Node) -> bool:
+    with suppress(AdminError), AdminClient(cluster.wait_for_leader().address, 10.0) as client:
+        client.change(pb.LeadershipTransferToServerRequest(id=node.id, address=node.address))
+    return node.leads()
+
+
+def read_until_repaired(cluster: LocalCluster, node: Node, key: str, value: bytes, before: list[object]) -> None:
+    def repaired() -> bool:
+        restart_ended(cluster)
+        with suppress(redis.ConnectionError):
+            assert say(node, "GET", key) == value
+        return last_repair(node) != before
+
+    cluster.wait_until(repaired, f"{node.id} is repaired")
+    cluster.wait_until(lambda: is_sound(cluster), "all nodes have the same data")
+    assert say(node, "GET", key) == value
+
+
+def test_a_flipped_bit_does_not_become_the_value_of_the_cluster(cluster: LocalCluster) -> None:
+    node = cluster.followers()[0]
+    before = last_repair(node)
+    store(cluster, node, "balance", b"1000735019")
+    node.stop()
+    flip(node, b"1000735019")
+    node.start()
+    cluster.wait_until_ready()
+    cluster.wait_until(lambda: offer_leadership(cluster, node), f"{node.id} leads")
+    assert say(node, "INCR", "balance") == 1000735020
+    cluster.wait_until(lambda: is_sound(cluster), "all nodes have the same data")
+    assert last_repair(node) != before
+    assert [say(one, "GET", "balance") for one in cluster.nodes] == [b"1000735020"] * 3
+
+
+def test_a_zeroed_page_of_the_leader_does_not_stop_the_writes(cluster: LocalCluster) -> None:
+    node, value = cluster.wait_for_leader(), b"on a page that is lost"
+    before = last_repair(node)
+    store(cluster, node, "zeroed", value)
+    file = state_of(node)
+    for offset in file.find(value):
+        file.zero(offset // PAGE)
+    read_until_repaired(cluster, node, "zeroed", value, before)
+    assert [say(one, "INCR", "writes") for one in cluster.nodes] == [1, 2, 3]
+
+
+def test_a_node_is_repaired_after_the_damage_has_ended_its_process(cluster: LocalCluster) -> None:
+    node = cluster.followers()[0]
+    before = last_repair(node)
+    store(cluster, node, "cut", b"off")
+    os.truncate(state_of(node).path, 2 * PAGE)
+    assert node.wait(60) == -signal.SIGBUS
+    read_until_repaired(cluster, node, "cut", b"off", before)
+    assert "the last process of this node has crashed" in node.log_text()
+
+
+@pytest.mark.parametrize("stopped", [False, True])
+def test_a_node_that_cannot_find_its_users_lets_nobody_in(cluster: LocalCluster, stopped: bool) -> None:
+    node = cluster.followers()[0]
+    before = last_repair(node)
+    store(cluster, node, "secret", b"value")
+    if stopped:
+        node.stop()
+    flip(node, USERS_KEY)
+    restart_ended(cluster)
+
+    def repaired() -> bool:
+        if not stopped:
+            offer_leadership(cluster, node)  # a new leader reads its users again
+        with pytest.raises(redis.ConnectionError):  # which includes AuthenticationError
+            say(node, "GET", "secret", password=None)
+        return last_repair(node) != before
+
+    cluster.wait_until(repaired, f"{node.id} is repaired")
+    read_until_repaired(cluster, node, "secret", b"value", before)
+    with pytest.raises(redis.AuthenticationError):
+        say(node, "GET", "secret", password=None)
+
+
+def test_a_single_node_keeps_its_file_and_names_the_cause(make_cluster: ClusterFactory) -> None:
+    cluster = make_cluster(1, extra_flags=FLAGS)
+    (node,) = cluster.nodes
+    say(node, "SET", "balance", "1000735019", password=None)
+    flush(node)
+    flip(node, b"1000735019")
+
+    def names_the_cause() -> bool:
+        with suppress(AdminError):
+            return "the checksum of a record does not match" in node.status()["problem"]
+        return False
+
+    with pytest.raises(AdminError, match="damaged"), AdminClient(node.address, 60.0) as client:
+        client.call(pb.DigestRequest(), pb.DigestResponse)
+    cluster.wait_until(names_the_cause, "the status names the cause")
+    content = state_of(node).content
+    node.restart()
+    cluster.wait_until(names_the_cause, "the status names the cause after a restart")
+    assert not node.ready()
+    assert node.stop() == 0
+    assert state_of(node).content == content
