@@ -24,6 +24,7 @@ from elastickv.storage.codec import DamagedState
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.durable import remove_tree, write_file
 from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.lmdb_env import DATA_FILE
 
 _log = logging.getLogger(__name__)
 
@@ -73,6 +74,9 @@ def check_after_crash(data_dir: Path, node_id: str) -> None:
 
 def examine(state_dir: Path) -> str:
     """Let a child process read a state that is not in use. Return why it is damaged; empty when it seems sound."""
+    file = state_dir / DATA_FILE
+    if not file.exists() or not file.stat().st_size:
+        return ""  # LMDB would make a new database of it, and the start could not see what has happened
     child = subprocess.run(
         [sys.executable, "-P", "-m", __name__, state_dir],
         env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)},
