@@ -20,11 +20,13 @@ from contextlib import closing, suppress
 from pathlib import Path
 from typing import Final
 
+from lmdb.verify import VerifyError, verify
+
 from elastickv.storage.codec import DamagedState
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.durable import remove_tree, write_file
 from elastickv.storage.lmdb_engine import LmdbEngine
-from elastickv.storage.lmdb_env import DATA_FILE
+from elastickv.storage.lmdb_env import DATA_FILE, LmdbEnvironment
 
 _log = logging.getLogger(__name__)
 
@@ -69,7 +71,21 @@ def check_after_crash(data_dir: Path, node_id: str) -> None:
     with closing(DataDirectory.open(data_dir, node_id)) as directory:
         _log.error("the last process of this node has crashed, so its state is checked: %s", report.strip())
         if not recorded(directory.state_dir):
-            record(directory.state_dir, examine(directory.state_dir))
+            reason = examine(directory.state_dir)
+            if not reason and f" in {LmdbEnvironment.transact.__name__}\n" in report:
+                reason = _flaw_for_writes(directory.state_dir)
+            record(directory.state_dir, reason)
+
+
+def _flaw_for_writes(state_dir: Path) -> str:
+    """Look for damage that no read meets, such as a page that is both free and in use.
+
+    This is slow, and stricter than LMDB. So it only counts after a crash within a write."""
+    try:
+        flaws = verify(state_dir)  # type: ignore[no-untyped-call]
+    except (VerifyError, OSError) as error:
+        flaws = [str(error)]
+    return f"writing to the database in {state_dir} has ended the process: {flaws[0]}" if flaws else ""
 
 
 def examine(state_dir: Path) -> str:

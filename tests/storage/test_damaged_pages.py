@@ -6,7 +6,9 @@ from pathlib import Path
 
 import pytest
 
+from elastickv.storage import damage
 from elastickv.storage.codec import DamagedState
+from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
 from tests.kit.clusters.damage import PAGE, StateFile
@@ -61,3 +63,17 @@ def test_vital_records_never_seem_missing(tmp_path: Path, file: StateFile, kind:
             except DamagedState:
                 outcomes.add("damaged")
         assert outcomes == {bytes(100), "damaged"}
+
+
+@pytest.mark.parametrize(
+    ("function", "mask", "found"), [("transact", 8, True), ("transact", 0, False), ("f", 8, False)]
+)
+def test_a_crash_in_a_write_has_the_pages_checked(tmp_path: Path, function: str, mask: int, found: bool) -> None:
+    with closing(DataDirectory.open(tmp_path, "n1")) as directory, closing(LmdbEngine(directory.state_dir)) as engine:
+        engine.write(WriteBatch(Applied(1, 1), dict(RECORDS), format_version=3))
+    file = StateFile(directory.state_dir)
+    (branch,) = [page for page, kind in file.pages().items() if kind == "branch"]
+    file.flip(branch * PAGE, mask)  # its own number, which a write adds to the free pages
+    (tmp_path / "LOCK").write_text(f'1\nFatal Python error: Aborted\n\n  File "a.py", line 1 in {function}\n')
+    damage.check_after_crash(tmp_path, "n1")
+    assert bool(damage.recorded(directory.state_dir)) == found
