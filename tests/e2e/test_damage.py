@@ -92,12 +92,11 @@ def test_a_zeroed_page_of_the_leader_does_not_stop_the_writes(cluster: LocalClus
     assert [say(one, "INCR", "writes") for one in cluster.nodes] == [1, 2, 3]
 
 
-@pytest.mark.parametrize("pages", [0, 2])
-def test_a_node_is_repaired_after_the_damage_has_ended_its_process(cluster: LocalCluster, pages: int) -> None:
+def test_a_node_is_repaired_after_the_damage_has_ended_its_process(cluster: LocalCluster) -> None:
     node = cluster.followers()[0]
     before = last_repair(node)
     store(cluster, node, "cut", b"off")
-    os.truncate(state_of(node).path, pages * PAGE)
+    os.truncate(state_of(node).path, 2 * PAGE)
     assert node.wait(60) == -signal.SIGBUS
     read_until_repaired(cluster, node, "cut", b"off", before)
     assert "the last process of this node has crashed" in node.log_text()

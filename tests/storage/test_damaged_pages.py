@@ -77,3 +77,9 @@ def test_a_crash_in_a_write_has_the_pages_checked(tmp_path: Path, function: str,
     (tmp_path / "LOCK").write_text(f'1\nFatal Python error: Aborted\n\n  File "a.py", line 1 in {function}\n')
     damage.check_after_crash(tmp_path, "n1")
     assert bool(damage.recorded(directory.state_dir)) == found
+
+
+def test_the_check_after_a_crash_makes_no_database_of_an_empty_file(tmp_path: Path, file: StateFile) -> None:
+    file.path.write_bytes(b"")
+    damage.examine(tmp_path)
+    assert file.path.read_bytes() == b""
