@@ -11,6 +11,8 @@ from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING, TypeVar
 
+from greenlet import getcurrent
+
 from elastickv.app import Node
 from elastickv.config.kinds import Address, Member, parse_address
 from elastickv.config.settings import (
@@ -48,7 +50,7 @@ from tests.kit.sim.profile import (
     LEASE_WINDOW_SECONDS,
     TICKS_PER_HEARTBEAT,
 )
-from tests.kit.sim.threads import SimThreads
+from tests.kit.sim.threads import SimThread, SimThreads
 from tests.kit.sim.transport import StreamTransport
 
 if TYPE_CHECKING:
@@ -89,6 +91,12 @@ class SimReplica(Replica):
         self.node_of = node
         super().__init__(settings, data_dir, node.clock, node.loop, rng)
         node.limit_log(self.log)
+
+    def _damaged(self, reason: str) -> None:
+        if isinstance(getcurrent(), SimThread):  # the node cannot tell it from the thread of its loop
+            self.loop.call_soon(self.on_damage, reason)
+        else:
+            self.on_damage(reason)
 
     def open_engine(self) -> LmdbEngine:
         engine = super().open_engine()

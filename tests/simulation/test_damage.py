@@ -1,0 +1,18 @@
+"""Clients get the replies of Valkey while the state of one node is damaged, and the node repairs itself."""
+
+from tests.kit.sim.cluster import Result
+from tests.kit.sim.runner import run_seed
+
+
+def test_the_seeds_pass_and_repair_states():
+    marks = set()
+    for seed in range(15):
+        outcome = run_seed(seed, "damage")
+        assert isinstance(outcome, Result), str(outcome)
+        marks.update(outcome.marks)
+    assert marks >= {
+        "a leader hands over because its state is damaged",
+        "a node starts with a damaged state",
+        "a member has other data than the majority",
+        "a damaged state is repaired",
+    }

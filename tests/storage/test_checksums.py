@@ -1,0 +1,41 @@
+"""Records get checksums in steps, and no read returns a record whose checksum is wrong."""
+
+from contextlib import closing
+
+import pytest
+
+from elastickv.storage.codec import DamagedState
+from elastickv.storage.engine import Applied, WriteBatch
+from elastickv.storage.lmdb_engine import LmdbEngine
+from tests.kit.thresholds import thresholds
+
+
+def test_older_records_get_checksums_between_writes_and_restarts(tmp_path):
+    data = {b"key %d" % number: b"v" * number for number in range(10)}
+    with closing(LmdbEngine(tmp_path)) as engine:
+        engine.write(WriteBatch(Applied(), dict(data), format_version=2, adds_checksums=True))
+    for step in range(4):
+        with closing(LmdbEngine(tmp_path)) as engine, thresholds(checksum_step_records=3):
+            assert engine.lacks_checksums
+            before, puts = engine.snapshot(), dict.fromkeys([b"key 1", b"key 6"], b"%d" % step)
+            engine.write(WriteBatch(Applied(), puts, format_version=3, adds_checksums=True))
+            assert dict(before.everything()) == dict(engine.scan(b"", b"")) == data
+            engine.refresh()
+            data |= puts
+            assert {key: engine.get(key) for key in data} == dict(engine.scan(b"", b"", reverse=True)) == data
+    assert not engine.lacks_checksums
+
+
+def test_every_kind_of_read_reports_a_flipped_bit(tmp_path):
+    with closing(LmdbEngine(tmp_path)) as engine:
+        engine.write(WriteBatch(Applied(), {b"balance": b"1000735019"}, format_version=3))
+    file, reasons = tmp_path / "data.mdb", []
+    file.write_bytes(file.read_bytes().replace(b"1000735019", b"9000735019"))
+    with closing(LmdbEngine(tmp_path, on_damage=reasons.append)) as engine:
+        for reader in (engine, engine.snapshot()):
+            with pytest.raises(DamagedState):
+                reader.get(b"balance")
+            for reverse in (False, True):
+                with pytest.raises(DamagedState):
+                    list(reader.scan(b"", b"", reverse=reverse))
+    assert len(reasons) == 6
