@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Collection, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Protocol
 
 from elastickv.clock import Clock
 from elastickv.config import OutputLimits, RedisSettings
-from elastickv.errors import Fault, KvError
+from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.jobs import Jobs
 from elastickv.kv.ports import ClusterControl, Leader, Store
 from elastickv.network.tls import Tls
@@ -225,14 +226,11 @@ class ServerState:
 
     def reload(self) -> None:
         """Read everything again that is cached from the view, because writes were dropped or the leader has changed."""
-        try:
-            self.databases.load()
-        finally:  # also with a damaged state, no change of the users may stay that was not committed
-            self.shared.reload()
-            self.users.reload()
-            self.memory.begin()
-            self.scripts.reset()
-            self.update_growth_refusal()
+        for read in (self.databases.load, self.shared.reload, self.users.reload, self.memory.begin, self.scripts.reset):
+            # Nothing is served from a damaged state, but no change of the users may stay that was not committed.
+            with suppress(NotServing):
+                read()
+        self.update_growth_refusal()
 
     @property
     def node_secret(self) -> bytes:
