@@ -228,6 +228,8 @@ class Thresholds:
     """So much of the write buffer is committed at once. A block of this size has large values, which share no pages."""
     engine_sorted_puts: int = _threshold(2048, least=1)
     """The engine sorts so many puts at a time. Sorting holds the interpreter lock, and so blocks the event loop."""
+    large_neighbour_bytes: int = _threshold(16 << 10, least=0)
+    """Beside missing keys, the checksum of such a record is tested only once in a transaction."""
     checksum_step_records: int = _threshold(2048, least=1)
     """So many older records, of at most `commit_bytes`, get their checksums in one commit."""
     log_mark_bytes: int = _threshold(1 << 20, least=1)

@@ -95,12 +95,7 @@ class Replica:
         """Called when the leader, the members or the health of this node may have changed."""
 
     def open_engine(self) -> LmdbEngine:
-        return LmdbEngine(
-            self.data_dir.state_dir,
-            first_map_bytes=self.settings.map_bytes,
-            on_damage=self._damaged,
-            vital_byte=META[0],  # a leader that missed these would ask for no password, or choose another hash seed
-        )
+        return LmdbEngine(self.data_dir.state_dir, first_map_bytes=self.settings.map_bytes, on_damage=self._damaged)
 
     def _damaged(self, reason: str) -> None:
         self.on_damage(reason)

@@ -1,10 +1,10 @@
 """The storage engine with LMDB.
 
 One environment contains two databases: the data, and the record of the last log entry in it (the *mark*). Reads
-test the `checksums`, and raise DamagedState.
+test the checksums (`lmdb_records`), and raise DamagedState.
 
-Reads on the event loop's thread share a read transaction until the next `refresh`. So they see a consistent state, and
-a `get` is a single call of LMDB (0.2 µs). `write` runs on a worker thread at the same time.
+Reads on the event loop's thread share a read transaction until the next `refresh`. So they see a consistent state.
+`write` runs on a worker thread at the same time.
 
 When the environment is replaced (see `lmdb_env`), the read transaction becomes invalid. The next read opens a new one
 and so sees the latest writes before a `refresh`. This makes no difference to the state machine, which always refreshes
@@ -21,9 +21,9 @@ from pathlib import Path
 
 import lmdb
 
-from elastickv.storage.checksums import ALL_KEYS, FORMAT_VERSION, NO_KEYS, checked, join_mark, split_mark, with_checksum
+from elastickv.storage.checksums import ALL_KEYS, FORMAT_VERSION, NO_KEYS, join_mark, split_mark, with_checksum
 from elastickv.storage.codec import Corruption, NewerFormat, decode_applied, encode_applied
-from elastickv.storage.engine import MAX_KEY_BYTES, Applied, WriteBatch, check_keys
+from elastickv.storage.engine import Applied, WriteBatch, check_keys
 from elastickv.storage.lmdb_copy import LmdbCopy
 from elastickv.storage.lmdb_env import (
     MAP_LIMIT_BYTES,
@@ -32,6 +32,7 @@ from elastickv.storage.lmdb_env import (
     ReadTransaction,
     WriteTransaction,
 )
+from elastickv.storage.lmdb_records import Records, seek
 from elastickv.storage.lmdb_snapshot import LmdbSnapshot
 from elastickv.thresholds import THRESHOLDS
 
@@ -52,13 +53,8 @@ class LmdbEngine:
         map_limit_bytes: int = MAP_LIMIT_BYTES,
         first_map_bytes: int | None = None,
         on_damage: Callable[[str], None] | None = None,
-        vital_byte: int = -1,
     ) -> None:
-        """Once the engine is open, `on_damage` is called before DamagedState is raised, on the same thread.
-
-        A record with a damaged key seems to be missing. `get` rules that out for keys that begin with `vital_byte`."""
-        self._vital_byte = vital_byte
-        self._absent: set[bytes] = set()
+        """Once the engine is open, `on_damage` is called before DamagedState is raised, on the same thread."""
         self._environment = LmdbEnvironment(
             directory,
             databases=(DATA, MARK),
@@ -68,11 +64,10 @@ class LmdbEngine:
         try:
             self._applied = self._read_applied()
             self._generation = self._environment.generation
-            self._transaction, self._bound = self._begin()
+            self._records = self._begin()
         except BaseException:
             self._environment.close()
             raise
-        self._get = self._transaction.get
         if on_damage is not None:
             self._environment.on_damage = on_damage
 
@@ -80,56 +75,44 @@ class LmdbEngine:
 
     def get(self, key: bytes) -> bytes | None:
         try:
-            value = self._get(key)
-            if value is not None:
-                return checked(key, value) if self._bound is ALL_KEYS or key < self._bound else value
-            if key and key[0] == self._vital_byte and key not in self._absent:
-                self._confirm_absence(key)
-            return None
+            return self._records.get(key)
         except (lmdb.Error, Corruption) as error:
-            if not key:
-                return None
             self._refresh_if_replaced(error)
             return self.get(key)
 
-    def _confirm_absence(self, key: bytes) -> None:
-        """A search that a damaged key has misled ends beside that key, or between records that do not enclose `key`."""
-        cursor = self._transaction.cursor()
-        after = [cursor.item()] if seek(cursor, key) else []
-        before = [cursor.item()] if seek_before(cursor, key) else []
-        for neighbour, stored in before + after:
-            if neighbour < self._bound:
-                checked(neighbour, stored)
-        if (before and before[0][0] >= key) or (after and after[0][0] <= key):
-            raise Corruption("a record cannot be found by its key")
-        if len(self._absent) >= THRESHOLDS.often_read_records:
-            self._absent.clear()
-        self._absent.add(key)
-
     def scan(self, start: bytes, end: bytes, *, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]:
-        if end and end <= start:
-            return iter(())
-        return self._scan_down(start, end) if reverse else self._scan_up(start, end)
+        while not end or start < end:
+            records, last = self._records, b""
+            try:
+                for pair in records.scan_down(start, end) if reverse else records.scan_up(start, end):
+                    last = pair[0]
+                    yield pair
+                    if self._records is not records:
+                        break  # refreshed meanwhile: continue after `last` in the newer state
+                else:
+                    return
+            except (lmdb.Error, Corruption) as error:
+                if self._records is records:
+                    self._refresh_if_replaced(error)
+            if last:
+                start, end = (start, last) if reverse else (last + b"\0", end)
 
     def refresh(self) -> None:
         self._generation = self._environment.generation
-        fresh, self._bound = self._begin()
-        self._transaction.abort()
-        self._transaction = fresh
-        self._get = fresh.get
-        self._absent.clear()
+        fresh = self._begin()
+        self._records.transaction.abort()
+        self._records = fresh
 
     @property
     def lacks_checksums(self) -> bool:
-        return self._bound != ALL_KEYS
+        return self._records.bound != ALL_KEYS
 
-    def _begin(self) -> tuple[ReadTransaction, bytes]:
-        """Return a new transaction, and the bound of the checksums in it."""
+    def _begin(self) -> Records:
         while True:
             generation = self._environment.generation
             transaction = self._environment.begin(DATA)
             try:
-                return transaction, self._mark(transaction)[0]
+                return Records(transaction, self._mark(transaction)[0])
             except (lmdb.Error, Corruption) as error:
                 if generation == self._environment.generation:
                     raise self._environment.translated(error, "a read") from error
@@ -144,53 +127,7 @@ class LmdbEngine:
         """Raises KvError(OVERLOAD) unless some readers remain, because `refresh` must not fail."""
         reserved = [self._environment.begin(DATA) for _ in range(1 + _RESERVED_READERS)]
         reserved.clear()
-        transaction, bound = self._begin()
-        return LmdbSnapshot(transaction, seek, seek_before, self._environment, DATA, bound)
-
-    def _scan_up(self, start: bytes, end: bytes) -> Iterator[tuple[bytes, bytes]]:
-        last: bytes | None = None
-        while True:
-            transaction = self._transaction
-            try:
-                cursor = transaction.cursor()
-                if not (seek(cursor, start) if last is None else seek_after(cursor, last)):
-                    return
-                for key, stored in cursor.iternext():
-                    # Also that of the first key beyond the range, which may be there because it is damaged.
-                    value = checked(key, stored) if self._bound is ALL_KEYS or key < self._bound else stored
-                    if end and key >= end:
-                        return
-                    last = key
-                    yield key, value
-                    if self._transaction is not transaction:
-                        break  # refreshed meanwhile: continue after `last` in the newer state
-                else:
-                    return
-            except (lmdb.Error, Corruption) as error:
-                if self._transaction is transaction:
-                    self._refresh_if_replaced(error)
-
-    def _scan_down(self, start: bytes, end: bytes) -> Iterator[tuple[bytes, bytes]]:
-        bound = end
-        while True:
-            transaction = self._transaction
-            try:
-                cursor = transaction.cursor()
-                if not seek_before(cursor, bound):
-                    return
-                for key, stored in cursor.iterprev():
-                    value = checked(key, stored) if self._bound is ALL_KEYS or key < self._bound else stored
-                    if key < start:
-                        return
-                    bound = key
-                    yield key, value
-                    if self._transaction is not transaction:
-                        break
-                else:
-                    return
-            except (lmdb.Error, Corruption) as error:
-                if self._transaction is transaction:
-                    self._refresh_if_replaced(error)
+        return LmdbSnapshot(self._begin(), self._environment, DATA)
 
     def _refresh_if_replaced(self, error: Exception) -> None:
         """After a failed read, refresh if the environment was replaced, otherwise raise the error."""
@@ -263,32 +200,6 @@ class LmdbEngine:
             raise self._environment.translated(error, "a read") from error
         finally:
             transaction.abort()
-
-
-# -- cursors: these functions accept keys of any length, LMDB only 1 to 511 bytes -------------------------------------
-
-
-def seek(cursor: lmdb.Cursor[bytes], key: bytes) -> bool:
-    """Move to the first pair whose key is >= `key`."""
-    if not key:
-        return cursor.first()
-    if len(key) <= MAX_KEY_BYTES:
-        return cursor.set_range(key)
-    return seek_after(cursor, key[:MAX_KEY_BYTES])
-
-
-def seek_after(cursor: lmdb.Cursor[bytes], key: bytes) -> bool:
-    """Move to the first pair whose key is > `key`, which must have a valid length."""
-    if not cursor.set_range(key):
-        return False
-    return cursor.next() if cursor.key() == key else True
-
-
-def seek_before(cursor: lmdb.Cursor[bytes], bound: bytes) -> bool:
-    """Move to the last pair whose key is < `bound`, or to the last of all when it is empty."""
-    if bound and seek(cursor, bound):
-        return cursor.prev()
-    return cursor.last()
 
 
 def delete_range(transaction: WriteTransaction, database: lmdb._Database, start: bytes, end: bytes) -> None:

@@ -7,46 +7,32 @@ few snapshots, for a short time. A snapshot becomes invalid when the environment
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import AbstractContextManager, suppress
 from itertools import islice
 
 import lmdb
 
 from elastickv.errors import Fault, KvError
-from elastickv.storage.checksums import NO_KEYS, checked
 from elastickv.storage.codec import Corruption
-from elastickv.storage.lmdb_env import LmdbEnvironment, ReadTransaction
+from elastickv.storage.lmdb_env import LmdbEnvironment
+from elastickv.storage.lmdb_records import Records
 from elastickv.thresholds import THRESHOLDS
-
-Seek = Callable[["lmdb.Cursor[bytes]", bytes], bool]
 
 
 class LmdbSnapshot:
     """Implements `engine.Snapshot`."""
 
-    def __init__(
-        self,
-        transaction: ReadTransaction,
-        seek: Seek,
-        seek_before: Seek,
-        environment: LmdbEnvironment,
-        database: bytes,
-        bound: bytes = NO_KEYS,
-    ) -> None:
-        """The records before `bound` have checksums."""
-        self._bound = bound
+    def __init__(self, records: Records, environment: LmdbEnvironment, database: bytes) -> None:
         self.in_use: AbstractContextManager[object] = environment.in_use
         self._environment = environment
         self._database = database
-        self._transaction = transaction
-        self._seek = seek
-        self._seek_before = seek_before
+        self._records = records
+        self._transaction = records.transaction
 
     def get(self, key: bytes) -> bytes | None:
         try:
-            value = self._transaction.get(key) if key else None
-            return value if value is None or key >= self._bound else checked(key, value)
+            return self._records.get(key)
         except (lmdb.Error, Corruption) as error:
             raise self._environment.damage(error) or _invalid() from error
 
@@ -54,34 +40,22 @@ class LmdbSnapshot:
         if end and end <= start:
             return
         try:
-            cursor = self._transaction.cursor()
-            if not (self._seek_before(cursor, end) if reverse else self._seek(cursor, start)):
-                return
-            for key, stored in cursor.iterprev() if reverse else cursor.iternext():
-                # Also that of the first key beyond the range, which may be there because it is damaged.
-                value = checked(key, stored) if key < self._bound else stored
-                if (key < start) if reverse else (end and key >= end):
-                    return
-                yield key, value
+            yield from self._records.scan_down(start, end) if reverse else self._records.scan_up(start, end)
         except (lmdb.Error, Corruption) as error:
             raise self._environment.damage(error) or _invalid() from error
 
     def everything(self, *, look_up: bool = False) -> Iterator[tuple[bytes, bytes]]:
         """Like a scan of all keys, but faster when the file is not in the page cache. It also notices records
-        that are missing, or not in their order. With `look_up`, it notices those that `get` misses because of a
+        that are missing. With `look_up`, it notices those that `get` misses because of a
         damaged key in a branch page, which no scan reads."""
         try:
             left = self._transaction.stat(self._environment.handle(self._database))["entries"]
             ahead = self._environment.read_ahead(self._transaction, self._database)
         except (lmdb.Error, KeyError) as error:
             raise self._environment.damage(error) or _invalid() from error
-        last = b""
         try:
             for pair in ahead.beside(self.scan(b"", b"")):
-                if pair[0] <= last:
-                    raise self._environment.translated(Corruption("its keys are not in order"), "a read")
-                last = pair[0]
-                if look_up and self._transaction.get(last) is None:
+                if look_up and self._transaction.get(pair[0]) is None:
                     raise self._environment.translated(Corruption("a record cannot be found by its key"), "a read")
                 left -= 1
                 yield pair

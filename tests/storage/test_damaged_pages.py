@@ -2,14 +2,16 @@
 
 import threading
 from contextlib import closing
+from itertools import product
 from pathlib import Path
+from random import Random
 
 import pytest
 
 from elastickv.storage import damage
 from elastickv.storage.codec import DamagedState
 from elastickv.storage.data_dir import DataDirectory
-from elastickv.storage.engine import Applied, WriteBatch
+from elastickv.storage.engine import Applied, ReadView, WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
 from tests.kit.clusters.damage import PAGE, StateFile
 
@@ -51,18 +53,23 @@ def test_a_check_finds_a_damaged_key_in_a_branch(tmp_path: Path, file: StateFile
 
 @pytest.mark.parametrize("letter", [b"a", b"z"])
 @pytest.mark.parametrize("kind", ["branch", "leaf"])
-def test_vital_records_never_seem_missing(tmp_path: Path, file: StateFile, kind: str, letter: bytes) -> None:
+@pytest.mark.parametrize("place", [1, 3, -1])
+def test_a_damaged_key_hides_no_record(tmp_path: Path, file: StateFile, kind: str, letter: bytes, place: int) -> None:
     nodes = max((list(file.nodes(page)) for page, found in file.pages().items() if found == kind), key=len)
-    with closing(LmdbEngine(tmp_path, vital_byte=ord("k"))) as engine:
-        assert {engine.get(key) for key in (b"k", b"k" * 511, *(key + b"!" for key in RECORDS))} == {None}
-        file.write(nodes[len(nodes) // 2] + 8, letter)
-        outcomes = set()
-        for key in RECORDS:
-            try:
-                outcomes.add(engine.get(key))
-            except DamagedState:
-                outcomes.add("damaged")
-        assert outcomes == {bytes(100), "damaged"}
+    with closing(LmdbEngine(tmp_path)) as engine:
+        assert {engine.get(key) for key in (b"", b"k", b"k" * 600, *(key + b"!" for key in RECORDS))} == {None}
+        file.write(nodes[place] + 8, letter)
+        for reader, way in product((engine, engine.snapshot()), ("get", "up", "down")):
+            outcomes = {read(reader, way, key) for key in Random(1).sample(list(RECORDS), len(RECORDS))}
+            assert outcomes - {"damaged"} == {bytes(100)}
+            assert "damaged" in outcomes or kind == "branch"  # a search may be misled and still arrive
+
+
+def read(reader: ReadView, way: str, key: bytes) -> bytes | str | None:
+    try:
+        return reader.get(key) if way == "get" else dict(reader.scan(key, key + b"!", reverse=way == "down")).get(key)
+    except DamagedState:
+        return "damaged"
 
 
 @pytest.mark.parametrize(

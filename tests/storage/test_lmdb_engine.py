@@ -6,7 +6,6 @@ import threading
 from contextlib import closing, suppress
 from pathlib import Path
 
-import lmdb
 import pytest
 
 from elastickv.errors import Fault, KvError
@@ -15,6 +14,7 @@ from elastickv.storage.codec import Corruption
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.thresholds import THRESHOLDS
+from tests.kit.clusters.damage import PAGE, StateFile
 from tests.kit.small_disk import SmallDisk
 
 
@@ -93,20 +93,12 @@ def test_reads_work_while_the_environment_is_replaced(tmp_path: Path) -> None:
     engine.close()
 
 
-class Damaged:
-    """A transaction that reads a damaged page."""
-
-    def get(self, key: bytes) -> bytes:
-        raise lmdb.CorruptedError("mdb_get", -30796)
-
-    def cursor(self) -> lmdb.Cursor[bytes]:
-        raise lmdb.CorruptedError("mdb_cursor_open", -30796)
-
-
 def test_damage_is_an_error_and_not_an_endless_loop(tmp_path: Path) -> None:
     engine = LmdbEngine(tmp_path)
-    damaged = Damaged()
-    engine._transaction, engine._get = damaged, damaged.get
+    engine.write(WriteBatch(Applied(), {b"k": b"on a page that is lost"}))
+    engine.refresh()
+    file = StateFile(tmp_path)
+    file.zero(file.find(b"on a page that is lost")[0] // PAGE)
     with pytest.raises(Corruption, match="damaged"):
         engine.get(b"k")
     for reverse in (False, True):

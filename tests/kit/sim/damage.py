@@ -56,8 +56,9 @@ class DamageCluster(ServerCluster):
                 records = list(transaction.cursor())
             content, share = file.readall(), rng.choice([0.05, 0.3, 1.0])
             for key, stored in [one for one in records if rng.random() < share]:
-                back = 1 + int(rng.random() * len(stored))
-                for found in re.finditer(re.escape(stored if len(stored) > 100 else key + stored), content):
+                record = key + stored if key + stored in content else stored  # a large value has pages of its own
+                back = 1 + int(rng.random() * len(record))
+                for found in re.finditer(re.escape(record), content):
                     file.seek(found.end() - back)
                     file.write(bytes([content[found.end() - back] ^ 8]))
         if rng.random() < 0.3:
