@@ -51,6 +51,21 @@ class Results:
     agreed_ms: int = 0
     """When the last comparison began in which all members had the same digest."""
 
+    def encode(self) -> bytes:
+        return orjson.dumps(self)
+
+    @staticmethod
+    def decode(record: bytes) -> Results:
+        return Results(**orjson.loads(record))
+
+
+def encode_digest(began_ms: int, digest: str) -> bytes:
+    return u64(began_ms) + bytes.fromhex(digest)
+
+
+def decode_digest(message: bytes) -> tuple[int, str]:
+    return read_u64(message), message[8:].hex()
+
 
 class _Receiver(asyncio.Protocol):
     def __init__(self, received: Callable[[str, bytes], None], member: str) -> None:
@@ -96,7 +111,7 @@ class Comparisons:
         await cancel(self._task)
 
     def _use(self, record: bytes | None) -> None:
-        self.results = Results(**orjson.loads(record)) if record else Results()
+        self.results = Results.decode(record) if record else Results()
 
     def _check(self) -> None:
         replica = self._replica
@@ -130,7 +145,7 @@ class Comparisons:
     async def _calculate(self, name: bytes, state: PastState) -> None:
         own = b""
         try:
-            own = name + bytes.fromhex((await digest_of(self._replica, state)).value)
+            own = encode_digest(read_u64(name), (await digest_of(self._replica, state)).value)
         except KvError as error:
             reason = "it needs the disk space, or has a newer task" if state.stop.is_set() else error.message
             _log.warning("this node does not complete the comparison of the data: %s", reason)
@@ -148,8 +163,9 @@ class Comparisons:
     def _judge(self) -> None:
         replica, digests = self._replica, self.results.digests
         node_id, voters = replica.settings.node_id, replica.peers.voters
+        _, own = decode_digest(self._own)
         votes = Counter(digest for member, digest in digests.items() if member in voters)
-        if any(2 * count > len(voters) and digest != self._own[8:].hex() for digest, count in votes.items()):
+        if any(2 * count > len(voters) and digest != own for digest, count in votes.items()):
             reached("a member has other data than the majority")
             replica.on_damage("the data of this node differ from those of the majority")
         elif node_id not in digests and replica.node.leader == node_id:
@@ -177,11 +193,12 @@ class Comparisons:
     def _received(self, member: str, message: bytes) -> None:
         """Members repeat their messages until they see their digests in the results."""
         results = self.results
-        if read_u64(message) == results.began_ms and member not in results.digests and self._may_write():
-            digests = results.digests | {member: message[8:].hex()}
+        began_ms, digest = decode_digest(message)
+        if began_ms == results.began_ms and member not in results.digests and self._may_write():
+            digests = results.digests | {member: digest}
             agreed = {digests.get(one) for one in self._replica.peers.members} == {digests[member]}
             self._write(replace(results, digests=digests, agreed_ms=results.began_ms if agreed else results.agreed_ms))
 
     def _write(self, results: Results) -> None:
-        self._replica.view.put(RESULTS_KEY, orjson.dumps(results))
+        self._replica.view.put(RESULTS_KEY, results.encode())
         self._group.executor.settle()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Iterable
 
 import xxhash
 
@@ -62,20 +62,19 @@ async def digest_at(replica: Replica, flushing: Flushing, index: int) -> Digest:
 
 async def digest_of(replica: Replica, state: PastState) -> Digest:
     """Calculate the digest of this state, and close it."""
-    index = state.index
-
-    def calculate() -> Digest:
-        total = xxhash.xxh3_128()
-        keys = 0
-        for step in state.steps(look_up=True):
-            keys += len(step)
-            for key, value in step:
-                total.update(encode_lengths(key, value) + key)
-                total.update(value)
-        return Digest(index, total.hexdigest(), keys)
-
     try:
-        await on_disk(replica, index)
-        return await on_thread(state.stop, calculate)
+        await on_disk(replica, state.index)
+        return await on_thread(state.stop, digest_of_pairs, state.index, state.steps(look_up=True))
     finally:
         await asyncio.to_thread(state.close)
+
+
+def digest_of_pairs(index: int, steps: Iterable[list[tuple[bytes, bytes]]]) -> Digest:
+    total = xxhash.xxh3_128()
+    keys = 0
+    for step in steps:
+        keys += len(step)
+        for key, value in step:
+            total.update(encode_lengths(key, value) + key)
+            total.update(value)
+    return Digest(index, total.hexdigest(), keys)

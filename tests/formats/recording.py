@@ -20,10 +20,12 @@ import xxhash
 
 from elastickv.formats import SUPPORTED, FormatRange
 from elastickv.kv import effects, raw, transactions
+from elastickv.kv.keyspace import read_u64, u64
 from elastickv.kv.layers import Layer
 from elastickv.kv.view import View
 from elastickv.metadata import access_keys
 from elastickv.raft.types import (
+    REPAIR_REQUEST,
     SNAPSHOT_REQUEST,
     ConfChange,
     ConfChangeKind,
@@ -39,8 +41,8 @@ from elastickv.raft.types import (
     Transition,
 )
 from elastickv.relay import frames
-from elastickv.runtime import making_room
-from elastickv.storage import backup_file, codec, data_dir, log_segment, snapshot_file
+from elastickv.runtime import comparisons, copies, making_room
+from elastickv.storage import backup_file, checksums, codec, data_dir, log_segment, snapshot_file
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.engine import Applied
 from elastickv.thresholds import THRESHOLDS
@@ -124,6 +126,25 @@ def _relay_records(layer: Layer) -> Iterator[tuple[str, Encoded]]:
     yield "relay frames", Encoded(packet.encode(), _read_frames, _fields(packet))
 
 
+def _damage_records(applied: bytes) -> Iterator[tuple[str, Encoded]]:
+    stored = checksums.with_checksum(b"key", b"value")
+    yield "record with checksum", Encoded(stored, lambda data: checksums.checked(b"key", data), b"value")
+    for name, bound in (("some", b"key"), ("all", checksums.ALL_KEYS)):
+        mark = checksums.join_mark(bound, applied)
+        yield f"applied mark, {name} records have checksums", Encoded(mark, checksums.split_mark, (bound, applied))
+
+    request = Message(Kind.APPEND_REPLY, "n2", "n1", 3, 2, reject=True, reject_hint=7, context=REPAIR_REQUEST)
+    packet = wire.write_messages([request])
+    yield "request for a repair", Encoded(packet, lambda data: wire.read_messages(data, "n1", "n2"), [request])
+
+    digest = copies.digest_of_pairs(7, [[(b"a", b"value"), (b"b", b"")]]).value
+    message = comparisons.encode_digest(1000, digest)
+    yield f"message of {comparisons.SERVICE}", Encoded(message, comparisons.decode_digest, (1000, digest))
+    results = comparisons.Results(1000, {"n1": digest}, 900)
+    yield f"record {comparisons.RESULTS_KEY!r}", Encoded(results.encode(), comparisons.Results.decode, results)
+    yield f"record {comparisons.BEGIN_KEY!r}", Encoded(u64(1000), read_u64, 1000)
+
+
 def _records(version: int) -> Iterator[tuple[str, Encoded]]:
     member = Member("n1", "host:1", "instance", "host:2", "host:3")
     state = ConfState(("n1",), ("n2",), ("n3",), ("n4",), True, (member,), version)
@@ -148,6 +169,8 @@ def _records(version: int) -> Iterator[tuple[str, Encoded]]:
 
     applied = Applied(7, 3, state, 5, "instance")
     yield "applied mark", Encoded(codec.encode_applied(applied), codec.decode_applied, applied)
+    if version >= checksums.FORMAT_VERSION:
+        yield from _damage_records(codec.encode_applied(applied))
     part = snapshot_file.SnapshotPart("data.mdb", 4096, "c0ffee")
     snapshot = snapshot_file.Snapshot(Path("/s"), meta, 5, "cluster", (part,))
     yield (
@@ -228,6 +251,8 @@ def _identities(version: int) -> Iterator[bytes]:
         directory.set_format(version)
         if version >= making_room.FORMAT_VERSION:
             directory.set_awaited(7, 2)
+        if version >= checksums.FORMAT_VERSION:
+            directory.add_repair(1000, "why")
         yield file.read_bytes()
         directory.close()
 
