@@ -16,7 +16,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
+from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -25,10 +25,15 @@ from typing import cast
 import pytest
 import redis
 
+from elastickv.admin.client import AdminClient, AdminError
+from elastickv.pb import raftadmin_pb2 as pb
+from elastickv.storage.engine import WriteBatch
+from elastickv.storage.lmdb_engine import LmdbEngine
 from tests.e2e.conftest import ClusterFactory
 from tests.e2e.failover import transfer
 from tests.kit import prometheus
 from tests.kit.certificates import NODE_NAME, Authority
+from tests.kit.clusters.damage import flip, flush, state_of
 from tests.kit.clusters.local_cluster import FAULTY_MACHINE, LocalCluster, Node
 from tests.kit.small_disk import SmallDisk, mounted
 
@@ -52,7 +57,8 @@ class World:
 def world(make_shared_cluster: ClusterFactory, tmp_path_factory: pytest.TempPathFactory) -> Iterator[World]:
     directory = tmp_path_factory.mktemp("prometheus")
     authority = Authority(directory / "authority")
-    cluster = make_shared_cluster(started=False, extra_flags=["--redisMaxClients", str(MAX_CLIENTS)])
+    flags = [f"--redisMaxClients={MAX_CLIENTS}", "--storageCompareInterval=1s"]
+    cluster = make_shared_cluster(started=False, extra_flags=flags)
     for node in cluster.nodes:
         node.own_flags = authority.flags(node.id, node.ip, "prefer")
     rules = directory / "alerts.yml"
@@ -152,6 +158,75 @@ def hanging_disk(world: World) -> Iterator[None]:
 
 
 @contextmanager
+def broken_disk(world: World) -> Iterator[None]:
+    node = world.cluster.followers()[0]
+    with faulty_follower(world, FAULTS=str(world.directory)):
+        world.cluster.wait_until_ready()
+        fault = world.directory / f"{node.pid}.broken"
+        fault.touch()  # the comparisons write to the log
+        yield
+        fault.unlink()
+        world.cluster.wait_until(lambda: not node.metric("elastickv_storage_disk_broken"), "the disk works again")
+
+
+@contextmanager
+def other_data_and_no_third_voter(world: World) -> Iterator[None]:
+    different, missing = world.cluster.followers()
+    different.stop()
+    with closing(LmdbEngine(different.data_dir / "state")) as engine:
+        engine.write(WriteBatch(engine.applied(), {b"\xfe": b"only here"}))
+    different.start()
+    missing.kill()
+    yield
+    missing.start()
+
+
+def store_a_value(world: World, node: Node) -> bytes:
+    value = os.urandom(16)
+    world.cluster.wait_until_ready()
+    with node.redis() as client:
+        client.set("to be damaged", value)
+
+    def is_flushed() -> bool:
+        flush(node)
+        return value in state_of(node).content
+
+    world.cluster.wait_until(is_flushed, "the value is in the state")
+    return value
+
+
+@contextmanager
+def damage_without_a_leader(world: World) -> Iterator[None]:
+    node = world.cluster.followers()[0]
+    value, others = store_a_value(world, node), [one for one in world.cluster.nodes if one is not node]
+    for one in others:
+        one.pause()
+    flip(node, value)
+    with suppress(AdminError), AdminClient(node.address, 60.0) as client:
+        client.call(pb.DigestRequest(), pb.DigestResponse)
+    yield
+    for one in others:
+        one.resume()
+
+
+@contextmanager
+def repeated_damage(world: World) -> Iterator[None]:
+    cluster, metric = world.cluster, "elastickv_storage_recent_repairs"
+    node = max(cluster.nodes, key=lambda one: one.metric(metric))
+    for repairs in range(int(node.metric(metric)), 3):
+        flip(node, store_a_value(world, node))
+        cluster.wait_until(lambda before=repairs: node.metric(metric) > before, "a comparison has it repaired")
+    yield
+    node.stop()
+    file = node.data_dir / "identity.json"
+    identity = json.loads(file.read_bytes())
+    identity["repairs"] = [(unix_ms - 30 * 86_400_000, reason) for unix_ms, reason in identity["repairs"]]
+    file.write_text(json.dumps(identity), encoding="utf-8")
+    node.start()
+    cluster.wait_until_ready()
+
+
+@contextmanager
 def stuttering_follower(world: World) -> Iterator[None]:
     node = world.cluster.followers()[0]
 
@@ -243,6 +318,10 @@ Fault = Callable[[World], AbstractContextManager[None]]
         (follower_without_tls, ["LinkFault"]),
         (slow_disk_and_wrong_clock, ["SlowLogSync", "ClockWrong"]),
         (hanging_disk, ["FollowerLags"]),
+        (broken_disk, ["DiskBroken"]),
+        (other_data_and_no_third_voter, ["DataDiffer", "ComparisonOverdue"]),
+        (damage_without_a_leader, ["StateDamaged"]),
+        (repeated_damage, ["RepairedOften"]),
         (stuttering_follower, ["SlowNetwork"]),
         (too_little_memory, ["MaxmemoryReached"]),
         (too_many_connections, ["ConnectionsRefused"]),

@@ -9,11 +9,13 @@ from elastickv.errors import Fault, KvError
 from elastickv.formats import FormatRange
 from elastickv.pb import peer_pb2
 from elastickv.runtime.upgrades import Upgrade, conflict, next_upgrade
+from elastickv.storage.checksums import ALL_KEYS, NO_KEYS
 from elastickv.storage.data_dir import DataDirectory, DataDirectoryError
 from elastickv.transport import wire
 from elastickv.transport.base import WRONG_VERSION, Hello
 from tests.kit.clusters.group_cluster import GroupCluster
 from tests.kit.eventually import eventually
+from tests.kit.thresholds import thresholds
 
 OLD, NEW, NEWEST = FormatRange(1, 1), FormatRange(1, 2), FormatRange(2, 3)
 
@@ -154,3 +156,35 @@ def test_hello_of_an_older_build_means_version_1() -> None:
     """Builds without format versions neither send nor read these fields."""
     hello = wire.hello_from_pb(peer_pb2.Hello(node_id="n1"))
     assert (hello.formats, hello.format_version) == (OLD, 1)
+
+
+async def test_data_of_format_2_gain_checksums_after_finalize_also_when_interrupted(tmp_path: Path) -> None:
+    nodes, data = GroupCluster(tmp_path, size=1, formats={"n1": NEW}), {b"key %02d" % n: b"%d" % n for n in range(30)}
+
+    def bound() -> bytes:
+        return nodes.running["n1"].group.replica.engine._records.bound
+
+    try:
+        await nodes.start()
+        for key, value in data.items():
+            await nodes.put(key, value)
+        await nodes.stop("n1")
+        nodes.formats["n1"] = NEWEST
+        await nodes.start("n1")
+        await nodes.converged()
+        assert bound() == NO_KEYS
+        with thresholds(checksum_step_records=2):
+            await _finalize(nodes)
+            await eventually(lambda: bound() != NO_KEYS, timeout=30)
+            await nodes.stop("n1")
+            await nodes.start("n1")
+            assert NO_KEYS < bound() < b"key 29"
+            for key in (b"key 00", b"key 29"):
+                data[key] = b"written meanwhile"
+                await nodes.put(key, data[key])
+        await eventually(lambda: bound() == ALL_KEYS, timeout=30)
+        await nodes.stop("n1")
+        await nodes.start("n1")
+        assert dict(nodes.running["n1"].group.replica.engine.scan(b"key", b"kez")) == data
+    finally:
+        await nodes.stop()

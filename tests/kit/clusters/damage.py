@@ -103,6 +103,13 @@ def state_of(node: Node) -> StateFile:
     return StateFile(node.data_dir / "state")
 
 
+def flip(node: Node, text: bytes) -> None:
+    """Flip a bit in the first byte of a text, wherever the state has it."""
+    file = state_of(node)
+    for offset in file.find(text):
+        file.flip(offset, 8)
+
+
 def last_repair(node: Node) -> list[object]:
     """Return the time and the reason, or nothing."""
     return orjson.loads((node.data_dir / "identity.json").read_bytes()).get("repairs", [[]])[-1]

@@ -5,11 +5,13 @@ clock is ahead, both in seconds. With HANGING_SYNC, the syncs of the thread that
 fsync of a file whose path contains HANGING_FILES.
 
 FAULTS names a directory in which a test changes the faults of a running process: its syncs hang while the file
-`<pid>.hang` exists, and its clocks have stood still for the seconds in `<pid>.paused`.
+`<pid>.hang` exists, and fail while `<pid>.broken` does.
+Its clocks have stood still for the seconds in `<pid>.paused`.
 """
 
 from __future__ import annotations
 
+import errno
 import os
 import threading
 import time
@@ -26,6 +28,8 @@ def slow_sync(fd) -> None:
         threading.Event().wait()
     while _FAULTS and Path(_FAULTS, f"{os.getpid()}.hang").exists():
         time.sleep(0.05)
+    if _FAULTS and Path(_FAULTS, f"{os.getpid()}.broken").exists():
+        raise OSError(errno.EIO, os.strerror(errno.EIO))
     _sync(fd)
 
 
