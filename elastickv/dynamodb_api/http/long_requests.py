@@ -13,7 +13,7 @@ from typing import Any, Protocol
 from elastickv.clock import Clock
 from elastickv.dynamodb_api.http.dispatch import UNPARSED, Exchange, Router
 from elastickv.dynamodb_api.model.pacing import PACE, Pace
-from elastickv.errors import Fault, KvError
+from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.interruptions import TooLong
 from elastickv.kv.jobs import Job, Jobs
 from elastickv.kv.ports import Store
@@ -33,7 +33,7 @@ class Caller(Protocol):
         """Receive the result. On the leader, call `Store.settle`."""
 
     def not_executed(self) -> None:
-        """This node is not the leader any more."""
+        """This node is not the leader any more, or cannot read its state."""
 
 
 class LongRequests:
@@ -55,7 +55,9 @@ class LongRequests:
         token = PACE.set(self._at_once)
         try:
             return self.router.execute(exchange, parsed, view)
-        except TooLong:
+        except (TooLong, NotServing) as error:
+            if isinstance(error, NotServing) and view.writable:
+                raise  # on a damaged leader the settling fails, too, and the next leader gets the request
             view.dependency = dependency
             return None
         finally:
@@ -107,7 +109,8 @@ class _Request(Job):
         fault = self.fault
         if not self._caller.is_waiting():
             return
-        if self.leading and not self._requests.store.serving:
+        # A follower gets NotServing from a damaged state.
+        if (self.leading or isinstance(self.result, NotServing)) and not self._requests.store.serving:
             self._caller.not_executed()
         elif fault is not None and fault.fault in (Fault.NOT_LEADER, Fault.NO_QUORUM):
             self._requests.postpone(self._exchange, self._caller)  # what it has read was dropped
