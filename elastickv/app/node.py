@@ -68,7 +68,7 @@ class Node(Parts):
         await self._listen_for_grpc()
         members = tuple(Member(one.id, str(one.address)) for one in settings.raft.bootstrap_members)
         await self.group.start(bootstrap=settings.raft.bootstrap, members=members)
-        while self.replica.has_stand_in:  # without its users, this node would let everybody in
+        while self.replica.lacks_metadata:  # without its users, this node would let everybody in
             if self.stop_requested.is_set():
                 return
             await asyncio.sleep(settings.raft.heartbeat_interval)

@@ -421,7 +421,7 @@ class Group:
         for entry in entries:
             index, term = entry.index, entry.term
             if entry.kind is EntryKind.CONFIG:
-                if not replica.has_stand_in:  # it does not know the configuration before
+                if not replica.lacks_metadata:  # it does not know the configuration before
                     self._apply_config(entry)
                 machine.skip(index, term)
             else:

@@ -28,12 +28,13 @@ from elastickv.runtime.group_log import GroupLog
 from elastickv.runtime.peers import Peers
 from elastickv.runtime.settings import GroupSettings
 from elastickv.storage import damage
-from elastickv.storage.codec import DamagedState
+from elastickv.storage.codec import Corruption, DamagedState
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.durable import remove_tree
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.lmdb_env import DATA_FILE, SMALLEST_MAP_BYTES
+from elastickv.storage.lmdb_rescue import Rescue
 from elastickv.storage.losses import has_entry, lost_part
 from elastickv.transport.base import Hello
 
@@ -65,9 +66,9 @@ class Replica:
         self.log = GroupLog(
             data_dir.log_dir, cache_bytes=settings.log_cache_bytes, segment_bytes=settings.log_segment_bytes
         )
+        self.lacks_metadata = False
+        """Whether even these were damaged at the start. Then this node knows neither the members nor the users."""
         self.engine = self._open_sound_engine() or self._open_stand_in()
-        self.has_stand_in = bool(self.damage)
-        """Whether the state was damaged at the start. Then this node knows neither the members nor the users."""
         self._reconcile()
         applied = self.engine.applied()
         self.conf_state: ConfState = applied.conf_state
@@ -121,12 +122,26 @@ class Replica:
         return None
 
     def _open_stand_in(self) -> LmdbEngine:
-        """Return an empty state that matches the log. The damaged one stays until a snapshot replaces it."""
-        index = max(self.log.initial_state()[0].commit, self.log.first_index() - 1)
-        engine = LmdbEngine(self.data_dir.state_dir / _STAND_IN, first_map_bytes=SMALLEST_MAP_BYTES)
-        engine.write(WriteBatch(Applied(index, self.log.term(index))))
+        """Return a state without data that matches the log. The damaged one stays until a snapshot replaces it."""
         reached("a node starts with a damaged state")
+        batch = self._rescue_metadata()
+        if batch is None:
+            reached("a node starts without its metadata")
+            _log.error("the users are unknown, so this node opens only its gRPC port until its state is repaired")
+            self.lacks_metadata = True
+            index = max(self.log.initial_state()[0].commit, self.log.first_index() - 1)
+            batch = WriteBatch(Applied(index, self.log.term(index)))
+        engine = LmdbEngine(self.data_dir.state_dir / _STAND_IN, first_map_bytes=SMALLEST_MAP_BYTES)
+        engine.write(batch)
+        engine.refresh()
         return engine
+
+    def _rescue_metadata(self) -> WriteBatch | None:
+        """With the users and the access keys, this node can refuse strangers, and forward the requests of clients."""
+        with suppress(Corruption, OSError), closing(Rescue(self.data_dir.state_dir)) as state:
+            if has_entry(self.log, state.applied):
+                return WriteBatch(state.applied, state.whole_range(META, AFTER_META))
+        return None
 
     def distrust_state(self, reason: str) -> None:
         if not self.damage:
@@ -188,7 +203,7 @@ class Replica:
             self.notify()
 
     def _repaired(self) -> None:
-        reason, self.damage, self.has_stand_in = self.damage, "", False
+        reason, self.damage, self.lacks_metadata = self.damage, "", False
         reached("a damaged state is repaired")
         _log.warning("the state is repaired with a snapshot from the leader; the damage was: %s", reason)
         damage.record(self.data_dir.state_dir, "")

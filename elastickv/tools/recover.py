@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict
+from dataclasses import asdict, dataclass
 
-from elastickv.config import UsageError
+from elastickv.config import BOOLEAN, UsageError, flag
 from elastickv.tools.frame import Action, Call, Tool
 from elastickv.tools.settings import NodeSettings
 
@@ -22,16 +22,25 @@ copy the directory first.
 """
 
 
-def _recover(call: Call[NodeSettings]) -> None:
+@dataclass(frozen=True, slots=True)
+class RecoverSettings(NodeSettings):
+    discard_damaged: bool = flag(
+        "discardDamaged", BOOLEAN, "false", "if the state is damaged, go on without the damaged records"
+    )
+
+
+def _recover(call: Call[RecoverSettings]) -> None:
     from elastickv.tools.backups import directories
 
     settings = call.settings
+    if (cluster_id := directories.cluster_of(settings.data_dir)) != call.operands[0]:
+        raise UsageError(f"{settings.data_dir} belongs to cluster {cluster_id}, not to {call.operands[0]}")
+    discarded = directories.discard_damaged(settings.data_dir) if settings.discard_damaged else 0
     before = directories.inspect(settings.data_dir, check=True)
-    if before.cluster_id != call.operands[0]:
-        raise UsageError(f"{settings.data_dir} belongs to cluster {before.cluster_id}, not to {call.operands[0]}")
     made = directories.recover(settings.data_dir, str(settings.address))
     text = f"node {made.node_id} is now cluster {made.cluster_id}, with everything up to index {before.last_index}"
-    call.result(asdict(made), text)
+    text += f"; damaged records that were discarded: {discarded}" if discarded else ""
+    call.result(asdict(made) | {"discarded_records": discarded}, text)
 
 
-recover = Tool("recover", USAGE, {"": Action(NodeSettings, _recover, ("CLUSTER_ID",))}, has_drafts=True)
+recover = Tool("recover", USAGE, {"": Action(RecoverSettings, _recover, ("CLUSTER_ID",))}, has_drafts=True)

@@ -1,7 +1,11 @@
 """Real nodes with damaged state files. `python -m tests.e2e.damage` tries random damage."""
 
+import json
 import os
 import signal
+import subprocess
+import sys
+import urllib.request
 from contextlib import suppress
 
 import pytest
@@ -12,9 +16,10 @@ from redis.retry import Retry
 from elastickv.admin.client import AdminClient, AdminError
 from elastickv.kv.keyspace import USERS_KEY
 from elastickv.pb import raftadmin_pb2 as pb
+from elastickv.storage import damage
 from tests.e2e.conftest import ClusterFactory
-from tests.kit.clusters.damage import PAGE, flush, is_sound, last_repair, restart_ended, state_of
-from tests.kit.clusters.local_cluster import LocalCluster, Node
+from tests.kit.clusters.damage import PAGE, flip, flush, is_sound, last_repair, restart_ended, state_of
+from tests.kit.clusters.local_cluster import FAULTY_MACHINE, LocalCluster, Node
 
 PASSWORD = "only in the state"
 FLAGS = ["--storageFlushInterval=60s", "--requestTimeout=60s"]
@@ -40,12 +45,6 @@ def store(cluster: LocalCluster, node: Node, key: str, value: bytes) -> None:
     say(node, "SET", key, value)
     cluster.wait_until(lambda: is_sound(cluster), "all nodes have the value")
     flush(node)
-
-
-def flip(node: Node, text: bytes) -> None:
-    file = state_of(node)
-    for offset in file.find(text):
-        file.flip(offset, 8)
 
 
 def offer_leadership(cluster: LocalCluster, node: Node) -> bool:
@@ -102,6 +101,57 @@ def test_a_node_is_repaired_after_the_damage_has_ended_its_process(cluster: Loca
     assert "the last process of this node has crashed" in node.log_text()
 
 
+def ask_dynamodb(node: Node, operation: str, **request: object) -> object:
+    """Unlike an SDK, this repeats no request."""
+    headers = {"X-Amz-Target": f"DynamoDB_20120810.{operation}", "Content-Type": "application/x-amz-json-1.0"}
+    body = json.dumps({"TableName": "accounts", **request}).encode()
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    with opener.open(urllib.request.Request(f"http://{node.dynamo_address}/", body, headers), timeout=90) as response:
+        return json.load(response)
+
+
+def test_the_leader_answers_the_dynamodb_read_that_meets_the_damage(cluster: LocalCluster) -> None:
+    ask_dynamodb(
+        cluster.nodes[0],
+        "CreateTable",
+        KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}],
+        AttributeDefinitions=[{"AttributeName": "id", "AttributeType": "S"}],
+        BillingMode="PAY_PER_REQUEST",
+    )
+    for node in (cluster.followers()[0], cluster.wait_for_leader()):
+        before, item = last_repair(node), {"id": {"S": "1"}, "text": {"S": f"an item on {node.id}"}}
+        ask_dynamodb(node, "PutItem", Item=item)
+        store(cluster, node, "item", b"stored")
+        flip(node, f"an item on {node.id}".encode())
+        assert ask_dynamodb(node, "GetItem", Key={"id": {"S": "1"}}) == {"Item": item}
+        read_until_repaired(cluster, node, "item", b"stored", before)
+
+
+def test_a_node_that_starts_damaged_lets_the_leader_answer(cluster: LocalCluster) -> None:
+    node, value = cluster.followers()[0], b"found at the start"
+    before = last_repair(node)
+    store(cluster, node, "start", value)
+    node.stop()
+    flip(node, value)
+    damage.record(node.data_dir / "state", "found before the stop")
+    usual = cluster.environment
+    path = os.pathsep.join([str(FAULTY_MACHINE), *filter(None, [usual.get("PYTHONPATH")])])
+    cluster.environment = {**usual, "PYTHONPATH": path, "HANGING_FILES": "incoming"}  # no snapshot arrives
+    try:
+        node.start()
+        cluster.wait_until(lambda: "elastickv_storage_damaged" in node.http("/metrics")[1], "it listens")
+        assert (say(node, "GET", "start"), say(node, "INCR", "starts")) == (value, 1)
+        assert "TableNames" in str(ask_dynamodb(node, "ListTables"))
+        with pytest.raises(redis.AuthenticationError):
+            say(node, "GET", "start", password=None)
+        assert last_repair(node) == before
+    finally:
+        cluster.environment = usual
+        node.kill()
+        node.start()
+    read_until_repaired(cluster, node, "start", value, before)
+
+
 @pytest.mark.parametrize("stopped", [False, True])
 def test_a_node_that_cannot_find_its_users_lets_nobody_in(cluster: LocalCluster, stopped: bool) -> None:
     node = cluster.followers()[0]
@@ -125,11 +175,13 @@ def test_a_node_that_cannot_find_its_users_lets_nobody_in(cluster: LocalCluster,
         say(node, "GET", "secret", password=None)
 
 
-def test_a_single_node_keeps_its_file_and_names_the_cause(make_cluster: ClusterFactory) -> None:
+def test_a_single_node_keeps_its_file_until_an_operator_discards_the_damage(make_cluster: ClusterFactory) -> None:
     cluster = make_cluster(1, extra_flags=FLAGS)
     (node,) = cluster.nodes
-    say(node, "SET", "balance", "1000735019", password=None)
+    say(node, "MSET", "balance", "1000735019", "sound", "kept", password=None)
     flush(node)
+    say(node, "SET", "only in the log", "kept", password=None)
+    cluster_id = node.status()["cluster_id"]
     flip(node, b"1000735019")
 
     def names_the_cause() -> bool:
@@ -146,3 +198,11 @@ def test_a_single_node_keeps_its_file_and_names_the_cause(make_cluster: ClusterF
     assert not node.ready()
     assert node.stop() == 0
     assert state_of(node).content == content
+
+    words = ["recover", cluster_id, "--discardDamaged", "--address", node.address, "--raftDataDir", str(node.data_dir)]
+    done = subprocess.run([sys.executable, "-m", "elastickv", *words], capture_output=True, text=True)
+    assert "damaged records that were discarded: 1" in done.stdout, done.stderr
+    assert [file.read_bytes() for file in node.data_dir.glob("state/aside-*")] == [content]
+    node.start()
+    cluster.wait_until(lambda: is_sound(cluster), "the new cluster works")
+    assert say(node, "MGET", "balance", "sound", "only in the log", password=None) == [None, b"kept", b"kept"]

@@ -1,7 +1,7 @@
 """Damage in the structure of a state, which the checksum of a record that is read does not show."""
 
 import threading
-from contextlib import closing
+from contextlib import closing, suppress
 from itertools import product
 from pathlib import Path
 from random import Random
@@ -9,11 +9,12 @@ from random import Random
 import pytest
 
 from elastickv.storage import damage
-from elastickv.storage.codec import DamagedState
+from elastickv.storage.codec import Corruption, DamagedState
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.engine import Applied, ReadView, WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
-from tests.kit.clusters.damage import PAGE, StateFile
+from elastickv.storage.lmdb_rescue import Rescue
+from tests.kit.clusters.damage import KINDS, PAGE, StateFile
 
 RECORDS = {b"key-%03d" % number: bytes(100) for number in range(200)}
 
@@ -90,3 +91,24 @@ def test_the_check_after_a_crash_makes_no_database_of_an_empty_file(tmp_path: Pa
     file.path.write_bytes(b"")
     damage.examine(tmp_path)
     assert file.path.read_bytes() == b""
+
+
+def test_a_rescue_skips_damaged_pages_and_never_returns_a_part_of_a_range(tmp_path: Path) -> None:
+    records = {b"%03d" % number * 100: b"%d" % number * (number % 50 * 60) for number in range(300)}
+    with closing(LmdbEngine(tmp_path)) as engine:
+        engine.write(WriteBatch(Applied(7, 1), dict(records), format_version=3))
+    file, rng, outcomes = StateFile(tmp_path), Random(1), set()
+    with closing(Rescue(tmp_path)) as state:
+        assert (state.applied.index, state.record_count, list(state.records())) == (7, 300, list(records.items()))
+    wanted = {key: value for key, value in records.items() if b"14" <= key < b"16"}
+    for kind in KINDS * 50:
+        file.write(0, file.content)
+        file.damage(kind, rng)
+        with suppress(Corruption), closing(Rescue(tmp_path)) as state:
+            found = dict(filter(None, state.records()))
+            assert found.items() <= records.items()
+            if len(found) < len(records) and list(records)[-1] in found:
+                outcomes.add("skipped")
+            assert state.whole_range(b"14", b"16") == wanted
+            outcomes.add("whole range" if len(found) < len(records) else "whole state")
+    assert outcomes == {"skipped", "whole range", "whole state"}

@@ -10,6 +10,7 @@ of the archive. Timestamps of writes that are lost are unknown, so only correct 
 from __future__ import annotations
 
 import secrets
+import time
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass, replace
@@ -20,19 +21,21 @@ import orjson
 
 from elastickv.admin.playbooks import PLAYBOOKS_FILE
 from elastickv.formats import SUPPORTED, newer
-from elastickv.kv.keyspace import expiry_key, read_u64, u64
+from elastickv.kv.keyspace import AFTER_META, META, expiry_key, read_u64, u64
 from elastickv.kv.layers import Layer, Puts
 from elastickv.kv.state_machine import TIMESTAMP_KEY, merge_entries
 from elastickv.raft.confchange import changed, from_conf_state, to_conf_state
 from elastickv.raft.types import ConfChange, ConfState, Entry, EntryKind, HardState, Member, SnapshotMeta
 from elastickv.storage import damage
 from elastickv.storage.backup_file import BackupReader
-from elastickv.storage.codec import decode_conf_change
+from elastickv.storage.codec import Corruption, decode_conf_change
 from elastickv.storage.data_dir import IDENTITY, DataDirectory, DataDirectoryError, has_data
 from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.durable import make_directory, remove_tree, rename
 from elastickv.storage.engine import Applied, Engine, WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.storage.lmdb_env import DATA_FILE
+from elastickv.storage.lmdb_rescue import Rescue
 from elastickv.storage.losses import AWAITS_SNAPSHOT, lost_part
 
 _BYTES_PER_COMMIT: Final = 16 << 20
@@ -165,17 +168,24 @@ def _begin_cluster(directory: DataDirectory, engine: Engine, mark: Applied, addr
 # -- inspect and recover ----------------------------------------------------------------------------------------------
 
 
-@contextmanager
-def _opened(path: Path, *, check: bool = False) -> Iterator[tuple[DataDirectory, LmdbEngine, DiskLog]]:
+def _lock(path: Path) -> DataDirectory:
     """Open the data directory of a node that does not run."""
     try:
         node_id = str(orjson.loads((path / IDENTITY).read_bytes())["node_id"])
     except (OSError, ValueError, KeyError, TypeError):
         raise DataDirectoryError(f"{path} is not the data directory of a node: {IDENTITY} cannot be read") from None
-    with closing(DataDirectory.open(path, node_id)) as directory:
+    return DataDirectory.open(path, node_id)
+
+
+@contextmanager
+def _opened(path: Path, *, check: bool = False) -> Iterator[tuple[DataDirectory, LmdbEngine, DiskLog]]:
+    with closing(_lock(path)) as directory:
         if reason := damage.recorded(directory.state_dir) or (check and damage.examine(directory.state_dir)):
             # The word "damaged" lets the playbook go on with the other nodes.
-            raise DataDirectoryError(f"{path} cannot be used, because its state is damaged: {reason}")
+            raise DataDirectoryError(
+                f"{path} cannot be used, because its state is damaged: {reason}; if there is neither another copy nor "
+                f"a backup, `elastickv recover {directory.cluster_id} --discardDamaged` keeps the sound records"
+            )
         with closing(LmdbEngine(directory.state_dir)) as engine, closing(DiskLog(directory.log_dir)) as log:
             yield directory, engine, log
 
@@ -215,6 +225,41 @@ def _lost(directory: DataDirectory, engine: Engine, log: DiskLog) -> str:
     if engine.applied().index < directory.awaited[0]:
         return AWAITS_SNAPSHOT
     return directory.lost or lost_part(directory, log, engine.applied())
+
+
+def cluster_of(path: Path) -> str:
+    with closing(_lock(path)) as directory:
+        return directory.cluster_id
+
+
+def discard_damaged(path: Path) -> int:
+    """If the state is damaged, replace it with its sound records, and return how many others it had.
+
+    The damaged file is put aside. Only `recover` can use the directory afterwards. Raises DataDirectoryError.
+    """
+    with closing(_lock(path)) as directory, closing(DiskLog(directory.log_dir)) as log:
+        place, draft = directory.state_dir, directory.state_dir / _DRAFT
+        if not (damage.recorded(place) or damage.examine(place)):
+            return 0
+        try:
+            with closing(Rescue(place)) as state, closing(LmdbEngine(draft)) as engine:
+                state.whole_range(META, AFTER_META)  # without its users, the new cluster would let everybody in
+                kept = 0
+                for puts in _batches(filter(None, state.records())):
+                    engine.write(WriteBatch(state.applied, puts))
+                    kept += len(puts)
+                lost = _lost(directory, engine, log)
+        except (Corruption, FileNotFoundError):
+            lost = "the header of the state or its metadata, such as the users"
+        if lost:
+            remove_tree(draft)
+            raise DataDirectoryError(f"{path} cannot be used, because a part of it is lost: {lost}")
+        directory.set_lost(_INTERRUPTED)  # with these data, the node must not return to its cluster
+        (place / f"aside-{time.time_ns()}-{DATA_FILE}").hardlink_to(place / DATA_FILE)
+        rename(draft / DATA_FILE, place / DATA_FILE)
+        remove_tree(draft)
+        damage.record(place, "")
+        return max(0, int(state.record_count) - kept)
 
 
 def recover(path: Path, address: str) -> Contents:
