@@ -48,6 +48,7 @@ SUBCOMMANDS: Final = {
     "member": Subcommand("member.member", "show or change the members of a cluster"),
     "leader": Subcommand("leader.leader", "show the leader, or transfer the leadership"),
     "finalize": Subcommand("finalize.finalize", "finalise an upgrade, after which nodes cannot go back"),
+    "correct-time": Subcommand("correct_time.correct_time", "set the cluster time to the clocks of a majority"),
     "defrag": Subcommand("defrag.defrag", "return the space of deleted data to the file system"),
     "access-key": Subcommand("access_key.access_key", "manage the access keys of the DynamoDB API"),
     "backup": Subcommand("backup.backup", "write all data of a running cluster to a file"),

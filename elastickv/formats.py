@@ -39,6 +39,7 @@ FORMATS: Final = {
         "Links between nodes have pings, and channels for all traffic besides Raft. "
         "DynamoDB streams have tags, and the number of their last trimmed record. "
         "New nodes promise one node that it may create the cluster. "
+        "Corrections of the cluster time, also in the headers of backups. "
         "Checksums in the state, regular comparisons of the data, and requests to repair a damaged state.",
     ),
 }

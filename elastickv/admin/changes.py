@@ -1,4 +1,4 @@
-"""Changes the members and the leader of a cluster.
+"""Changes the members, the leader, the format version and the time of a cluster.
 
 Every function first queries the cluster and does nothing when it is already in the wanted state. With `dry_run` it only
 returns what it would do. All raise AdminError.
@@ -42,6 +42,12 @@ class UpgradeChange(TypedDict):
     previous: int
     """The format version before."""
     format_version: int
+
+
+class TimeChange(TypedDict):
+    changed: bool
+    previous_unix_ms: int
+    unix_ms: int
 
 
 class LeaderChange(TypedDict):
@@ -187,6 +193,16 @@ def finalize_upgrade(
         with AdminClient(leader["address"], max(deadline - time.monotonic(), QUERY_SECONDS), secret) as client:
             version = client.call(pb.FinalizeUpgradeRequest(), pb.FinalizeUpgradeResponse).format_version
     return {"changed": version != previous, "previous": previous, "format_version": version}
+
+
+def correct_time(addresses: Sequence[str], *, timeout: float, secret: str = "", dry_run: bool = False) -> TimeChange:
+    """Set the cluster time to the clocks of a majority of the voters."""
+    deadline = time.monotonic() + timeout
+    at = with_leader(addresses, deadline)["leader_address"]
+    with AdminClient(at, max(deadline - time.monotonic(), QUERY_SECONDS), secret) as client:
+        done = client.call(pb.CorrectTimeRequest(dry_run=dry_run), pb.CorrectTimeResponse)
+    before, after = done.previous_unix_ms, done.unix_ms
+    return {"changed": before != after, "previous_unix_ms": before, "unix_ms": after}
 
 
 def with_leader(addresses: Sequence[str], deadline: float) -> dict[str, Any]:

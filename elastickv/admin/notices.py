@@ -54,11 +54,13 @@ class Notice:
     """What to do instead, if the command cannot help."""
 
 
+_UNITS: Final = ((2 * 86400, 86400, "days"), (7200, 3600, "hours"), (120, 60, "minutes"))
 _PLAYBOOK: Final = "elastickv.cluster."
 _START: Final = f"{_PLAYBOOK}start"
 _REPLACE: Final = f"{_PLAYBOOK}scale -e elastickv_replace={{host}}"
 _SILENT: Final = r"(?P<node>\S+) at \S+ does not answer: "
 _NO_LEADER: Final = r"there is no leader$"
+_CLOCK: Final = "clock: "
 _MOVED: Final = re.compile(r" runs at \S+, but the cluster knows it at ")
 
 REMEDIES: Final[tuple[tuple[str, str, str, *tuple[tuple[str, str], ...]], ...]] = (
@@ -161,7 +163,7 @@ REMEDIES: Final[tuple[tuple[str, str, str, *tuple[tuple[str, str], ...]], ...]] 
     (r"\S+ reports: wrong_cluster: ", "Correct the addresses, or the data directory of the node.", ""),
     (r"(?P<node>\S+) does not belong to a cluster yet$", "Add the node.", f"{_PLAYBOOK}scale"),
     (r"\S+ is not ready: ", "Clients should use the other nodes. If this lasts, read the log of the node.", ""),
-    (r"clock: ", "", "timedatectl set-ntp true"),
+    (_CLOCK, "Synchronize it (NTP).", "timedatectl set-ntp true"),
     (
         r"passwords and data are sent without encryption, ",
         "Set `elastickv_tls: true` in the inventory, and run this command. When all clients use TLS, run it again "
@@ -215,10 +217,14 @@ def notices(
     found = [_with_cause(notice(PROBLEM, text, (), playbooks), reports, links) for text in problems]
     unnamed = [fault for fault in links.between_running_nodes() if not any(str(fault) in each.text for each in found)]
     found += [Notice(WARNING, str(fault), remedy_for([fault])) for fault in unnamed]
+    leader = leader_of(reports)
+    right_clocks = leader.get("agreeing_clocks", ()) if leader else ()
+    found += _time(leader, playbooks)
     by_text: dict[str, list[str]] = {}
     for report in answers:
         for text in report.get("warnings", ()):
-            by_text.setdefault(text, []).append(report["id"])
+            if not (text.startswith(_CLOCK) and report["id"] in right_clocks):
+                by_text.setdefault(text, []).append(report["id"])
     found += [notice(WARNING, text, nodes, playbooks) for text, nodes in by_text.items()]
     if any(_MOVED.search(each.text) for each in found):
         # Nodes that seem to be down may run at other addresses. The notice about these has the remedy.
@@ -226,7 +232,6 @@ def notices(
     found += _comparison(answers) + _repairs(answers, playbooks)
     found += _space(answers)
     found += _certificates(answers, now, playbooks)
-    leader = leader_of(reports)
     for report in answers if leader else ():
         if (report["lag"] or 0) > LAG_ENTRIES and report["id"] not in stuck_members(reports):
             text = f"{report['id']} has not applied the last {report['lag']:,} entries of the log yet"
@@ -252,6 +257,27 @@ def _with_cause(problem: Notice, reports: Sequence[Report], links: LinkFaults) -
     elif faults := [fault for fault in links.all if str(fault) in problem.text]:
         return replace(problem, remedy=remedy_for(faults))
     return problem
+
+
+def _time(leader: Report | None, playbooks: Playbooks) -> list[Notice]:
+    if not leader or not (error := leader.get("time_error_seconds")):
+        return []
+    members = leader["agreeing_clocks"]
+    several = len(members) > 1
+    text = (
+        f"the cluster time is {difference_text(error)} {'ahead of' if error > 0 else 'behind'} the "
+        f"clock{'s' * several} of {', '.join(members)}{', which agree' * several}"
+    )
+    remedy = f"If {'these clocks are' if several else 'this clock is'} right, correct the cluster time."
+    otherwise = Alternative(f"Otherwise synchronize {'them' if several else 'it'} (NTP).", "")
+    return [Notice(WARNING, text, remedy, playbooks.tool("correct-time"), (otherwise,))]
+
+
+def difference_text(seconds: float) -> str:
+    """Unlike `age_text`, this rounds."""
+    seconds = abs(seconds)
+    size, unit = next(((size, unit) for least, size, unit in _UNITS if seconds >= least), (1, "s"))
+    return f"{seconds / size:.1f} {unit}"
 
 
 def _comparison(answers: Sequence[Report]) -> list[Notice]:
@@ -316,9 +342,9 @@ def archived_until(reports: Sequence[Report]) -> float | None:
 
 
 def age_text(seconds: float) -> str:
-    units = ((2 * 86400, 86400, "days"), (7200, 3600, "hours"), (120, 60, "minutes"))
     return next(
-        (f"{seconds // size:.0f} {unit}" for least, size, unit in units if seconds >= least), f"{max(seconds, 0):.0f} s"
+        (f"{seconds // size:.0f} {unit}" for least, size, unit in _UNITS if seconds >= least),
+        f"{max(seconds, 0):.0f} s",
     )
 
 

@@ -156,7 +156,7 @@ class Parts:
             "certificate_expires": expires,
             "certificate_authority": self.tls.expiring_authority if self.tls is not None else "",
             "backup_verified": self.backup_ms / 1000,
-            "archive_restorable": None if archived_ms is None else archived_ms / 1000,
+            "archive_restorable": archived_ms and self.replica.view.corrections.unix_ms(archived_ms) / 1000,
             "atomic_transactions": True,
         }
 

@@ -33,8 +33,8 @@ class Soundness:
         replica = self._replica
         repairs, now_ms = replica.data_dir.repairs, replica.clock.wall_ms()
         return {
-            "data_agreed": self._comparisons.results.agreed_ms / 1000,
-            "comparison_overdue": self._is_overdue(now_ms),
+            "data_agreed": replica.view.corrections.unix_ms(self._comparisons.results.agreed_ms) / 1000,
+            "comparison_overdue": self._is_overdue(replica.clock.steady_ms()),
             "disputed_digests": self._disputed(),
             "lacks_checksums": replica.engine.lacks_checksums,
             "repairs": [{"time": unix_ms / 1000, "reason": reason} for unix_ms, reason in repairs],

@@ -61,6 +61,7 @@ ENTRIES_SECONDS: Final = 0.2
 """How often new log entries are sent to an archive."""
 
 _AWAIT: Final = Method("/RaftAdmin/Await", pb.AwaitResponse, write=True, without_link=True)
+_CORRECT_TIME: Final = Method("/RaftAdmin/CorrectTime", pb.CorrectTimeResponse, write=True)
 _FORGET: Final = Method("/RaftAdmin/Forget", pb.ForgetResponse, write=True, without_link=True)
 
 
@@ -124,6 +125,7 @@ class RaftAdmin:
             "PromoteLearner": self.promote_learner,
             "TransferLeadership": self.transfer_leadership,
             "FinalizeUpgrade": self.finalize_upgrade,
+            "CorrectTime": self.correct_time,
             "Defragment": self.defragment,
             "Digest": self.digest,
             "Backup": self.backup,
@@ -143,14 +145,7 @@ class RaftAdmin:
     ) -> pb.Future:
         """Start an operation that must run on the leader. If the client has set no deadline, it may take `limit`
         seconds, or the request timeout."""
-        if is_forwarded(context) and not self._store.serving:
-            now = self._control.status()
-            raise KvError(
-                Fault.NOT_LEADER,
-                "node is not the leader",
-                leader_id=now.leader_id,
-                leader_address=now.leader_address,
-            )
+        self._forward_only_once(context)
         timeout = time_limit(context, limit or self._limits.request_timeout)
         method = Method(f"/RaftAdmin/{type(request).__name__.removesuffix('Request')}", pb.Future, write=True)
 
@@ -163,6 +158,16 @@ class RaftAdmin:
 
         starting = min(timeout, self._limits.request_timeout)
         return await execute_at_leader(self._store, start, start_at, timeout=starting, write=True)
+
+    def _forward_only_once(self, context: Context) -> None:
+        if is_forwarded(context) and not self._store.serving:
+            now = self._control.status()
+            raise KvError(
+                Fault.NOT_LEADER,
+                "node is not the leader",
+                leader_id=now.leader_id,
+                leader_address=now.leader_address,
+            )
 
     async def _await_at(self, leader: Leader, future: pb.Future, timeout: float) -> int:
         """Wait for an operation that was started on the leader, and return its log index."""
@@ -354,6 +359,17 @@ class RaftAdmin:
         index = await self._futures.run(partial(self._control.finalize_upgrade, timeout=self._timeout(context)))
         return pb.FinalizeUpgradeResponse(format_version=self._control.status().format_version, index=index)
 
+    async def correct_time(self, request: pb.CorrectTimeRequest, context: Context) -> pb.CorrectTimeResponse:
+        """This ends with its call: the time is either changed or not, and a repetition does no harm."""
+        self._forward_only_once(context)
+
+        async def correct(timeout: float) -> pb.CorrectTimeResponse:
+            done = await self._control.correct_time(dry_run=request.dry_run, timeout=timeout)
+            return pb.CorrectTimeResponse(previous_unix_ms=done.before_ms, unix_ms=done.after_ms)
+
+        forward = partial(self._forwarder.send, _CORRECT_TIME, request)
+        return await execute_at_leader(self._store, correct, forward, timeout=self._timeout(context), write=True)
+
     async def defragment(self, request: pb.DefragmentRequest, _: Context) -> pb.DefragmentResponse:
         """Unlike other operations, this one ends with its call."""
         done = await self._control.defragment(min_percent=request.min_percent, dry_run=request.dry_run)
@@ -374,14 +390,14 @@ class RaftAdmin:
     async def entries(self, request: pb.EntriesRequest, _: Context) -> AsyncGenerator[pb.EntriesResponse, None]:
         after = request.after
         while not self._stopping:
-            unix_ms = self._control.wall_ms()
+            steady_ms = self._control.steady_ms()
             # So a node without a quorum does not report that everything was sent.
             await self._store.read_barrier()
             data, after = await self._control.entries(after)
             while data:
                 yield pb.EntriesResponse(data=data)
                 data, after = await self._control.entries(after)
-            yield pb.EntriesResponse(unix_ms=unix_ms)
+            yield pb.EntriesResponse(unix_ms=steady_ms)
             await asyncio.sleep(ENTRIES_SECONDS)
 
     async def record_backup(self, request: pb.RecordBackupRequest, context: Context) -> pb.RecordBackupResponse:
@@ -394,7 +410,7 @@ class RaftAdmin:
 
     async def record_archive(self, request: pb.RecordArchiveRequest, context: Context) -> pb.RecordArchiveResponse:
         def note(view: View) -> None:
-            report = archives.Report(request.cluster_id, request.unix_ms, request.needs_from, view.now_ms)
+            report = archives.Report(request.cluster_id, request.unix_ms, request.needs_from, view.steady_ms)
             archives.note(view, request.id, report)
 
         if not request.forget and not (0 < len(request.id) <= 64 and len(request.cluster_id) <= 64):

@@ -61,5 +61,5 @@ class RawPurge:
             await asyncio.sleep(self._busy_seconds if full else self._idle_seconds)
 
     def _purge(self, view: View) -> int:
-        versions = raw.purge(view, earliest(view.now_ms - self._retention_ms), self._step)
+        versions = raw.purge(view, earliest(view.steady_ms - self._retention_ms), self._step)
         return max(versions, transactions.purge(view, self._retention_ms, self._step))

@@ -16,5 +16,8 @@ class Hooks:
         """Called when `View.full` has changed."""
         self.before_waiting_for_all: list[Callable[[], None]] = []
         """Called by an API whose request is going to wait for more followers than a majority."""
+        self.before_setting_time_back: list[Callable[[list[Callable[[], None]]], bool]] = []
+        """Delete some of what counts as absent because it has expired, and return whether nothing of it is left. They
+        add to the list what is to be called after the commit."""
         self.on_receipts: list[Callable[[int, dict[bytes, bytes]], None]] = []
         """Called with the index and `Effects.receipts` of an entry of another leader, while it is being applied."""

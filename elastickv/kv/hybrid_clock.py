@@ -2,7 +2,7 @@
 
 Each timestamp is greater than all earlier ones, also after a change of leader: every log entry contains the newest
 timestamp, and a new leader applies all entries before it serves requests. When the wall clock is set back, the clock
-continues from its last timestamp.
+continues from its last timestamp. The milliseconds are steady time (`time_corrections`).
 """
 
 from __future__ import annotations
@@ -13,18 +13,19 @@ _COUNTER_BITS = 16
 
 
 class HybridClock:
-    __slots__ = ("_clock", "headroom", "last", "reserved")
+    __slots__ = ("_clock", "headroom", "last", "lead_ms", "reserved")
 
     def __init__(self, clock: Clock, last: int = 0) -> None:
         self._clock = clock
         self.last = last
+        self.lead_ms = 0
         self.headroom = 0
         """How many timestamps each log entry of this node reserves (`reserved_timestamps`)."""
         self.reserved = 0
         """The timestamp of its last entry."""
 
     def next(self) -> int:
-        self.last = max(self._clock.wall_ms() << _COUNTER_BITS, self.last + 1)
+        self.last = max((self._clock.wall_ms() + self.lead_ms) << _COUNTER_BITS, self.last + 1)
         return self.last
 
     def for_entry(self) -> int:
@@ -39,10 +40,10 @@ class HybridClock:
 
 
 def milliseconds(stamp: int) -> int:
-    """Unix milliseconds of a timestamp."""
+    """The steady time of a timestamp."""
     return stamp >> _COUNTER_BITS
 
 
-def earliest(unix_ms: int) -> int:
+def earliest(steady_ms: int) -> int:
     """The smallest timestamp of a millisecond."""
-    return max(0, unix_ms) << _COUNTER_BITS
+    return max(0, steady_ms) << _COUNTER_BITS

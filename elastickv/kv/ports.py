@@ -178,6 +178,14 @@ class Digest:
     keys: int
 
 
+@dataclass(frozen=True, slots=True)
+class TimeCorrection:
+    """The cluster time in Unix milliseconds. Both are equal if it was right."""
+
+    before_ms: int
+    after_ms: int
+
+
 class ClusterControl(Protocol):
     """Administration of the cluster. Changes of the configuration return the log index of the committed change.
 
@@ -256,8 +264,13 @@ class ClusterControl(Protocol):
         COMPACTED or OVERLOAD when the backup must be repeated."""
         ...
 
-    def wall_ms(self) -> int:
-        """Return the cluster's time, which the timestamps of log entries have, too."""
+    async def correct_time(self, *, dry_run: bool = False, timeout: float | None = None) -> TimeCorrection:
+        """Set the cluster time to the clocks of a majority of the voters, if it differs from them by more than the
+        tolerance. Raises CONFLICT when no majority agrees, or the format version is too old."""
+        ...
+
+    def steady_ms(self) -> int:
+        """Return the time that the timestamps of log entries have (`time_corrections`)."""
         ...
 
     async def entries(self, after: int) -> tuple[bytes, int]:

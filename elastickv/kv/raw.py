@@ -262,7 +262,7 @@ def check_timestamp(view: View, ts: int, retention_ms: int) -> None:
     if is_future(view, ts):
         raise KvError(Fault.BAD_REQUEST, f"timestamp {ts} lies ahead of the store's clock ({view.last_timestamp})")
     _depend_on_clock(view)
-    if ts < max(horizon(view), earliest(view.now_ms - retention_ms)):
+    if ts < max(horizon(view), earliest(view.steady_ms - retention_ms)):
         raise KvError(Fault.COMPACTED, f"timestamp {ts} is older than the history that is kept ({retention_ms} ms)")
 
 

@@ -19,7 +19,7 @@ def take(view: View, max_age_ms: int) -> int:
     clock = view.hybrid_clock
     clock.headroom = HEADROOM
     committed = view.get(TIMESTAMP_KEY)
-    if committed is None or clock.last >= read_u64(committed) or view.now_ms - milliseconds(clock.last) > max_age_ms:
+    if committed is None or clock.last >= read_u64(committed) or view.steady_ms - milliseconds(clock.last) > max_age_ms:
         return view.timestamp()
     clock.last += 1
     return clock.last

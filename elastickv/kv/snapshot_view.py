@@ -42,6 +42,7 @@ class SnapshotView(View):
         self.frozen = view.frozen
         self.buffer = view.buffer.copy(flushed)
         self.now_ms = view.now_ms
+        self.corrections = view.corrections
         self.hash_seed = view.hash_seed
         self.format_version = view.format_version
 

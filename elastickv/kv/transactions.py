@@ -95,7 +95,7 @@ class _State(IntEnum):
 class _Record:
     state: int
     time: int = 0
-    """While it is pending, its deadline in Unix milliseconds; when it is committed, its commit timestamp."""
+    """While it is pending, its deadline in steady time; when it is committed, its commit timestamp."""
     keys: int = 0
     size: int = 0
     """The most bytes that its commit can write."""
@@ -121,7 +121,7 @@ def prewrite(view: View, start_ts: int, mutations: Mutations, ttl_ms: int, reten
     if record.state != _State.PENDING:
         return [_ENDED[record.state]]
     # Conflicts with older deletions could not be found, because these are purged.
-    _check_age(start_ts, max(raw.horizon(view), earliest(view.now_ms - retention_ms)))
+    _check_age(start_ts, max(raw.horizon(view), earliest(view.steady_ms - retention_ms)))
     if failures := list(islice(_conflicts(view, start_ts, mutations), MAX_FAILURES)):
         return failures
     added = {key: value for key, value in mutations.items() if view.get(MUTATION + u64(start_ts) + key) is None}
@@ -134,7 +134,7 @@ def prewrite(view: View, start_ts: int, mutations: Mutations, ttl_ms: int, reten
     for key, value in added.items():
         view.put(MUTATION + u64(start_ts) + key, _encode(value))
         view.put(LOCK + key, u64(start_ts))
-    _store(view, start_ts, replace(record, time=max(record.time, view.now_ms + ttl_ms), keys=keys, size=size))
+    _store(view, start_ts, replace(record, time=max(record.time, view.steady_ms + ttl_ms), keys=keys, size=size))
     return []
 
 
@@ -197,7 +197,7 @@ def check_count(keys: int) -> None:
 
 def purge(view: View, retention_ms: int, limit: int) -> int:
     """Remove old transactions, until `limit` records and mutations are removed. Returns how many that were."""
-    low, high = RECORD + u64(_horizon(view) + 1), RECORD + u64(earliest(view.now_ms - retention_ms - GRACE_MS))
+    low, high = RECORD + u64(_horizon(view) + 1), RECORD + u64(earliest(view.steady_ms - retention_ms - GRACE_MS))
     removed = 0
     for stored, data in list(islice(view.scan(low, high), limit)) if low < high else ():
         start_ts, record = read_u64(stored, len(RECORD)), _Record(*_LAYOUT.unpack(data))
@@ -226,9 +226,9 @@ def _find(view: View, start_ts: int, retention_ms: int) -> _Record | None:
             raise KvError(
                 Fault.BAD_REQUEST, f"start_ts {start_ts} is in the future; get one from Distribution/GetTimestamp"
             )
-        oldest = max(_horizon(view) + 1, earliest(view.now_ms - retention_ms - GRACE_MS))
+        oldest = max(_horizon(view) + 1, earliest(view.steady_ms - retention_ms - GRACE_MS))
         _check_age(start_ts, oldest, ", so it is not known whether it had a transaction")
-    elif record.state == _State.PENDING and record.time <= view.now_ms:
+    elif record.state == _State.PENDING and record.time <= view.steady_ms:
         return _abort(view, start_ts, _State.EXPIRED)
     return record
 
@@ -300,9 +300,9 @@ def _conflicts(view: View, start_ts: int, mutations: Mutations) -> Iterator[Fail
 def _why_locked(view: View, holder: int) -> str:
     """Describe a lock of this transaction; empty if it has expired."""
     record = _load(view, holder)
-    if record is None or record.time <= view.now_ms:
+    if record is None or record.time <= view.steady_ms:
         return ""
-    return f"the key is locked by the transaction with start_ts {holder} for up to {record.time - view.now_ms} ms"
+    return f"the key is locked by the transaction with start_ts {holder} for up to {record.time - view.steady_ms} ms"
 
 
 def _release(view: View, start_ts: int, keys: Iterable[bytes]) -> bool:

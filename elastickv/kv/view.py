@@ -36,6 +36,7 @@ from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.interruptions import TooLong
 from elastickv.kv.layers import Layer
 from elastickv.kv.merging import merged
+from elastickv.kv.time_corrections import Corrections
 from elastickv.kv.write_buffer import Flushed as Flushed  # noqa: PLC0414  # released under this name
 from elastickv.kv.write_buffer import WriteBuffer
 from elastickv.thresholds import THRESHOLDS
@@ -69,6 +70,7 @@ class View:
         "applied",
         "attempt",
         "buffer",
+        "corrections",
         "dependency",
         "depth",
         "format_version",
@@ -118,6 +120,7 @@ class View:
         self.steps_left = 0
         self._pause: Callable[[], None] | None = None
         self.now_ms = 0
+        self.corrections = Corrections()
         self.hash_seed = 0
         """A secret of the cluster. Keys that are stored in the order of their hashes are hashed with it, so that
         clients cannot choose keys with equal hashes."""
@@ -461,6 +464,11 @@ class View:
         self.forming.timestamp = stamp
         self.dependency = self.forming
         return stamp
+
+    @property
+    def steady_ms(self) -> int:
+        """`now_ms` in the time that is never set back, which is that of the timestamps."""
+        return self.now_ms + self.corrections.lead_ms
 
     @property
     def last_timestamp(self) -> int:

@@ -24,7 +24,7 @@ class Report:
     cluster_id: str
     """A restored cluster has the reports of the former one."""
     restorable_ms: int
-    """The newest time that can be restored; 0 when there is none."""
+    """The newest steady time that can be restored; 0 when there is none."""
     needs_from: int
     """The first log entry that the archive still needs; 0 when it needs none."""
     reported_ms: int

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import Final, TypedDict
 
 _STUCK: Final = "cannot_catch_up."
-_JSON: Final = ("not_ready", "link_faults", "heard_members", "disputed_digests", "repairs")
+_JSON: Final = ("not_ready", "link_faults", "heard_members", "disputed_digests", "repairs", "agreeing_clocks")
 
 
 class Repair(TypedDict):
@@ -22,6 +22,13 @@ class Facts(TypedDict, total=False):
     """About the settings of the node."""
     cannot_catch_up: dict[str, str]
     """On the leader: the reason for each member that cannot catch up."""
+    time_error_seconds: float
+    """On the leader: how far the cluster time is ahead of the clocks of a majority, if these agree with each other and
+    not with it; otherwise 0."""
+    agreeing_clocks: list[str]
+    """Then, the members with these clocks."""
+    timestamp_lead_ms: int
+    """How far timestamps are ahead of the cluster time, because it was set back."""
     disk_bytes: int
     """The size of the fullest file system of the data directory; 0 when it is unknown."""
     disk_free_bytes: int
@@ -147,6 +154,9 @@ def from_stats(stats: Mapping[str, str]) -> Facts:
     return {
         "warnings": stats.get("warnings", "").splitlines(),
         "cannot_catch_up": {key.removeprefix(_STUCK): stats[key] for key in sorted(stats) if key.startswith(_STUCK)},
+        "time_error_seconds": float(stats.get("time_error_seconds", "0")),
+        "agreeing_clocks": json.loads(stats.get("agreeing_clocks", "[]")),
+        "timestamp_lead_ms": int(stats.get("timestamp_lead_ms", "0")),
         "disk_bytes": int(stats.get("disk_bytes", "0")),
         "disk_free_bytes": int(stats.get("disk_free_bytes", "0")),
         "state_bytes": int(stats.get("state_bytes", "0")),

@@ -333,6 +333,20 @@ class FinalizeUpgradeResponse(_message.Message):
     index: int
     def __init__(self, format_version: _Optional[int] = ..., index: _Optional[int] = ...) -> None: ...
 
+class CorrectTimeRequest(_message.Message):
+    __slots__ = ("dry_run",)
+    DRY_RUN_FIELD_NUMBER: _ClassVar[int]
+    dry_run: bool
+    def __init__(self, dry_run: _Optional[bool] = ...) -> None: ...
+
+class CorrectTimeResponse(_message.Message):
+    __slots__ = ("previous_unix_ms", "unix_ms")
+    PREVIOUS_UNIX_MS_FIELD_NUMBER: _ClassVar[int]
+    UNIX_MS_FIELD_NUMBER: _ClassVar[int]
+    previous_unix_ms: int
+    unix_ms: int
+    def __init__(self, previous_unix_ms: _Optional[int] = ..., unix_ms: _Optional[int] = ...) -> None: ...
+
 class DefragmentRequest(_message.Message):
     __slots__ = ("dry_run", "min_percent")
     DRY_RUN_FIELD_NUMBER: _ClassVar[int]

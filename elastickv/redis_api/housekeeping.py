@@ -5,6 +5,8 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from collections.abc import Callable
+from functools import partial
 
 from elastickv.errors import KvError
 from elastickv.kv.view import View
@@ -25,6 +27,7 @@ class Housekeeping:
         self._next_eviction_at = 0.0
         self._evictions: set[asyncio.Task[None]] = set()
         """The loop itself keeps only weak references to tasks."""
+        state.store.hooks.before_setting_time_back.append(self._expire_all)
 
     async def run(self) -> None:
         """Work until the task is cancelled."""
@@ -46,24 +49,29 @@ class Housekeeping:
     async def expire(self, limit: int) -> int:
         """Delete at most `limit` expired keys, and expired fields of at most as many hashes. Publishes the
         notifications, and returns about how many were deleted."""
-        databases, state = self._state.databases, self._state
+        state = self._state
         if state.paused:
             return 0  # as in Redis, nothing changes during CLIENT PAUSE
-
-        def cycle(_: View) -> tuple[int, list[Event]]:
-            started = state.stopwatch_ns()
-            removed = databases.clearing.expire_due(limit)
-            removed += field_expiry.expire_due(
-                databases, min(limit, THRESHOLDS.cleared_hashes), THRESHOLDS.cleared_records
-            )
-            spent = state.stopwatch_ns() - started
-            state.stats.expiry_ns += spent
-            state.latency_of("expire-cycle", spent)
-            return removed, state.take_outgoing()
-
-        expired, events = await state.store.execute(cycle)
+        expired, events = await state.store.execute(lambda _: self._cycle(limit))
         state.pubsub.publish_all(events)
         return expired
+
+    def _cycle(self, limit: int) -> tuple[int, list[Event]]:
+        databases, state = self._state.databases, self._state
+        started = state.stopwatch_ns()
+        removed = databases.clearing.expire_due(limit)
+        removed += field_expiry.expire_due(databases, min(limit, THRESHOLDS.cleared_hashes), THRESHOLDS.cleared_records)
+        spent = state.stopwatch_ns() - started
+        state.stats.expiry_ns += spent
+        state.latency_of("expire-cycle", spent)
+        return removed, state.take_outgoing()
+
+    def _expire_all(self, after_commit: list[Callable[[], None]]) -> bool:
+        state = self._state
+        if state.paused or state.databases.in_job:  # a job would go on with the time at which it has begun
+            return False
+        after_commit.append(partial(state.pubsub.publish_all, self._cycle(THRESHOLDS.cleared_records)[1]))
+        return not state.databases.clearing.overdue
 
     def evict_soon(self) -> None:
         state = self._state

@@ -13,6 +13,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.hybrid_clock import milliseconds
 from elastickv.kv.keyspace import read_u64, u64
 from elastickv.kv.state_machine import TIMESTAMP_KEY
+from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
 from elastickv.process.tasks import on_thread
 from elastickv.raft.storage import Compacted
 from elastickv.runtime.flushing import Flushing
@@ -31,14 +32,17 @@ _LOG_PART_BYTES: Final = 128 << 10
 async def backup(replica: Replica, flushing: Flushing) -> AsyncGenerator[bytes, None]:
     """Yield a backup of the present state in parts. Raises the errors of `PastState`, and KvError(DISK_FULL)."""
     machine = replica.machine
+    corrections = Corrections.decode(machine.applied_at(CORRECTIONS_KEY))
+    # The clock of a follower may be a little behind the leader's.
+    steady_ms = max(replica.clock.steady_ms(), milliseconds(read_u64(machine.applied_at(TIMESTAMP_KEY) or u64(0))))
     header = Header(
         format_version=replica.view.format_version,
         release=replica.settings.version,
         cluster_id=replica.data_dir.cluster_id,
         index=machine.index,
         term=machine.term,
-        # The clock of a follower may be a little behind the leader's.
-        unix_ms=max(replica.clock.wall_ms(), milliseconds(read_u64(machine.applied_at(TIMESTAMP_KEY) or u64(0)))),
+        unix_ms=steady_ms - corrections.lead_ms,
+        time_corrections=corrections.steps,
     )
     # Nothing is awaited before this, or a flush could replace the state of that index.
     state = PastState(replica, flushing, header.index)

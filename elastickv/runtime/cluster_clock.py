@@ -17,6 +17,9 @@ clocks only correct it, and a single wrong clock has no influence:
   more of them before it serves requests, because keys that were set by a wrong time could expire early.
 - In a cluster with one voter, a clock that jumps while the node runs is reported and ignored until the node restarts.
 
+Only an operator sets the cluster time back (`time_correction`). All of the above happens in steady time, which goes on
+as before; the lead is added to the wall clocks, and subtracted from what `wall_ms` returns.
+
 Each node compares its own wall clock with the cluster time and reports a difference (`problem`).
 docs/decisions/0070-cluster-time.md explains the reasons.
 """
@@ -71,10 +74,11 @@ class ClusterClock:
         self._tolerance = tolerance
         self.monotonic = clock.monotonic
         self.stopwatch_ns = clock.stopwatch_ns
+        self._lead_ms = 0
         self._rate = 1000.0
         """Milliseconds of cluster time per second of the monotonic clock."""
         self._start = clock.wall_ms() - clock.monotonic() * 1000
-        """The cluster time at zero of the monotonic clock, extrapolated with the current rate."""
+        """The steady time at zero of the monotonic clock, extrapolated with the current rate."""
         self.wall_ms: Callable[[], int]
         """Replaced when the rate or the start changes. It is called for every batch of commands, so it must be fast."""
         self._set(self._rate, self._start)
@@ -92,10 +96,21 @@ class ClusterClock:
         self.difference = 0.0
         """How far the wall clock of this machine is ahead of the cluster time, in seconds."""
         self.problem = ""
-        """What is wrong with the wall clock of this machine; empty when nothing is."""
+        """How the wall clock of this machine differs from the cluster time; empty when they agree."""
 
     def wall_us(self) -> int:
-        return int((self.monotonic() * self._rate + self._start) * 1000)
+        return int((self.monotonic() * self._rate + self._start - self._lead_ms) * 1000)
+
+    def steady_ms(self) -> int:
+        """Return the time that is never set back (`kv.time_corrections`), which leaders send."""
+        return self.wall_ms() + self._lead_ms
+
+    def set_lead(self, lead_ms: int) -> None:
+        """Let the cluster time be this far behind the steady time."""
+        change, self._lead_ms = lead_ms - self._lead_ms, lead_ms
+        if change:
+            # A node that does not know the time yet keeps that of its machine.
+            self._set(self._rate, self._start if self._known else self._start + change)
 
     # clocks of other nodes
 
@@ -107,12 +122,12 @@ class ClusterClock:
         """Note the wall clock of a member, from its vote or its heartbeat reply."""
         self._peers.setdefault(node_id, _Offset()).add(self.monotonic(), wall_ms)
 
-    def follow_leader_clock(self, term: int, cluster_ms: int) -> None:
-        """Follow the cluster time in a heartbeat from the leader of that term."""
+    def follow_leader_clock(self, term: int, steady_ms: int) -> None:
+        """Follow the time in a heartbeat from the leader of that term."""
         now = self.monotonic()
         if term != self._term or self._leaders_time is None:
             self._term, self._leaders_time = term, _Offset()
-        self._leaders_time.add(now, cluster_ms)
+        self._leaders_time.add(now, steady_ms)
         self._peers.clear()
         self._ahead_since = None
         ahead = self._leaders_time.best - self._offset(now)
@@ -125,9 +140,9 @@ class ClusterClock:
     # as the leader
 
     @contextmanager
-    def stopped_at(self, cluster_ms: int) -> Iterator[None]:
+    def stopped_at(self, steady_ms: int) -> Iterator[None]:
         """Let `wall_ms` return this time of the leader, so that keys expire here when they expire there."""
-        wall_ms = self.wall_ms
+        wall_ms, cluster_ms = self.wall_ms, steady_ms - self._lead_ms
         self.wall_ms = lambda: cluster_ms
         try:
             yield
@@ -182,21 +197,50 @@ class ClusterClock:
         elif since is None:
             self._ahead_since = now
         elif now - since >= _STEADY_SECONDS:
-            _log.warning("the cluster time jumps %.3f s ahead, to the clocks of a majority of the members", ahead)
-            self._jump(ahead)
+            self.jump_ahead(ahead)
             ahead = 0.0
         if ahead < -_NEGLIGIBLE:
             self._run_at(now, _SLOW_DOWN)
         else:
             self._run_at(now, _CATCH_UP if _NEGLIGIBLE < ahead <= self._tolerance else 1.0)
 
+    def jump_ahead(self, seconds: float) -> None:
+        _log.warning("the cluster time jumps %.3f s ahead, to the clocks of a majority of the members", seconds)
+        self._jump(seconds)
+
+    def error(self, voters: Collection[NodeId]) -> float | None:
+        """Return how many seconds the cluster time is ahead of the clocks of a majority: 0 within the tolerance, and
+        None when no majority agrees."""
+        now = self.monotonic()
+        agreed = self._agreed(now, voters)
+        if agreed is None:
+            return None
+        error = self._offset(now) - agreed
+        return error if abs(error) > self._tolerance else 0.0
+
+    def agreeing(self, own_id: NodeId, voters: Collection[NodeId]) -> list[NodeId]:
+        """Return the members whose clocks agree with those of the majority."""
+        now = self.monotonic()
+        agreed = self._agreed(now, voters)
+        if agreed is None:
+            return []
+        clocks = {own_id: self._own_offset(now), **self._peer_offsets(now)}
+        return sorted([node_id for node_id, offset in clocks.items() if abs(offset - agreed) <= self._tolerance])
+
+    def _own_offset(self, now: float) -> float:
+        return (self._machine.wall_ms() + self._lead_ms) / 1000 - now
+
+    def _peer_offsets(self, now: float) -> dict[NodeId, float]:
+        return {
+            node_id: offset.best + self._lead_ms / 1000
+            for node_id, offset in self._peers.items()
+            if now - offset.received_at < _STEADY_SECONDS
+        }
+
     def _offsets(self, now: float, voters: Collection[NodeId]) -> list[float]:
         """Return the sorted offsets of this machine's clock and of the voters' clocks that were received recently."""
-        offsets = [self._machine.wall_ms() / 1000 - now]
-        for node_id, offset in self._peers.items():
-            if node_id in voters and now - offset.received_at < _STEADY_SECONDS:
-                offsets.append(offset.best)
-        return sorted(offsets)
+        offsets = [offset for node_id, offset in self._peer_offsets(now).items() if node_id in voters]
+        return sorted([self._own_offset(now), *offsets])
 
     def _agreed(self, now: float, voters: Collection[NodeId]) -> float | None:
         """Return the earliest clock of a majority of the voters whose clocks agree, or None when no majority does."""
@@ -221,13 +265,13 @@ class ClusterClock:
             _log.error("the clock of this machine differs by %.3f s from the cluster time and is ignored", difference)
         self.problem = (
             f"clock: the clock of this machine is {abs(difference):.1f} s {'ahead of' if difference > 0 else 'behind'} "
-            "the cluster time and is ignored; synchronize it (NTP)"
+            "the cluster time and is ignored"
         )
 
     # the cluster time
 
     def _offset(self, now: float) -> float:
-        """Return how far the cluster time is ahead of the monotonic clock, in seconds."""
+        """Return how far the steady time is ahead of the monotonic clock, in seconds."""
         return (now * self._rate + self._start) / 1000 - now
 
     def _jump(self, seconds: float) -> None:
@@ -240,5 +284,5 @@ class ClusterClock:
 
     def _set(self, rate: float, start: float) -> None:
         self._rate, self._start = rate, start
-        monotonic = self.monotonic
-        self.wall_ms = lambda: int(monotonic() * rate + start)
+        monotonic, cluster_start = self.monotonic, start - self._lead_ms
+        self.wall_ms = lambda: int(monotonic() * rate + cluster_start)

@@ -122,7 +122,7 @@ class Comparisons:
         elif self._own and not replica.damage:
             self._judge()
         if self._is_due():
-            began_ms = max(replica.clock.wall_ms(), self.results.began_ms + 1)
+            began_ms = max(replica.clock.steady_ms(), self.results.began_ms + 1)
             replica.view.put(BEGIN_KEY, u64(began_ms))
             self._write(Results(began_ms, {}, self.results.agreed_ms))
 
@@ -187,7 +187,7 @@ class Comparisons:
         if not self._interval or replica.view.format_version < FORMAT_VERSION or self._state is not None:
             return False
         pause = self._interval * (1 if results.agreed_ms == results.began_ms else _AFTER_FAILURE)
-        over = abs(replica.clock.wall_ms() - results.began_ms) >= 1000 * pause
+        over = abs(replica.clock.steady_ms() - results.began_ms) >= 1000 * pause
         return over and replica.clock.monotonic() >= self._first_at and self._may_write()
 
     def _received(self, member: str, message: bytes) -> None:

@@ -8,9 +8,10 @@ from elastickv.runtime.group import Group
 from elastickv.runtime.leadership import Leadership
 from elastickv.runtime.member_changes import MemberChanges
 from elastickv.runtime.status import status_of
+from elastickv.runtime.time_correction import TimeCorrections
 
 
-class GroupControl(MemberChanges, Leadership, Copies):
+class GroupControl(MemberChanges, Leadership, Copies, TimeCorrections):
     def __init__(self, group: Group, shutdown: Callable[[], None], facts: Callable[[], Facts] = Facts) -> None:
         super().__init__(group)
         self._shutdown = shutdown

@@ -48,8 +48,8 @@ class Copies(Operations):
     def backup(self) -> AsyncGenerator[bytes, None]:
         return backup(self._replica, self._group.flushing)
 
-    def wall_ms(self) -> int:
-        return self._replica.clock.wall_ms()
+    def steady_ms(self) -> int:
+        return self._replica.clock.steady_ms()
 
     async def entries(self, after: int) -> tuple[bytes, int]:
         return await entries_after(self._replica, after)

@@ -26,6 +26,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.batch import Batch
 from elastickv.kv.executor import Executor, Lease, ReadRound
 from elastickv.kv.hybrid_clock import milliseconds
+from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
 from elastickv.raft.node import ProposalDropped
 from elastickv.raft.ready import Ready
 from elastickv.raft.types import (
@@ -87,6 +88,9 @@ class Group:
         )
         self._pacing = Pacing(replica, self.schedule_processing)
         self.executor.hooks.before_waiting_for_all.append(self._pacing.hurry)
+        replica.machine.observe(CORRECTIONS_KEY, self._corrections_applied)
+        self.executor.hooks.on_serving.append(self._load_corrections)
+        self.executor.hooks.on_not_serving.append(self._load_corrections)
         self.waiting = Waiting(loop)
         self.rounds = ReadRounds(replica, self.executor, self.schedule_processing, self._post)
         self.membership = Membership(replica, self.executor, transport, self.schedule_processing)
@@ -184,6 +188,15 @@ class Group:
         replica.notify()
 
     # time
+
+    def _corrections_applied(self, record: bytes | None) -> None:
+        # The leader uses a correction as soon as it has executed it. A node that has deleted its state keeps its time.
+        if record is not None and not self.executor.serving:
+            self.replica.use_corrections(Corrections.decode(record))
+
+    def _load_corrections(self) -> None:
+        """A correction may have been dropped with its batch."""
+        self.replica.use_corrections(Corrections.decode(self.replica.view.get(CORRECTIONS_KEY)))
 
     def _tick(self) -> None:
         replica = self.replica
@@ -398,7 +411,7 @@ class Group:
             self.round_trips.sent(message, self.replica.clock.monotonic())
         if kind is Kind.HEARTBEAT or kind is Kind.READ_INDEX_REPLY:
             if self.executor.serving:  # before that, this leader may not know the cluster time
-                message = replace(message, unix_ms=self.replica.clock.wall_ms())
+                message = replace(message, unix_ms=self.replica.clock.steady_ms())
         elif kind in _WITH_OWN_CLOCK:
             message = replace(message, unix_ms=self.replica.clock.machine_ms())
         self.transport.post(message)

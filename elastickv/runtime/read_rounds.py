@@ -39,7 +39,7 @@ class ReadRounds:
     def start(self, ticket: Ticket) -> bool:
         """Start a round. Return False when there is no leader.
 
-        A future is done once the read index is applied here. If another node is the leader, its result is the cluster
+        A future is done once the read index is applied here. If another node is the leader, its result is the steady
         time of the answer."""
         self._number += 1
         context = self._number.to_bytes(8)
@@ -72,7 +72,7 @@ class ReadRounds:
         for context in [context for context, one in self._started.items() if one is ticket]:
             del self._started[context]
 
-    def confirmed(self, context: bytes, index: int, cluster_ms: int = 0) -> None:
+    def confirmed(self, context: bytes, index: int, steady_ms: int = 0) -> None:
         """A majority has answered: reads are linearizable once the state contains the entry `index`."""
         ticket = self._started.pop(context, None)
         if ticket is None:
@@ -80,9 +80,9 @@ class ReadRounds:
         if isinstance(ticket, ReadRound) and self._replica.damage:
             self._executor.read_failed(ticket, KvError(Fault.NOT_LEADER))  # its clients must not wait for the repair
         elif index <= self._replica.machine.index and not self._replica.awaits_snapshot:
-            self._release(ticket, cluster_ms)
+            self._release(ticket, steady_ms)
         else:
-            self._unapplied.append((index, ticket, cluster_ms))
+            self._unapplied.append((index, ticket, steady_ms))
 
     def applied(self) -> None:
         """Release the tickets whose index has been applied."""
@@ -91,8 +91,8 @@ class ReadRounds:
         reached = self._replica.machine.index
         ready = [one for one in self._unapplied if one[0] <= reached]
         self._unapplied = [one for one in self._unapplied if one[0] > reached]
-        for _, ticket, cluster_ms in ready:
-            self._release(ticket, cluster_ms)
+        for _, ticket, steady_ms in ready:
+            self._release(ticket, steady_ms)
 
     def fail(self, fault: Fault) -> None:
         """Fail all rounds that have no answer yet."""
@@ -112,8 +112,8 @@ class ReadRounds:
                 fault = KvError(Fault.NO_QUORUM, "no majority confirmed the leadership in time")
                 self._executor.read_failed(ticket, fault)
 
-    def _release(self, ticket: Ticket, cluster_ms: int) -> None:
+    def _release(self, ticket: Ticket, steady_ms: int) -> None:
         if isinstance(ticket, ReadRound):
             self._executor.read_confirmed(ticket)
         elif not ticket.done():
-            ticket.set_result(cluster_ms)
+            ticket.set_result(steady_ms)

@@ -18,6 +18,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.keyspace import AFTER_META, META
 from elastickv.kv.state_machine import StateMachine
+from elastickv.kv.time_corrections import Corrections
 from elastickv.kv.view import View
 from elastickv.marks import reached
 from elastickv.metadata.archives import ARCHIVES_KEY, Archives
@@ -94,6 +95,14 @@ class Replica:
         """Called with the reason when this node must stop."""
         self.watchers: list[Callable[[], None]] = []
         """Called when the leader, the members or the health of this node may have changed."""
+
+    def use_corrections(self, corrections: Corrections) -> None:
+        """Let the cluster time be that which follows from these corrections."""
+        view = self.view
+        view.now_ms = max(0, view.steady_ms - corrections.lead_ms)
+        view.corrections = corrections
+        view.hybrid_clock.lead_ms = corrections.lead_ms
+        self.clock.set_lead(corrections.lead_ms)
 
     def open_engine(self) -> LmdbEngine:
         return LmdbEngine(self.data_dir.state_dir, first_map_bytes=self.settings.map_bytes, on_damage=self._damaged)

@@ -49,6 +49,8 @@ def status_of(group: Group, own: Facts) -> ClusterStatus:
     upgrade = upgrade_of(group) if is_leader else Upgrade(0)
     free, total = group.flushing.space or (0, 0)
     warnings = *own.get("warnings", ()), replica.clock.problem, *replica.peers.addresses.warnings(now)
+    time_error = replica.clock.error(replica.peers.voters) if group.executor.serving else None
+    agreeing = replica.clock.agreeing(replica.settings.node_id, replica.peers.voters) if time_error else []
     return ClusterStatus(
         group_id=replica.settings.group_id,
         node_id=replica.settings.node_id,
@@ -90,6 +92,9 @@ def status_of(group: Group, own: Facts) -> ClusterStatus:
         facts={
             **own,
             "warnings": [warning for warning in warnings if warning],
+            "time_error_seconds": round(time_error or 0.0, 3),
+            "agreeing_clocks": agreeing,
+            "timestamp_lead_ms": replica.view.corrections.lead_ms,
             "cannot_catch_up": dict(stuck),
             "disk_free_bytes": free,
             "disk_bytes": total,

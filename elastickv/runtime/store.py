@@ -178,8 +178,8 @@ class GroupStore:
                 read(False)
                 return
             # The data may be newer than the answer, so it must not be older than the newest write.
-            cluster_ms = max(ticket.result(), milliseconds(self._view.last_timestamp))
-            with self._replica.clock.stopped_at(cluster_ms):
+            steady_ms = max(ticket.result(), milliseconds(self._view.last_timestamp))
+            with self._replica.clock.stopped_at(steady_ms):
                 executor.read_locally(lambda: read(True))
 
         ticket.add_done_callback(finish)

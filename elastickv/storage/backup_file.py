@@ -49,6 +49,14 @@ class Header:
     term: int
     unix_ms: int
     """When the backup began."""
+    time_corrections: tuple[tuple[int, int], ...] = ()
+    """See `kv.time_corrections`. Only in format 3."""
+
+    @property
+    def steady_ms(self) -> int:
+        """When the backup began, in the time of the timestamps."""
+        at, to = self.time_corrections[-1] if self.time_corrections else (0, 0)
+        return self.unix_ms + at - to
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,7 +86,8 @@ def encode_end(header: Header, end: End) -> bytes:
 
 def _fields(header: Header) -> dict[str, object]:
     names = ("release", "cluster_id", "index", "term", "unix_ms")
-    return {name: getattr(header, name) for name in names}
+    fields = {name: getattr(header, name) for name in names}
+    return fields | ({"time_corrections": header.time_corrections} if header.time_corrections else {})
 
 
 def _digest_of(header: Header) -> str:
@@ -106,6 +115,7 @@ class BackupReader:
                 index=int(record["index"]),
                 term=int(record["term"]),
                 unix_ms=int(record["unix_ms"]),
+                time_corrections=tuple((int(at), int(to)) for at, to in record.get("time_corrections", ())),
             )
         except (KeyError, TypeError, ValueError) as error:
             raise Corruption(f"{name} is damaged: {error!r}") from error

@@ -6,6 +6,7 @@ import pytest
 
 from elastickv.admin.cluster import problems, summary, table
 from elastickv.admin.notices import PROBLEM, WARNING, notices
+from elastickv.admin.playbooks import Playbooks
 from elastickv.config import WITHOUT_TLS
 from elastickv.network.nodes import Cause
 from tests.kit.fakes.reports import report, silent, three
@@ -46,6 +47,19 @@ def test_an_excluded_node_has_one_remedy() -> None:
     leader = report("n1", cannot_catch_up={"n3": "it has not answered the leader for 12 s"})
     ((text, _),) = texts(n1=leader, n3=report("n3", problem="amnesiac: its disk is new"))
     assert text.startswith("n3 reports: amnesiac")
+
+
+def test_a_wrong_cluster_time_is_not_blamed_on_the_clocks_that_agree() -> None:
+    differs = {"warnings": ["clock: it differs"]}
+    leader = report("n1", time_error_seconds=28_799.9, agreeing_clocks=["n1", "n2"], **differs)
+    assert texts(n1=leader, n2=report("n2", **differs), n3=report("n3", **differs)) == [
+        ("the cluster time is 8.0 hours ahead of the clocks of n1, n2, which agree", "elastickv correct-time"),
+        ("n3: clock: it differs", "timedatectl set-ntp true"),
+    ]
+    alone = [report("n1", time_error_seconds=-2.5, agreeing_clocks=["n1"])]
+    (found,) = notices(alone, [], NOW, Playbooks(container="kv"))
+    assert found.text == "the cluster time is 2.5 s behind the clock of n1"
+    assert found.command == "docker exec kv /app correct-time"
 
 
 def test_a_dead_node() -> None:

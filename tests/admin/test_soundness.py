@@ -7,6 +7,7 @@ import pytest
 from elastickv.admin.notices import notices
 from elastickv.admin.soundness import soundness, soundness_lines
 from elastickv.app.soundness import Soundness
+from elastickv.kv.time_corrections import Corrections
 from elastickv.observability.status import from_stats, to_stats
 from elastickv.runtime.comparisons import Results
 from tests.kit.fakes.reports import report, silent, three
@@ -18,8 +19,8 @@ HOUR = 3600
 def cluster(*, agreed=None, finalised=1000, interval=24, digests="", repairs=(), leader="n1"):
     """Return the reports when n1 has run for long. Times are in hours before now; None is never."""
     replica = SimpleNamespace(
-        clock=SimpleNamespace(monotonic=lambda: 0, wall_ms=lambda: 1000 * NOW),
-        view=SimpleNamespace(format_version=2),
+        clock=SimpleNamespace(monotonic=lambda: 0, wall_ms=lambda: 1000 * NOW, steady_ms=lambda: 1000 * NOW),
+        view=SimpleNamespace(format_version=2, corrections=Corrections()),
         data_dir=SimpleNamespace(repairs=[(1000 * (NOW - HOUR * age), "a bad page") for age in repairs]),
         engine=SimpleNamespace(lacks_checksums=finalised is None),
         node=SimpleNamespace(leader=leader),

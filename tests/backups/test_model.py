@@ -15,6 +15,7 @@ import pytest
 
 from elastickv.errors import KvError
 from elastickv.files import writing
+from elastickv.kv.hybrid_clock import milliseconds
 from elastickv.metadata import archives
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.codec import Corruption
@@ -24,6 +25,7 @@ from elastickv.tools.backups.archive import BACKUP, ENTRIES, timelines
 from elastickv.tools.backups.follower import Diverged, Follower, Schedule, Truncated
 from tests.kit.clusters.group_cluster import GroupCluster
 from tests.kit.eventually import eventually
+from tests.kit.fakes.clock import OffClock
 
 # The log is truncated after every few entries, unless the archive needs them.
 SHORT_LOG = {"log_retain": 1, "snapshot_entries": 1, "flush_interval": 0.01}
@@ -45,7 +47,7 @@ class World:
         self.done = Counter()
 
     async def now(self):
-        return (await self.cluster.leader()).control.wall_ms()
+        return (await self.cluster.leader()).control.steady_ms()
 
     async def note(self):
         """Let the present data last for some milliseconds."""
@@ -153,7 +155,8 @@ class World:
             assert not self.kept or self.damaged, "the archive has a gap"
             follower.begin_timeline("entries are missing")
         if follower.restorable_ms and not self.damaged:
-            self.restored(follower.restorable_ms)  # raises if the archive claims too much
+            shown = leader.group.replica.view.corrections.unix_ms(follower.restorable_ms)
+            self.restored(shown)  # raises if the archive claims too much
         report = archives.Report(cluster_id, follower.restorable_ms, follower.needs_from, await self.now())
         with suppress(KvError):
             await leader.store.execute(lambda view: archives.note(view, "a", report))
@@ -169,7 +172,7 @@ class World:
     async def _follow(self, node):
         if node is not self.source:
             self.source, self.after = node, self.follower.connect()
-        unix_ms = node.control.wall_ms()
+        unix_ms = node.control.steady_ms()
         await self._barrier(node)
         while True:
             data, self.after = await node.control.entries(self.after)
@@ -248,6 +251,62 @@ async def test_every_time_that_is_offered_restores_the_data_of_that_time(seed, t
         await world.cluster.stop()
     world.check()
     assert world.done["restored"]
+
+
+@pytest.mark.parametrize("new_backup", [False, True])
+async def test_the_archive_continues_when_the_time_is_set_back(new_backup, tmp_path):
+    world, clock = World(tmp_path, 0), OffClock()
+    world.cluster.clocks.update(dict.fromkeys(world.cluster.members, clock))
+    (tmp_path / "archive").mkdir()
+    await world.cluster.start()
+
+    async def correct(off_ms):
+        clock.off_ms = off_ms
+        control = (await world.cluster.leader()).control
+        await eventually(lambda: control.status().facts["time_error_seconds"])
+        return (await control.correct_time()).after_ms
+
+    async def write():
+        """Return a time that has the new data."""
+        await world.write()
+        lead_ms = (await world.cluster.leader()).group.replica.view.corrections.lead_ms
+        return world.history[-1][0] - lead_ms, dict(world.data)
+
+    try:
+        while not (world.follower and world.follower.restorable_ms):
+            await write()
+            await world.archive()
+        world.follower._schedule = Schedule(every=0 if new_backup else 10**6, keep=10**6)
+        before = await write()
+        await correct(8 * 3_600_000)
+        wrong = await write()
+        corrected_ms = await correct(0)
+        after = await write()
+        for _ in range(3):
+            await write()
+            await world.archive()
+        headers = [header for header, _ in world.follower.archive.headers()]
+        await world.stop_archiver()
+    finally:
+        await world.cluster.stop()
+    assert bool(headers[-1].time_corrections) == new_backup
+    (span,) = restore_points.spans(tmp_path / "archive")
+    assert span.first_ms <= before[0] < after[0] <= span.last_ms < clock.wall_ms() + 1000
+    for unix_ms, data in (before, (corrected_ms - 1, before[1]), (corrected_ms, wrong[1]), after):
+        assert world.restored(unix_ms) == data
+
+    # A cluster with the data of an earlier time has newer timestamps than the former one, and the right time.
+    restored = GroupCluster(tmp_path / "new", size=1)
+    until = datetime.fromtimestamp(before[0] / 1000, UTC)
+    restoring.restore(str(tmp_path / "archive"), until, restored.root / "n1", "n1", restored.members["n1"].address)
+    await restored.start()
+    try:
+        store = (await restored.leader()).store
+        now_ms, stamp = await store.execute(lambda view: (view.now_ms, view.timestamp()))
+    finally:
+        await restored.stop()
+    assert now_ms < clock.wall_ms() + 1000
+    assert milliseconds(stamp) > world.history[-1][0]
 
 
 async def test_the_log_is_kept_for_the_archive_up_to_a_limit(tmp_path, monkeypatch):

@@ -12,6 +12,7 @@ import sys
 import tempfile
 import uuid
 from collections.abc import Callable, Iterator, Mapping
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, NamedTuple
 from unittest import mock
@@ -22,6 +23,7 @@ from elastickv.formats import SUPPORTED, FormatRange
 from elastickv.kv import effects, raw, transactions
 from elastickv.kv.keyspace import read_u64, u64
 from elastickv.kv.layers import Layer
+from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
 from elastickv.kv.view import View
 from elastickv.metadata import access_keys
 from elastickv.raft.types import (
@@ -92,6 +94,14 @@ def records(version: int) -> dict[str, Encoded]:
 def _read_backup(data: bytes) -> object:
     reader = backup_file.BackupReader(io.BytesIO(data), "backup")
     return reader.header, list(reader.pairs())
+
+
+def _read_backup_header(data: bytes) -> object:
+    return backup_file.BackupReader(io.BytesIO(data), "backup").header
+
+
+def _read_corrections(data: bytes) -> object:
+    return Corrections.decode(data.removeprefix(CORRECTIONS_KEY))
 
 
 class _Receipts(NamedTuple):
@@ -189,6 +199,13 @@ def _records(version: int) -> Iterator[tuple[str, Encoded]]:
         "backup",
         Encoded(backup_file.encode_header(header) + pair + end, _read_backup, (header, [(b"key", b"value")])),
     )
+
+    if version >= 3:
+        corrections = Corrections(((9000, 700), (9300, 900)))
+        yield "corrections of the time", Encoded(CORRECTIONS_KEY + corrections.encode(), _read_corrections, corrections)
+        header = replace(header, time_corrections=corrections.steps)
+        data = backup_file.encode_header(header)
+        yield "header of a backup after them", Encoded(data, _read_backup_header, header)
 
     entries = tuple(Entry(3, 6 + int(kind), b"data", kind) for kind in EntryKind)
     logged = log_segment.Record(9, HardState(3, "n2", 4), 5, 2, list(entries))

@@ -306,6 +306,15 @@ async def test_finalize_upgrade(node: Node) -> None:
     assert node.control.calls == [("finalize_upgrade",)]
 
 
+async def test_a_follower_forwards_a_correction_of_the_time(node: Node) -> None:
+    async with grpc_node(store=follower_of(node)) as follower:
+        answer = await follower.call("RaftAdmin/CorrectTime", dry_run=True)
+        assert (answer.previous_unix_ms, answer.unix_ms) == (9000, 1000)
+        assert (node.control.calls, follower.control.calls) == ([("correct_time", True)], [])
+        node.control.fault = KvError(Fault.CONFLICT, "not now")
+        assert (await refused(follower.call("RaftAdmin/CorrectTime"))).details() == "not now"
+
+
 async def test_digest(node: Node) -> None:
     answer = await node.call("RaftAdmin/Digest", index=7)
     assert (answer.index, answer.digest, answer.keys) == (43, "c0ffee", 5)

@@ -112,6 +112,8 @@ GOLDEN: list[tuple[Message, str]] = [
     (admin.RaftAdminTransferLeadershipResponse(), ""),
     # RaftAdmin, methods of our own
     (admin.FinalizeUpgradeRequest(), ""),
+    (admin.CorrectTimeRequest(dry_run=True), "0801"),
+    (admin.CorrectTimeResponse(previous_unix_ms=300, unix_ms=2), "08ac02 1002"),
     (admin.DefragmentRequest(dry_run=True, min_percent=10), "0801 100a"),
     (admin.DefragmentResponse(bytes_before=300, bytes_after=2), "08ac02 1002"),
     (admin.FinalizeUpgradeResponse(format_version=2, index=300), "0802 10ac02"),
@@ -220,7 +222,8 @@ METHODS = {
         "RaftAdmin",
         "AddNonvoter AddVoter AppliedIndex ApplyLog Barrier DemoteVoter GetConfiguration LastContact LastIndex Leader "
         "LeadershipTransfer LeadershipTransferToServer RemoveServer Shutdown Snapshot State Stats VerifyLeader Await "
-        "Forget Status Configuration AddLearner PromoteLearner TransferLeadership FinalizeUpgrade Defragment Digest "
+        "Forget Status Configuration AddLearner PromoteLearner TransferLeadership FinalizeUpgrade CorrectTime "
+        "Defragment Digest "
         "Backup Entries RecordBackup RecordArchive SetAccessKey DeleteAccessKey ListAccessKeys",
     ),
     raw: ("RawKV", "RawPut RawGet RawDelete RawLatestCommitTS RawScanAt"),

@@ -6,12 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from elastickv.clock import SystemClock
 from elastickv.kv.hybrid_clock import milliseconds
 from elastickv.runtime.cluster_clock import ClusterClock
 from tests.kit.clusters.group_cluster import GroupCluster
 from tests.kit.eventually import eventually
-from tests.kit.fakes.clock import ManualClock
+from tests.kit.fakes.clock import ManualClock, OffClock
 
 START = 1_700_000_000_000
 THREE = ("n1", "n2", "n3")
@@ -220,17 +219,6 @@ def test_a_small_difference_is_corrected_slowly() -> None:
     assert 45 <= leader.off(cluster.now_ms) <= 55
     cluster.run(leader, 1000)
     assert 275 <= leader.off(cluster.now_ms) <= 300
-
-
-class OffClock(SystemClock):
-    """The clocks of the machine, but with a wrong wall clock."""
-
-    def __init__(self, off_ms: int = 0) -> None:
-        super().__init__()
-        self.off_ms = off_ms
-
-    def wall_ms(self) -> int:
-        return super().wall_ms() + self.off_ms
 
 
 async def test_the_time_continues_when_a_node_with_a_wrong_clock_is_the_leader(tmp_path: Path) -> None:

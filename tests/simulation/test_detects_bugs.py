@@ -28,6 +28,7 @@ from elastickv.raft.ready import Ready
 from elastickv.raft.types import Entry, EntryKind, HardState, Kind, Message, NodeId, Role
 from elastickv.redis_api.commands import info
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.housekeeping import Housekeeping
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.databases import Databases
 from elastickv.runtime import addresses, copies, past_state, status
@@ -194,6 +195,11 @@ def clock_speeds_differ_more_than_the_lease_allows(monkeypatch: pytest.MonkeyPat
 def a_lost_log_is_not_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
     """The member continues as if it had never voted and never acknowledged anything."""
     monkeypatch.setattr(replica_module, "lost_part", lambda *_: "")
+
+
+@inject(6, "transfer", redis=True, time_corrections=True)
+def the_time_is_set_back_before_expired_keys_are_deleted(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Housekeeping, "_expire_all", lambda *_: True)
 
 
 @inject(3, "wall_clock", redis=True)

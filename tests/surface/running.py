@@ -33,6 +33,7 @@ member promote n1 --address {grpc} --json
 member remove n1 --address {grpc} --json
 leader --address {grpc} --json
 finalize --address {grpc} --json
+correct-time --address {grpc} --json
 defrag --address {grpc} --json
 access-key set key --permission read --address {grpc} --raftDataDir data --json
 access-key list --address {grpc} --raftDataDir data --json

@@ -61,7 +61,7 @@ def stream_of(call: Call, arn: str) -> Stream:
 
 
 def make_iterator(call: Call, stream: Stream, position: int) -> str:
-    token = urlsafe_b64encode(_ITERATOR.pack(position, call.now_ms)).decode()
+    token = urlsafe_b64encode(_ITERATOR.pack(position, call.view.steady_ms)).decode()
     return f"{stream_arn(call.region, stream.table, stream.label)}|1|{token}"
 
 
@@ -73,7 +73,7 @@ def parse_iterator(call: Call, iterator: str) -> tuple[Stream, int]:
         position, issued_ms = _ITERATOR.unpack(urlsafe_b64decode(rest))
     except (ValidationException, StructError, ValueError):
         raise ValidationException("Invalid ShardIterator") from None
-    if call.now_ms - issued_ms > ITERATOR_MS:
+    if call.view.steady_ms - issued_ms > ITERATOR_MS:
         raise ExpiredIteratorException("The shard iterator has expired: it was created more than 15 minutes ago")
     found = find_stream(call.view, table, label)
     if found is None:

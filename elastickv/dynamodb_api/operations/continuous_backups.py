@@ -21,7 +21,7 @@ def _describe(call: Call, table: Table) -> dict[str, Any]:
         recovery = {
             "PointInTimeRecoveryStatus": "ENABLED",
             "RecoveryPeriodInDays": table.raw["Versions"]["Days"],
-            "EarliestRestorableDateTime": backups.first_restorable_ms(table, call.now_ms) / 1000,
+            "EarliestRestorableDateTime": backups.first_restorable_ms(call.view, table) / 1000,
             "LatestRestorableDateTime": call.now_ms / 1000,
         }
     return {

@@ -81,13 +81,13 @@ def restore_table_to_point_in_time(call: Call) -> dict[str, Any]:
         raise PointInTimeRecoveryUnavailableException(f"Point in time recovery is not enabled: {source.name}")
     timestamp, moment_ms = 0, call.now_ms
     if "RestoreDateTime" in request:
-        first_ms = backups.first_restorable_ms(source, call.now_ms)
+        first_ms = backups.first_restorable_ms(call.view, source)
         moment_ms = round(max(0, min(request["RestoreDateTime"] * 1000, call.now_ms + 1000)))  # it may be infinite
         if first_ms // 1000 == moment_ms // 1000:  # some SDKs only send whole seconds
             moment_ms = max(first_ms, moment_ms)
         if not first_ms <= moment_ms <= call.now_ms:
             raise InvalidRestoreTimeException()
-        timestamp = earliest(moment_ms) - 1
+        timestamp = earliest(call.view.corrections.steady_ms(moment_ms)) - 1
     backup = backups.create(call.view, source, request["TargetTableName"], backups.RESTORE, timestamp=timestamp)
     return _restore(call, backup, source.raw, moment_ms / 1000)
 

@@ -214,11 +214,11 @@ def execute_transaction(call: Call) -> dict[str, Any]:
         return _read(call, reads)
     plans = _each(call, writing, plan)
     transactions.check_items(call.view, (one.engine_key for one in plans))
-    if token and transactions.was_executed(call.view, token, digest, call.now_ms):
+    if token and transactions.was_executed(call.view, token, digest, call.view.steady_ms):
         return _response(call, [], transactions.repeated_capacity(call.view, token))
     consumed = _write(call, requests, plans)
     if token:
-        transactions.save_token(call.view, token, digest, call.now_ms, consumed)
+        transactions.save_token(call.view, token, digest, call.view.steady_ms, consumed)
     return _response(call, [], consumed)
 
 

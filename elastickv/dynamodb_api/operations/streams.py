@@ -127,8 +127,8 @@ def get_shard_iterator(call: Call) -> dict[str, Any]:
             raise ValidationException(f"{INVALID}SequenceNumber must not be given for {kind}")
         position = stream.first if kind == "TRIM_HORIZON" else latest(call.view, stream)
     elif kind == "AT_TIMESTAMP":
-        position = max(stream.first, _at(request.get("Timestamp"), call.now_ms))
-        if has_lost(call.view, stream, position, call.now_ms):
+        position = max(stream.first, _at(call, request.get("Timestamp")))
+        if has_lost(call.view, stream, position):
             position = stream.first
     elif number is None:
         raise ValidationException(f"{INVALID}SequenceNumber is required for {kind}")
@@ -143,20 +143,20 @@ def _at_number(call: Call, stream: Stream, text: str, *, after: bool) -> int:
     if number == stream.first:
         return number
     position = number + 1 if after else number
-    may_have_lost = stream.trimmed is None and number < horizon(call.now_ms)
-    if number < stream.first or may_have_lost or has_lost(call.view, stream, position, call.now_ms):
+    may_have_lost = stream.trimmed is None and number < horizon(call.view)
+    if number < stream.first or may_have_lost or has_lost(call.view, stream, position):
         raise TrimmedDataAccessException(_TRIMMED)
     return position
 
 
-def _at(seconds: float | None, now_ms: int) -> int:
+def _at(call: Call, seconds: float | None) -> int:
     """The smallest sequence number at or after a Unix time."""
     if seconds is None:
         raise ValidationException(f"{INVALID}Timestamp is required for AT_TIMESTAMP")
-    if seconds * 1000 > now_ms:
+    if seconds * 1000 > call.now_ms:
         raise ValidationException(f"{INVALID}Timestamp must not be in the future")
     # Floating-point numbers can be slightly too small, so the milliseconds must be rounded.
-    return earliest(round(max(seconds, 0) * 1000))
+    return earliest(call.view.corrections.first_steady_ms(round(max(seconds, 0) * 1000)))
 
 
 MAX_RECORDS: Final = 1000
@@ -180,9 +180,9 @@ def get_records(call: Call) -> dict[str, Any]:
     """Read stream records from the position of a shard iterator."""
     stream, position = stream_arguments.parse_iterator(call, call.request["ShardIterator"])
     # No record has the number `first`. As a position, it stands for the oldest record that is left.
-    if position != stream.first and has_lost(call.view, stream, position, call.now_ms):
+    if position != stream.first and has_lost(call.view, stream, position):
         raise TrimmedDataAccessException(_TRIMMED)
-    start = max(position, horizon(call.now_ms))
+    start = max(position, horizon(call.view))
     found, ended = read(call.view, stream, start, call.request.get("Limit", MAX_RECORDS), MAX_BYTES)
     response: dict[str, Any] = {"Records": [_record(call, stream, stamp, change) for stamp, change in found]}
     if not (ended and stream.closed):
@@ -205,7 +205,7 @@ def _record(call: Call, stream: Stream, stamp: int, change: dict[str, Any]) -> d
         "eventSource": "aws:dynamodb",
         "awsRegion": call.region,
         "dynamodb": {
-            "ApproximateCreationDateTime": milliseconds(stamp) // 1000,
+            "ApproximateCreationDateTime": call.view.corrections.unix_ms(milliseconds(stamp)) // 1000,
             **inside,
             "SequenceNumber": stream_arguments.sequence_number(stamp),
             "SizeBytes": sum(map(_size, inside.values())),

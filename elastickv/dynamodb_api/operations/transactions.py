@@ -164,7 +164,7 @@ def transact_write_items(call: Call) -> dict[str, Any]:
     actions = [Action(transact_item) for transact_item in transact_items]
     if sum(action.size for action in actions) > transactions.MAX_BYTES:
         raise ValidationException(transactions.TOO_LARGE)
-    if token and transactions.was_executed(call.view, token, digest, call.now_ms):
+    if token and transactions.was_executed(call.view, token, digest, call.view.steady_ms):
         return _response(request, transactions.repeated_capacity(call.view, token))
 
     execute(call.view, actions)
@@ -180,7 +180,7 @@ def transact_write_items(call: Call) -> dict[str, Any]:
             old = change.old if table.indexes else None
             cost.write(table, old, change.old_size, change.new, change.new_size)
     if token:
-        transactions.save_token(call.view, token, digest, call.now_ms, consumed.values())
+        transactions.save_token(call.view, token, digest, call.view.steady_ms, consumed.values())
     response = _response(request, consumed.values())
     if request.get("ReturnItemCollectionMetrics") == "SIZE":
         metrics: dict[str, list[Any]] = {}

@@ -159,7 +159,7 @@ def keep_all_versions(view: View, table: Table, days: int) -> Table:
     """Enable point-in-time recovery, or change its period."""
     versions = _versions(view, table)
     # If the period becomes longer, versions that were deleted before do not come back.
-    since = first_restorable_ms(table, view.now_ms) if "Since" in versions else view.now_ms
+    since = _kept_since(view, table) if "Since" in versions else view.steady_ms
     return tables.save(view, {**table.raw, "Versions": {**versions, "Since": since, "Days": days}})
 
 
@@ -171,10 +171,15 @@ def keep_only_backups(view: View, table: Table) -> Table:
     return _save_versions(view, table, {"Id": versions["Id"], "Newest": versions["Newest"]})
 
 
-def first_restorable_ms(table: Table, now_ms: int) -> int:
+def first_restorable_ms(view: View, table: Table) -> int:
     """The earliest time to which a table with point-in-time recovery can be restored, in Unix milliseconds."""
+    return view.corrections.unix_ms(_kept_since(view, table))
+
+
+def _kept_since(view: View, table: Table) -> int:
+    """The same in steady time."""
     versions = table.raw["Versions"]
-    return int(max(versions["Since"], now_ms - versions["Days"] * _DAY_MS))
+    return int(max(versions["Since"], view.steady_ms - versions["Days"] * _DAY_MS))
 
 
 def _save_versions(view: View, table: Table, versions: Mapping[str, Any]) -> Table:
@@ -205,7 +210,7 @@ def needed(view: View, source: Source) -> tuple[list[int], int]:
     table = tables.find(view, source.name)
     if table is None or table.id != source.table_id or table.versions is None or not table.versions.all:
         return timestamps, _NEVER
-    return timestamps, earliest(first_restorable_ms(table, view.now_ms)) - 1
+    return timestamps, earliest(_kept_since(view, table)) - 1
 
 
 # restored tables

@@ -146,7 +146,7 @@ def close_stream(view: View, table: Table) -> None:
         return
     found = find_stream(view, table.name, known["Label"])
     assert found is not None
-    save(view, replace(found, closed=view.timestamp(), closed_ms=view.now_ms))
+    save(view, replace(found, closed=view.timestamp(), closed_ms=view.steady_ms))
 
 
 def _label(moment_ms: int) -> str:
@@ -196,16 +196,16 @@ def latest(view: View, stream: Stream) -> int:
     return stream.first
 
 
-def horizon(now_ms: int) -> int:
+def horizon(view: View) -> int:
     """The smallest sequence number within the last 24 hours."""
-    return earliest(now_ms - RETENTION_MS)
+    return earliest(view.steady_ms - RETENTION_MS)
 
 
-def has_lost(view: View, stream: Stream, position: int, now_ms: int) -> bool:
+def has_lost(view: View, stream: Stream, position: int) -> bool:
     """Whether a record at or after a position is known to be deleted, or is too old to be read."""
     if stream.trimmed and position <= stream.trimmed:
         return True
-    start, end = stream.prefix + u64(position), stream.prefix + u64(horizon(now_ms))
+    start, end = stream.prefix + u64(position), stream.prefix + u64(horizon(view))
     return start < end and any(view.scan(start, end))
 
 
@@ -213,7 +213,7 @@ def trim(view: View, limit: int) -> int:
     """Delete at most `limit` records that are older than 24 hours, and disabled streams without records. Returns the
     number of deletions, or `limit` if the step has ended earlier because the records are large."""
     removed = size = 0
-    end = horizon(view.now_ms)
+    end = horizon(view)
     for stream in list(streams_of(view, "", None)):
         prefix = stream.prefix
         old, _ = steps.portion(
@@ -225,7 +225,7 @@ def trim(view: View, limit: int) -> int:
                 save(view, replace(stream, trimmed=read_u64(old[-1][0], len(prefix))))
             removed += len(old)
             size += sum(len(raw) for _, raw in old)
-        elif stream.closed and stream.closed_ms + RETENTION_MS < view.now_ms:
+        elif stream.closed and stream.closed_ms + RETENTION_MS < view.steady_ms:
             view.delete(_key(stream.table, stream.label))
             removed += 1
         if removed >= limit or size >= THRESHOLDS.housekeeping_read_bytes:

@@ -11,14 +11,17 @@
 A *timeline* is one history without gaps. It ends when the log of the cluster does not continue it: because the nodes
 were set back to an older copy of their disks, or have deleted entries before they were archived. Archives of format 1
 have only one timeline, which may have gaps.
+
+Times are steady time (`kv.time_corrections`), so they also rise when the cluster time is set back.
 """
 
 from __future__ import annotations
 
 import logging
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, fields
-from itertools import pairwise
+from itertools import chain, pairwise
 from pathlib import Path
 from typing import Final
 
@@ -26,6 +29,7 @@ import orjson
 
 from elastickv.kv.effects import decode
 from elastickv.kv.hybrid_clock import earliest
+from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
 from elastickv.raft.types import Entry, EntryKind
 from elastickv.storage.backup_file import BackupReader, Header
 from elastickv.storage.codec import Corruption, NewerFormat
@@ -119,8 +123,20 @@ class Archive:
 
     def newest_timestamp(self) -> int:
         """Return a hybrid timestamp that is at least as new as those in all files."""
-        backups = (earliest(header.unix_ms + 1) for header, _ in self.headers())
+        backups = (earliest(header.steady_ms + 1) for header, _ in self.headers())
         return max([*backups, *map(timestamp_of, self.tail())], default=0)
+
+    def corrections(self) -> Corrections:
+        """Return all corrections of the cluster time. This reads the entries after the newest backup."""
+        found = Corrections()
+        for header, _ in self.headers()[-1:]:
+            found = Corrections(header.time_corrections)
+            with suppress(Corruption):
+                for entry in chain.from_iterable(self.entries_after(header.index)):
+                    may_have_one = entry.kind is EntryKind.NORMAL and CORRECTIONS_KEY in entry.data
+                    if may_have_one and (record := decode(entry.data).puts.get(CORRECTIONS_KEY)):
+                        found = Corrections.decode(record)
+        return found
 
     def entries_after(self, index: int) -> Iterator[Sequence[Entry]]:
         """Yield the archived entries after this index, some at a time. Raises Corruption when one is missing."""
@@ -142,7 +158,7 @@ class Archive:
 
     def prune(self, now: float, keep: float) -> None:
         """Delete what is not needed to restore the cluster to each moment of the last `keep` seconds."""
-        old = [header for header, _ in self.headers() if header.unix_ms / 1000 <= now - keep]
+        old = [header for header, _ in self.headers() if header.steady_ms / 1000 <= now - keep]
         if not old:
             return
         oldest = old[-1].index

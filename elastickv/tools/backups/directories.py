@@ -24,6 +24,7 @@ from elastickv.formats import SUPPORTED, newer
 from elastickv.kv.keyspace import AFTER_META, META, expiry_key, read_u64, u64
 from elastickv.kv.layers import Layer, Puts
 from elastickv.kv.state_machine import TIMESTAMP_KEY, merge_entries
+from elastickv.kv.time_corrections import CORRECTIONS_KEY
 from elastickv.raft.confchange import changed, from_conf_state, to_conf_state
 from elastickv.raft.types import ConfChange, ConfState, Entry, EntryKind, HardState, Member, SnapshotMeta
 from elastickv.storage import damage
@@ -74,12 +75,13 @@ def restore(
     *,
     later: Iterable[Sequence[Entry]] = (),
     newest_timestamp: int = 0,
+    corrections: bytes = b"",
 ) -> Contents:
     """Create a data directory for the first node of a new cluster.
 
     It contains the backup and the changes of the `later` log entries. The clock continues after
-    `newest_timestamp`, which the old cluster may have issued later. Raises DataDirectoryError when `path` contains
-    data, Corruption, and KvError(DISK_FULL). Then `path` has no data.
+    `newest_timestamp`, which the old cluster may have issued later, with these `corrections` of its time. Raises
+    DataDirectoryError when `path` contains data, Corruption, and KvError(DISK_FULL). Then `path` has no data.
     """
     _require_empty(path)
     draft = path / _DRAFT
@@ -104,6 +106,8 @@ def restore(
                 engine.refresh()
                 if newest_timestamp > read_u64(engine.get(TIMESTAMP_KEY) or u64(0)):
                     engine.write(WriteBatch(mark, {TIMESTAMP_KEY: u64(newest_timestamp)}))
+                if corrections:
+                    engine.write(WriteBatch(mark, {CORRECTIONS_KEY: corrections}))
                 _begin_cluster(directory, engine, mark, address)
         # Without the identity, a node refuses the directory. So it comes last.
         for child in sorted(draft.iterdir(), key=lambda child: child.name == IDENTITY):

@@ -178,7 +178,7 @@ class Follower:
         self._note(Status(self._status.since, self._last, restorable))
         if not check or self.backup is not None:
             return None
-        due = self._newest.unix_ms + int(self._schedule.every * 1000) if self._newest is not None else 0
+        due = self._newest.steady_ms + int(self._schedule.every * 1000) if self._newest is not None else 0
         self._check_at = unix_ms + _CHECK_MS
         if unix_ms < due:
             self._check_at = min(self._check_at, due)
@@ -199,12 +199,12 @@ class Follower:
         elif (
             header.cluster_id == self.archive.cluster_id
             and header.index <= backup.reached_index
-            and header.unix_ms <= backup.reached_ms
+            and header.steady_ms <= backup.reached_ms
         ):
             self.backup, self._check_at, self._retry_ms = None, 0, _FIRST_RETRY_MS
             rename(backup.path, self.archive.path(header.index, BACKUP))
             _log.info("new backup at index %d", header.index)
-            self._prune(header.unix_ms / 1000)
+            self._prune(header.steady_ms / 1000)
         elif backup.connection != self._connection:
             self.backup, self._check_at = None, 0
             backup.path.unlink(missing_ok=True)

@@ -13,6 +13,7 @@ from typing import TypeVar
 
 from elastickv.kv.effects import decode
 from elastickv.kv.hybrid_clock import milliseconds
+from elastickv.kv.time_corrections import Corrections
 from elastickv.metadata.events import EVENTS_KEY, Event, events_in
 from elastickv.raft.types import Entry, EntryKind
 from elastickv.storage.backup_file import BackupReader, Header
@@ -49,6 +50,8 @@ class Source:
     """The last entry that the timeline has."""
     newest_timestamp: int = 0
     """Of everything in the archive."""
+    corrections: Corrections = field(default_factory=Corrections)
+    """Those of the cluster time, also after the time of the data. They tell how far `newest_timestamp` is ahead."""
 
 
 def time_text(unix_ms: int) -> str:
@@ -63,29 +66,29 @@ def spans(path: Path) -> list[Span]:
 
 
 def _spans_of(archive: Archive) -> Iterator[Span]:
-    status, reached = archive.status(), -1
+    status, reached, shown = archive.status(), -1, archive.corrections().unix_ms
     for header, _ in archive.headers():
         if header.index < reached:
             continue
-        span = Span(header.cluster_id, str(archive.directory), header.unix_ms, header.unix_ms)
+        span = Span(header.cluster_id, str(archive.directory), shown(header.steady_ms), shown(header.steady_ms))
         reached = header.index + 1
         with suppress(Corruption):
             for entries in archive.entries_after(header.index):
                 reached = entries[-1].index + 1
-                span.events += (event for entry in entries for event in _events_of(entry))
+                span.events += (event for entry in entries for event in _events_of(entry, shown))
                 # The next entry may be of the same millisecond.
                 newest = next(filter(None, map(timestamp_of, reversed(entries))), 0)
-                span.last_ms = max(span.last_ms, milliseconds(newest) - 1)
-            span.last_ms = max(span.last_ms, status.unix_ms)
+                span.last_ms = max(span.last_ms, shown(milliseconds(newest)) - 1)
+            span.last_ms = max(span.last_ms, shown(status.unix_ms))
             reached = 1 << 63
         yield span
 
 
-def _events_of(entry: Entry) -> list[Event]:
+def _events_of(entry: Entry, shown: Callable[[int], int]) -> list[Event]:
     if entry.kind is not EntryKind.NORMAL or EVENTS_KEY not in entry.data:
         return []
     effects = decode(entry.data)
-    at = milliseconds(effects.timestamp)
+    at = shown(milliseconds(effects.timestamp))
     return [event._replace(unix_ms=at) for event in events_in(effects.puts.get(EVENTS_KEY))]
 
 
@@ -99,9 +102,11 @@ def use(path: Path, until_ms: int | None, restore: Callable[[Source], T], cluste
     if not found:
         raise Corruption(f"{path} contains no backup")
     newest_timestamp = max(each.newest_timestamp() for each in found)
-    suitable = [each for each in found if until_ms is None or _covers(each, until_ms)]
+    corrections = {each: each.corrections() for each in found}
+    newest = max(corrections.values(), key=lambda one: one.lead_ms)
+    suitable = [each for each in found if until_ms is None or _covers(each, corrections[each].steady_ms(until_ms))]
     if cluster_id:
-        own = [header.unix_ms for each in found if each.cluster_id == cluster_id for header, _ in each.headers()]
+        own = [header.steady_ms for each in found if each.cluster_id == cluster_id for header, _ in each.headers()]
         former = [each for each in suitable if until_ms is not None and _end_of(each, 0) <= min(own, default=inf)]
         suitable = [each for each in suitable if each.cluster_id == cluster_id] or former
     if len(clusters := {each.cluster_id: each.directory.with_name(each.cluster_id) for each in suitable}) > 1:
@@ -113,14 +118,15 @@ def use(path: Path, until_ms: int | None, restore: Callable[[Source], T], cluste
         else f"{path} has no intact backup{cluster_id and ' of this cluster'}"
     )
     for archive in suitable[-1:]:
-        unix_ms = _end_of(archive, 0) if until_ms is None else until_ms
-        for header, file in reversed([each for each in archive.headers() if each[0].unix_ms <= unix_ms]):
+        steady_ms = _end_of(archive, 0) if until_ms is None else corrections[archive].steady_ms(until_ms)
+        unix_ms = corrections[archive].unix_ms(steady_ms)
+        for header, file in reversed([each for each in archive.headers() if each[0].steady_ms <= steady_ms]):
             reader = None
             try:
                 with file.open("rb") as stream:
                     reader = BackupReader(stream, str(file))
-                    later = _entries_until(archive, header, until_ms)
-                    return restore(Source(reader, later, unix_ms, archive.last_index(), newest_timestamp))
+                    later = _entries_until(archive, header, None if until_ms is None else steady_ms)
+                    return restore(Source(reader, later, unix_ms, archive.last_index(), newest_timestamp, newest))
             except NewerFormat:
                 raise
             except Corruption as error:
@@ -134,11 +140,11 @@ def use(path: Path, until_ms: int | None, restore: Callable[[Source], T], cluste
 def _end_of(archive: Archive, before_ms: int) -> int:
     """Return the newest time of a timeline, in which its last entry counts as this much older."""
     entries = (milliseconds(timestamp_of(entry)) - before_ms for entry in archive.tail())
-    return max([archive.status().unix_ms, *entries, *(header.unix_ms for header, _ in archive.headers())])
+    return max([archive.status().unix_ms, *entries, *(header.steady_ms for header, _ in archive.headers())])
 
 
-def _covers(archive: Archive, unix_ms: int) -> bool:
-    return any(header.unix_ms <= unix_ms for header, _ in archive.headers()) and unix_ms <= _end_of(archive, 1)
+def _covers(archive: Archive, steady_ms: int) -> bool:
+    return any(header.steady_ms <= steady_ms for header, _ in archive.headers()) and steady_ms <= _end_of(archive, 1)
 
 
 def _entries_until(archive: Archive, backup: Header, until_ms: int | None) -> Iterator[Sequence[Entry]]:
@@ -151,7 +157,7 @@ def _entries_until(archive: Archive, backup: Header, until_ms: int | None) -> It
                     return
             yield entries
     except Corruption:
-        if until_ms != backup.unix_ms:  # the backup alone has the data of its own time
+        if until_ms != backup.steady_ms:  # the backup alone has the data of its own time
             raise
 
 

@@ -33,8 +33,15 @@ def with_source(file: str, until_ms: int | None, work: Callable[[Source], T], cl
 
 def restore(file: str, until: datetime | None, path: Path, node_id: str, address: str, cluster_id: str = "") -> Result:
     def attempt(source: Source) -> tuple[Source, directories.Contents]:
-        later, newest = source.later or (), source.newest_timestamp
-        return source, directories.restore(source.reader, path, node_id, address, later=later, newest_timestamp=newest)
+        return source, directories.restore(
+            source.reader,
+            path,
+            node_id,
+            address,
+            later=source.later or (),
+            newest_timestamp=source.newest_timestamp,
+            corrections=source.corrections.encode(),
+        )
 
     until_ms = None if until is None else round(until.timestamp() * 1e6) // 1000
     source, made = with_source(file, until_ms, attempt, cluster_id)

@@ -11,6 +11,7 @@ from elastickv.errors import KvError
 from elastickv.thresholds import THRESHOLDS
 from tests.dynamodb_api.definitions import PLAIN, definitions, index, keys
 from tests.kit.clients.dynamo_store import DynamoStore, N, S
+from tests.kit.fakes.clock import set_back
 
 ARN = "arn:aws:dynamodb:us-east-1:123456789012:table/abc"
 ON = {"PointInTimeRecoveryEnabled": True}
@@ -186,6 +187,24 @@ def test_a_table_is_restored_to_any_moment() -> None:
     assert len(copies) > 3
     for arn, wanted in copies.items():
         assert restored(store, arn) == wanted
+
+
+def test_point_in_time_recovery_after_the_time_was_set_back(store: DynamoStore) -> None:
+    store.call("UpdateContinuousBackups", TableName="abc", PointInTimeRecoverySpecification=ON)
+    put(store, "a", "before")
+    began = store.clock.wall_ms() / 1000
+    store.clock.advance(8 * 3600 + 10)
+    put(store, "a", "wrong")
+    store.clock.advance(10)
+    set_back(store.view, store.clock, 8 * 3_600_000)
+    for value in ("after", "last"):
+        store.clock.advance(10)
+        put(store, "a", value)
+    described = store.call("DescribeContinuousBackups", TableName="abc")["ContinuousBackupsDescription"]
+    recovery = described["PointInTimeRecoveryDescription"]
+    assert (recovery["EarliestRestorableDateTime"], recovery["LatestRestorableDateTime"]) == (began, began + 40)
+    found = [restored_to(store, began + seconds)["a"] for seconds in (19, 21, 31)]
+    assert found == ["before", "wrong", "after"]
 
 
 def test_the_period_of_point_in_time_recovery(store: DynamoStore) -> None:

@@ -10,6 +10,7 @@ from elastickv.dynamodb_api.tables import streams, tables
 from elastickv.kv.view import View
 from tests.dynamodb_api.definitions import PLAIN
 from tests.kit.clusters.dynamo_node import DynamoNode
+from tests.kit.fakes.clock import set_back
 
 HOUR_MS = 3600 * 1000
 
@@ -279,3 +280,22 @@ def test_old_checkpoints_are_refused_if_an_earlier_format_may_have_trimmed(node,
     node.store.view.format_version = 3
     with pytest.raises(ClientError, match="TrimmedDataAccessException"):
         iterator(reader, arn, "AFTER_SEQUENCE_NUMBER", SequenceNumber=one)
+
+
+def test_a_stream_continues_when_the_time_is_set_back(node: DynamoNode, dynamodb: Any, reader: Any) -> None:
+    arn = make(dynamodb)
+    change(node, streams.INSERT, "too old", None, "1")
+    node.store.clock.advance(25 * 3600)
+    change(node, streams.INSERT, "wrong", None, "1")
+    node.run(lambda view: set_back(view, node.store.clock, 8 * HOUR_MS))
+    corrected = node.store.clock.wall_ms() // 1000
+    place = iterator(reader, arn)
+    node.store.clock.advance(10)
+    change(node, streams.INSERT, "after", None, "1")
+    wrong, after = (one["dynamodb"] for one in reader.get_records(ShardIterator=place)["Records"])
+    assert (wrong["Keys"]["a"]["S"], after["Keys"]["a"]["S"]) == ("wrong", "after")
+    assert wrong["SequenceNumber"] < after["SequenceNumber"]
+    assert [one["ApproximateCreationDateTime"].timestamp() for one in (wrong, after)] == [corrected, corrected + 10]
+    node.store.clock.advance(16 * 60)
+    with pytest.raises(ClientError, match="ExpiredIteratorException"):
+        reader.get_records(ShardIterator=place)

@@ -2,6 +2,10 @@
 
 from __future__ import annotations
 
+from elastickv.clock import SystemClock
+from elastickv.kv.time_corrections import Corrections
+from elastickv.kv.view import View
+
 
 class ManualClock:
     """A clock that only moves when the test changes it.
@@ -38,3 +42,23 @@ class ManualClock:
     def jump_wall(self, milliseconds: int) -> None:
         """Move only the wall clock, as an administrator or NTP would."""
         self._wall_ms += milliseconds
+
+
+class OffClock(SystemClock):
+    """The clocks of the machine, but with a wrong wall clock."""
+
+    def __init__(self, off_ms: int = 0) -> None:
+        super().__init__()
+        self.off_ms = off_ms
+
+    def wall_ms(self) -> int:
+        return super().wall_ms() + self.off_ms
+
+
+def set_back(view: View, clock: ManualClock, milliseconds: int) -> None:
+    """Do to a fake store what `elastickv correct-time` does to a node."""
+    steady_ms = clock.wall_ms() + view.corrections.lead_ms
+    clock.jump_wall(-milliseconds)
+    view.now_ms = clock.wall_ms()
+    view.corrections = Corrections((*view.corrections.steps, (steady_ms, view.now_ms)))
+    view.hybrid_clock.lead_ms = view.corrections.lead_ms

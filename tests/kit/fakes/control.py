@@ -8,7 +8,7 @@ from collections.abc import AsyncGenerator, Callable
 from dataclasses import replace
 from typing import Any
 
-from elastickv.kv.ports import Defragmented, Digest, Leader
+from elastickv.kv.ports import Defragmented, Digest, Leader, TimeCorrection
 from elastickv.observability.status import ClusterStatus, MemberStatus
 from tests.kit.fakes.store import FakeStore
 
@@ -134,7 +134,11 @@ class FakeControl:
         for part in (b"one", b"two"):
             yield part
 
-    def wall_ms(self) -> int:
+    async def correct_time(self, *, dry_run: bool = False, timeout: float | None = None) -> TimeCorrection:
+        await self._answer("correct_time", dry_run, timeout=timeout)
+        return TimeCorrection(9000, 1000)
+
+    def steady_ms(self) -> int:
         return time.time_ns() // 10**6
 
     async def entries(self, after: int) -> tuple[bytes, int]:

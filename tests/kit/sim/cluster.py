@@ -32,6 +32,7 @@ from tests.kit.sim.stream_faults import StreamFaults
 from tests.kit.sim.streams import Streams
 from tests.kit.sim.threads import SimThreads, slow_disk
 from tests.kit.sim.thresholds import ENTRY_BYTES, draw_thresholds
+from tests.kit.sim.time_corrections import TimeCorrections
 from tests.kit.sim.upgrades import Upgrades
 from tests.kit.sim.violation import Violation, logged_errors
 from tests.kit.thresholds import thresholds
@@ -103,7 +104,8 @@ class Cluster:
         self.seed = seed
         self.rng = Random(f"{seed}/{voters}")
         buffer_bytes = (0, 1500, 0, 4000, 0)[seed % 5]
-        self.profile = profile or replace(draw(self.rng, voters, seconds), upgrades=upgrades, buffer_bytes=buffer_bytes)
+        more = {"upgrades": upgrades, "buffer_bytes": buffer_bytes, "time_corrections": seed % 7 == 6 and not upgrades}
+        self.profile = profile or replace(draw(self.rng, voters, seconds), **more)
         self.thresholds = draw_thresholds(seed)
         self.entry_bytes = Random(f"entries/{seed}").choice(ENTRY_BYTES)
         self._node_class = node
@@ -147,6 +149,7 @@ class Cluster:
         self.client_loop = self._make_client_loop()
         self.fault_schedule = FaultSchedule(self, self.rng)
         self.upgrades = Upgrades(self, Random(f"upgrades/{seed}")) if self.profile.upgrades else None
+        self.time_corrections = TimeCorrections(self, Random(f"time/{seed}")) if profile.time_corrections else None
         kind = RedisClient if profile.redis else Client
         self.clients = [
             kind(self, f"c{number}", f"n{1 + number % profile.voters}", self.rng) for number in range(profile.clients)
@@ -228,6 +231,8 @@ class Cluster:
         self.fault_schedule.begin()
         if self.upgrades is not None:
             self.upgrades.begin()
+        if self.time_corrections is not None:
+            self.time_corrections.begin()
         self.world.run_until(self.profile.seconds)
         self._recover()
         self._check_history()
@@ -273,6 +278,8 @@ class Cluster:
             return self.acknowledged >= wanted and self.fault_schedule.operator.done
 
         self._wait(recovered, deadline, "clients get no answers, or the operator cannot finish")
+        if self.time_corrections is not None:
+            self._wait(lambda: self.time_corrections.done, deadline, "the time is not right on all members")
         for client in self.clients:
             client.stopped = True
         self._wait(self._all_members_agree, deadline, "the nodes do not come to the same state")

@@ -40,6 +40,8 @@ class World:
 
     def __init__(self) -> None:
         self.now = 0.0
+        self.set_back = 0.0
+        """The seconds by which all wall clocks were set back."""
         self.steps = 0
         self.turn_seconds = TURN_SECONDS
         """How long a turn of an event loop takes, and so each slice of a job."""
@@ -93,7 +95,7 @@ class NodeClock:
         return self._shown if self.stopped else self._shown + (self._world.now - self._at) * self._pace
 
     def wall_us(self) -> int:
-        return EPOCH_SECONDS * 1_000_000 + int((self._world.now + self.wall) * 1_000_000)
+        return EPOCH_SECONDS * 1_000_000 + int((self._world.now + self.wall - self._world.set_back) * 1_000_000)
 
     def wall_ms(self) -> int:
         return self.wall_us() // 1000

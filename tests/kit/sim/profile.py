@@ -53,6 +53,8 @@ class Profile:
     """--raftLeaseReads. Only without them, pauses may stop the clocks."""
     upgrades: bool = False
     """Whether nodes change their release (`tests.kit.sim.upgrades`)."""
+    time_corrections: bool = False
+    """Whether all clocks are set back (`tests.kit.sim.time_corrections`)."""
     buffer_bytes: int = 0
     """The size of the write buffer, or 0."""
     break_seconds: float = 0.0
