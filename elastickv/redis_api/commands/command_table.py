@@ -103,9 +103,9 @@ def describe(command: Command) -> list[object]:
         span.last,
         span.step,
         Members(Simple(b"@" + name.encode()) for name in categories(command)),
-        [],
-        key_specs(command),
-        [describe(sub) for sub in command.subcommands.values()],
+        Members(),
+        Members(key_specs(command)),
+        [describe(sub) for sub in command.subcommands.values()] or Members(),
     ]
 
 
@@ -185,7 +185,7 @@ def _argument(tree: Mapping[str, Any]) -> dict[bytes, object]:
         if member == "arguments":
             shown[b"arguments"] = [_argument(one) for one in value]
         elif member == "flags":
-            shown[b"flags"] = [Simple(flag.encode()) for flag in value]
+            shown[b"flags"] = Members(Simple(flag.encode()) for flag in value)
         elif isinstance(value, int):
             shown[member.encode()] = value
         else:
@@ -203,7 +203,7 @@ def document(one: Command) -> dict[bytes, object]:
         b"complexity": documented.complexity.encode(),
     }
     if documented.history:
-        shown[b"history"] = [[version.encode(), text.encode()] for version, text in documented.history]
+        shown[b"history"] = Members([version.encode(), text.encode()] for version, text in documented.history)
     if documented.arguments:
         shown[b"arguments"] = [_argument(argument) for argument in documented.arguments]
     if one.subcommands:

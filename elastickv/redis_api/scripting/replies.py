@@ -13,17 +13,14 @@ Verbatim              string          (RESP3: {verbatim_string={format=, string=
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Any, Final
-
-import hiredis
 
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import (
     Members,
     NullArray,
     Push,
-    Raw,
     Simple,
     Verbatim,
     encode,
@@ -35,6 +32,15 @@ _FLAT: Final = 1000
 """Lists of up to this many plain values are passed on Lua's stack, which is faster than building a table in Python."""
 _SMALL: Final = 256 * 1024
 _TOO_LARGE: Final = (b"ERR not enough memory", ERROR)
+_LINES: Final[dict[bytes, Callable[[bytes], object]]] = {
+    b"+": Simple,
+    b"-": RedisError,
+    b":": int,
+    b",": float,
+    b"#": lambda line: line == b"t",
+    b"_": lambda _: None,
+}
+"""The replies of one line, by their first byte."""
 
 
 def to_lua(reply: object, protocol: int, lua: LuaState) -> object:
@@ -58,7 +64,7 @@ def to_lua(reply: object, protocol: int, lua: LuaState) -> object:
         return reply.text, ERROR
     if flat is not None:
         return flat
-    value, size = _value(reply, protocol)
+    value, size = _value(reply, protocol, lua)
     if size > _SMALL and not lua.has_room(2 * size):
         return _TOO_LARGE
     return lua.table(value) if isinstance(value, list | dict) else value
@@ -85,7 +91,7 @@ def _flat(items: list[Any], protocol: int) -> tuple[object, ...] | None:
     return tuple(values) if size < _SMALL else None
 
 
-def _value(reply: object, protocol: int) -> tuple[Any, int]:  # noqa: C901
+def _value(reply: object, protocol: int, lua: LuaState) -> tuple[Any, int]:  # noqa: C901
     """Convert to nested lists and dicts for `LuaState.table`. Also returns their approximate size in Lua, in bytes."""
     if isinstance(reply, bool):
         return (reply if protocol == 3 else int(reply)), 16
@@ -107,34 +113,32 @@ def _value(reply: object, protocol: int) -> tuple[Any, int]:  # noqa: C901
         return {b"verbatim_string": {b"format": reply.format, b"string": reply.text}}, len(reply.text) + 300
     if isinstance(reply, dict):
         if protocol == 2:
-            return _list([one for pair in reply.items() for one in pair], protocol)
+            return _list([one for pair in reply.items() for one in pair], protocol, lua)
         mapping: dict[Any, Any] = {}
         size = 150
         for key, value in reply.items():
-            name, name_size = _value(key, protocol)
-            mapping[name], value_size = _value(value, protocol)
+            name, name_size = _key(key, protocol, lua)
+            mapping[name], value_size = _value(value, protocol, lua)
             size += name_size + value_size + 40
         return {b"map": mapping}, size
     if isinstance(reply, set | frozenset | Members):
         if protocol == 2:
-            return _list(reply, protocol)
+            return _list(reply, protocol, lua)
         members: dict[Any, Any] = {}
         size = 150
         for member in reply:
-            name, name_size = _value(member, protocol)
+            name, name_size = _key(member, protocol, lua)
             members[name] = True
             size += name_size + 40
         return {b"set": members}, size
     if isinstance(reply, list | tuple):
-        return _list(reply, protocol)
+        return _list(reply, protocol, lua)
     if isinstance(reply, Push):
-        return _list(reply.items, protocol)
-    if isinstance(reply, Raw):
-        return _list_or_one(reply.encoded, protocol)
-    return _value(_decoded(encode(reply, protocol)), protocol)
+        return _list(reply.items, protocol, lua)
+    return _value(_decoded(encode(reply, protocol), 0)[0], protocol, lua)
 
 
-def _list(items: Iterable[object], protocol: int) -> tuple[list[Any], int]:
+def _list(items: Iterable[object], protocol: int, lua: LuaState) -> tuple[list[Any], int]:
     values: list[Any] = []
     total = 100
     for item in items:
@@ -142,22 +146,34 @@ def _list(items: Iterable[object], protocol: int) -> tuple[list[Any], int]:
             values.append(item)
             total += len(item) + 40
             continue
-        value, size = _value(item, protocol)
+        value, size = _value(item, protocol, lua)
         values.append(value)
         total += size
     return values, total
 
 
-def _list_or_one(encoded: bytes, protocol: int) -> tuple[Any, int]:
-    return _value(_decoded(encoded), protocol)
+def _key(reply: object, protocol: int, lua: LuaState) -> tuple[object, int]:
+    """Like `_value`, for the key of a map or the member of a set, which may be a table, too."""
+    value, size = _value(reply, protocol, lua)
+    return lua.table(value) if isinstance(value, list | dict) else value, size
 
 
-def _decoded(encoded: bytes) -> object:
-    """Parse an encoded reply."""
-    reader = hiredis.Reader(replyError=_error)
-    reader.feed(encoded)
-    return reader.gets()
-
-
-def _error(text: str) -> Exception:
-    return RedisError(text.encode("utf-8", "surrogateescape"))
+def _decoded(data: bytes, at: int) -> tuple[object, int]:
+    """Return the reply that is encoded at `at`, and its end. Unlike the parsers of clients, this keeps all types."""
+    end = data.index(b"\r\n", at)
+    mark, line, at = data[at : at + 1], data[at + 1 : end], end + 2
+    if mark in _LINES:
+        return _LINES[mark](line), at
+    count = int(line)
+    if count < 0:
+        return None, at
+    if mark in b"$=":
+        text = data[at : at + count]
+        return text if mark == b"$" else Verbatim(text[:3], text[4:]), at + count + 2
+    items = []
+    for _ in range(2 * count if mark == b"%" else count):
+        item, at = _decoded(data, at)
+        items.append(item)
+    if mark == b"%":
+        return dict(zip(items[::2], items[1::2], strict=True)), at
+    return Members(items) if mark == b"~" else items, at
