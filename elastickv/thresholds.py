@@ -136,6 +136,8 @@ class Thresholds:
     """DUMP expects that a hash or set with up to this many members is small enough for the compact forms."""
     few_sketch_elements: int = _threshold(64, least=0)
     """PFADD with fewer elements uses the cached sketch."""
+    few_sketch_bytes: int = _threshold(64, least=0)
+    """Sparse sketches with fewer bytes are merged register by register."""
     hashed_together: int = _threshold(512, least=1)
     """PFADD hashes up to this many elements together."""
     fewest_hashed_together: int = _threshold(8, least=1)

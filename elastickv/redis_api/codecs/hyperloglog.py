@@ -183,6 +183,10 @@ class HyperLogLog:
     def is_sparse(self) -> bool:
         return self._dense is None
 
+    @property
+    def is_tiny(self) -> bool:
+        return self.is_sparse and self._sparse is not None and len(self._sparse) < THRESHOLDS.few_sketch_bytes
+
     def registers(self) -> bytes:
         """All registers, one byte each. Like all methods that read registers, this raises Corrupted. As in Redis, a
         damaged sketch is an error only when that matters."""
@@ -363,7 +367,11 @@ def merged(sketches: Iterable[HyperLogLog]) -> bytes:
     # Compiled, the operators & and | take four times as long for such large numbers as `and_` and `or_`.
     largest = 0
     high = b""
+    single: dict[int, int] = {}
     for sketch in sketches:
+        if sketch.is_tiny:
+            _raise_single(single, sketch._stored_runs())
+            continue
         other = sketch.number()
         if not other:  # one element in two billion has a value above 31
             high = bytes(map(max, high or bytes(REGISTERS), sketch.registers()))
@@ -372,8 +380,29 @@ def merged(sketches: Iterable[HyperLogLog]) -> bytes:
         differences = other - largest
         kept = and_(differences, _HIGHEST_BITS)
         largest += and_(differences, kept - (kept >> 5))
-    low = _unpack(largest.to_bytes(_DENSE_BYTES, "little"))
-    return bytes(map(max, low, high)) if high else low
+    low = bytearray(_unpack(largest.to_bytes(_DENSE_BYTES, "little")))
+    for index, value in single.items():
+        low[index] = max(low[index], value)
+    return bytes(map(max, low, high)) if high else bytes(low)
+
+
+def _raise_single(registers: dict[int, int], runs: bytes) -> None:
+    """Raise the registers, by their indexes, to those of a sparse form."""
+    index = at = 0
+    while at < len(runs):
+        first = runs[at]
+        at += 1
+        if first & 0x80:
+            for _ in range((first & 3) + 1):
+                registers[index] = max(registers.get(index, 0), (first >> 2 & 31) + 1)
+                index += 1
+        elif first & 0x40:
+            index += ((first & 0x3F) << 8 | (runs[at] if at < len(runs) else 0)) + 1
+            at += 1
+        else:
+            index += first + 1
+    if index != REGISTERS:
+        raise Corrupted
 
 
 def estimate(registers: bytes) -> int:

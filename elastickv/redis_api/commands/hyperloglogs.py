@@ -49,7 +49,7 @@ def _read(call: Call, names: list[bytes]) -> Iterator[HyperLogLog]:
         record = call.db.read_typed(name, RecordType.STRING)
         if record is not None:
             sketch = _known(call, record)
-            if not sketch.kept_bytes and not record.chunked:
+            if not (sketch.kept_bytes or sketch.is_tiny or record.chunked):
                 sketch.number()
                 call.databases.decoded.put(record.physical, record.raw, sketch, sketch.kept_bytes)
             yield sketch
