@@ -72,6 +72,12 @@ class Run:
             return ["refused"]
         return missed
 
+    def confirm(self, case: Case, missed: list[str]) -> list[str]:
+        """Check a case with a new miss again, later, because a slow moment can outlast all its attempts."""
+        if all(is_accepted(case, mark) for mark in missed):
+            return missed
+        return sorted({*missed} & {*self.check(case)})
+
     def _check_at(self, case: Case, size: int, title: str, undecided: Collection[str]) -> list[str]:
         small, large, reference = self._costs(case, size)
         for _ in range(self._attempts - 1):  # a busy machine has slow moments
@@ -110,8 +116,9 @@ def main() -> int:
     missed = defaultdict(list)
     with ExitStack() as servers:
         run = Run(servers, options.scale, options.attempts)
-        for case in cases:
-            for mark in run.check(case):
+        found = [(case, run.check(case)) for case in cases]
+        for case, marks in found:
+            for mark in run.confirm(case, marks):
                 missed[not is_accepted(case, mark), mark].append(case.command)
     for (new, mark), commands in sorted(missed.items()):
         print(f"{'NEW' if new else 'accepted'}, {mark}: {len(commands)} cases of {' '.join(dict.fromkeys(commands))}")

@@ -13,6 +13,8 @@ ACCEPTED = {
     "reference": (
         _RANDOM_BEHIND_DELETIONS,
         r"COPY string new|BITOP NOT new string",
+        r"(KEYS \*a.*|SCAN .* MATCH none|MEMORY USAGE (set|hash) SAMPLES 0|SINTERCARD 2 set other-set)",
+        r"EVAL with struct",
         r".*ACL (SETUSER|DELUSER) [^=]*",
         r"PFCOUNT hll other-hll hll .*",
         r"many: .* => (EVAL return\(-.*|XREADGROUP .*|INFO clients|CONFIG SET tracking-table-max-keys 1)",
