@@ -131,7 +131,8 @@ class ClusterClock:
         self._peers.clear()
         self._ahead_since = None
         ahead = self._leaders_time.best - self._offset(now)
-        if ahead > 0 or not self._known:
+        # A leader that has just started may have chosen a much earlier time than the one that this node still has.
+        if ahead > 0 or ahead < -_STEADY_SECONDS or not self._known:
             self._jump(ahead)
             ahead = 0.0
         self._known = True

@@ -97,6 +97,14 @@ def test_a_new_leader_continues_the_time_of_the_previous_one_even_if_its_own_was
     assert 2_950 <= deadline - far.time.wall_ms() <= 3_100
 
 
+def test_a_follower_that_is_far_ahead_takes_the_time_of_its_leader() -> None:
+    """Otherwise it would keep a wrong time for ten times the error, which no correction of the cluster time changes."""
+    follower = Machine("n1")
+    follower.time.follow_leader_clock(1, START + 3_600_000)
+    follower.time.follow_leader_clock(2, START)
+    assert follower.off(START) == 0
+
+
 def test_the_first_leader_takes_the_time_of_the_majority() -> None:
     """As after a restart of the whole cluster, when the log ends at an earlier time."""
     wrong = Machine("n1", off_ms=DECADES)
