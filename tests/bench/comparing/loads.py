@@ -82,8 +82,8 @@ def _redis_benchmark(options: Sequence[str], endpoint: Endpoint, requests: int) 
     return float(row["p50_latency_ms"])
 
 
-def command(name: str, clients: int = CLIENTS, *, pipeline: int = 1, secured: bool = False) -> Load:
-    options = ["-c", str(clients), "-P", str(pipeline), "-d", str(VALUE_BYTES), "-r", str(KEYS)]
+def command(name: str, clients: int = CLIENTS, *, pipeline: int = 1, secured: bool = False, keys: int = KEYS) -> Load:
+    options = ["-c", str(clients), "-P", str(pipeline), "-d", str(VALUE_BYTES), "-r", str(keys)]
     options += ["XADD", "stream:__rand_int__", "*", "field", "x" * VALUE_BYTES] if name == "XADD" else ["-t", name]
     name += f" -P {pipeline}" * (pipeline > 1) + " with TLS and ACL" * secured
     return Load(
