@@ -18,6 +18,7 @@ from collections import deque
 from collections.abc import Callable
 from random import Random
 
+from elastickv.errors import NotServing
 from elastickv.kv.jobs import Job
 from elastickv.kv.view import View
 from elastickv.redis_api.codecs.pieces import Pieces, pieces
@@ -131,7 +132,7 @@ class Writing(RequestJob):
             state.view.now_ms = self._now_ms
             state.suspended_ns += state.stopwatch_ns() - self._left_at
             state.databases.dirty = self._dirty or {}
-            state.users.reload()
+            self._reload_users()
 
     def leave(self) -> None:
         super().leave()
@@ -140,7 +141,7 @@ class Writing(RequestJob):
             # The other APIs propose batches meanwhile, and clients log in.
             self._dirty, state.databases.dirty = state.databases.dirty, {}
             dependency = state.view.dependency
-            state.users.reload()
+            self._reload_users()
             state.view.dependency = dependency
             state.some_wait = True
             self._left_at = state.stopwatch_ns()
@@ -152,6 +153,12 @@ class Writing(RequestJob):
             state.deferred.popleft()()
         if state.users_changed:
             state.users.announce(self.call.session)
+
+    def _reload_users(self) -> None:
+        try:
+            self.state.users.reload()
+        except NotServing as damage:
+            self.abort(damage)
 
     def discard(self) -> None:
         self.state.deferred.clear()
