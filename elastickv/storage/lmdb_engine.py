@@ -147,9 +147,9 @@ class LmdbEngine:
 
         def body(transaction: WriteTransaction) -> None:
             data = self._environment.handle(DATA)
-            for start, end in batch.ranges:
-                delete_range(transaction, data, start, end)
             bound = self._mark(transaction)[0]
+            for start, end in batch.ranges:
+                delete_range(transaction, data, start, end, bound)
             if version >= FORMAT_VERSION and (batch.adds_checksums or not transaction.stat(data)["entries"]):
                 bound = _add_checksums(transaction, data, bound)
             put_sorted(transaction, data, batch.puts, bound)
@@ -202,18 +202,20 @@ class LmdbEngine:
             transaction.abort()
 
 
-def delete_range(transaction: WriteTransaction, database: lmdb._Database, start: bytes, end: bytes) -> None:
+def delete_range(
+    transaction: WriteTransaction, database: lmdb._Database, start: bytes, end: bytes, bound: bytes
+) -> None:
     if not start and not end:
         transaction.drop(database, delete=False)
         return
-    with transaction.cursor(database) as cursor:
+    records = Records(transaction, bound, database)
+    with records.cursor as cursor:
+        records.get(end)  # the edges are tested, because a damaged key may be on the wrong side of one
+        records.get(start)
         found = seek(cursor, start)
-        if not end:
-            while found:
-                found = cursor.delete()
-            return
-        while found and cursor.key() < end:
+        while found and (not end or cursor.key() < end):
             found = cursor.delete() and bool(cursor.key())
+        records.find(start)  # and one within the range ends the loop too early
 
 
 def _add_checksums(transaction: WriteTransaction, database: lmdb._Database, bound: bytes) -> bytes:
@@ -237,20 +239,14 @@ def put_sorted(
 ) -> None:
     """Write the puts in chunks that are sorted by key, which is the fastest order for a B+ tree. Those before `bound`
     get checksums."""
-    with transaction.cursor(database) as cursor:
+    records = Records(transaction, bound, database)
+    with records.cursor as cursor:
         rest = iter(puts)
         while keys := list(islice(rest, THRESHOLDS.engine_sorted_puts)):
             keys.sort()
-            pairs: list[tuple[bytes, bytes]] = []
-            size = 0
             for key in keys:
-                value = puts[key]
-                if value is None:
-                    transaction.delete(key, db=database)
-                    continue
-                pairs.append((key, with_checksum(key, value) if bound is ALL_KEYS or key < bound else value))
-                size += len(value)
-                if size >= THRESHOLDS.commit_bytes:  # the values with checksums are copies
-                    cursor.putmulti(pairs)
-                    pairs, size = [], 0
-            cursor.putmulti(pairs)
+                value, found = puts[key], records.find(key)
+                if value is not None:
+                    cursor.put(key, with_checksum(key, value) if bound is ALL_KEYS or key < bound else value)
+                elif found:
+                    cursor.delete()

@@ -2,7 +2,7 @@
 
 A damaged key, in a leaf or in a branch page, misleads searches. Such a search ends beside that key, or between two
 records that do not enclose the wanted one. So a key is only missing, and a scan only begins, where the records on both
-sides are sound and in order.
+sides are sound and in order. Writes test this, too, because a new record beside a damaged one would hide it.
 """
 
 from __future__ import annotations
@@ -22,23 +22,27 @@ from elastickv.thresholds import THRESHOLDS
 class Records:
     """Its methods raise lmdb.Error and Corruption."""
 
-    def __init__(self, transaction: ReadTransaction, bound: bytes) -> None:
-        """The records before `bound` have checksums."""
+    def __init__(self, transaction: ReadTransaction, bound: bytes, database: lmdb._Database | None = None) -> None:
+        """The records before `bound` have checksums. Without `database`, that of the transaction is read."""
         self.transaction = transaction
         self.bound = bound
-        self._cursor = transaction.cursor()
+        self.cursor = transaction.cursor(database)
         self._large_neighbours: set[bytes] = set()
         """Their checksums were right. Without this, each of many misses could copy the same large value."""
 
     def get(self, key: bytes) -> bytes | None:
-        cursor = self._cursor
+        return self._value(key, self.cursor.value()) if self.find(key) else None
+
+    def find(self, key: bytes) -> bool:
+        """Move `cursor` to a record, or make sure that there is none."""
+        cursor = self.cursor
         found = seek(cursor, key)
         if found and cursor.key() == key:
-            return self._value(key, cursor.value())
+            return True
         if self.bound:
             self._test_after(cursor, key, found)
             self._test_before(cursor, key, found)
-        return None
+        return False
 
     def scan_up(self, start: bytes, end: bytes) -> Iterator[tuple[bytes, bytes]]:
         cursor = self.transaction.cursor()

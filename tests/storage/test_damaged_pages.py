@@ -66,6 +66,31 @@ def test_a_damaged_key_hides_no_record(tmp_path: Path, file: StateFile, kind: st
             assert "damaged" in outcomes or kind == "branch"  # a search may be misled and still arrive
 
 
+@pytest.mark.parametrize("letter", [b"a", b"z"])
+@pytest.mark.parametrize("kind", ["branch", "leaf"])
+@pytest.mark.parametrize("change", ["insert", "overwrite", "delete", "range"])
+def test_a_damaged_key_misleads_no_write(
+    tmp_path: Path, file: StateFile, kind: str, letter: bytes, change: str
+) -> None:
+    nodes = max((list(file.nodes(page)) for page, found in file.pages().items() if found == kind), key=len)
+    at = nodes[len(nodes) // 2] + 8
+    number = int(file.content[at + 4 : at + 7])
+    for first in range(number - 6, number + 3):
+        keys = list(RECORDS)[first : first + 4]
+        changes = {
+            "insert": dict.fromkeys([key + b"!" for key in keys], b"new"),
+            "overwrite": dict.fromkeys(keys, b"new"),
+        }.get(change, dict.fromkeys(keys))
+        batch = WriteBatch(Applied(2, 1), *(({}, [(keys[0], keys[-1] + b"!")]) if change == "range" else [changes]))
+        file.path.write_bytes(file.content)
+        file.write(at, letter)
+        with closing(LmdbEngine(tmp_path)) as engine, suppress(DamagedState):
+            engine.write(batch)
+            engine.refresh()
+            for (key, value), way in product((RECORDS | changes).items(), ("get", "up")):
+                assert read(engine, way, key) in (value, "damaged"), (first, key, way)
+
+
 def read(reader: ReadView, way: str, key: bytes) -> bytes | str | None:
     try:
         return reader.get(key) if way == "get" else dict(reader.scan(key, key + b"!", reverse=way == "down")).get(key)
