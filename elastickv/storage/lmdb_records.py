@@ -8,6 +8,7 @@ sides are sound and in order. Writes test this, too, because a new record beside
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 
 import lmdb
 
@@ -27,11 +28,18 @@ class Records:
         self.transaction = transaction
         self.bound = bound
         self.cursor = transaction.cursor(database)
+        self._get = transaction.get if database is None else partial(transaction.get, db=database)
+        self._last_found = False
         self._large_neighbours: set[bytes] = set()
         """Their checksums were right. Without this, each of many misses could copy the same large value."""
 
     def get(self, key: bytes) -> bytes | None:
-        return self._value(key, self.cursor.value()) if self.find(key) else None
+        if self._last_found and key:  # this call is faster for a hit, but after a miss the cursor must search again
+            stored = self._get(key)
+            if stored is not None:
+                return self._value(key, stored)
+        self._last_found = self.find(key)
+        return self._value(key, self.cursor.value()) if self._last_found else None
 
     def find(self, key: bytes) -> bool:
         """Move `cursor` to a record, or make sure that there is none."""
