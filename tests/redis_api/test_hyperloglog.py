@@ -120,18 +120,18 @@ def test_half_a_run_of_zeros_at_the_end_reads_as_if_a_zero_byte_came_next() -> N
     assert sketch.runs() == [(0, 16383, 2), (0, 1, 2)]
 
 
-@pytest.mark.parametrize("seed", range(3))
-def test_tiny_sketches_are_merged_like_others_without_being_expanded(seed: int) -> None:
-    rng = Random(seed)
-    stored = []
+@pytest.mark.parametrize("parsed", [False, True])
+def test_tiny_sketches_are_merged_like_others_without_being_expanded(parsed: bool) -> None:
+    rng = Random(parsed)
+    sketches = []
     for count in (0, 1, 5, 10, 400):
         sketch = HyperLogLog()
         for _ in range(count):
             sketch.raise_register(rng.choice([0, 1, 2, 3, 70, 16383, rng.randrange(16384)]), rng.randint(1, 3), 3000)
-        stored.append(sketch.to_bytes())
-    sketches = [HyperLogLog.parse(one) for one in stored]
+        sketches.append(HyperLogLog.parse(sketch.to_bytes()) if parsed else sketch)
     assert merged(sketches) == bytes(map(max, *(one.registers() for one in sketches)))
     assert [bool(one.kept_bytes) for one in sketches] == [False] * 4 + [True]
-    for damaged in (stored[2][:-1], stored[2] + b"\x80", stored[2] + b"\x40"):
+    stored = sketches[2].to_bytes()
+    for damaged in (stored[:-1], stored + b"\x80", stored + b"\x40"):
         with pytest.raises(Corrupted):
             merged([HyperLogLog.parse(damaged)])

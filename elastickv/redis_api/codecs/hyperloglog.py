@@ -185,7 +185,8 @@ class HyperLogLog:
 
     @property
     def is_tiny(self) -> bool:
-        return self.is_sparse and self._sparse is not None and len(self._sparse) < THRESHOLDS.few_sketch_bytes
+        size = self._size - HEADER_SIZE if self._sparse is None else len(self._sparse)
+        return self.is_sparse and size < THRESHOLDS.few_sketch_bytes
 
     def registers(self) -> bytes:
         """All registers, one byte each. Like all methods that read registers, this raises Corrupted. As in Redis, a
