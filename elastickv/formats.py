@@ -38,6 +38,7 @@ FORMATS: Final = {
         "0.3.0",
         "Links between nodes have pings, and channels for all traffic besides Raft. "
         "DynamoDB streams have tags, and the number of their last trimmed record. "
+        "Forwarded Redis requests have the client's limit for replies, and its NO-EVICT. "
         "New nodes promise one node that it may create the cluster. "
         "Corrections of the cluster time, also in the headers of backups. "
         "Checksums in the state, regular comparisons of the data, and requests to repair a damaged state.",

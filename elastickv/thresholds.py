@@ -36,6 +36,8 @@ class Thresholds:
     """A large reply is encoded, written and freed in such pieces."""
     turn_commands: int = _threshold(1000, least=1)
     """Commands of the backlog that the hot loop is given at a time."""
+    turn_reply_bytes: int = _threshold(1 << 20, least=0)
+    """It stops after replies of this size, because the client may not read them."""
     single_command_bytes: int = _threshold(512, least=0)
     """Input up to this size is first parsed as one command."""
     backlog_commands: int = _threshold(1024, least=0)
@@ -63,6 +65,10 @@ class Thresholds:
     """So many keys are invalidated in one turn after `tracking-table-max-keys` was lowered."""
     few_key_patterns: int = _threshold(32, least=0)
     """Up to this many patterns of a user are compared with a key one by one."""
+    budget_steps: int = _threshold(16, least=1)
+    """While clients nearly use up their budget of memory, they are counted again after this fraction of it."""
+    idle_command_bytes: int = _threshold(64 << 10, least=0)
+    """After more input, an idle client keeps only the name of its last command."""
     often_read_records: int = _threshold(4096, least=1)
     """The size of the cache of `View.get_often`."""
 

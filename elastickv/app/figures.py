@@ -107,6 +107,10 @@ class Figures:
         metrics.register_value(m.DYNAMODB_CLIENTS, lambda: len(parts.dynamo.context.connections))
         metrics.register_value(m.DYNAMODB_CONNECTIONS, lambda: figures.connections)
         metrics.register_value(m.DYNAMODB_CONNECTIONS_REJECTED, lambda: figures.rejected)
+        budget = parts.budget
+        metrics.register_value(m.CLIENTS_MEMORY, budget.used)
+        metrics.register_value(m.CLIENTS_MEMORY_LIMIT, lambda: budget.setting)
+        metrics.register_value(m.CLIENTS_SHED, lambda: budget.shed_count)
         relay = parts.relay.client
         metrics.register_value(m.RELAY_STREAMS, lambda: relay.streams)
         metrics.register_value(m.RELAY_INTERRUPTED, lambda: relay.recovered, "recovered")

@@ -6,18 +6,21 @@ import asyncio
 import hmac
 import random
 from collections.abc import Awaitable, Callable
+from dataclasses import replace
 
 from elastickv import __version__, format_0
+from elastickv.app.memory import Shares
 from elastickv.app.readiness import Readiness
 from elastickv.app.soundness import Soundness
 from elastickv.clock import SystemClock
 from elastickv.config import Settings, TlsSettings
 from elastickv.dynamodb_api.server import DynamoServer
+from elastickv.grpc_api.calls import holding
 from elastickv.grpc_api.server import GrpcServer
 from elastickv.kv.keyspace import BACKUP_KEY, read_u64
 from elastickv.metadata.events import EVENTS_KEY, EventLog
 from elastickv.network.tls import Tls, TlsFiles
-from elastickv.observability.memory import total_memory
+from elastickv.observability.memory import own_memory, total_memory
 from elastickv.observability.sources import GrpcCounts
 from elastickv.observability.status import Facts
 from elastickv.pb.console_pb2 import ObserveRequest
@@ -30,7 +33,7 @@ from elastickv.runtime.control import GroupControl
 from elastickv.runtime.disk_space import snapshot_reserve
 from elastickv.runtime.group import Group
 from elastickv.runtime.replica import Replica
-from elastickv.runtime.settings import BUFFER_SECONDS, FLUSH_SECONDS, MEMTABLE_BYTES, GroupSettings, memtable_most_bytes
+from elastickv.runtime.settings import BUFFER_SECONDS, FLUSH_SECONDS, GroupSettings
 from elastickv.runtime.store import GroupStore
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.transport.settings import TransportSettings
@@ -50,14 +53,17 @@ class Parts:
         """`shutdown` is called at an administrator's request. `figures` answers the consoles of other nodes."""
         self.settings = settings
         raft = settings.raft
+        shares = Shares(total_memory())
         self.tls = _tls(settings.tls, raft.id)
         self.transport: TcpTransport
-        self.group = self._open_group(_group_settings(settings), loop, rng)
+        self.group = self._open_group(_group_settings(settings, shares), loop, rng)
         self.replica = self.group.replica
         self.data_dir = self.replica.data_dir
-        self.port = SharedPort(self.transport.accept, self.tls)
         clock = self.replica.clock
         self.store = GroupStore(self.group)
+        self.budget = self.store.budget
+        self._limit_memory(shares)
+        self.port = SharedPort(self.transport.accept, self.tls, self.budget)
         self.comparisons = Comparisons(self.group, self.transport, settings.storage.compare_interval)
         self.soundness = Soundness(self.group, self.comparisons, settings.storage.compare_interval)
         self.warnings = [*settings.warnings, *format_0.warnings(self.data_dir)]
@@ -86,8 +92,10 @@ class Parts:
             client=self.port.client,
             certificate=self.port.certificate,
             tls=self.tls,
+            hold=holding(self.port.hold),
         )
         self.databases = Databases(self.replica.view, settings.redis.databases, random.Random(rng.getrandbits(64)))
+        self.databases.trees.most_bytes = shares.trees
         facts = NodeFacts(
             id=raft.id,
             raft_address=str(settings.grpc.address),
@@ -101,8 +109,9 @@ class Parts:
             shutdown_timeout=settings.node.shutdown_timeout,
             tls=self.tls,
         )
+        redis = replace(settings.redis, script_memory=settings.redis.script_memory or shares.scripts)
         self.redis = RedisServer(
-            settings.redis, facts, self.store, self.control, self.relay, self.transport, self.databases, clock
+            redis, facts, self.store, self.control, self.relay, self.transport, self.databases, clock
         )
         self.dynamo = DynamoServer(
             settings.dynamo,
@@ -130,6 +139,11 @@ class Parts:
         )
         self.transport = TcpTransport(data_dir.incoming_dir, rng, limits)
         return Group(Replica(settings, data_dir, SystemClock(), loop, rng), self.transport)
+
+    def _limit_memory(self, shares: Shares) -> None:
+        given = self.settings.node.maxmemory_clients
+        self.budget.set_limit(shares.clients if given is None else given)
+        self.budget.resident, self.budget.most_resident = own_memory(), shares.process
 
     def _redis_secret(self) -> bytes:
         """The secret with which nodes authenticate to each other's Redis listener.
@@ -164,7 +178,7 @@ class Parts:
         self.backup_ms = read_u64(value) if value else 0
 
 
-def _group_settings(settings: Settings) -> GroupSettings:
+def _group_settings(settings: Settings, shares: Shares) -> GroupSettings:
     raft, storage = settings.raft, settings.storage
     return GroupSettings(
         node_id=raft.id,
@@ -187,8 +201,8 @@ def _group_settings(settings: Settings) -> GroupSettings:
         log_retain_bytes=raft.log_retain_bytes,
         flush_interval=storage.flush_interval or FLUSH_SECONDS,
         buffer_seconds=storage.flush_interval or BUFFER_SECONDS,
-        memtable_bytes=storage.memtable_bytes or MEMTABLE_BYTES,
-        memtable_most_bytes=0 if storage.memtable_bytes else memtable_most_bytes(total_memory()),
+        memtable_bytes=storage.memtable_bytes or shares.memtable,
+        memtable_most_bytes=0 if storage.memtable_bytes else shares.write_buffer,
         disk_reserve_bytes=settings.storage.reserve_bytes,
         map_bytes=settings.storage.map_bytes,
     )

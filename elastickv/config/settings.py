@@ -302,12 +302,12 @@ class RedisSettings:
         "5000",
         "milliseconds after which a running script can be killed and other clients get BUSY errors, as in redis.conf",
     )
-    script_memory: int = flag(
+    script_memory: int | None = flag(
         "redisScriptMemory",
-        size(least=16 << 20, most=1 << 36),
-        "256mb",
+        optional(size(least=16 << 20, most=1 << 36)),
+        "",
         "memory limit for all scripts and functions together; while they use more than half of it, they cannot call "
-        "commands",
+        "commands. Without this flag: 256mb, or a quarter of the memory if that is less",
     )
     sentinel_masters: tuple[str, ...] = flag(
         "redisSentinelMasters",
@@ -475,10 +475,10 @@ class StorageSettings:
         "storageMemtableBytes",
         optional(size(least=1 << 20, most=1 << 36)),
         "",
-        "size of the applied changes in memory at which they are written earlier. Without this flag: 32mb, or half "
-        "the size of the state if that is more, up to 256mb and a sixteenth of the memory. When the disk is so slow "
-        "that eight times this size (without the flag, 256mb) waits for it, further writes of Redis clients wait, but "
-        "reads do not",
+        "size of the applied changes in memory at which they are written earlier. Without this flag: 32mb or a "
+        "64th of the memory, whichever is less; with a large state, half its size, up to 256mb and a sixteenth of the "
+        "memory. When the disk is so slow that eight times the first size waits for it, further writes of Redis "
+        "clients wait, but reads do not",
     )
     compare_interval: float = flag(
         "storageCompareInterval",
@@ -552,6 +552,14 @@ class NodeSettings:
         duration(least=0.05, most=3600),
         "5s",
         "how long a request waits for a leader or a majority before it fails",
+    )
+    maxmemory_clients: int | None = flag(
+        "maxmemoryClients",
+        optional(size(least=0)),
+        "",
+        "memory that the clients of all APIs together may make this node hold; beyond it, the largest is disconnected, "
+        "as with maxmemory-clients in redis.conf. 0 is no limit. Without this flag: a quarter of the memory of the "
+        "container or machine",
     )
     drain_time: float = flag(
         "drainTime",

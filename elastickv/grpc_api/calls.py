@@ -19,7 +19,7 @@ import secrets
 import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping
 from contextlib import aclosing
-from typing import Any, Final
+from typing import Any, Final, cast
 
 import grpc
 import grpc.aio
@@ -48,6 +48,8 @@ MARGIN: Final = 0.1
 that the client receives the reason for a failure and not only DEADLINE_EXCEEDED."""
 
 SMALL_BYTES: Final = 64 << 10
+SMALL_RESPONSE_BYTES: Final = 8 << 10
+"""A smaller response is part of what each call counts against the budget of clients."""
 MAX_FIELDS: Final = 16_384
 """A request of more than `SMALL_BYTES` may have this many fields, counting each element of a list."""
 
@@ -104,6 +106,26 @@ def ignore(method: str, code: str, ns: int | None) -> None:
     """Do not count the call."""
 
 
+Hold = Callable[[Context, int], None]
+"""Counts so much memory against the client until its call has ended. Raises KvError if it may not have it."""
+
+
+def unlimited(context: Context, size: int) -> None:
+    """Count nothing."""
+
+
+def holding(hold: Callable[[str, int], Callable[[], None] | None]) -> Hold:
+    """`hold` gets the name of the client's connection. It returns what ends the count, or None if it is refused."""
+
+    def count(context: Context, size: int) -> None:
+        release = hold(context.peer(), size)
+        if release is None:
+            raise KvError(Fault.OVERLOAD, "the client was closed, because the node has no memory left for it")
+        cast(Any, context).add_done_callback(lambda _: release())
+
+    return count
+
+
 def service(
     descriptor: ServiceDescriptor,
     methods: Methods,
@@ -113,6 +135,7 @@ def service(
     authorize: Authorize = allow,
     performed: Performed = forget,
     interrupted: Performed = forget,
+    hold: Hold = unlimited,
 ) -> dict[str, grpc.RpcMethodHandler[Any, Any]]:
     """Create the handlers of a service. Raises ValueError unless `methods` has exactly the service's RPCs.
 
@@ -124,7 +147,7 @@ def service(
     if difference and not descriptor.full_name.startswith("grpc."):
         raise ValueError(f"{descriptor.full_name}: RPCs and methods differ in {sorted(difference)}")
     return {
-        name: _handler(descriptor.methods_by_name[name], run, limit, finished, authorize, performed, interrupted)
+        name: _handler(descriptor.methods_by_name[name], run, limit, finished, authorize, performed, interrupted, hold)
         for name, run in methods.items()
         if name not in difference
     }
@@ -167,16 +190,18 @@ def _handler(
     authorize: Authorize,
     performed: Performed,
     interrupted: Performed,
+    hold: Hold,
 ) -> grpc.RpcMethodHandler[Any, Any]:
     path = f"/{method.containing_service.full_name}/{method.name}"
     parse = GetMessageClass(method.input_type).FromString
 
-    async def unary(data: bytes, context: Context) -> Message:
+    async def unary(data: bytes, context: Context) -> bytes:
         async with _Call(path, context, limit, finished, measured=not is_forwarded(context)):
             # This check comes before parsing: a parsed list of empty messages takes a hundred times as much memory.
             await authorize(path, context)
             if len(data) > SMALL_BYTES:
                 _check_fields(data)
+                hold(context, 2 * len(data))  # parsed, and in the view or the relay
             try:
                 request = parse(data)
             except DecodeError:
@@ -188,7 +213,10 @@ def _handler(
                     interrupted(path, request, context)
                 raise
             performed(path, request, context)
-            return response
+            encoded = response.SerializeToString()
+            if len(encoded) > SMALL_RESPONSE_BYTES:
+                hold(context, 2 * len(encoded))  # grpcio has a copy
+            return encoded
 
     # This is not a generator, because gRPC does not close the generator when the client disconnects.
     async def stream(request: Any, context: Context) -> None:
@@ -200,7 +228,7 @@ def _handler(
                     await context.write(message)
 
     if not method.server_streaming:
-        return grpc.unary_unary_rpc_method_handler(unary, None, serialize)
+        return grpc.unary_unary_rpc_method_handler(unary)
     if not method.client_streaming:
         return grpc.unary_stream_rpc_method_handler(stream, parse, serialize)
     return grpc.stream_stream_rpc_method_handler(stream, parse, serialize)

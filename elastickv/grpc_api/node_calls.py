@@ -133,7 +133,7 @@ class NodeCalls:
                 await abort(context, KvError(Fault.SHUTTING_DOWN, "this node is stopping; nothing was done"))
             if (handler := self.handlers.get(end.head["path"])) is None:
                 await context.abort(grpc.StatusCode.UNIMPLEMENTED, "this node does not know the method")
-            end.send((await handler(bytes(end.body), context)).SerializeToString())
+            end.send(await handler(bytes(end.body), context))
 
     async def stop(self, grace: float) -> None:
         """Like `GrpcServer.stop`."""

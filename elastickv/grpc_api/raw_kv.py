@@ -6,6 +6,7 @@ same timestamp, so the result is a consistent snapshot.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from functools import partial
 from typing import Any, Final
 
@@ -15,6 +16,7 @@ from elastickv.grpc_api.errors import Context
 from elastickv.grpc_api.forwarding import Method
 from elastickv.grpc_api.leader_calls import LeaderCalls
 from elastickv.kv import raw, transactions
+from elastickv.kv.jobs import NO_MEMORY
 from elastickv.kv.ports import ClusterControl, Store
 from elastickv.kv.view import View
 from elastickv.pb import rawkv_pb2 as pb
@@ -24,12 +26,34 @@ RESPONSE_OVERHEAD: Final = 64 << 10
 """Bytes of a response that are reserved for other things than pairs."""
 PAIR_BYTES: Final = 24
 """An upper limit for the bytes of a pair besides its key and value."""
+_COPIES: Final = 3
+"""The pairs of a scan are also in its response, and in the bytes of that."""
 
 _PUT = Method("/RawKV/RawPut", pb.RawPutResponse, write=True)
 _GET = Method("/RawKV/RawGet", pb.RawGetResponse, write=False)
 _DELETE = Method("/RawKV/RawDelete", pb.RawDeleteResponse, write=True)
 _LATEST = Method("/RawKV/RawLatestCommitTS", pb.RawLatestCommitTSResponse, write=False)
 _SCAN = Method("/RawKV/RawScanAt", pb.RawScanAtResponse, write=False)
+
+
+class _Scan:
+    """What a scan has read. Implements `process.budget.Holder`."""
+
+    def __init__(self) -> None:
+        self.pairs: list[tuple[bytes, bytes]] = []
+        self.size = PAIR_BYTES
+        self.dropped = False
+
+    def held_bytes(self) -> int:
+        return 0 if self.dropped else self.size
+
+    def is_protected(self) -> bool:
+        return False
+
+    def shed(self) -> str:
+        self.pairs.clear()
+        self.dropped = True
+        return "a scan of gRPC was aborted"
 
 
 class RawKv:
@@ -53,6 +77,8 @@ class RawKv:
         self._max_response_bytes = max_message_bytes - RESPONSE_OVERHEAD
         self.retention_ms = round(retention_seconds * 1000)
         self._keys_per_turn = keys_per_turn
+        self._scans: dict[_Scan, None] = {}
+        store.budget.sources.append(lambda: self._scans)
         self._put = calls.add(_PUT, _put)
         self._get = calls.add(_GET, self._read)
         self._delete = calls.add(_DELETE, _delete)
@@ -117,9 +143,25 @@ class RawKv:
         return await self._scan_at(request, context)
 
     async def _scan(self, request: pb.RawScanAtRequest, timeout: float) -> pb.RawScanAtResponse:
-        pairs: list[tuple[bytes, bytes]] = []
+        scan = _Scan()
+        self._scans[scan] = None
+        try:
+            return await self._read_pairs(scan, request, timeout)
+        finally:
+            del self._scans[scan]
+
+    def _read_page(self, scan: _Scan, read: Callable[[View], raw.Page], view: View) -> raw.Page:
+        page = read(view)
+        scan.pairs += page.pairs
+        page.pairs.clear()  # so that `shed` frees them
+        scan.size += _COPIES * page.size
+        self._store.budget.note(_COPIES * page.size)
+        return page
+
+    async def _read_pairs(self, scan: _Scan, request: pb.RawScanAtRequest, timeout: float) -> pb.RawScanAtResponse:
+        pairs = scan.pairs
         start, end, ts = request.start_key, request.end_key, request.ts
-        remaining_bytes = self._max_response_bytes
+        remaining_bytes = min(self._max_response_bytes, self._store.budget.limit // _COPIES)
         while True:
             body = partial(
                 raw.scan,
@@ -134,8 +176,9 @@ class RawKv:
                 pair_bytes=PAIR_BYTES,
                 retention_ms=self.retention_ms,
             )
-            page = await self._store.execute(body, timeout=timeout)
-            pairs += page.pairs
+            page = await self._store.execute(partial(self._read_page, scan, body), timeout=timeout)
+            if scan.dropped:
+                raise KvError(Fault.OVERLOAD, NO_MEMORY)
             remaining_bytes -= page.size
             if page.resume is None:
                 return pb.RawScanAtResponse(kv=[pb.RawKVPair(key=key, value=value) for key, value in pairs])

@@ -28,10 +28,11 @@ from elastickv.config import GrpcSettings
 from elastickv.grpc_api import access_keys
 from elastickv.grpc_api.access import Access, Tokens, client_of_grpc, read_tokens
 from elastickv.grpc_api.admin import AdminLimits, RaftAdmin
-from elastickv.grpc_api.calls import CallLimit, Finished, Methods, ignore, service
+from elastickv.grpc_api.calls import CallLimit, Finished, Hold, Methods, ignore, service, unlimited
 from elastickv.grpc_api.console_carrier import ConsoleCarrier, Figures, no_figures
 from elastickv.grpc_api.distribution import Distribution
 from elastickv.grpc_api.dynamodb_carrier import DynamoDbCarrier, Serve, no_dynamodb
+from elastickv.grpc_api.errors import Context
 from elastickv.grpc_api.forwarding import Forwarder
 from elastickv.grpc_api.futures import Futures
 from elastickv.grpc_api.health import Health
@@ -47,10 +48,13 @@ from elastickv.network.nodes import Network
 from elastickv.network.tls import Certificate, Tls
 from elastickv.observability import health
 from elastickv.pb import console_pb2, distribution_pb2, dynamodb_pb2, raftadmin_pb2, rawkv_pb2, transactionalkv_pb2
+from elastickv.process.budget import FREEING_SECONDS
 from elastickv.process.tasks import cancel
 from elastickv.relay import Relay
 
 log = logging.getLogger(__name__)
+# grpcio reports it as an error, with a traceback, when a connection ends while a response is being sent.
+logging.getLogger("grpc._cython.cygrpc").addFilter(lambda record: "ExecuteBatchError" not in str(record.msg))
 
 ADMIN_CALLS: Final = 1024
 """The limit of administration calls in progress. Most of them are calls of Await."""
@@ -80,6 +84,7 @@ class GrpcServer:
         client: Callable[[str], str] = client_of_grpc,
         certificate: Callable[[str], Certificate] = lambda _: Certificate(),
         tls: Tls | None = None,
+        hold: Hold = unlimited,
     ) -> None:
         """
         - `finished` is called after every call.
@@ -89,9 +94,12 @@ class GrpcServer:
         - `secret` returns the cluster secret, or nothing while the node has none.
         - `client` returns the address of a client, such as 10.0.0.1:4711, for the name that gRPC gives its connection,
           and `certificate` its certificate.
+        - `hold` counts large requests and responses against their client.
         """
         self._settings = settings
         self._finished = finished
+        self._hold = hold
+        self._budget = store.budget
         self._network = network
         self._node_calls = NodeCalls(tls)
         limits = replace(admin_limits or AdminLimits(), request_timeout=request_timeout)
@@ -154,6 +162,11 @@ class GrpcServer:
         before, self._access.tokens = self._access.tokens, tokens
         return before != tokens
 
+    async def _admit(self, path: str, context: Context) -> None:
+        await self._access.check(path, context)
+        while self._budget.crowded:  # noqa: ASYNC110
+            await asyncio.sleep(FREEING_SECONDS)
+
     async def start(self) -> int:
         """Start the server and return its port on 127.0.0.1."""
         options = {
@@ -174,12 +187,12 @@ class GrpcServer:
         handlers = partial(
             service,
             finished=self._finished,
-            authorize=self._access.check,
+            authorize=self._admit,
             performed=self._access.record,
             interrupted=partial(self._access.record, outcome="unknown"),
         )
         for descriptor, methods, limit in self._services:
-            for_clients = handlers(descriptor, methods, CallLimit(limit))
+            for_clients = handlers(descriptor, methods, CallLimit(limit), hold=self._hold)
             server.add_generic_rpc_handlers((grpc.method_handlers_generic_handler(descriptor.full_name, for_clients),))
             # Other nodes have limited the calls of their own clients.
             for name, handler in handlers(descriptor, methods, CallLimit(sys.maxsize)).items():

@@ -77,7 +77,10 @@ class Encoding:
 
     def step(self) -> bytes:
         """Return the data of the entry, or b"" while more steps are needed. A small batch needs only one."""
-        return next(self._steps)
+        data = next(self._steps)
+        if data:
+            self._steps = iter(())  # the generator refers to this object, which would keep the batch as garbage
+        return data
 
     def _run(self) -> Iterator[bytes]:
         pieces: deque[bytes] = deque()

@@ -8,6 +8,9 @@ A *job* runs in a greenlet. The view counts what it reads and writes, and suspen
 
 An aborted job is unwound by `Aborted`, and its layer is discarded whatever it does then.
 
+A job counts against the budget of the clients (`process.budget`) with what the process grows during its slices. So no
+command has to estimate its memory, unless it takes much of it in one step (`Job.will_hold`).
+
 Decision: docs/decisions/0036-jobs.md
 """
 
@@ -17,7 +20,7 @@ import asyncio
 from abc import abstractmethod
 from collections import deque
 from collections.abc import Callable
-from typing import Any
+from typing import Any, Final
 
 from greenlet import getcurrent, greenlet
 from mypy_extensions import mypyc_attr
@@ -31,6 +34,8 @@ from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.kv.view import View
 from elastickv.marks import reached
 from elastickv.thresholds import THRESHOLDS
+
+NO_MEMORY: Final = "the request needs more memory than the node has left for clients; nothing was done"
 
 
 @mypyc_attr(allow_interpreted_subclasses=True)
@@ -54,6 +59,10 @@ class Job:
         self.snapshot: SnapshotView | None = None
         self.ticket: Ticket | None = None
         """What its snapshot waits for. The job does not end before that."""
+        self.expected_bytes = 0
+        self.grown_bytes = 0
+        self.least_resident = 0
+        """The least memory of the process since the second slice began."""
 
     @abstractmethod
     def work(self, view: View) -> object: ...
@@ -71,6 +80,25 @@ class Job:
         """Let the job end without any effect."""
         if self.fault is None and not (self.done and self.writes):
             self.fault = fault
+
+    def will_hold(self, size: int) -> None:
+        """Announce that the job needs this much memory in all. Raises Aborted if it may not have it."""
+        more = size - self.expected_bytes
+        if more > 0:
+            self.expected_bytes = size
+            self.jobs.budget.note(more)
+        if self.fault is not None:
+            raise Aborted
+
+    def held_bytes(self) -> int:
+        return 0 if self.done or self.fault is not None else max(self.expected_bytes, self.grown_bytes)
+
+    def is_protected(self) -> bool:
+        return False
+
+    def shed(self) -> str:
+        self.abort(KvError(Fault.OVERLOAD, NO_MEMORY))
+        return "a request was aborted"
 
     def pause(self) -> None:
         """Let the event loop continue if the slice is over. Raises Aborted."""
@@ -123,6 +151,9 @@ class Jobs:
         self.stopwatch_ns: Callable[[], int] = clock.stopwatch_ns
         self.schedule: Callable[[Callable[[], None]], None] = _soon
         self.writer: Job | None = None
+        self.current: Job | None = None
+        """The job whose slice is running."""
+        self.budget = store.budget
         self.running: deque[Job] = deque()
         self.waiting: deque[Job] = deque()
         self.snapshots = 0
@@ -132,8 +163,12 @@ class Jobs:
         self._spare: list[Any] = []
         self._turns: list[asyncio.Future[None]] = []
         self._scheduled = False
+        store.budget.sources.append(self._begun)
         store.hooks.on_serving.append(self._writes_dropped)
         store.hooks.on_not_serving.append(lambda: self.abort_all(KvError(Fault.NOT_LEADER)))
+
+    def _begun(self) -> list[Job]:
+        return [*self.running] if self.current is None else [*self.running, self.current]
 
     def start(self, job: Job) -> None:
         """Like `add`, but a job that writes gets its first slice now, and is usually `done` after it."""
@@ -225,9 +260,14 @@ class Jobs:
         job.enter()
         if job.writes:
             view.pause_with(job.pause)
+        outer, self.current = self.current, job
         try:
-            self._switch(job)
+            if job.slices:  # most jobs have only one, in which they cannot take much
+                self._switch_and_measure(job)
+            else:
+                self._switch(job)
         finally:
+            self.current = outer
             view.pause_with(None)
         job.slices += 1
         if job.done:
@@ -238,6 +278,15 @@ class Jobs:
             view.dependency = dependency
         job.leave()
         job.spent_ns += self.stopwatch_ns() - started
+
+    def _switch_and_measure(self, job: Job) -> None:
+        before = self.budget.resident()
+        self._switch(job)
+        after = self.budget.resident()
+        # Other threads take memory during slices, too, and may free it in between.
+        job.least_resident = min(job.least_resident or before, before, after)
+        job.grown_bytes = max(0, min(job.grown_bytes + after - before, after - job.least_resident))
+        self.budget.note(max(0, after - before))
 
     def _switch(self, job: Job) -> None:
         if job.worker is None:

@@ -13,6 +13,7 @@ from elastickv.kv.hooks import Hooks
 from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.kv.view import View
 from elastickv.observability.status import ClusterStatus
+from elastickv.process.budget import Budget
 
 T = TypeVar("T")
 
@@ -67,6 +68,8 @@ class Store(Protocol):
     """
 
     hooks: Hooks
+    budget: Budget
+    """Limits the memory that the clients of all APIs make this node hold."""
 
     @property
     def serving(self) -> bool:

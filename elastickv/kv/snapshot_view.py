@@ -49,3 +49,6 @@ class SnapshotView(View):
     def close(self) -> None:
         self.buffer.close()
         self._flushed.close()
+        # Objects that refer to each other keep this view until the garbage collector runs.
+        self.pause_with(None)
+        self.inflight, self.applied, self.frozen = [], Layer(), None

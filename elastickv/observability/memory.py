@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
+from functools import cache
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -32,6 +33,27 @@ def memory(root: Path = ROOT) -> Memory:
             used = int(usage.read_text()) - stat[f"{prefix}active_file"] - stat[f"{prefix}inactive_file"]
             found.append(Memory(limit, max(0, limit - used), limited=True))
     return min(found)._replace(available=min(one.available for one in found))
+
+
+def own_memory() -> Callable[[], int]:
+    """Return a quick function for the memory that this process uses, without mapped files. Without /proc it is 0."""
+    try:
+        statm = _statm()
+    except OSError:
+        return int
+    page = os.sysconf("SC_PAGE_SIZE")
+
+    def resident() -> int:
+        _, pages, of_files, _ = os.pread(statm, 128, 0).split(b" ", 3)
+        return (int(pages) - int(of_files)) * page
+
+    return resident
+
+
+@cache
+def _statm() -> int:
+    """It stays open, so that it can be read when clients have used up the file descriptors."""
+    return os.open("/proc/self/statm", os.O_RDONLY)
 
 
 def _physical() -> int:

@@ -123,6 +123,11 @@ LINK_FAULT = _gauge(
     "cause",
 )
 LINKS_DROPPED = _counter("elastickv_links_dropped_total", "Connections with other nodes that ended in silence.")
+CLIENTS_MEMORY = _gauge("elastickv_clients_memory_bytes", "Memory that the clients of all APIs make this node hold.")
+CLIENTS_MEMORY_LIMIT = _gauge("elastickv_clients_memory_limit_bytes", "Its limit, --maxmemoryClients; 0 for none.")
+CLIENTS_SHED = _counter(
+    "elastickv_clients_shed_total", "Connections, requests and caches of clients that were given up for lack of memory."
+)
 SCRAPE_ERRORS = _counter("elastickv_scrape_errors_total", "Errors while metrics were collected.")
 
 # ---- Raft -----------------------------------------------------------------------------------------------------------
@@ -289,7 +294,8 @@ RELAY_INTERRUPTED = _counter(
 )
 RELAY_UNKNOWN = _counter(
     "elastickv_relay_unknown_outcomes_total",
-    "Forwarded writes whose client has not learned the result, by reason: no_majority, snapshot, large_reply.",
+    "Forwarded writes whose client has not learned the result, by reason: no_majority, snapshot, large_reply, "
+    "no_memory.",
     "reason",
 )
 

@@ -16,6 +16,7 @@ from elastickv.network.closing import LINGER_SECONDS, until
 from elastickv.network.listener import Listener
 from elastickv.network.nodes import Network
 from elastickv.network.tls import Port
+from elastickv.process.budget import Holder
 from elastickv.process.tasks import cancel
 from elastickv.redis_api.client.connection import Connection
 from elastickv.redis_api.client.hub import Hub
@@ -64,6 +65,7 @@ class RedisServer:
         )
         self.scripts = scripts_of(self.state)
         self.hub = Hub(self.state, self.router, relay.client)
+        store.budget.sources.append(self._holders)
         self._peers = Peers(self.state, self.hub.clients, network)
         self._password = RequiredPassword(self.state, network)
         relay.server.services[REDIS] = RelayService(self.hub)
@@ -86,6 +88,7 @@ class RedisServer:
         store.hooks.on_not_serving.append(self.on_not_serving)
         store.hooks.on_full.append(self.state.update_growth_refusal)
         store.hooks.on_overload.append(self.on_overload)
+        store.budget.on_crowded += [self.on_overload, self.scripts.engine.tidy]
         store.hooks.before_proposal += [databases.save_sizes, self.state.memory.before_proposal]
 
     @property
@@ -164,12 +167,15 @@ class RedisServer:
             self.state.databases.eviction.begin()
         self._leadership_changed()
 
+    def _holders(self) -> list[Holder]:
+        return [self.state.tracking, *(session.link for session in self.hub.clients.with_remote())]
+
     def _evict_soon(self) -> None:
         self.housekeeping.evict_soon()
 
     def on_overload(self) -> None:
-        """Make writes wait while too many bytes are not committed, and continue them afterwards."""
-        if self.state.view.overloaded:
+        """Make commands wait while too many bytes are not committed or not freed, and continue them afterwards."""
+        if self.state.view.overloaded or self.state.budget.crowded:
             self.state.some_wait = True
         elif self.hub.waiting:
             self.hub.loop.call_soon(self.hub.wake)
@@ -217,6 +223,8 @@ class RedisServer:
         state.input_per_second = max(0, stats.bytes_in - self._bytes[0])
         state.output_per_second = max(0, stats.bytes_out - self._bytes[1])
         self._bytes = (stats.bytes_in, stats.bytes_out)
+        self.scripts.engine.tidy()
+        state.budget.enforce()  # the rest of the process may have grown
         self._peers.check()
         self._sentinel_events.update()
         limit = state.timeout_seconds

@@ -27,7 +27,7 @@ from elastickv.kv.ports import Leader, Store
 from elastickv.marks import reached
 from elastickv.pb import relay_pb2 as pb
 from elastickv.relay import frames
-from elastickv.relay.frames import Link
+from elastickv.relay.frames import Arriving, Link
 from elastickv.transport.packets import STREAM_ERRORS, PacketStream
 
 log = logging.getLogger(__name__)
@@ -48,6 +48,7 @@ UNKNOWN: Final = {
     "no_majority": "the leader was lost after the request was sent, and no majority answered in time",
     "snapshot": "the leader was lost, and this node has received a snapshot instead of the log entries",
     "large_reply": "the request was executed, but the leader was lost, and the reply was too large for the log",
+    "no_memory": frames.DROPPED,
 }
 """Why the outcome of a write can remain unknown. The keys are labels of a metric."""
 
@@ -143,6 +144,9 @@ class RelayClient:
         self._timer: asyncio.TimerHandle | None = None
         self._check_scheduled = False
         self._stopped = False
+        self._dropped: dict[int, Request] = {}
+        """Requests whose answers were dropped while they arrived. They fail in the next turn."""
+        store.budget.sources.append(self._arriving)
         store.hooks.on_receipts.append(self._applied)
         store.hooks.on_serving.append(self.check_soon)
 
@@ -189,7 +193,28 @@ class RelayClient:
         """Make no more calls for the request. Return whether it may have been executed."""
         self._waiting.pop(request, None)
         request.end()
-        return self._sent.pop(request.id, None) is not None
+        if self._link is not None:
+            self._link.drop_pieces(request.id)
+        return (self._sent.pop(request.id, None) or self._dropped.pop(request.id, None)) is not None
+
+    def _arriving(self) -> list[Arriving]:
+        link = self._link
+        return [] if link is None else [Arriving(link, one, self._drop_answer) for one in link.arrived_bytes]
+
+    def _drop_answer(self, request_id: int) -> None:
+        """Callers are not called during the request of another client, so this one fails in the next turn."""
+        reached("the answer to a forwarded request is dropped while it arrives")
+        request = self._sent.pop(request_id, None)
+        if request is not None:
+            self._dropped[request_id] = request
+            self._loop.call_soon(self._fail_dropped, request_id)
+
+    def _fail_dropped(self, request_id: int) -> None:
+        request = self._dropped.pop(request_id, None)
+        if request is not None and request.write:
+            self._give_up(request, "no_memory")
+        elif request is not None:
+            self._fail(request, KvError(Fault.OVERLOAD, frames.DROPPED))
 
     def _answer(self, request: Request, head: bytes, parts: list[bytes]) -> None:
         request.end()
@@ -234,11 +259,12 @@ class RelayClient:
         """Handle the frames of a link, or of the log. Most answers come both ways, and the first one counts."""
         for place, kind in enumerate(arrived.kinds):
             request_id, body = arrived.ids[place], arrived.bodies[place]
-            if link is not None and kind == frames.PIECE:
+            request = self._sent.get(request_id)
+            if link is not None and kind == frames.PIECE and request is not None:
                 link.keep_piece(request_id, body)
+                self._store.budget.note(len(body))
                 continue
             parts = [body] if link is None else link.whole_body(request_id, body)
-            request = self._sent.get(request_id)
             if request is None:
                 continue
             head = arrived.heads[place]
@@ -255,10 +281,10 @@ class RelayClient:
                 request.executed = True
             elif kind == frames.FAILURE:
                 del self._sent[request_id]
-                fault = Fault[head.decode()]
-                if fault is Fault.OUTCOME_UNKNOWN and request.write:
-                    self.unknown["no_majority"] += 1
-                self._fail(request, KvError(fault, b"".join(parts).decode()))
+                error = KvError(Fault[head.decode()], b"".join(parts).decode())
+                if error.fault is Fault.OUTCOME_UNKNOWN and request.write:
+                    self.unknown["no_memory" if error.message == frames.DROPPED else "no_majority"] += 1
+                self._fail(request, error)
 
     # the fate of requests
 

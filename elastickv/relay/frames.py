@@ -35,6 +35,9 @@ PING: Final = 8
 PIECE: Final = 9
 """A part of the body of the next other frame with this ID."""
 
+DROPPED: Final = "the request or its reply was dropped, because clients have used up the memory of a node"
+"""The message of a FAILURE."""
+
 KIND_BITS: Final = 15
 REDIS: Final = 16
 DYNAMODB: Final = 32
@@ -104,6 +107,8 @@ class Link:
         """What is left to send, by ID, in the order of their turns."""
         self._pieces: dict[int, list[bytes]] = {}
         """What has arrived of large frames, by ID."""
+        self.arrived_bytes: dict[int, int] = {}
+        """Its size."""
 
     def send(self, kind: int, request_id: int, head: bytes, body: bytes) -> None:
         if len(body) > THRESHOLDS.relay_piece_bytes or (self._large and request_id in self._large):
@@ -153,10 +158,24 @@ class Link:
 
     def keep_piece(self, request_id: int, piece: bytes) -> None:
         self._pieces.setdefault(request_id, []).append(piece)
+        self.arrived_bytes[request_id] = self.arrived_bytes.get(request_id, 0) + len(piece)
+
+    def drop_pieces(self, request_id: int) -> None:
+        self._pieces.pop(request_id, None)
+        self.arrived_bytes.pop(request_id, None)
+
+    def is_sending(self, request_id: int) -> bool:
+        return request_id in self._large
+
+    def stop_sending(self, request_id: int) -> None:
+        """Give up the large frames with this ID. The PING makes the other side drop the pieces that it has."""
+        if self._large.pop(request_id, None) is not None:
+            self.send(PING, request_id, b"", b"")
 
     def whole_body(self, request_id: int, last: bytes) -> list[bytes]:
         """Return the parts of a frame's body: the pieces that came before it, and its own."""
         if self._pieces and request_id in self._pieces:
+            del self.arrived_bytes[request_id]
             return [*self._pieces.pop(request_id), last]
         return [last]
 
@@ -164,7 +183,28 @@ class Link:
         self.closed = True
         self._large.clear()
         self._pieces.clear()
+        self.arrived_bytes.clear()
         self.stream.abort()
+
+
+class Arriving:
+    """A large frame of which some pieces have arrived. Implements `process.budget.Holder`."""
+
+    def __init__(self, link: Link, request_id: int, dropped: Callable[[int], None]) -> None:
+        self._link = link
+        self._id = request_id
+        self._dropped = dropped
+
+    def held_bytes(self) -> int:
+        return self._link.arrived_bytes.get(self._id, 0)
+
+    def is_protected(self) -> bool:
+        return False
+
+    def shed(self) -> str:
+        self._link.drop_pieces(self._id)
+        self._dropped(self._id)
+        return "a forwarded request or its reply was dropped while it arrived"
 
 
 def _cut(kind: int, request_id: int, head: bytes, parts: list[bytes]) -> Iterator[Frame]:

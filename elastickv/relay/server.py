@@ -19,9 +19,11 @@ from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Store, Ticket
 from elastickv.kv.view import View
+from elastickv.marks import reached
 from elastickv.pb import relay_pb2 as pb
+from elastickv.process.budget import Holder
 from elastickv.relay import frames
-from elastickv.relay.frames import Frames, Link, size_of
+from elastickv.relay.frames import Arriving, Frames, Link, size_of
 from elastickv.thresholds import THRESHOLDS
 from elastickv.transport.packets import PacketStream
 
@@ -56,6 +58,8 @@ class Follower:
         self.node_id = node_id
         self.origin = origin
         self.link = Link(stream, server.applied_index)
+        self.dropped: set[int] = set()
+        """Requests that were dropped while they arrived."""
 
     @property
     def late(self) -> bool:
@@ -69,8 +73,13 @@ class Follower:
             request_id, body = arrived.ids[place], arrived.bodies[place]
             if kind == frames.PING:
                 link.send(kind, 0, b"", b"")
+            elif self.dropped and request_id in self.dropped:
+                if kind != frames.PIECE:
+                    self.dropped.remove(request_id)
+                    Incoming(self, kind, request_id, b"", b"").fail(Fault.OVERLOAD, frames.DROPPED)
             elif kind == frames.PIECE:
                 link.keep_piece(request_id, body)
+                self.server.store.budget.note(len(body))
             else:
                 body = body or b"".join(link.whole_body(request_id, body))
                 queue.append(Incoming(self, kind, request_id, arrived.heads[place], body))
@@ -139,10 +148,16 @@ class Incoming:
 
     def send_after(self, ticket: Ticket | None, head: bytes, parts: list[bytes], kind: int = frames.ANSWER) -> None:
         """Send a reply that is not in the log, when the ticket is released."""
+        if ticket is None and len(parts) == 1 and len(parts[0]) <= THRESHOLDS.relay_piece_bytes:
+            self.follower.link.send(kind, self.id, head, parts[0])
+            return
+        reply = _Reply(self, kind, head, parts)
         if ticket is None:
-            self.follower.link.send_parts(kind, self.id, head, parts)
+            reply.send()
         else:
-            ticket.wait(_Held(self, kind, head, parts))
+            ticket.wait(reply)
+        if reply.size > THRESHOLDS.relay_piece_bytes and kind == frames.ANSWER:
+            self.follower.server.count(reply)
 
     def refuse(self, fault: Exception) -> None:
         """Report that the request has failed. If the log knows better, end the stream, so that the follower asks it."""
@@ -150,23 +165,51 @@ class Incoming:
         if self._begun or error.fault is Fault.NOT_LEADER:
             self.follower.close()
         else:
-            self.follower.link.send(frames.FAILURE, self.id, error.fault.name.encode(), error.message.encode())
+            self.fail(error.fault, error.message)
+
+    def fail(self, fault: Fault, message: str) -> None:
+        self.follower.link.send(frames.FAILURE, self.id, fault.name.encode(), message.encode())
 
 
-class _Held:
-    """A reply that waits for a ticket."""
+class _Reply:
+    """A reply that waits for a ticket, or for the network. Implements `process.budget.Holder`."""
 
     def __init__(self, request: Incoming, kind: int, head: bytes, parts: list[bytes]) -> None:
         self._request = request
         self._kind = kind
         self._head = head
-        self._parts = parts
+        self._parts: list[bytes] | None = parts
+        """None once it does not wait for a ticket."""
+        self.size = size_of(parts)
+
+    def send(self) -> None:
+        parts, self._parts = self._parts, None
+        if parts is not None:
+            self._request.follower.link.send_parts(self._kind, self._request.id, self._head, parts)
 
     def release(self, ticket: Ticket) -> None:
-        self._request.send_after(None, self._head, self._parts, self._kind)
+        self.send()
 
     def fail(self, ticket: Ticket, fault: Exception) -> None:
-        self._request.refuse(fault)
+        if self._parts is not None:
+            self._parts = None
+            self._request.refuse(fault)
+
+    def held_bytes(self) -> int:
+        waits = self._parts is not None or self._request.follower.link.is_sending(self._request.id)
+        return self.size if waits else 0
+
+    def is_protected(self) -> bool:
+        return False
+
+    def shed(self) -> str:
+        reached("the answer to a forwarded request is dropped before it is sent")
+        request = self._request
+        self._parts, self.size = None, 0
+        request.follower.link.stop_sending(request.id)
+        wrote = request.kind & frames.KIND_BITS == frames.WRITE
+        request.fail(Fault.OUTCOME_UNKNOWN if wrote else Fault.OVERLOAD, frames.DROPPED)
+        return f"the reply to a client of {request.follower.node_id} was dropped"
 
 
 class _Receipts:
@@ -203,7 +246,24 @@ class RelayServer:
         self._loop = asyncio.get_running_loop()
         self._scheduled = False
         self._stopped = False
+        self._replies: deque[_Reply] = deque()
+        """Large ones. Some may have been sent."""
+        store.budget.sources.append(self._holders)
         store.hooks.on_not_serving.append(self.close_all)
+
+    def count(self, reply: _Reply) -> None:
+        replies = self._replies
+        while replies and not replies[0].held_bytes():
+            replies.popleft()
+        replies.append(reply)
+        self.store.budget.note(reply.size)
+
+    def _holders(self) -> list[Holder]:
+        self._replies = deque([one for one in self._replies if one.held_bytes()])
+        holders: list[Holder] = [*self._replies]
+        for follower in self.followers.values():
+            holders += [Arriving(follower.link, one, follower.dropped.add) for one in follower.link.arrived_bytes]
+        return holders
 
     def applied_index(self) -> int:
         return self.store.applied.index

@@ -14,6 +14,7 @@ from elastickv.kv.hybrid_clock import milliseconds
 from elastickv.kv.ports import Leader
 from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.kv.view import View
+from elastickv.process.budget import Budget
 from elastickv.runtime.group import Group
 
 T = TypeVar("T")
@@ -48,6 +49,7 @@ class GroupStore:
         self._executor = group.executor
         self._view = group.replica.view
         self.hooks = group.executor.hooks
+        self.budget = Budget()
         self.settle = group.executor.settle
         self.applied = group.replica.machine
         self.applied.on_receipts = self.hooks.on_receipts

@@ -15,7 +15,9 @@ from typing import Final, cast
 from elastickv.config import Address
 from elastickv.network.listener import Listener
 from elastickv.network.tls import Certificate, Port, Tls
+from elastickv.process.budget import Budget, connection_bytes
 from elastickv.process.descriptors import are_scarce
+from elastickv.transport.open_streams import CALL_BYTES, OpenStreams
 from elastickv.transport.packets import PREFACE, set_keepalive
 
 logger = logging.getLogger(__name__)
@@ -29,16 +31,18 @@ BACKLOG: Final = 512
 
 
 class SharedPort:
-    def __init__(self, accept_node: Callable[[], asyncio.Protocol], tls: Tls | None = None) -> None:
+    def __init__(
+        self, accept_node: Callable[[], asyncio.Protocol], tls: Tls | None = None, budget: Budget | None = None
+    ) -> None:
         """`accept_node` returns the protocol for a connection with another node."""
         self.accept_node = accept_node
         self._grpc_port = 0
         self._tls = tls
         self._listener = Listener(lambda: _NewConnection(self), tls, Port.NODES)
-        self.clients: dict[int, str] = {}
-        """The addresses of the connected gRPC clients. The key is the port from which this one connects to gRPC."""
-        self._certificates: dict[int, Certificate] = {}
-        """Their certificates, with the same keys."""
+        self.clients: dict[int, GrpcClient] = {}
+        """The key is the port from which this one connects to gRPC."""
+        self._budget = budget or Budget()
+        self._budget.sources.append(self.clients.values)
         self.silent: set[asyncio.Transport] = set()
         """Connections whose first bytes have not arrived yet."""
         self.closed = False
@@ -57,11 +61,18 @@ class SharedPort:
 
         The result is empty when the connection did not come through this port.
         """
-        return self.clients.get(_port(grpc_peer), "")
+        client = self.clients.get(_port(grpc_peer))
+        return "" if client is None else client.address
 
     def certificate(self, grpc_peer: str) -> Certificate:
         """Return the certificate of this client."""
-        return self._certificates.get(_port(grpc_peer), Certificate())
+        client = self.clients.get(_port(grpc_peer))
+        return Certificate() if client is None else client.certificate
+
+    def hold(self, grpc_peer: str, size: int) -> Callable[[], None] | None:
+        """Count this much more for the client until the result is called. Return None if the client is closed."""
+        client = self.clients.get(_port(grpc_peer))
+        return None if client is None else client.hold(size)
 
     def close(self) -> None:
         """Accept no new connections, and close those that have sent nothing."""
@@ -88,15 +99,18 @@ class SharedPort:
             return
         set_keepalive(client.get_extra_info("socket"), CLIENT_IDLE_SECONDS, CLIENT_TIMEOUT_SECONDS)
         client.pause_reading()
-        outside = _Forwarded(client)
+        host, port = (client.get_extra_info("peername") or ("", 0))[:2]
+        certificate = Certificate() if self._tls is None else self._tls.certificate(client)
+        outside = GrpcClient(client, str(Address(host, port)), certificate, self._budget)
         client.set_protocol(outside)
         task = asyncio.create_task(self._connect_to_grpc(outside, first))
         self._connecting.add(task)
         task.add_done_callback(self._connecting.discard)
 
-    async def _connect_to_grpc(self, outside: _Forwarded, first: bytes) -> None:
+    async def _connect_to_grpc(self, outside: GrpcClient, first: bytes) -> None:
         client = outside.transport
         inside = _Forwarded()
+        inside.on_data = outside.streams.from_server
         inside.other = outside  # before the connection, because the gRPC server sends its settings at once
         try:
             transport, _ = await asyncio.get_running_loop().create_connection(
@@ -107,17 +121,14 @@ class SharedPort:
             client.abort()
             return
         port = transport.get_extra_info("sockname")[1]
-        host, client_port = (client.get_extra_info("peername") or ("", 0))[:2]
-        self.clients[port] = str(Address(host, client_port))
-        if self._tls is not None:
-            self._certificates[port] = self._tls.certificate(client)
-        inside.on_lost = lambda: (self.clients.pop(port, None), self._certificates.pop(port, None))
+        self.clients[port] = outside
+        inside.on_lost = lambda: self.clients.pop(port, None)
         outside.other = inside
         if client.is_closing():
             transport.close()
             return
-        transport.write(first)
         client.resume_reading()
+        outside.data_received(first)
 
 
 def _port(grpc_peer: str) -> int:
@@ -172,13 +183,15 @@ class _Forwarded(asyncio.Protocol):
             self.transport = transport
         self.other: _Forwarded | None = None
         self.on_lost: Callable[[], object] = lambda: None
+        self.on_data: Callable[[bytes], None] = lambda _: None
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self.transport = cast(asyncio.Transport, transport)
 
     def data_received(self, data: bytes) -> None:
-        if self.other is not None:
+        if self.other is not None and not self.other.transport.is_closing():
             self.other.transport.write(data)
+            self.on_data(data)
 
     def connection_lost(self, error: Exception | None) -> None:
         self.on_lost()
@@ -192,3 +205,44 @@ class _Forwarded(asyncio.Protocol):
     def resume_writing(self) -> None:
         if self.other is not None and not self.other.transport.is_closing():
             self.other.transport.resume_reading()
+
+
+class GrpcClient(_Forwarded):
+    """The connection of a gRPC client. Implements `process.budget.Holder`."""
+
+    def __init__(self, transport: asyncio.Transport, address: str, certificate: Certificate, budget: Budget) -> None:
+        super().__init__(transport)
+        self.address = address
+        self.certificate = certificate
+        self.streams = OpenStreams()
+        self.on_data = self._count
+        self._budget = budget
+        self._size = connection_bytes(transport) + CALL_BYTES
+
+    def _count(self, data: bytes) -> None:
+        before = self.streams.size
+        self.streams.from_client(data)
+        self._budget.note(max(0, self.streams.size - before))
+
+    def hold(self, size: int) -> Callable[[], None] | None:
+        def release() -> None:
+            self._size -= size
+
+        if not (self.held_bytes() and self._budget.reserve(self, size)):
+            return None
+        self._size += size
+        return release
+
+    def held_bytes(self) -> int:
+        if self.other is None or self.other.transport.is_closing():
+            return 0
+        return self._size + self.streams.size + self.transport.get_write_buffer_size()
+
+    def is_protected(self) -> bool:
+        return False
+
+    def shed(self) -> str:
+        self.transport.abort()
+        if self.other is not None:
+            self.other.transport.abort()
+        return f"gRPC client {self.address} was closed"

@@ -311,7 +311,7 @@ def test_the_largest_incomplete_request_is_refused_when_the_budget_is_exhausted(
     settings = DynamoSettings(address=Address("127.0.0.1", 0), max_unfinished_bytes=6 << 20)
     head = LIST.replace(b"Content-Length: 2", b"Content-Length: 3200000")[:-2]
     with running_node(settings=settings) as node:
-        budget = node.server.context.budget
+        budget = node.server.context.unfinished
         with node.connect() as large, node.connect() as small, node.connect() as other:
             large.sendall(head + b" " * (3 << 20))
             small.sendall(head + b" " * (1 << 20))
@@ -480,15 +480,25 @@ def add_large_item(dynamodb: Any) -> None:
 def test_a_client_may_write_all_requests_before_it_reads(node: DynamoNode, dynamodb: Any) -> None:
     add_large_item(dynamodb)
     assert exchange(node, SCAN * 50 + PADDED * 4000).count(b"HTTP/1.1 200") == 4050
-    wait_until(node, lambda: node.server.context.budget.used == 0)
+    wait_until(node, lambda: node.server.context.unfinished.used == 0)
 
 
 def test_a_client_that_writes_too_much_before_it_reads_is_disconnected(node: DynamoNode, dynamodb: Any) -> None:
     add_large_item(dynamodb)
-    node.server.context.budget.limit = 1 << 20
+    node.server.context.unfinished.limit = 1 << 20
     with pytest.raises(ConnectionError):
         exchange(node, SCAN * 50 + PADDED * 4000)
-    wait_until(node, lambda: node.server.context.budget.used == 0)
+    wait_until(node, lambda: node.server.context.unfinished.used == 0)
+
+
+def test_unread_responses_count_against_the_budget_of_all_clients(node: DynamoNode, dynamodb: Any) -> None:
+    add_large_item(dynamodb)
+    budget = node.store.budget
+    budget.set_limit(1 << 20)
+    with node.connect() as greedy:
+        greedy.sendall(SCAN * 60)
+        wait_until(node, lambda: budget.shed_count == 1)
+    assert dynamodb.scan(TableName="table")["Count"] == 1
 
 
 @pytest.mark.parametrize("stopping", [False, True])

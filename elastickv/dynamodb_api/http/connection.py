@@ -43,6 +43,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Ticket
 from elastickv.network.closing import IDLE_SECONDS, end_output, has_unread_input
 from elastickv.network.held_input import HeldInput
+from elastickv.process.budget import FREEING_SECONDS, connection_bytes
 from elastickv.thresholds import THRESHOLDS
 
 REFUSED_KEYS: Final = frozenset({"UnrecognizedClientException", "InvalidSignatureException"})
@@ -50,6 +51,8 @@ REFUSED_KEYS: Final = frozenset({"UnrecognizedClientException", "InvalidSignatur
 MAX_DISCARDED: Final = 64 << 20
 """The server reads and ignores up to this many bytes after it has refused a request. If it closed the connection while
 the client is sending, the client would not read the response but repeat the request."""
+_REQUEST_BYTES: Final = 2048
+"""The objects of a request, with its headers."""
 
 # Numbers, because the members of an enum are slow in code that is not compiled.
 OPEN: Final = 0
@@ -90,6 +93,8 @@ class Connection(asyncio.Protocol):
         self._buffered_bytes = 0
         """The bytes of incomplete requests, and of large requests that wait for their responses, for the memory
         budget."""
+        self._own_bytes = 0
+        """The memory of the idle connection; 0 once it is closed."""
         self.last_active = 0.0
         self.receiving_since = 0.0
         """When the client began to send the incomplete request; 0 when there is none."""
@@ -106,10 +111,15 @@ class Connection(asyncio.Protocol):
         self.last_active = self._context.loop.time()
         if not self._context.admit(self, transport):
             self._transport.abort()
+            return
+        self._own_bytes = connection_bytes(transport)
+        self._context.budget.note(self._own_bytes)
 
     def connection_lost(self, error: Exception | None) -> None:
+        self._own_bytes = 0
+        self._postponed = []
         self._context.connections.discard(self)
-        self._context.budget.update(self, 0)
+        self._context.unfinished.update(self, 0)
         self._buffered_bytes = 0
         self._reader.close()
         self.held.clear()
@@ -219,8 +229,27 @@ class Connection(asyncio.Protocol):
         return False
 
     def abort(self) -> None:
+        self._own_bytes = 0
         if self._transport is not None:
             self._transport.abort()
+
+    def held_bytes(self) -> int:
+        transport = self._transport
+        if not self._own_bytes or transport is None:
+            return 0
+        size = self._own_bytes + self.held.size + self._reader.buffered_bytes + len(self._reader.unparsed)
+        for request in self._postponed:
+            size += _REQUEST_BYTES + len(request.encoded_body)
+        for exchange in self._outbox:
+            size += _REQUEST_BYTES + len(exchange.request.encoded_body) + len(exchange.response)
+        return size + transport.get_write_buffer_size()
+
+    def is_protected(self) -> bool:
+        return False
+
+    def shed(self) -> str:
+        self.abort()
+        return f"DynamoDB client {self._client} was closed"
 
     def _close_if_done(self) -> None:
         transport = self._transport
@@ -247,6 +276,7 @@ class Connection(asyncio.Protocol):
             self._update_budget()
         else:
             self._parse(data)
+        self._context.budget.note(_REQUEST_BYTES + 2 * len(data))
 
     def _parse(self, data: bytes) -> None:
         reader = self._reader
@@ -270,6 +300,9 @@ class Connection(asyncio.Protocol):
         if self.phase == STOPPING and requests and not (self._reader.unparsed or requests[-1].forwarded):
             requests[-1].keep_alive = False
         for position, request in enumerate(requests):
+            if self._context.budget.crowded:
+                self._postponed = requests[position:]
+                break
             if position:
                 now = self._context.clock.stopwatch_ns()
                 turn_end = turn_end or now + THRESHOLDS.slice_ns
@@ -292,7 +325,9 @@ class Connection(asyncio.Protocol):
     def _execute_postponed(self) -> None:
         if self._congested or len(self._outbox) >= THRESHOLDS.http_pipelined:
             self._backlog = STALLED
-        elif self._transport is not None:
+        elif self._context.budget.crowded:
+            self._context.loop.call_later(FREEING_SECONDS, self._execute_postponed)
+        elif self.is_open:
             self._backlog = EMPTY
             requests, self._postponed = self._postponed, []
             self._serve(requests or self._reader.feed(b""))
@@ -310,7 +345,7 @@ class Connection(asyncio.Protocol):
         self._update_budget()
 
     def _update_budget(self) -> None:
-        self._context.budget.update(self, self._buffered_bytes + self.held.size)
+        self._context.unfinished.update(self, self._buffered_bytes + self.held.size)
 
     def refuse_incomplete(self) -> None:
         """Refuse the incomplete request, because the memory budget is exhausted."""
@@ -355,9 +390,10 @@ class Connection(asyncio.Protocol):
 
         `verify` has checked the signature. If access keys have changed since then, it is checked again. If `parsed` is
         None, the access key was refused, but it may be so new that this node did not know it."""
-        if self._transport is None:
+        if not self.is_open:
             return
         context = self._context
+        confirmed = confirmed and not context.budget.crowded
         if confirmed and verify is not context.router.verify:
             exchange.outcome = "ok"
             parsed = context.router.find(exchange)
@@ -375,6 +411,7 @@ class Connection(asyncio.Protocol):
         """Execute a request, or return False if this is done later."""
         context = self._context
         if not self._long and context.run(exchange, parsed):
+            context.budget.note(len(exchange.response))
             return True
         self._long += 1
         exchange.ticket = caller = LongRequest(self, exchange, on_follower)
@@ -390,6 +427,7 @@ class Connection(asyncio.Protocol):
         else:
             if isinstance(result, bytes):
                 exchange.response = result
+                self._context.budget.note(len(result))
             else:
                 set_error(exchange, result)
             if not on_follower:
@@ -398,7 +436,7 @@ class Connection(asyncio.Protocol):
 
     @property
     def is_open(self) -> bool:
-        return self._transport is not None
+        return self._own_bytes > 0
 
     def _settle(self, executed: list[Exchange]) -> None:
         ticket = self._context.store.settle()
@@ -466,13 +504,14 @@ class Connection(asyncio.Protocol):
 
     def forwarded(self, exchange: Exchange) -> None:
         exchange.forwarding = False
+        self._context.budget.note(len(exchange.response))
         self._flush()
 
     # responses
 
     def _respond(self, exchange: Exchange) -> None:
         exchange.finished()
-        if self._transport is not None:
+        if self._transport is not None and self.is_open:
             self._transport.write(exchange.response)
 
     def _flush(self) -> None:
@@ -507,5 +546,5 @@ class Connection(asyncio.Protocol):
             outbox.popleft()
             parts.append(exchange.response)
             exchange.finished()
-        if self._transport is not None:
+        if self._transport is not None and self.is_open:
             self._transport.write(b"".join(parts))

@@ -31,7 +31,7 @@ class Figures:
     """Connections that were refused because too many were open."""
 
 
-class Budget:
+class Unfinished:
     """Limits the memory of incomplete requests, and of held ones (`Connection.held`), over all connections.
 
     When the limit is exceeded, the largest incomplete request is refused. So clients that send large requests, or
@@ -81,7 +81,9 @@ class Context:
         self.local_reads = LocalReads(store, clock)
         self.max_connections = max_connections
         self.connections: set[Connection] = set()
-        self.budget = Budget(max_unfinished_bytes)
+        self.unfinished = Unfinished(max_unfinished_bytes)
+        self.budget = store.budget
+        self.budget.sources.append(lambda: self.connections)
         self.figures = Figures()
         self._tasks: set[asyncio.Task[None]] = set()
 

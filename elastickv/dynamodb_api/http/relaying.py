@@ -43,16 +43,19 @@ class Relayed:
         self._relay = relay_client
         self._client = client
         self._exchange = exchange
-        self._request = relay.Request(self)
-        self._request.write = exchange.route.write
+        request = relay.Request(self)
+        request.write = exchange.route.write
+        self._request: relay.Request | None = request
+        """None once it has ended. It refers to this object, so the bodies would wait for the garbage collector."""
 
     def submit(self) -> None:
+        assert self._request is not None
         http = self._exchange.request
         head = b"\n".join((http.target, http.encoding, http.url, http.client.encode(), http.signer, http.head))
         self._relay.submit(self._request, DYNAMODB, head, http.encoded_body)
 
     def answered(self, head: bytes, parts: list[bytes]) -> None:
-        exchange = self._exchange
+        exchange, self._request = self._exchange, None
         body = parts[0] if len(parts) == 1 else b"".join(parts)
         if head:
             status, _, code = head.partition(b" ")
@@ -63,11 +66,13 @@ class Relayed:
 
     def again(self) -> None:
         if self._relay.is_leader:
+            self._request = None
             self._client.execute_here(self._exchange)
         else:
             self.submit()
 
     def failed(self, error: KvError) -> None:
+        self._request = None
         set_error(self._exchange, error)
         self._client.forwarded(self._exchange)
 

@@ -96,7 +96,7 @@ class Commits:
         reached("a request fails that later ones have waited for")
         assert held.before is not None
         self._held = self._then = None
-        self._output.reply_owed = False
+        self._output.reply_owed, self._output.owed = False, ()
         self._owner.session.use_settings(held.before.settings)
         self._owner.wake()
 
@@ -181,13 +181,15 @@ class Commits:
                 self._owner.close_after_replies()
         elif isinstance(entry, Transaction):
             reached("a transaction is repeated")
-            session.queue, session.database_in_queue = entry.queue, session.call.db.number
+            session.open_queue(entry.queue)
+            session.database_in_queue = session.call.db.number
             session.update_mode()
             backlog.appendleft([b"EXEC"])
         elif isinstance(entry, Restore):
             session.end_transaction()
             session.dirty = entry.saved.watched  # changes of watched keys may have been missed
             if entry.open is not None:
-                session.queue, session.queue_failed, session.database_in_queue = entry.open
+                queue, session.queue_failed, session.database_in_queue = entry.open
+                session.open_queue(queue)
             session.restore(entry.saved)
             self._output.send_replies([b""])  # like a command that changes the session, for `_execute_again`

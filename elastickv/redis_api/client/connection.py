@@ -25,6 +25,7 @@ from itertools import islice
 from typing import Any, Final, cast
 
 from elastickv.network.closing import end_output
+from elastickv.process.budget import connection_bytes
 from elastickv.process.descriptors import are_scarce
 from elastickv.redis_api.client.commits import Commits
 from elastickv.redis_api.client.format_1.forwarder import Format1Forwarder
@@ -39,19 +40,22 @@ from elastickv.redis_api.client.input import Input
 from elastickv.redis_api.client.local_reads import ClientReads
 from elastickv.redis_api.client.output import Output
 from elastickv.redis_api.client.pauses import admit
-from elastickv.redis_api.client.pending import Answered, Entry, first_commands
+from elastickv.redis_api.client.pending import Answered, Entry, bytes_of, first_commands
 from elastickv.redis_api.client.sockets import address_of, set_socket_options
 from elastickv.redis_api.codecs.errors import MAX_CLIENTS, RedisError
 from elastickv.redis_api.codecs.replies import Raw, encode
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.announcements import Announcements
 from elastickv.redis_api.execution.blocking import Blocked
+from elastickv.redis_api.execution.footprint import MOST_GROWTH
 from elastickv.redis_api.execution.link import ConnectionStats
 from elastickv.redis_api.execution.session import Session
 from elastickv.thresholds import THRESHOLDS
 
 CLOSE_CHECK_SECONDS: Final = 0.1
 """How often a connection that is being closed checks whether its last replies have been sent."""
+_NAME_BYTES: Final = 64
+"""No command or subcommand has a longer name."""
 
 
 class State(Enum):
@@ -88,6 +92,7 @@ class Connection(asyncio.Protocol):
         self.push_unheld = output.push_unheld
         self.write_last = output.write_last
         self.check_output = output.check_output
+        self.cut_off = output.cut_off
         self._commits = commits = Commits(self, output)
         announcements = Announcements(hub.state, partial(hub.state.tracking.origin, session))
         self._general_loop = GeneralLoop(hub, self, output, commits, announcements)
@@ -104,6 +109,8 @@ class Connection(asyncio.Protocol):
         If this node closed it, commands that are still on their way would reset the connection. The other node might
         then lose the last replies, and could not tell whether its commands were executed."""
         self._continuing = False
+        self._own_bytes = 0
+        """The memory of the idle connection; 0 once it is closed."""
         self.created_at = session.last_active_at
 
     # asyncio.Protocol
@@ -131,15 +138,18 @@ class Connection(asyncio.Protocol):
         if raw_socket is not None:
             set_socket_options(raw_socket, state.keepalive_seconds)
         self.authentication_changed()
+        self._own_bytes = connection_bytes(transport)
+        state.budget.note(self._own_bytes)
 
     def connection_lost(self, error: Exception | None) -> None:
         self._stop()
+        self._own_bytes = 0
         session = self.session
         self.hub.clients.pop(session.id, None)
         self.hub.forget(self)
         self.stop_waiting()
         session.end_transaction()
-        self._state.pubsub.forget(session)
+        self._state.pubsub.forget_in_steps(session)
         self._state.tracking.stop(session)
         self._state.monitors.pop(session, None)
         if session.peer is not None:
@@ -211,6 +221,7 @@ class Connection(asyncio.Protocol):
                 self._receive(data, [])
         else:
             self._receive(data, commands)
+        self._state.budget.note(MOST_GROWTH * size)
 
     def _receive(self, data: bytes, commands: list[Words]) -> None:
         """Handle the commands that were parsed from `data` and that the hot loop has not run."""
@@ -262,16 +273,30 @@ class Connection(asyncio.Protocol):
                     break
             if not self._step(entry, state is State.EXECUTING):
                 break
+        if self.session.queue is not None:
+            self.input.within_limit()
         if self.session.closing and not (self.input.closed or self.forwarder.unanswered):
             self.output.flush()  # closes the connection after the last reply
         elif not backlog:
             if not self.forwarder.unanswered:
                 self.hub.forget(self)
-            if self.input.ended and not self.owes_replies():
-                self.close_after_replies()
+            self._rest()
         idle = state is State.EXECUTING and not (backlog or self.input.held.size or self.session.closing)
         self._fast_path = idle and self.session.plain and self.forwarder.leave()
         self.input.adjust_reading()
+
+    def _rest(self) -> None:
+        """If all is answered, close the connection of a client that has ended its side. Others must not keep their
+        last request, which may be large."""
+        if not (self.input.ended or self.input.recent_bytes > THRESHOLDS.idle_command_bytes) or self.owes_replies():
+            return
+        if self.input.ended:
+            self.close_after_replies()
+        session = self.session
+        session.call.argv = session.last_command = [word[:_NAME_BYTES] for word in session.last_command[:2]]
+        session.waiting_in = self.forwarder.raw = None
+        self.input.recent_bytes = 0
+        self._general_loop.forget_request()
 
     def _step(self, entry: Entry, leading: bool) -> bool:
         """Handle the first entry of the backlog, and maybe more. Return False when it must wait."""
@@ -348,14 +373,15 @@ class Connection(asyncio.Protocol):
                 self._commits.proceed()
             if data := self.input.take_held():
                 self._receive(data, self.input.parse(data))
+                self._state.budget.note(MOST_GROWTH * len(data))
             self.advance()
 
     def outbox_changed(self) -> None:
         if self.backlog:
             self.advance()
-        elif self.input.ended and not self.owes_replies():
-            self.close_after_replies()
-        elif self.input.held.size or not self.input.reading:
+            return
+        self._rest()
+        if self.input.held.size or not self.input.reading:
             self.input.adjust_reading()
 
     # waiting for keys
@@ -418,6 +444,28 @@ class Connection(asyncio.Protocol):
     def authentication_changed(self) -> None:
         self.input.parser.limited = not self.session.authenticated
         self._fast_path = self._fast_path and self.session.plain
+
+    # the budget
+
+    def held_bytes(self) -> int:
+        if not self._own_bytes:
+            return 0
+        size = self._own_bytes + self.input.held_bytes() + bytes_of(self.backlog) + self.output.held_bytes()
+        return size + self.session.held_bytes() + self._general_loop.held_bytes() + self.forwarder.held_bytes()
+
+    def is_protected(self) -> bool:
+        return self.session.no_evict or self.session.peer is not None
+
+    def shed(self) -> str:
+        self._stats.evicted_clients += self._own_bytes > 0
+        self.abort()
+        self.input.parser.clear()
+        self.input.held.clear()
+        return f"Redis client {self.session.id} at {self.session.who()[0]} was closed"
+
+    @property
+    def reply_limit(self) -> int:
+        return 0 if self.session.muted or self.session.skipping else self.output.limit.hard_bytes
 
     # the end
 
@@ -489,6 +537,7 @@ class Connection(asyncio.Protocol):
 
     def abort(self) -> None:
         self._stop()
+        self._own_bytes = 0
         self.stop_waiting()
         self.output.discard()
         if self.transport is not None:

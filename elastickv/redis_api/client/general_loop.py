@@ -101,12 +101,16 @@ class GeneralLoop(Requester):
             request = None
         changed = route is not None and route.executes_queue and session.settings() != self._before.settings
         if changed or isinstance(reply, Incomplete) or (isinstance(reply, Pieces) and len(reply.parts) > 1):
+            self._output.owed = (
+                reply.parts if isinstance(reply, Pieces) else reply.replies if isinstance(reply, Incomplete) else ()
+            )
             self._commits.hold(self._turn, partial(self._send_last, argv, reply))
             reply = NO_REPLY
         elif session.unsent_reads is not None:
             session.unsent_reads.end_request(partial(self._output.has_sent, self._turn))
         part = self._output.take_reply(argv, reply)
         self._turn.parts.append(part)
+        self.state.budget.note(len(part))
         self._requests.append(Answered(part) if request is None else request)
         if not session.authenticated:  # as Redis 7.2.8 does
             self.refused_bytes += len(part)
@@ -123,6 +127,13 @@ class GeneralLoop(Requester):
         if state.some_wait or state.view.batch_is_large or not state.store.serving or state.stopwatch_ns() > turn_end:
             return None
         return None if (session.plain and self._hub.router.is_plain(argv)) or self.is_irreversible(argv) else argv
+
+    def held_bytes(self) -> int:
+        """Return the memory of the transaction that is being executed."""
+        return 0 if self._transaction is None or self.session.blocked is None else self._transaction.held_bytes()
+
+    def forget_request(self) -> None:
+        self._transaction = self._refreshed_for = None
 
     def is_irreversible(self, argv: Words) -> bool:
         """Whether the command must wait until all earlier requests are committed."""
@@ -152,12 +163,14 @@ class GeneralLoop(Requester):
 
     def _send_last(self, argv: Words, reply: object) -> None:
         """Send a reply that later requests have waited for. Its request is committed."""
+        self._output.owed = ()
         if isinstance(reply, Incomplete):
             reply = reply.complete(self.session)
             if self._output.transport is None:
                 self.session.reset()  # the client has gone, and must not stay subscribed
         if isinstance(reply, Pieces) and not self._before.silent:
             log_reply(self.session, argv, sum(map(len, reply.parts)))
+            self._output.owed = reply.parts
             self.task = self._hub.loop.create_task(self._send_pieces(reply))
             return
         self._output.reply_owed = False
@@ -225,5 +238,5 @@ class GeneralLoop(Requester):
         blocked = self.session.blocked
         if not (isinstance(blocked, Suspended) and blocked.job.writes):
             self.cancel()
-            self._transaction = None
+            self.forget_request()
             self.session.call.argv = []  # it may be large, and the garbage collector frees the session much later

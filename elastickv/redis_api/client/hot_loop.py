@@ -116,6 +116,7 @@ class HotLoop(Recipient):
         turn_end = before + THRESHOLDS.slice_ns
         route = None
         wrote = False
+        left = THRESHOLDS.turn_reply_bytes
         # Successive commands with the same name and number of arguments are looked up once and counted together.
         name, length = b"", 0
         ends: list[int] = []
@@ -158,7 +159,8 @@ class HotLoop(Recipient):
                 ends.clear()
                 self._blocking.serve()
                 before = clock()
-            if after > turn_end or (wrote and call.view.batch_is_large):
+            left -= len(parts[-1])
+            if after > turn_end or left < 0 or (wrote and call.view.batch_is_large):
                 break
         if not parts:
             return 0
@@ -215,6 +217,7 @@ class HotLoop(Recipient):
             for part in parts:
                 size += len(part)
             self._commits.add(PendingReplies(parts, arrived_at, wrote), ticket, commands, session.save())
+            state.budget.note(size)
             if len(output.outbox) > THRESHOLDS.outbox_turns:
                 self._adjust_reading()
         if size >= state.large_replies.least:

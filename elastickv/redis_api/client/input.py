@@ -20,6 +20,7 @@ from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.codecs.resp import Parser, Words
 from elastickv.redis_api.execution.blocking import Blocked
+from elastickv.redis_api.execution.footprint import WORD_BYTES
 from elastickv.redis_api.execution.large_commands import log_requests
 from elastickv.thresholds import THRESHOLDS
 
@@ -40,6 +41,8 @@ class Input:
         self.held = HeldInput()
         self.unfinished = 0
         """Bytes that were received of an incomplete command."""
+        self.recent_bytes = 0
+        """Bytes that were parsed since the connection has forgotten its last command."""
         self.reading = True
         self.ended = False
         """The client will send nothing more."""
@@ -52,7 +55,8 @@ class Input:
             return False
         self._session.last_active_at = self._state.stopwatch_ns()
         self.held.add(data)
-        if self._within_input_limit():
+        self._state.budget.note(len(data))
+        if self.within_limit():
             self.adjust_reading()
         return True
 
@@ -62,6 +66,7 @@ class Input:
 
     def parse(self, data: bytes) -> list[Words]:
         """Return the commands that `data` completes."""
+        self.recent_bytes += len(data)
         commands = self.parser.feed(data)
         if self.unfinished + len(data) >= self._state.large_requests.least:
             log_requests(self._session, commands)
@@ -117,7 +122,7 @@ class Input:
         """Count the bytes of an incomplete command, and close the connection when they exceed the limit."""
         self.unfinished += received
         if (
-            self._within_input_limit()
+            self.within_limit()
             and received >= THRESHOLDS.large_input_bytes
             and self.reading
             and self.transport is not None
@@ -127,14 +132,22 @@ class Input:
             self.transport.pause_reading()
             self._loop.call_soon(self.adjust_reading)
 
-    def _within_input_limit(self) -> bool:
-        """Return False, and close the connection, if too much input has not become commands yet."""
-        if self.unfinished + self.held.size <= self._state.query_buffer_limit:
-            return True
-        log.warning("client %d closed: it exceeded the limit of its input buffer", self._session.id)
-        self._state.stats.input_limit_disconnections += 1
-        self._owner.abort()
-        return False
+    def within_limit(self) -> bool:
+        """Return False, and close the connection, if too much input has not been executed. As in Valkey, this
+        includes what MULTI has queued."""
+        session = self._session
+        queued = 0 if session.queue is None else session.queue_bytes
+        if self.unfinished + self.held.size + queued > self._state.query_buffer_limit and not self.closed:
+            log.warning("client %d closed: it exceeded the limit of its input buffer", session.id)
+            self._state.stats.input_limit_disconnections += 1
+            self._owner.abort()
+        return not self.closed
+
+    def held_bytes(self) -> int:
+        """Return the memory of the input that has not become commands yet."""
+        parser = self.parser
+        unfinished = 0 if parser.discards else max(self.unfinished, len(parser.rest))
+        return self.held.size + unfinished + WORD_BYTES * parser.words
 
     # flow
 

@@ -64,7 +64,7 @@ class ClientReads:
         reads, self.waiting = self.waiting, 0
         done = 0
         denied = False
-        if confirmed and self._may_read():
+        if confirmed and self._may_read() and not self._hub.state.budget.crowded:
             # This node now knows every change of permissions that was acknowledged before the commands arrived.
             try:
                 done = self._hot_loop.run(first_commands(backlog, reads), arrived_at)

@@ -10,15 +10,18 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import deque
+from collections.abc import Iterable
 from typing import Final
 
+from elastickv.config import OutputLimit
 from elastickv.process import allocator
 from elastickv.redis_api.client.owner import Owner
-from elastickv.redis_api.client.pending import PendingReplies
+from elastickv.redis_api.client.pending import PendingReplies, bytes_of
 from elastickv.redis_api.codecs.errors import INTERNAL
 from elastickv.redis_api.codecs.pieces import Pieces
 from elastickv.redis_api.codecs.replies import NO_REPLY, QUEUED, Raw, encode
 from elastickv.redis_api.codecs.resp import Words
+from elastickv.redis_api.execution.footprint import WORD_BYTES, length_of
 from elastickv.redis_api.execution.large_commands import log_reply
 from elastickv.thresholds import THRESHOLDS
 
@@ -89,6 +92,7 @@ class Output:
         "_stats",
         "_unsent",
         "outbox",
+        "owed",
         "paused",
         "reply_owed",
         "transport",
@@ -109,6 +113,8 @@ class Output:
         """Replies that may not be sent yet."""
         self.reply_owed = False
         """The reply to the last request is not in the outbox, or not as a whole. Later requests wait."""
+        self.owed: Iterable[bytes] = ()
+        """What is left of it, if it is known."""
         self._unsent: list[bytes] = []
         """Replies that are sent at the end of the turn."""
         self._held_bytes = 0
@@ -157,8 +163,9 @@ class Output:
             return
         self._held_bytes = len(data) + (self._held_bytes if held else 0)
         held.append(data)
+        self._state.budget.note(len(data))
         if self._held_bytes > self._state.push_hard_bytes:
-            self._cut_off()
+            self.cut_off()
 
     def push_unheld(self, data: bytes) -> None:
         pushes = self._pushes
@@ -166,8 +173,9 @@ class Output:
             self._sender.push_later(self)
         pushes.append(data)
         self._push_bytes += len(data)
+        self._state.budget.note(len(data) + WORD_BYTES)
         if self._push_bytes > self._state.push_hard_bytes:
-            self._cut_off()
+            self.cut_off()
 
     @property
     def has_pushes(self) -> bool:
@@ -205,7 +213,7 @@ class Output:
         self._session.bytes_out += len(data)
         self._send(data)
         if transport.get_write_buffer_size() > self._state.push_hard_bytes:
-            self._cut_off()
+            self.cut_off()
 
     def count_replies(self, number: int, ns: int, wrote: bool) -> None:
         """Note how long the client has waited for replies. The node that forwards its commands does this itself."""
@@ -233,6 +241,7 @@ class Output:
             if not unsent:
                 self._sender.send_later(self, now)
             unsent.append(data)
+        self._state.budget.note(size)
         return size
 
     def _send(self, data: bytes) -> None:
@@ -259,6 +268,7 @@ class Output:
         self._stats.bytes_out += len(data)
         self._session.bytes_out += len(data)
         self._send(data)
+        self._state.budget.note(len(data))
         if self._state.output_limited:
             self.check_output()
 
@@ -269,7 +279,7 @@ class Output:
 
     async def write_in_pieces(self, reply: Pieces) -> None:
         """Write a long reply as fast as the client reads it, with turns for other clients in between."""
-        left = reply.parts
+        self.owed = left = reply.parts
         freed = 0
         if self._state.output_limited:
             self.check_output(sum(map(len, left)))
@@ -289,7 +299,7 @@ class Output:
                 freed = 0
                 await asyncio.to_thread(allocator.trim)
             await asyncio.sleep(0)
-        self._mid_reply = False
+        self._mid_reply, self.owed = False, ()
         self.write_pushes()
 
     def flush(self) -> None:
@@ -321,19 +331,36 @@ class Output:
         """Drop what has not been sent, and ignore all later output."""
         self.transport = None
         self._unsent.clear()
+        if isinstance(self.owed, deque):
+            self.owed.clear()
+        self.owed = ()
 
     # limits
 
     def output_bytes(self) -> int:
         transport = self.transport
-        waiting = sum(len(part) for pending in self.outbox for part in pending.parts)
-        waiting += self._push_bytes + sum(map(len, self._unsent))
+        waiting = self._push_bytes + length_of(self._unsent)
+        for pending in self.outbox:
+            waiting += length_of(pending.parts)
         return waiting + (transport.get_write_buffer_size() if transport is not None else 0)
+
+    def held_bytes(self) -> int:
+        """Return the memory of all output, and of the requests whose replies wait."""
+        size = self.output_bytes() + WORD_BYTES * len(self._pushes)
+        for pending in self.outbox:
+            size += bytes_of(pending.requests) + WORD_BYTES * len(pending.parts)
+        for part in self.owed:
+            size += len(part)
+        return size + (self._held_bytes if self._session.held_pushes else 0)
+
+    @property
+    def limit(self) -> OutputLimit:
+        limits = self._state.output_limits
+        return limits.pubsub if self._session.subscriptions else limits.normal
 
     def check_output(self, more: int = 0) -> None:
         """Disconnect a client whose unread replies, with `more` bytes, exceed client-output-buffer-limit."""
-        limits = self._state.output_limits
-        limit = limits.pubsub if self._session.subscriptions else limits.normal
+        limit = self.limit
         held = self.output_bytes() + more
         now = self._sender.loop.time()
         over = 0 < limit.hard_bytes < held
@@ -343,11 +370,11 @@ class Output:
         else:
             self._soft_since = 0.0
         if over:
-            self._cut_off()
+            self.cut_off()
 
-    def _cut_off(self) -> None:
+    def cut_off(self) -> None:
         if self.transport is not None:
-            log.warning("client %d closed: it does not read its replies", self._session.id)
+            log.warning("client %d closed: its unread replies exceed client-output-buffer-limit", self._session.id)
             self._stats.output_limit_disconnections += 1
             self._owner.abort()
 

@@ -1,5 +1,5 @@
-"""What makes clients wait: CLIENT PAUSE, a suspended job, too many uncommitted writes or unsent messages; and which
-commands still run."""
+"""What makes clients wait: CLIENT PAUSE, a suspended job, too many uncommitted writes or unsent messages, memory
+that is not freed yet; and which commands still run."""
 
 from __future__ import annotations
 
@@ -22,6 +22,9 @@ _PUBLISHES: Final = {"publish": Kind.CHANNEL, "spublish": Kind.SHARD}
 def admit(hub: Hub, client: Waiter, argv: Words) -> bool | bytes:
     """Return whether the command may run now, or the reply that it gets instead. Call this while `some_wait` is set."""
     state = hub.state
+    if state.budget.crowded:
+        hub.wait(client)
+        return False
     overloaded = state.view.overloaded and state.store.serving
     congested = state.pubsub.congested()
     state.some_wait = state.databases.in_job or state.paused or overloaded or bool(congested)

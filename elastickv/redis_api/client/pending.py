@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import TypeAlias
 
 from elastickv.kv.ports import Ticket
 from elastickv.redis_api.codecs.resp import Words
+from elastickv.redis_api.execution.footprint import COMMAND_BYTES, of_command, of_commands
 from elastickv.redis_api.execution.session import SavedSession
 
 
@@ -29,6 +30,11 @@ class Transaction:
 
     def __init__(self, queue: list[Words]) -> None:
         self.queue = queue
+        self._bytes = 0
+
+    def held_bytes(self) -> int:
+        self._bytes = self._bytes or of_commands(self.queue)
+        return self._bytes
 
 
 class Restore:
@@ -50,6 +56,19 @@ def first_commands(backlog: deque[Entry], most: int) -> list[Words]:
             break
         commands.append(entry)
     return commands
+
+
+def bytes_of(entries: Iterable[Entry]) -> int:
+    """Return the memory of these entries."""
+    size = 0
+    for entry in entries:
+        if isinstance(entry, list):
+            size += of_command(entry)
+        elif isinstance(entry, Transaction):
+            size += entry.held_bytes()
+        else:
+            size += COMMAND_BYTES + (len(entry.reply) if isinstance(entry, Answered) else 0)
+    return size
 
 
 class PendingReplies:

@@ -12,26 +12,36 @@ from typing import Final
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Ticket
 from elastickv.marks import reached
-from elastickv.redis_api.client.forwarding.relay import NO_TOUCH, TRACKING, WATCHING
+from elastickv.redis_api.client.forwarding.relay import (
+    LIMIT_SHIFT,
+    NO_EVICT,
+    NO_TOUCH,
+    OVER_OUTPUT_LIMIT,
+    TRACKING,
+    WATCHING,
+)
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.pauses import admit
+from elastickv.redis_api.client.pending import bytes_of
 from elastickv.redis_api.codecs.errors import UNBLOCKED
 from elastickv.redis_api.codecs.pieces import Pieces
 from elastickv.redis_api.codecs.replies import Raw, encode
 from elastickv.redis_api.codecs.resp import INT_MAX, Parser, Words, encode_command
 from elastickv.redis_api.execution.announcements import Announcements
 from elastickv.redis_api.execution.blocking import Blocked
+from elastickv.redis_api.execution.footprint import MOST_GROWTH
 from elastickv.redis_api.execution.jobs import Suspended
 from elastickv.redis_api.execution.large_commands import log_reply
 from elastickv.redis_api.execution.link import ConnectionStats
 from elastickv.redis_api.execution.policy import CLIENT
 from elastickv.redis_api.execution.requester import Requester
 from elastickv.redis_api.execution.session import Block, Later, Session, Unfinished
-from elastickv.relay.frames import ANSWER, INTERIM
+from elastickv.relay.frames import ANSWER, DROPPED, INTERIM
 from elastickv.relay.server import Follower, Incoming
 from elastickv.thresholds import THRESHOLDS
 
 _NO_STATS: Final = ConnectionStats(0, 0, 0, 0, 0, -1, [])
+_OWN_BYTES: Final = 4096
 
 
 class RelayService:
@@ -48,7 +58,7 @@ class RelayService:
     def execute(self, incoming: Incoming) -> None:
         fields = incoming.head.split(b"\0", 7)
         commands = self._parse(incoming.body)
-        incoming.body = b""
+        size, incoming.body = len(incoming.body), b""
         client = self.kept.get(fields[0])
         if client is None:
             client = self._spare.popitem()[0] if self._spare else RemoteClient(self)
@@ -65,6 +75,7 @@ class RelayService:
         elif client.needed and client.name not in self.kept:
             self.kept[client.name] = client
             self.hub.clients.remote[client.session.id] = client.session
+        self.hub.state.budget.note(MOST_GROWTH * size)
 
     def _parse(self, body: bytes) -> list[Words]:
         parser = self._parser
@@ -127,6 +138,7 @@ class RemoteClient(Requester):
         """The log has them."""
         self._unblock = b""
         self._ended = False
+        self._reply_limit = 0
 
     def _origin(self) -> bytes:
         return self.name
@@ -155,6 +167,8 @@ class RemoteClient(Requester):
         session.call.db = state.databases.numbered[int(fields[2])]
         session.call.protocol = int(fields[3])
         session.no_touch = bool(modes & NO_TOUCH)
+        session.no_evict = bool(modes & NO_EVICT)
+        self._reply_limit = modes >> LIMIT_SHIFT
         session.origin = self.name if modes & TRACKING else b""
         session.name = fields[6]
         if fields[5] != b"0":
@@ -238,6 +252,7 @@ class RemoteClient(Requester):
             return
         self.incoming, self._parts, self._count, self._unblock = None, [], 0, b""
         self.session.call.argv = []
+        self.session.waiting_in = None
         if self.backlog:
             self.backlog.clear()
             self._hub.forget(self)
@@ -307,6 +322,30 @@ class RemoteClient(Requester):
             assert self.incoming is not None
             self.incoming.refuse(KvError(Fault.PERMISSION_DENIED))
             self.end()
+
+    def held_bytes(self) -> int:
+        return 0 if self._ended else _OWN_BYTES + self.session.held_bytes() + bytes_of(self.backlog)
+
+    def is_protected(self) -> bool:
+        return self.session.no_evict
+
+    def shed(self) -> str:
+        self._disconnect(DROPPED)
+        return f"the request of Redis client {self.name.decode()} at {self.session.who()[0]} was ended"
+
+    @property
+    def reply_limit(self) -> int:
+        return self._reply_limit
+
+    def cut_off(self) -> None:
+        self._disconnect(OVER_OUTPUT_LIMIT)
+
+    def _disconnect(self, reason: str) -> None:
+        """Followers of all releases disconnect a client after this fault. Without a request, it only loses its
+        watches."""
+        if self.incoming is not None and not self._ended:
+            self.incoming.fail(Fault.PERMISSION_DENIED, reason)
+        self.end()
 
     @property
     def is_paused(self) -> bool:

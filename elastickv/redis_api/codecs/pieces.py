@@ -26,9 +26,9 @@ class Pieces:
 RESP2[Pieces] = RESP3[Pieces] = lambda reply: b"".join(reply.parts)
 
 
-def pieces(reply: object, protocol: int) -> Iterator[bytes]:
+def pieces(reply: object, protocol: int, shared: bool = False) -> Iterator[bytes]:
     """Encode a reply piece by piece. A large collection is emptied at the same time, because freeing a million objects
-    at once would block the event loop."""
+    at once would block the event loop. A `shared` reply stays as it is: it may be a cached value."""
     if type(reply) is Pieces:
         yield from reply.parts
     elif type(reply) is bytes and len(reply) > THRESHOLDS.piece_bytes:
@@ -38,12 +38,14 @@ def pieces(reply: object, protocol: int) -> Iterator[bytes]:
     elif isinstance(reply, dict) and not _is_small(reply.values()):
         yield b"%%%d\r\n" % len(reply) if protocol == 3 else b"*%d\r\n" % (2 * len(reply))
         many = len(reply) > THRESHOLDS.piece_items
-        yield from _items(chain.from_iterable(_emptied(reply) if many else reply.items()), many, protocol)
+        pairs = _emptied(reply) if many and not shared else reply.items()
+        yield from _items(chain.from_iterable(pairs), many, protocol, shared)
     elif isinstance(reply, list) and not _is_small(reply):
         mark = b"~" if isinstance(reply, Members) and protocol == 3 else b"*"
         yield b"%b%d\r\n" % (mark, len(reply))
         many = len(reply) > THRESHOLDS.piece_items
-        yield from _items(chain.from_iterable(_drained(reply)) if many else iter(reply), many, protocol)
+        items = chain.from_iterable(_drained(reply)) if many and not shared else iter(reply)
+        yield from _items(items, many, protocol, shared)
     else:
         yield encode(reply, protocol)
 
@@ -61,13 +63,13 @@ def _bytes_of(items: Iterable[object]) -> int:
     return sum(map(length_hint, items))
 
 
-def _items(items: Iterator[object], many: bool, protocol: int) -> Iterator[bytes]:
+def _items(items: Iterator[object], many: bool, protocol: int, shared: bool) -> Iterator[bytes]:
     """Of few items each may be large, as the keys of SCAN are. Many are encoded together, as long as they are small."""
     count = 1
     while chunk := list(islice(items, count)):
         size = 0
         if count == 1 or _bytes_of(chunk) > THRESHOLDS.piece_bytes:
-            for piece in chain.from_iterable(map(pieces, chunk, repeat(protocol))):
+            for piece in chain.from_iterable(map(pieces, chunk, repeat(protocol), repeat(shared))):
                 size += len(piece)
                 yield piece
         else:

@@ -27,6 +27,8 @@ from elastickv.thresholds import THRESHOLDS
 
 INLINE_MAX_BYTES: Final = 64 * 1024
 INT_MAX: Final = (1 << 31) - 1
+MOST_WORDS: Final = 1 << 22
+"""The limit for a client's command or transaction. Its permissions are checked, and it is forwarded, in one step."""
 UNAUTHENTICATED_WORDS: Final = 10
 UNAUTHENTICATED_BULK: Final = 16384
 UNAUTHENTICATED_COMMANDS: Final = 256
@@ -109,6 +111,16 @@ class Parser:
     def idle(self) -> bool:
         """Whether all input so far was complete commands."""
         return not (self.rest or self.missing)
+
+    @property
+    def words(self) -> int:
+        """How many words of an incomplete command have arrived."""
+        return len(self._argv)
+
+    @property
+    def discards(self) -> bool:
+        """Whether the incomplete command takes no memory, because it was refused."""
+        return self._discarding and self.missing > 0
 
     def clear(self) -> None:
         """Free the memory of an incomplete command."""
@@ -272,7 +284,9 @@ class Parser:
                 return position
             self.missing = count
             self._size = 0
-            self._discarding = False
+            self._discarding = count > MOST_WORDS and self._refusal is not None
+            if self._discarding:
+                commands.append([REFUSED, b"ERR the command has too many arguments; the limit is %d" % MOST_WORDS])
         if self.missing >= THRESHOLDS.many_words and not self._discarding:
             position = self._short_words(data, position)
         argv = self._argv

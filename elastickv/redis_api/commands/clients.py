@@ -19,6 +19,7 @@ from elastickv.redis_api.commands.connection import is_name
 from elastickv.redis_api.commands.help import container
 from elastickv.redis_api.execution.blocking import Blocked
 from elastickv.redis_api.execution.client_info import describe
+from elastickv.redis_api.execution.footprint import PREFIX_BYTES
 from elastickv.redis_api.execution.session import Call, Later, Session
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages.pubsub import Nodes
@@ -144,7 +145,6 @@ def _on_or_off(value: bytes) -> bool:
 
 @_sub("no-evict", 3, flags=_OWN | Flag.ADMIN)
 def client_no_evict(call: Call) -> Reply:
-    """Only sets the flag in CLIENT LIST, because clients are never evicted here."""
     call.session.no_evict = _on_or_off(call.argv[2])
     return OK
 
@@ -246,6 +246,7 @@ def client_tracking(call: Call) -> Reply:
     if status != b"on":
         raise SYNTAX
     _check_switch(session.tracking, mode, prefixes)
+    session.reserve(PREFIX_BYTES * len(prefixes))
     tracking.start(session, mode, prefixes)
     nodes = call.state.pubsub.nodes
     if session.in_exec or not nodes.reachable:

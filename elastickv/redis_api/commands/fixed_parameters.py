@@ -139,9 +139,6 @@ _TABLE: Final = {
         lazyfree-lazy-user-del yes
         lazyfree-lazy-user-flush yes
     """,
-    "clients are limited one by one, with client-output-buffer-limit and client-query-buffer-limit": """
-        maxmemory-clients 0
-    """,
     "keys always expire on time; `elastickv import` postpones their deadlines while it copies": """
         import-mode no
     """,

@@ -202,7 +202,7 @@ def _memory(call: Call) -> Lines:
     yield from _unused(
         "mem_not_counted_for_evict mem_replication_backlog mem_total_replication_buffers mem_clients_slaves"
     )
-    yield "mem_clients_normal", sum(one.link.stats().output_bytes for one in call.session.clients.values())
+    yield "mem_clients_normal", sum(one.link.held_bytes() for one in call.session.clients.values())
     yield from _unused("mem_cluster_links mem_aof_buffer mem_replicas_repl_buffer allocator_muzzy")
     yield from _unused("mem_cluster_slot_import mem_cluster_slot_export mem_overhead_db_hashtable_rehashing")
     yield "mem_allocator", "libc"
@@ -270,7 +270,7 @@ def _stats(call: Call) -> Lines:
     yield from _unused("expired_time_cap_reached_count")
     yield "expire_cycle_cpu_milliseconds", stats.expiry_ns // 1_000_000
     yield "evicted_keys", databases.eviction.evicted
-    yield "evicted_clients", 0
+    yield "evicted_clients", stats.evicted_clients
     yield "evicted_scripts", scripts_of(state).store.evicted
     yield "total_eviction_exceeded_time", state.memory.exceeded_ms
     yield "current_eviction_exceeded_time", state.memory.exceeding_ms

@@ -9,6 +9,7 @@ value are in `fixed_parameters`.
 from __future__ import annotations
 
 import logging
+import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from functools import reduce
@@ -72,6 +73,18 @@ def _memory(low: int, high: int) -> Callable[[str], object]:
         return size
 
     return parse
+
+
+def _memory_or_percent(text: str) -> object:
+    """A percentage is negative, as in Valkey."""
+    if re.fullmatch("[0-9]{1,18}%", text):
+        if int(text[:-1]) > 100:
+            raise ValueError("percentage argument must be less or equal to 100")
+        return -int(text[:-1])
+    try:
+        return _BYTES(text)
+    except ValueError:
+        raise ValueError("argument must be a memory or percent value") from None
 
 
 def _yes_or_no(text: str) -> object:
@@ -224,6 +237,12 @@ PARAMETERS: Final[dict[str, Parameter]] = {
         Parameter(
             "client-output-buffer-limit", lambda state: state.output_limits, _output_limits, _store_output_limits
         ),
+        Parameter(
+            "maxmemory-clients",
+            lambda state: state.clients_memory if state.clients_memory >= 0 else f"{-state.clients_memory}%",
+            _memory_or_percent,
+            lambda state, value: state.limit_clients(cast(int, value)),
+        ),
         _attribute("slowlog-log-slower-than", "slow_log.threshold", _THRESHOLD),
         _attribute("slowlog-max-len", "slow_log.max_length", _LOG_LENGTH),
         _attribute("commandlog-execution-slower-than", "slow_log.threshold", _THRESHOLD),
@@ -337,6 +356,7 @@ def apply_shared(state: ServerState, values: Mapping[str, bytes], defaults: Mapp
             parameter.store(state, parameter.parse(text.decode("latin-1")))
         except ValueError:
             log.warning("this version does not support the cluster's value of %s", name)
+    state.limit_clients(state.clients_memory)  # it may be a share of maxmemory
 
 
 def shared_defaults(state: ServerState) -> dict[str, bytes]:

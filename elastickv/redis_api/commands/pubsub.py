@@ -3,10 +3,12 @@ PUBSUB counts them all (see `pubsub` and `peers`)."""
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable
 from functools import partial
 from typing import Final
 
+from elastickv.marks import reached
 from elastickv.redis_api.codecs import glob
 from elastickv.redis_api.codecs.errors import RedisError, subcommand_syntax
 from elastickv.redis_api.codecs.replies import Push, Raw, encode
@@ -14,6 +16,7 @@ from elastickv.redis_api.commands.help import container
 from elastickv.redis_api.execution.session import Call, Later, Session
 from elastickv.redis_api.messages.pubsub import Kind
 from elastickv.redis_api.table.registry import ALL_KEYS, COMMANDS, ONE_KEY, Flag, Handler, Reply
+from elastickv.thresholds import THRESHOLDS
 
 command = partial(COMMANDS.command, group="pubsub")
 
@@ -22,6 +25,9 @@ _LISTEN: Final = (
 )
 _PUBLISH: Final = Flag.PUBSUB | Flag.LOADING | Flag.STALE | Flag.FAST | Flag.MAY_REPLICATE | Flag.LOCAL
 _LOOK: Final = Flag.PUBSUB | Flag.LOADING | Flag.STALE | Flag.LOCAL
+
+_Step = Callable[[list[bytes]], bytes]
+"""Changes some subscriptions, and returns their confirmations."""
 
 
 def _confirmation(session: Session, what: bytes, kind: Kind, name: bytes | None) -> bytes:
@@ -35,41 +41,65 @@ def _refuse_if_cut_off(call: Call) -> None:
 
 def _subscribe(call: Call, what: bytes, kind: Kind) -> Reply:
     _refuse_if_cut_off(call)
-    session = call.session
-    pubsub = call.state.pubsub
+    session, names = call.session, call.argv[1:]
+    subscribe = partial(_add, session, what, kind)
+    first = subscribe(names if session.in_exec else names[: THRESHOLDS.step_subscriptions])
+    if session.in_exec or not (call.state.pubsub.nodes.reachable or len(names) > THRESHOLDS.step_subscriptions):
+        return Raw(first)
+    session.held_pushes = []
+    return Later(_confirm(session, first, subscribe, names[THRESHOLDS.step_subscriptions :]))
+
+
+def _add(session: Session, what: bytes, kind: Kind, names: list[bytes]) -> bytes:
+    pubsub = session.state.pubsub
+    session.reserve(pubsub.bytes_for(kind, names))
     parts = []
-    for name in call.argv[1:]:
+    for name in names:
         pubsub.subscribe(session, kind, name)
         parts.append(_confirmation(session, what, kind, name))
     session.update_mode()
-    reply = Raw(b"".join(parts))
-    if session.in_exec or not pubsub.nodes.reachable:
-        return reply
-    session.held_pushes = []
-    return Later(_confirm(session, reply))
+    return b"".join(parts)
 
 
-async def _confirm(session: Session, reply: Raw) -> Reply:
-    """Confirm the subscription once the other nodes know it, followed by the messages received meanwhile."""
+async def _confirm(session: Session, first: bytes, subscribe: _Step, rest: list[bytes]) -> Reply:
+    """Confirm the subscriptions once the other nodes know them, followed by the messages received meanwhile."""
     try:
+        others = await _in_steps(session, subscribe, rest)
         await session.state.pubsub.nodes.informed()
     finally:
         held, session.held_pushes = session.held_pushes or [], None
-    return Raw(reply.encoded + b"".join(held))
+    return Raw(b"".join([first, others.encoded, *held]))
+
+
+async def _in_steps(session: Session, step: _Step, names: list[bytes]) -> Raw:
+    parts = []
+    for start in range(0, len(names), THRESHOLDS.step_subscriptions):
+        reached("a client changes its subscriptions in steps")
+        await asyncio.sleep(0)
+        if session.id not in session.clients:
+            break
+        parts.append(step(names[start : start + THRESHOLDS.step_subscriptions]))
+    return Raw(b"".join(parts))
 
 
 def _unsubscribe(call: Call, what: bytes, kind: Kind) -> Reply:
     session = call.session
-    pubsub = call.state.pubsub
     names: list[bytes] = call.argv[1:] or list(session.subscriptions.names[kind])
+    if not names:
+        return Raw(_confirmation(session, what, kind, None))
+    unsubscribe = partial(_remove, session, what, kind)
+    if session.in_exec or len(names) <= THRESHOLDS.step_subscriptions:
+        return Raw(unsubscribe(names))
+    return Later(_in_steps(session, unsubscribe, names))
+
+
+def _remove(session: Session, what: bytes, kind: Kind, names: list[bytes]) -> bytes:
     parts = []
     for name in names:
-        pubsub.unsubscribe(session, kind, name)
+        session.state.pubsub.unsubscribe(session, kind, name)
         parts.append(_confirmation(session, what, kind, name))
-    if not names:
-        parts.append(_confirmation(session, what, kind, None))
     session.update_mode()
-    return Raw(b"".join(parts))
+    return b"".join(parts)
 
 
 @command("subscribe", arity=-2, flags=_LISTEN, channels=ALL_KEYS)

@@ -143,7 +143,9 @@ def srandmember(call: Call) -> Reply:
     if count < -MOST_DRAWS:
         raise OUT_OF_RANGE
     call.view.will_read(min(count, len(found)) if count > 0 else -count)
-    return found.draw_distinct(count) if count > 0 else found.draw_many(-count)
+    drawn = found.draw_distinct(count) if count > 0 else found.draw_many(-count)
+    call.will_reply(sum(map(len, drawn)))
+    return drawn
 
 
 @command("sscan", arity=-3, flags=Flag.READONLY, key_access=("RO ACCESS",))

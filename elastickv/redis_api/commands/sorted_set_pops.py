@@ -133,6 +133,7 @@ def zrandmember(call: Call) -> Reply:
             entries = [every[rank] for rank in call.view.paced(ranks)]
         else:
             entries = [found.slice(rank, rank + 1)[0] for rank in call.view.paced(ranks)]
+    call.will_reply(sum(map(len, entries)))
     return scored(call, entries) if with_scores else list(map(member_of, call.view.paced(entries)))
 
 

@@ -34,6 +34,7 @@ def cost_of(call: Call, record: Record, size: int) -> int:
 def part_reply(call: Call, record: Record, start: int, end: int) -> Reply:
     """The bytes of a string from `start` up to `end`, as far as they exist. May raise TooLong."""
     size = min(end, length_of(record)) - start
+    call.will_reply(size)
     if will_take(call, cost_of(call, record, size)):
         return Pieces(deque(_encoded(call, record, start, size)))
     if size <= 0 or call.session.in_exec:

@@ -24,7 +24,7 @@ from elastickv.redis_api.table.registry import ALL_KEYS, COMMANDS, Flag, KeySpan
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.records import Record, RecordType
-from elastickv.redis_api.values.strings import number_in
+from elastickv.redis_api.values.strings import length_of, number_in
 
 command = partial(COMMANDS.command, group="string")
 
@@ -223,10 +223,17 @@ def getex(call: Call) -> Reply:
 
 @command("mget", arity=-2, flags=Flag.READONLY | Flag.FAST, keys=ALL_KEYS, key_access=("RO ACCESS",))
 def mget(call: Call) -> Reply:
-    records = [_string_or_none(call.db, name) for name in call.argv[1:]]
-    for record in records:
-        if record is not None and record.chunked:
-            return list_reply(call, records)
+    records: list[Record | None] = []
+    size, chunked = 0, False
+    for name in call.argv[1:]:
+        record = _string_or_none(call.db, name)
+        records.append(record)
+        if record is not None:
+            size += length_of(record)
+            chunked = chunked or record.chunked
+            call.will_reply(size)
+    if chunked:
+        return list_reply(call, records)
     return [None if record is None else record.payload for record in records]
 
 

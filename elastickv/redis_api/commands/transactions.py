@@ -16,6 +16,7 @@ from elastickv.redis_api.codecs.errors import (
     WATCH_INSIDE_MULTI,
 )
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, OK
+from elastickv.redis_api.execution import footprint
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.execution.transaction import run_queue
 from elastickv.redis_api.table.registry import ALL_KEYS, COMMANDS, Flag, Reply
@@ -31,7 +32,7 @@ def multi(call: Call) -> Reply:
     session = call.session
     if session.queue is not None:
         raise NESTED_MULTI
-    session.queue = []
+    session.open_queue([])
     session.database_in_queue = call.db.number
     session.queue_failed = False
     session.update_mode()
@@ -77,6 +78,10 @@ def watch(call: Call) -> Reply:
     session = call.session
     if session.queue is not None:
         raise WATCH_INSIDE_MULTI
+    if len(session.watched) + len(call.argv) - 1 > footprint.MOST_AT_ONCE:
+        session.dirty = True  # a client that ignores the error must not commit without its watches
+        raise footprint.TOO_MANY
+    session.reserve(footprint.WATCH_BYTES * len(call.argv) + footprint.length_of(call.argv))
     # A follower answers the next reads, and must have every write that is too early to make EXEC fail.
     call.view.depend_on_all()
     session.dirty = session.dirty or call.databases.in_job  # only beside a script that is busy

@@ -32,6 +32,7 @@ from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import NULL_ARRAY
 from elastickv.redis_api.execution.announcements import Announcements
 from elastickv.redis_api.execution.dispatch import Router, failure, finish
+from elastickv.redis_api.execution.footprint import BLOCKED_KEY_BYTES
 from elastickv.redis_api.execution.policy import RESUMED
 from elastickv.redis_api.execution.session import Block, Call, Session, Unfinished
 from elastickv.redis_api.execution.state import ServerState
@@ -181,6 +182,7 @@ class Blocking:
             blocked.queues.append(queue)
         self._clients[blocked] = None
         client.session.blocked = blocked
+        client.session.blocked_bytes = BLOCKED_KEY_BYTES * len(blocked.queues)
         waited_ms = client.session.begin_waiting(block.original, block.argv)
         if 0 < block.timeout_ms < _LONGEST_TIMER * 1000:
             blocked.timer = self._loop.call_later(max(0, block.timeout_ms - waited_ms) / 1000, blocked.unblock, None)
@@ -202,7 +204,7 @@ class Blocking:
         """Remove a client from all queues."""
         client = blocked.client
         if client.session.blocked is blocked:
-            client.session.blocked = None
+            client.session.blocked, client.session.blocked_bytes = None, 0
         self._clients.pop(blocked, None)
         if blocked.timer is not None:
             blocked.timer.cancel()

@@ -26,6 +26,8 @@ from elastickv.redis_api.codecs.errors import (
     wrong_arity,
 )
 from elastickv.redis_api.codecs.replies import QUEUED
+from elastickv.redis_api.codecs.resp import MOST_WORDS
+from elastickv.redis_api.execution.footprint import MOST_AT_ONCE, TOO_MANY, length_of
 from elastickv.redis_api.execution.jobs import run_job
 from elastickv.redis_api.execution.login import log_denial
 from elastickv.redis_api.execution.monitor import show
@@ -42,6 +44,7 @@ log = logging.getLogger(__name__)
 
 _WHEN_OUT_OF_MEMORY: Final = frozenset(("discard", "quit", "reset"))
 """Commands that are accepted after MULTI when memory is used up; the queue must not grow."""
+_TOO_LONG_QUEUE: Final = RedisError(b"ERR the transaction has too many arguments; the limit is %d" % MOST_WORDS)
 _MANY_VALUES: Final[int] = Flag.MANY_VALUES.value
 
 
@@ -53,7 +56,7 @@ def attempt(call: Call, route: Route) -> object:
     if len(argv) > THRESHOLDS.many_arguments or argv is call.too_long:
         raise TooLong
     if route.attempt == WRITING:
-        size = _size_of(argv)
+        size = length_of(argv)
         if size > THRESHOLDS.many_elements * THRESHOLDS.bytes_per_step or size > view.most_bytes // SHARED:
             raise TooLong
     outgoing = call.session.state.outgoing
@@ -70,19 +73,12 @@ def attempt(call: Call, route: Route) -> object:
         view.attempt = NO_ATTEMPT
 
 
-def _size_of(argv: list[bytes]) -> int:
-    size = 0
-    for word in argv:
-        size += len(word)
-    return size
-
-
 def _in_job(route: Route, call: Call) -> object:
     """Run a handler as a job or as a part of one. Errors after which its writes may be incomplete abort the job."""
     view = call.view
     try:
         if route.flag_bits & _MANY_VALUES:
-            view.check_size(_size_of(call.argv))
+            view.check_size(length_of(call.argv))
         reply = route.handler(call)
         if view.depth and view.forming.size_bytes > view.most_bytes:
             view.check_size()
@@ -114,6 +110,17 @@ def _handle(call: Call, route: Route) -> object:
         except TooLong:
             call.too_long = None
     return run_job(call, lambda call: _in_job(route, call), route.attempt == WRITING)
+
+
+def _check_words(session: Session, route: Route, argv: list[bytes]) -> None:
+    """Refuse a request that would keep the node from answering for seconds."""
+    queued = session.queue is not None and not route.immediate
+    if queued and session.queue_words + len(argv) > MOST_WORDS:
+        raise _TOO_LONG_QUEUE
+    if len(argv) <= MOST_AT_ONCE or route.attempt or route.job or route.executes_queue:
+        return
+    if queued or not route.name.endswith("subscribe"):
+        raise TOO_MANY
 
 
 def queue_in(argv: list[bytes]) -> list[list[bytes]] | None:
@@ -177,8 +184,7 @@ class Router(Routes):
                 route.rejected += 1
             return failure(session.state, session, None, argv, self._abort_transaction(session, route, policy, error))
         if policy is IN_MULTI and not route.immediate:
-            assert session.queue is not None
-            session.queue.append(argv)
+            session.enqueue(argv)
             return QUEUED
         return self._run(call, route, argv, policy)
 
@@ -190,6 +196,7 @@ class Router(Routes):
             raise policy.wrong_arity or wrong_arity(route.name)
         if not session.authenticated and not route.no_auth:
             raise NO_AUTH
+        _check_words(session, route, argv)
         if route.flag_bits & policy.forbidden:
             raise policy.forbidden_error
         if session.permits is not None and not route.internal:

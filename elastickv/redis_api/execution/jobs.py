@@ -48,6 +48,18 @@ def run_job(call: Call, handler: Callable[[Call], object], writes: bool) -> obje
     return outcome
 
 
+def in_pieces(call: Call, reply: object, earlier_bytes: int = 0) -> list[bytes]:
+    """Encode a reply in a job. It follows so many bytes of the same transaction."""
+    parts: list[bytes] = []
+    size = earlier_bytes
+    for piece in pieces(reply, call.protocol, shared=call.session.in_exec):
+        parts.append(piece)
+        size += len(piece)
+        call.will_reply(size)
+        call.view.pause()
+    return parts
+
+
 class RequestJob(Job):
     def __init__(self, call: Call, handler: Callable[[Call], object], writes: bool) -> None:
         super().__init__(call.session.state.jobs, writes)
@@ -73,11 +85,14 @@ class RequestJob(Job):
             return reply
         if self.writes and not self.slices and (isinstance(reply, bytes) or len(reply) <= THRESHOLDS.piece_items):
             return reply
-        parts: deque[bytes] = deque()
-        for piece in pieces(reply, self.call.protocol):
-            parts.append(piece)
-            self.pause()
-        return Pieces(parts)
+        return Pieces(deque(in_pieces(self.call, reply)))
+
+    def is_protected(self) -> bool:
+        return self.call.session.no_evict
+
+    def shed(self) -> str:
+        super().shed()
+        return self.call.session.link.shed()
 
     def enter(self) -> None:
         self._events, self.state.outgoing = self.state.outgoing, self._events

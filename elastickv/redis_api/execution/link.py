@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Protocol
 
+from elastickv.process.budget import Holder
+
 
 @dataclass(frozen=True, slots=True)
 class ConnectionStats:
@@ -20,7 +22,7 @@ class ConnectionStats:
     """Its first two words at most."""
 
 
-class Link(Protocol):
+class Link(Holder, Protocol):
     """The client's connection, as commands see it."""
 
     def close_after_replies(self) -> None:
@@ -75,6 +77,15 @@ class Link(Protocol):
 
     def check_output(self) -> None:
         """Close the connection if its unread replies exceed the limits."""
+        ...
+
+    @property
+    def reply_limit(self) -> int:
+        """The hard limit of client-output-buffer-limit for this client; 0 if there is none."""
+        ...
+
+    def cut_off(self) -> None:
+        """Close the connection, because its output exceeds the limit."""
         ...
 
     def stats(self) -> ConnectionStats: ...

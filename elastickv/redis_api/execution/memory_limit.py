@@ -181,6 +181,13 @@ class MemoryLimit:
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None
+        try:
+            self._compare()
+        finally:  # also if the state cannot be read now
+            if (self.maximum or self.eviction.accesses is not None) and self._loop is not None:
+                self._timer = self._loop.call_later(CHECK_SECONDS, self._check)
+
+    def _compare(self) -> None:
         self.eviction.fit()
         if self._bytes is not None:
             # Growth is partly estimated, so limit the sum to the real size. For unflushed data the store counts only
@@ -198,5 +205,3 @@ class MemoryLimit:
         else:
             self.exceeding_ms = 0
             self._refuse(False)
-        if (self.maximum or self.eviction.accesses is not None) and self._loop is not None:
-            self._timer = self._loop.call_later(CHECK_SECONDS, self._check)

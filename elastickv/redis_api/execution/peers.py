@@ -38,6 +38,7 @@ class Peers:
         self._clients = clients
         self._network = network
         self._streams = Streams(state.pubsub, self._review, self._messages_lost, self._slow_publishers_down)
+        state.budget.sources.append(self._streams.outgoing.values)
         self.older = OlderNodes(state, self._streams)
         self._running = False
         self._members: dict[str, str] = {}

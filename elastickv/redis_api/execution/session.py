@@ -8,13 +8,18 @@ from __future__ import annotations
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from typing import Any, Protocol
 
+from elastickv.errors import Fault, KvError
+from elastickv.kv.jobs import NO_MEMORY
 from elastickv.kv.ports import Ticket
 from elastickv.kv.view import View
+from elastickv.marks import reached
 from elastickv.observability import audit
 from elastickv.redis_api.acl.permissions import Denial, denial
 from elastickv.redis_api.acl.permits import Permits
 from elastickv.redis_api.acl.rules import User
+from elastickv.redis_api.codecs.errors import from_fault
 from elastickv.redis_api.codecs.replies import NULL_ARRAY
+from elastickv.redis_api.execution import footprint
 from elastickv.redis_api.execution.link import Link
 from elastickv.redis_api.execution.policy import Policy
 from elastickv.redis_api.execution.rdb_request import NO_REQUEST
@@ -28,6 +33,7 @@ from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.databases import Databases
 from elastickv.redis_api.values.field_expiry import expired_since
 from elastickv.redis_api.values.records import FIELD_DEADLINES, RecordType, has_expired
+from elastickv.thresholds import THRESHOLDS
 
 
 class Call:
@@ -83,7 +89,29 @@ class Call:
     ) -> object:
         """Return what a blocking command must return when its keys have nothing for it. In transactions and scripts,
         where nothing may block, that is `instead`."""
-        return instead if self.session.in_exec else Block(keys, kind, timeout_ms, argv or self.argv)
+        if self.session.in_exec:
+            return instead
+        if len(keys) > footprint.MOST_AT_ONCE:
+            raise footprint.TOO_MANY
+        if self.resumed is None:
+            self.session.reserve(len(keys) * footprint.BLOCKED_KEY_BYTES)
+        return Block(keys, kind, timeout_ms, argv or self.argv)
+
+    def will_reply(self, size: int) -> None:
+        """Announce that the reply will have at least this size. Raises TooLong or, if the client may not have so much,
+        Aborted."""
+        if size <= THRESHOLDS.piece_bytes:
+            return
+        self.view.will_read(size // THRESHOLDS.bytes_per_step)
+        session = self.session
+        job = session.state.jobs.current
+        if job is None:
+            return
+        if 0 < session.link.reply_limit < size and not self.script_time_us:
+            reached("a reply is given up at the limit of its client")
+            job.abort(KvError(Fault.TOO_LARGE, "the reply exceeds client-output-buffer-limit; nothing was done"))
+            session.link.cut_off()
+        job.will_hold(size)
 
 
 class Unfinished:
@@ -232,6 +260,7 @@ class Session:
         "arrived_at",
         "authenticated",
         "blocked",
+        "blocked_bytes",
         "bytes_in",
         "bytes_out",
         "call",
@@ -264,7 +293,9 @@ class Session:
         "permits",
         "plain",
         "queue",
+        "queue_bytes",
         "queue_failed",
+        "queue_words",
         "rdb_request",
         "refusal",
         "remote_watch",
@@ -278,6 +309,7 @@ class Session:
         "waiting_in",
         "waiting_since",
         "watched",
+        "watched_bytes",
         "wrote",
     )
 
@@ -316,6 +348,8 @@ class Session:
         """None if the user may do everything."""
         self.blocked: object = None
         """What the present request waits for: `Unfinished`, or `blocking.Blocked`."""
+        self.blocked_bytes = 0
+        """The memory of its places in the queues of keys."""
         self.waiting_in: list[bytes] | None = None
         """The last blocking command. If this very list is executed again, it only has the rest of its timeout."""
         self.waiting_since = 0.0
@@ -326,6 +360,7 @@ class Session:
         self.sync_epoch = 0
         """Incremented by changes that must be sent to the leader before the next forwarded command."""
         self.watched: dict[bytes, WatchedKey] = {}
+        self.watched_bytes = 0
         self.remote_watch = False
         """The leader watches keys for this client."""
         self.dirty = False
@@ -358,6 +393,8 @@ class Session:
         """Set everything to the state of a new connection, for RESET."""
         self.queue: list[list[bytes]] | None = None
         """Commands between MULTI and EXEC; None outside."""
+        self.queue_bytes = self.queue_words = 0
+        """The length and the number of their words."""
         self.database_in_queue = 0
         """The database that is selected after these commands; only kept for users with restrictions."""
         self.queue_failed = False
@@ -456,6 +493,35 @@ class Session:
         self.waiting_in = repeated_as
         return int((now - self.waiting_since) * 1000)
 
+    def held_bytes(self) -> int:
+        """Return the memory of the state that the client has asked for. Its connection adds input and output."""
+        size = len(self.name) + len(self.library_name) + len(self.library_version) + self.watched_bytes
+        size += self.state.pubsub.held_bytes(self)
+        if self.queue is not None:
+            size += self.queue_bytes + footprint.WORD_BYTES * self.queue_words
+            size += footprint.COMMAND_BYTES * len(self.queue)
+        if self.tracking is not None:
+            size += footprint.length_of(self.tracking.prefixes) + footprint.PREFIX_BYTES * len(self.tracking.prefixes)
+        if self.blocked is not None:
+            size += footprint.of_command(self.call.argv) + self.blocked_bytes
+        return size
+
+    def reserve(self, size: int) -> None:
+        """Raise RedisError if the client was disconnected, because it may not hold this much more."""
+        if not self.state.budget.reserve(self.link, size):
+            raise from_fault(KvError(Fault.OVERLOAD, NO_MEMORY))
+
+    def open_queue(self, queue: list[list[bytes]]) -> None:
+        self.queue, self.queue_bytes, self.queue_words = [], 0, 0
+        for argv in queue:
+            self.enqueue(argv)
+
+    def enqueue(self, argv: list[bytes]) -> None:
+        assert self.queue is not None
+        self.queue.append(argv)
+        self.queue_bytes += footprint.length_of(argv)
+        self.queue_words += len(argv)
+
     def end_transaction(self) -> None:
         self.queue = None
         self.queue_failed = False
@@ -468,6 +534,7 @@ class Session:
         if database.watch_name(physical) not in self.watched:
             watched = WatchedKey(self, database, key, database.view.get(physical))
             self.watched[watched.name] = watched
+            self.watched_bytes += footprint.WATCH_BYTES + 2 * len(key)
 
     def record(self, action: str, details: Mapping[str, object]) -> None:
         """Write a change to the audit log."""
@@ -483,6 +550,7 @@ class Session:
         for name, watched in self.watched.items():
             self.state.databases.unwatch(name, watched)
         self.watched.clear()
+        self.watched_bytes = 0
         if self.remote_watch:
             self.remote_watch = False
             self.sync_epoch += 1  # ELASTICKV.SESSION makes the leader forget them too

@@ -6,7 +6,7 @@ from collections import deque
 from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Any, Protocol
+from typing import Any, Final, Protocol
 
 from elastickv.clock import Clock
 from elastickv.config import OutputLimits, RedisSettings
@@ -29,6 +29,8 @@ from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.databases import Databases
 from elastickv.redis_api.values.shared import SharedSettings
 from elastickv.thresholds import THRESHOLDS
+
+SCRIPT_BYTES: Final = 256 << 20
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,6 +91,9 @@ class ServerState:
         self.routes = routes
         self.commands = routes.stats
         self.view = store.view
+        self.budget = store.budget
+        self.clients_memory = store.budget.setting
+        """maxmemory-clients: bytes, or a percentage of maxmemory as a negative number; 0 for no limit."""
         self.jobs = Jobs(store, clock)
         self.on_job_ended: Callable[[], None] = lambda: None
         """Called when a job has ended for which other clients may have waited."""
@@ -130,7 +135,7 @@ class ServerState:
         self.output_limits: OutputLimits = settings.client_output_buffer_limit
         self.availability_zone = settings.availability_zone
         self.busy_reply_ms = settings.busy_reply_threshold
-        self.script_memory = settings.script_memory
+        self.script_memory = settings.script_memory or SCRIPT_BYTES
         self.latency_tracking = True
         """Whether INFO and LATENCY HISTOGRAM show how long commands took."""
         self.percentiles: tuple[float, ...] = (50.0, 99.0, 99.9)
@@ -176,6 +181,10 @@ class ServerState:
         """--redisRequirePass has other passwords now, one per line."""
         self.require_pass = require_pass.encode().partition(b"\n")[0]
         self.users.use_passwords(require_pass.encode())
+
+    def limit_clients(self, setting: int) -> None:
+        self.clients_memory = setting
+        self.budget.set_limit(setting if setting >= 0 else self.memory.maximum * -setting // 100)
 
     def update_growth_refusal(self) -> None:
         """Refuse commands that add data while maxmemory is exceeded or the leader's disk is full."""

@@ -6,16 +6,19 @@ replies. On the leader these are the commands that cannot be undone, and on a fo
 
 from __future__ import annotations
 
+from collections import deque
 from typing import Final
 
 from elastickv.redis_api.acl.rules import User
+from elastickv.redis_api.codecs.pieces import Pieces
 from elastickv.redis_api.codecs.replies import Raw, encode
 from elastickv.redis_api.codecs.resp import Words
-from elastickv.redis_api.execution.jobs import run_job
+from elastickv.redis_api.execution.jobs import in_pieces, run_job
 from elastickv.redis_api.execution.large_commands import log_reply
 from elastickv.redis_api.execution.policy import IN_EXEC
 from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Call, Session
+from elastickv.thresholds import THRESHOLDS
 
 _ACT_WHEN_KEPT: Final = ("client|kill", "client|pause", "client|unpause")
 """No other request may come between these and their transaction (`ServerState.when_kept`)."""
@@ -62,6 +65,7 @@ def _run_all(call: Call, queue: list[Words]) -> object:
     session = call.session
     result = Incomplete(queue, [])
     families: set[str] = set()
+    size = 0
     session.in_exec = True
     try:
         for argv in queue:
@@ -70,10 +74,16 @@ def _run_all(call: Call, queue: list[Words]) -> object:
                 result.issuers[len(result.replies)] = session.user, call.protocol
                 result.replies.append(b"")
             else:
-                result.replies.append(_execute(call, argv))
+                result.replies.append(_execute(call, argv, size))
+                size += len(result.replies[-1])
+                call.will_reply(size)
     finally:
         session.in_exec = False
-    return result if result.issuers else _joined(result.replies)
+    if result.issuers:
+        return result
+    if size <= THRESHOLDS.piece_bytes:
+        return _joined(result.replies)
+    return Pieces(deque([b"*%d\r\n" % len(queue), *result.replies]))
 
 
 def _is_postponed(route: Route, argv: Words, families: set[str]) -> bool:
@@ -85,9 +95,13 @@ def _is_postponed(route: Route, argv: Words, families: set[str]) -> bool:
     return family in families and route.is_local(argv)
 
 
-def _execute(call: Call, argv: Words) -> bytes:
+def _execute(call: Call, argv: Words, earlier_bytes: int = 0) -> bytes:
     """Each reply is encoded at once, because HELLO may change the protocol for later ones."""
-    reply = encode(call.session.perform(call, argv, IN_EXEC), call.protocol)
+    result = call.session.perform(call, argv, IN_EXEC)
+    if isinstance(result, (list, dict)) and call.view.in_job:
+        reply = b"".join(in_pieces(call, result, earlier_bytes))
+    else:
+        reply = encode(result, call.protocol)
     if len(reply) >= call.state.large_replies.least:
         log_reply(call.session, argv, len(reply))
     return reply

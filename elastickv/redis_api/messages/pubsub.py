@@ -11,12 +11,15 @@ publisher has sent them.
 
 from __future__ import annotations
 
+import asyncio
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from enum import Enum
 from typing import Final, Protocol
 
+from elastickv.marks import reached
 from elastickv.redis_api.codecs.patterns import Patterns
+from elastickv.thresholds import THRESHOLDS
 
 
 class Kind(Enum):
@@ -113,10 +116,12 @@ class RemoteSubscribers:
 class Subscriptions:
     """The subscriptions of one client, in order."""
 
-    __slots__ = ("names",)
+    __slots__ = ("names", "size")
 
     def __init__(self) -> None:
         self.names: dict[Kind, dict[bytes, None]] = {kind: {} for kind in Kind}
+        self.size = 0
+        """Their memory on one node."""
 
     def __bool__(self) -> bool:
         return any(self.names.values())
@@ -191,6 +196,7 @@ class PubSub:
         if name in names:
             return False
         names[name] = None
+        session.subscriptions.size += _size(kind, name)
         listeners = self.listeners[kind].setdefault(name, {})
         listeners[session] = None
         if kind is Kind.PATTERN:
@@ -203,6 +209,11 @@ class PubSub:
         if name not in names:
             return False
         del names[name]
+        self._remove(session, kind, name)
+        return True
+
+    def _remove(self, session: Subscriber, kind: Kind, name: bytes) -> None:
+        session.subscriptions.size -= _size(kind, name)
         listeners = self.listeners[kind][name]
         del listeners[session]
         if not listeners:
@@ -210,13 +221,32 @@ class PubSub:
             if kind is Kind.PATTERN:
                 self._patterns.discard(name)
         self._send_count(kind, name, len(listeners))
-        return True
 
     def forget(self, session: Subscriber) -> None:
         """Remove all subscriptions, because the client has disconnected or sent RESET."""
         for kind, names in session.subscriptions.names.items():
             for name in list(names):
                 self.unsubscribe(session, kind, name)
+
+    def forget_in_steps(self, session: Subscriber) -> None:
+        """Like `forget`, but a client that has disconnected may keep some subscriptions for a few turns."""
+        left = THRESHOLDS.step_subscriptions
+        for kind, names in session.subscriptions.names.items():
+            while names and left:
+                name, _ = names.popitem()  # unlike an iteration, this skips no places of removed names
+                self._remove(session, kind, name)
+                left -= 1
+        if session.subscriptions:
+            reached("the subscriptions of a closed connection are removed in steps")
+            asyncio.get_running_loop().call_soon(self.forget_in_steps, session)
+
+    def held_bytes(self, session: Subscriber) -> int:
+        """All nodes know each subscription. So it counts once for each, and none holds more than its own budget."""
+        return session.subscriptions.size * (1 + len(self.links))
+
+    def bytes_for(self, kind: Kind, names: Iterable[bytes]) -> int:
+        """Return what these subscriptions would add to `held_bytes`."""
+        return sum(_size(kind, name) for name in names) * (1 + len(self.links))
 
     def _send_count(self, kind: Kind, name: bytes, count: int) -> None:
         for link in self.links.values():
@@ -323,6 +353,10 @@ class PubSub:
     def tracked(self) -> bool:
         """Whether any client in the cluster tracks keys."""
         return bool(self.tracking_clients) or any(one.counts[Kind.TRACKING] for one in self.remote_subscribers.values())
+
+
+def _size(kind: Kind, name: bytes) -> int:
+    return 3 * len(name) + 1024 if kind is Kind.PATTERN else len(name) + 384
 
 
 def push_all(clients: Iterable[Subscriber], words: tuple[bytes, ...]) -> None:

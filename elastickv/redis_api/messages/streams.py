@@ -77,7 +77,7 @@ class _Stream(asyncio.Protocol):
 
 
 class Outgoing(_Stream):
-    """Implements `pubsub.NodeLink`."""
+    """Implements `pubsub.NodeLink` and `process.budget.Holder`."""
 
     def __init__(self, streams: Streams, node: str) -> None:
         super().__init__(streams, node)
@@ -170,6 +170,16 @@ class Outgoing(_Stream):
     @property
     def congested(self) -> bool:
         return self.awaited and self.waiting_bytes > CONGESTED_BYTES
+
+    def held_bytes(self) -> int:
+        return 0 if self.transport.is_closing() else self.waiting_bytes + self._count_bytes
+
+    def is_protected(self) -> bool:
+        return False
+
+    def shed(self) -> str:
+        self.abort()
+        return f"the messages that waited for node {self.node} were dropped"
 
     def send(self, event: Event) -> None:
         kind, channel, message = event

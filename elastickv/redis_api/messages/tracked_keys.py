@@ -13,6 +13,11 @@ class TrackedKeys:
         self._oldest: list[bytes] = []
         self.items = 0
         """The number of pairs of a key and a client."""
+        self._key_bytes = self._shared = 0
+        """The length of all keys, and how many have several readers."""
+
+    def held_bytes(self) -> int:
+        return self._key_bytes + 64 * (len(self._readers) + self.items) + 192 * self._shared
 
     def __len__(self) -> int:
         return len(self._readers)
@@ -24,10 +29,12 @@ class TrackedKeys:
         readers = self._readers.get(key)
         if readers is None:
             self._readers[key] = client
+            self._key_bytes += len(key)
         elif isinstance(readers, int):
             if readers == client:
                 return
             self._readers[key] = {readers: None, client: None}
+            self._shared += 1
         elif client in readers:
             return
         else:
@@ -39,6 +46,8 @@ class TrackedKeys:
         found = self._readers.pop(key, ())
         readers = (found,) if isinstance(found, int) else found
         self.items -= len(readers)
+        self._key_bytes -= len(key) if readers else 0
+        self._shared -= len(readers) > 1
         return readers
 
     def next_to_forget(self) -> bytes:
@@ -54,4 +63,4 @@ class TrackedKeys:
     def clear(self) -> None:
         self._readers.clear()
         self._oldest.clear()
-        self.items = 0
+        self.items = self._key_bytes = self._shared = 0

@@ -247,6 +247,18 @@ class Tracking:
             self._invalidate(self.keys.next_to_forget(), b"")
             most -= 1
 
+    # `process.budget.Holder`. The table grows by about as much as the commands that read its keys, which are noted.
+
+    def held_bytes(self) -> int:
+        return self.keys.held_bytes()
+
+    def is_protected(self) -> bool:
+        return False
+
+    def shed(self) -> str:
+        self.forget_all()
+        return "the table of client-side caching was emptied, and its clients were told to drop their caches"
+
     # invalidations
 
     def handle(self, event: Event) -> None:

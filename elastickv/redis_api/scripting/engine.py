@@ -28,6 +28,7 @@ log = logging.getLogger(__name__)
 
 LOAD_NS: Final = 500_000_000
 """The time limit for loading a library."""
+_GARBAGE_BYTES: Final = 8 << 20
 
 NOT_BUSY: Final = RedisError(b"NOTBUSY No scripts in execution right now.")
 UNKILLABLE: Final = RedisError(
@@ -79,7 +80,7 @@ class Engine:
         self._lua: LuaState | None = None
         self._format_version = 0
         """That for which Lua has its constants."""
-        self._load_until = 0
+        self._load_until = self._kept_bytes = 0
         self.call = self._bridge.call
         self.set_protocol = self._bridge.set_protocol
         self.check_acl = self._bridge.check_acl
@@ -96,6 +97,13 @@ class Engine:
     @property
     def used_bytes(self) -> int:
         return self._lua.used_bytes if self._lua is not None else 0
+
+    def tidy(self) -> None:
+        """Free what a large script has left. Lua only collects garbage while further scripts allocate."""
+        self._kept_bytes = min(self._kept_bytes, self.used_bytes)
+        if self._lua is not None and self.running is None and self.used_bytes > self._kept_bytes + _GARBAGE_BYTES:
+            self._lua.collect_garbage()
+            self._kept_bytes = self.used_bytes
 
     # functions for scripts (`lua_state.Host`)
 

@@ -144,15 +144,17 @@ class LuaState:
         """Memory used by scripts and libraries, without the sandbox itself."""
         return max(0, int(self._lua.get_memory_used(total=True)) - self._sandbox_bytes)
 
+    def collect_garbage(self) -> None:
+        self._lua.set_max_memory(0)  # the collection may itself need memory
+        self._lua.gccollect()
+        self._lua.set_max_memory(self._hard_limit)
+
     def has_room(self, size: int) -> bool:
         """Whether `size` bytes can be allocated, if necessary after a garbage collection."""
         lua = self._lua
         if lua.get_memory_used(total=True) + size <= self._max_memory:
             return True
-        # The garbage collection may itself need memory.
-        lua.set_max_memory(0)
-        lua.gccollect()
-        lua.set_max_memory(self._hard_limit)
+        self.collect_garbage()
         return bool(lua.get_memory_used(total=True) + size <= self._max_memory)
 
     def table(self, value: list[object] | dict[object, object]) -> object:

@@ -177,6 +177,7 @@ class Statistics:
         """Commands sent again because the first leader had not executed them."""
         self.outcome_unknown = 0
         self.input_limit_disconnections = 0
+        self.evicted_clients = 0
         self.output_limit_disconnections = 0
         self.expiry_ns = 0
         """Time spent on removing expired keys, in nanoseconds."""

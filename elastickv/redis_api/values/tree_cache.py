@@ -22,17 +22,19 @@ _TYPICAL_LEAF: Final = 4096
 class TreeCache:
     """Trees by incarnation. If leaves need too much memory, the oldest without unwritten changes are unloaded."""
 
-    __slots__ = ("_leaves", "_size", "_trees")
+    __slots__ = ("_leaves", "_size", "_trees", "most_bytes")
 
     def __init__(self) -> None:
         self._trees: dict[bytes, tuple[bytes, CountedTree]] = {}
         self._leaves: deque[tuple[ref[Leaf], int]] = deque()
         """(leaf, size in bytes), oldest first. The references are weak, so leaves are freed with their tree."""
         self._size = 0
+        self.most_bytes = THRESHOLDS.tree_cache_bytes
+        """A node with little memory lowers this."""
 
     def get(self, incarnation: bytes, payload: bytes) -> CountedTree | None:
         """The tree that was put with exactly this payload. Only this method unloads leaves."""
-        if self._size > THRESHOLDS.tree_cache_bytes:
+        if self._size > min(self.most_bytes, THRESHOLDS.tree_cache_bytes):
             self._trim()
         entry = self._trees.get(incarnation)
         return entry[1] if entry is not None and entry[0] == payload else None
@@ -63,7 +65,7 @@ class TreeCache:
     def _trim(self) -> None:
         leaves = self._leaves
         kept = []
-        while self._size > THRESHOLDS.tree_cache_bytes and leaves:
+        while self._size > min(self.most_bytes, THRESHOLDS.tree_cache_bytes) and leaves:
             reference, cost = leaves.popleft()
             leaf = reference()
             if leaf is not None and leaf.rewritten:

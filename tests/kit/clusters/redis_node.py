@@ -10,6 +10,7 @@ from types import MappingProxyType
 
 from elastickv.config import Address, RedisSettings
 from elastickv.kv.hooks import Hooks
+from elastickv.process.budget import Budget
 from elastickv.process.tasks import cancel
 from elastickv.redis_api.execution.state import NodeFacts
 from elastickv.redis_api.server import RedisServer
@@ -39,6 +40,7 @@ class RedisNode:
     ) -> None:
         self.store = store or FakeStore()
         self.store.hooks = Hooks()  # without those of a former server
+        self.store.budget = Budget()
         self.store.request_timeout = request_timeout
         self.control = FakeControl(healthy_status(node_id=node_id, members=()), self.store)
         self.databases = Databases(self.store.view, 16, random.Random(1))

@@ -16,6 +16,7 @@ from elastickv.kv.layers import Layer
 from elastickv.kv.ports import Leader, Ticket, Waiter
 from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.kv.view import View
+from elastickv.process.budget import Budget
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.engine import DictEngine
 from tests.kit.fakes.view import atomically
@@ -69,6 +70,7 @@ class FakeStore:
     def __init__(self, clock: Clock | None = None, engine: DictEngine | None = None) -> None:
         self.engine = engine or DictEngine()
         self.clock = clock or ManualClock()
+        self.budget = Budget()
         self.view = View(self.engine, HybridClock(self.clock))
         self.view.format_version = SUPPORTED.newest
         self.view.now_ms = self.clock.wall_ms()

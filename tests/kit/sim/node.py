@@ -168,6 +168,9 @@ class SimProcess(Node):
         machine.transport = self.transport
         return SimGroup(machine, SimReplica(machine, settings, directory, rng))
 
+    def _limit_memory(self, shares: object) -> None:
+        """The memory of the real process must not influence a run."""
+
     async def _listen_for_grpc(self) -> None:
         address, streams = self.settings.grpc.address, self._machine.cluster.streams
         streams.listen(self._machine.loop, self.port._listener._protocol, address.port, streams.ip_of(address.host))

@@ -66,6 +66,10 @@ class Forwarder:
         """No reply of the leader has been passed on only in part."""
         return True
 
+    def held_bytes(self) -> int:
+        """Return the memory of the commands that the leader has not answered."""
+        return 0
+
     @abstractmethod
     def forward(self) -> bool:
         """Send commands from the head of the backlog. Return False if they must wait."""

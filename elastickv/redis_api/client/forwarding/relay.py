@@ -15,6 +15,7 @@ A signal is `node:id`, a zero byte, and TIMEOUT, ERROR (as in CLIENT UNBLOCK) or
 from __future__ import annotations
 
 import asyncio
+import logging
 from collections import deque
 from typing import Final
 
@@ -30,18 +31,27 @@ from elastickv.redis_api.client.pending import Answered, Entry
 from elastickv.redis_api.codecs.errors import UNBLOCKED, from_fault
 from elastickv.redis_api.codecs.pieces import Pieces
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, encode
-from elastickv.redis_api.codecs.resp import Parser, Words, encode_command
+from elastickv.redis_api.codecs.resp import INT_MAX, Parser, Words, encode_command
+from elastickv.redis_api.execution.footprint import of_commands
 from elastickv.redis_api.execution.monitor import feed
 from elastickv.relay.client import Request
-from elastickv.relay.frames import REDIS
+from elastickv.relay.frames import DROPPED, REDIS
 from elastickv.thresholds import THRESHOLDS
+
+log = logging.getLogger(__name__)
 
 WATCHING: Final = 1
 """A mode: the leader was asked to watch keys. If it does not, EXEC must answer nil."""
 NO_TOUCH: Final = 2
 TRACKING: Final = 4
+NO_EVICT: Final = 8
+LIMIT_SHIFT: Final = 8
+"""From format 3 on, the modes have NO_EVICT, and in their higher bits the client's limit for replies."""
+LIMITS_FORMAT_VERSION: Final = 3
 
 FEWEST_COMMANDS: Final = 16
+OVER_OUTPUT_LIMIT: Final = "the reply exceeds client-output-buffer-limit"
+"""After a failure with this message, or with `DROPPED`, the client is disconnected."""
 
 
 class RelayForwarder(Forwarder):
@@ -78,6 +88,9 @@ class RelayForwarder(Forwarder):
     def waits_for_keys(self) -> bool:
         return bool(self._commands) and self._request.patient
 
+    def held_bytes(self) -> int:
+        return of_commands(self._commands)
+
     # sending
 
     def forward(self) -> bool:
@@ -99,6 +112,10 @@ class RelayForwarder(Forwarder):
         request.patient = not self._plain and rules.blocks(commands[0])
         waited_ms = self._begin_waiting(commands[0]) if request.patient else 0
         modes = watching * WATCHING + session.no_touch * NO_TOUCH
+        state = self.hub.state
+        if (session.no_evict or state.output_limited) and state.view.format_version >= LIMITS_FORMAT_VERSION:
+            limit = 0 if self.drop_replies else min(self.owner.reply_limit, INT_MAX << 16)
+            modes += session.no_evict * NO_EVICT + (limit << LIMIT_SHIFT)
         if session.tracking is not None:
             modes += TRACKING
             self._caching = session.tracking.caching
@@ -207,15 +224,16 @@ class RelayForwarder(Forwarder):
             parts = []
         awaits_copy = self.rules.awaits_copy(first)
         if awaits_copy or len(parts) > 1:
-            self._task = self.hub.loop.create_task(self._pass_on_later(parts, awaits_copy))
+            self.output.owed = owed = deque(parts)
+            self._task = self.hub.loop.create_task(self._pass_on_later(Pieces(owed), awaits_copy))
         elif parts:
             self.output.pass_through(parts[0])
         self.general_loop.announce()
 
-    async def _pass_on_later(self, parts: list[bytes], awaits_copy: bool) -> None:
+    async def _pass_on_later(self, reply: Pieces, awaits_copy: bool) -> None:
         if awaits_copy:
             await self.wait_for_copy()
-        await self.output.write_in_pieces(Pieces(deque(parts)))
+        await self.output.write_in_pieces(reply)
         self._task = None
         self.owner.advance()
 
@@ -241,6 +259,12 @@ class RelayForwarder(Forwarder):
         self._unblock = b""
         self._has_watched = self._has_watched or watches(commands)
         unknown = error.fault is Fault.OUTCOME_UNKNOWN
+        if error.message == OVER_OUTPUT_LIMIT:
+            self.owner.cut_off()
+            return
+        if error.message == DROPPED:
+            log.warning("%s: %s", self.owner.shed(), DROPPED)
+            return
         if error.fault is Fault.PERMISSION_DENIED or (unknown and self.rules.may_wait(commands[0])):
             # The user was deleted, or an element may be lost. Queue workers connect again, but stop after an error.
             self.owner.abort()

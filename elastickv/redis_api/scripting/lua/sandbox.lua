@@ -368,13 +368,28 @@ end
 -- A C function can have 8000 values on its stack, and the host needs some of them.
 local MOST_WORDS = 7900
 
+--- The host copies each argument, even if all of them are the same string.
+local function check_size(words, count)
+    local size = 0
+    for at = 1, count do
+        size = size + (type(words[at]) == "string" and #words[at] or 0)
+    end
+    if size / 1024 > MOST_KILOBYTES then
+        error("not enough memory", 0)
+    end
+end
+
 local function caller(raising)
     return function(...)
-        if gcinfo() > MOST_KILOBYTES then
+        local kilobytes, count = gcinfo(), select("#", ...)
+        if kilobytes > MOST_KILOBYTES then
             room()
         end
-        if select("#", ...) > MOST_WORDS then
-            return reply(raising, pcall(host_call_packed, { ... }, select("#", ...)))
+        if kilobytes * count > MOST_KILOBYTES then
+            check_size({ ... }, count)
+        end
+        if count > MOST_WORDS then
+            return reply(raising, pcall(host_call_packed, { ... }, count))
         end
         return reply(raising, pcall(host_call, ...))
     end

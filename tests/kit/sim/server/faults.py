@@ -2,8 +2,16 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+from random import Random
 from typing import TYPE_CHECKING
 
+from elastickv.config import OutputLimit
+from elastickv.dynamodb_api.http.connection import Connection as DynamoConnection
+from elastickv.kv.jobs import Job
+from elastickv.process.budget import Holder
+from elastickv.redis_api.client.connection import Connection as RedisConnection
+from elastickv.relay.server import _Reply
 from tests.kit.sim.node import SimNode
 from tests.kit.sim.server.connection import Connection
 from tests.kit.sim.streams import Break
@@ -32,6 +40,8 @@ class AimedFaults:
         self._cluster = cluster
         self._rng = cluster.rng
         self._left = list(cluster.profile.faults)
+        self._memory = Random(f"memory/{cluster.seed}")
+        self.lacks_memory = self._memory.random() < 0.15
 
     def _soon(self) -> float:
         """Return a time at which a request that is sent now may be on its way, running or waiting for its commit."""
@@ -43,9 +53,46 @@ class AimedFaults:
         """Called before each pipeline. It is `long` if it has a transaction or a script."""
         if "disconnects" in self._cluster.features and self._rng.random() < (0.4 if long else 0.08):
             self._cluster.world.after(self._soon() * self._rng.choice([1, 4]), connection.close)
+        if self.lacks_memory and self._memory.random() < 0.4:
+            self._run_short(self._memory.choice([connection.node, self._cluster.leader() or connection.node]))
         if long and self._left and self._rng.random() < 0.35:
             kind = self._left.pop()
             self._cluster.world.after(self._soon(), lambda: self._cause(kind, connection.node))
+
+    def _run_short(self, node: SimNode) -> None:
+        """Let the node shed one holder when it next takes memory, or a little later. Connections would always be the
+        largest, so the budget is shown only one holder, preferably another kind. Replies may have a limit, too."""
+        cluster, rng = self._cluster, self._memory
+        if not node.running or cluster.fault_schedule.over or node.process.budget.setting:
+            return
+        budget, state = node.process.budget, node.process.redis.state
+        sources, chances = budget.sources, [True] + [False] * rng.randrange(12)
+
+        def one_holder() -> list[Holder]:
+            holders = [one for source in sources for one in source() if one.held_bytes()]
+            rare = [one for one in holders if not isinstance(one, RedisConnection | DynamoConnection)]
+            brief = [one for one in rare if isinstance(one, Job | _Reply)]
+            if not (chances and holders and (chances.pop() or brief or (rare and rng.random() < 0.2))):
+                return []
+            chances.clear()
+            holder = rng.choice(brief or rare or holders)
+            cluster.note(node.id, "sheds", type(holder).__name__)
+            cluster.counts[f"fault: shed {type(holder).__name__}"] += 1
+            return [holder]
+
+        def limit_output(size: int) -> None:
+            state.output_limits = replace(state.output_limits, normal=OutputLimit(size, 0, 0))
+            state.settings_changed()
+
+        def restore() -> None:
+            budget.sources = sources
+            budget.set_limit(0)
+            limit_output(0)
+
+        budget.set_limit(1)
+        budget.sources, budget.limit = [one_holder], 1
+        limit_output(rng.choice([0, 0, 60]))
+        cluster.world.after(0.03, restore)
 
     def _cause(self, kind: str, node: SimNode) -> None:
         cluster, leader = self._cluster, self._cluster.leader()

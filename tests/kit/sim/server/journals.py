@@ -112,7 +112,10 @@ class _DynamoConnection(DynamoConnection):
     """A part of the error with which the request must fail."""
 
     def _trouble(self, status: int, error: str) -> Trouble:
-        return Trouble.REFUSED if self.doomed_by and self.doomed_by in error else super()._trouble(status, error)
+        shed = self._cluster.aimed_faults.lacks_memory and "ProvisionedThroughputExceededException" in error
+        return (
+            Trouble.REFUSED if shed or (self.doomed_by and self.doomed_by in error) else super()._trouble(status, error)
+        )
 
 
 class DynamoDB(Journals):
@@ -184,6 +187,8 @@ class TransactionalKV(Journals):
         error = task.exception()
         self._cluster.note(node.id, f"answers {path}", error or task.result())
         explained = getattr(error, "fault", None) in (Fault.NOT_LEADER, Fault.NO_QUORUM, Fault.OUTCOME_UNKNOWN)
+        if self._cluster.aimed_faults.lacks_memory and isinstance(error, KvError):
+            explained |= error.fault is Fault.OVERLOAD or (error.fault is Fault.TOO_LARGE and path.endswith("Scan"))
         expect(error is None or explained, f"{path} has failed with an error that no fault explains: {error!r}")
         return task.result()
 
