@@ -166,8 +166,8 @@ async def test_after_a_lost_connection_reads_are_repeated_and_writes_are_not(
     # The fake leader executed it before it stopped responding, but the follower cannot know that.
     read = b"$1\r\n2\r\n"
     await peer.expect_only(
-        read
-        + b"-ERR outcome unknown: the connection to the leader was lost after the command was sent\r\n"
+        b"-CLUSTERDOWN the leader did not answer in time; nothing was changed\r\n"  # it would see the later SET
+        b"-ERR outcome unknown: the connection to the leader was lost after the command was sent\r\n"
         + read
         + b"+OK\r\n+QUEUED\r\n*1\r\n"
         + read

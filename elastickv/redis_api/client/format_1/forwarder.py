@@ -310,7 +310,10 @@ class Format1Forwarder(Forwarder):
             )
             owner.abort()
             return
-        owner.backlog.extendleft([self._repeat_or_fail(argv, refused, silent) for argv in reversed(unanswered)])
+        fails = silent
+        for argv in reversed(unanswered):
+            owner.backlog.appendleft(self._repeat_or_fail(argv, refused, fails))
+            fails = fails or not (refused or self.rules.only_reads(argv))  # an earlier read could see this write
         unanswered.clear()
         if refused and owner.backlog:
             now = self.now()
@@ -321,13 +324,13 @@ class Format1Forwarder(Forwarder):
             self.check(now)
         self.hub.loop.call_later(FIRST_PAUSE, self.advance)
 
-    def _repeat_or_fail(self, argv: Words, refused: bool, silent: bool) -> Entry:
+    def _repeat_or_fail(self, argv: Words, refused: bool, fails: bool) -> Entry:
         """Return the unanswered command if it may be sent again, otherwise its reply."""
         stats = self.hub.state.stats
         if not refused and not self.rules.only_reads(argv):
             stats.outcome_unknown += 1
             return self.error_reply(argv, OUTCOME_UNKNOWN)
-        if silent:
+        if fails:
             return self.error_reply(argv, LEADER_SILENT)
         stats.forward_retries += 1
         return self.to_repeat(argv)
