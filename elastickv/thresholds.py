@@ -276,6 +276,8 @@ class Thresholds:
     """So much of one channel is sent before the other channels of its link have their turn."""
     step_subscriptions: int = _threshold(1000, least=1)
     """So many numbers of subscribers are sent to another node in one turn of the event loop."""
+    step_deliveries: int = _threshold(250_000, least=1)
+    """After so many deliveries and tried patterns, further messages of a request or a node wait for the next turn."""
     joined_packet_bytes: int = _threshold(16_380, least=0)
     """A packet of up to this size is joined with its header. With TLS, a further record would cost more than the
     copy."""

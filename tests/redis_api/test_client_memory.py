@@ -270,7 +270,29 @@ async def test_commands_that_cannot_pause_have_a_limit_of_arguments(client):
     many = [b"k"] * (MOST_AT_ONCE + 1)
     for start in (["WATCH"], ["ACL", "SETUSER"], ["CLIENT", "TRACKING"], ["PUBSUB", "NUMSUB"], ["COMMAND", "INFO"]):
         assert b"too many arguments" in client.error(*start, *many)
+    assert b"10000 selectors" in client.error("ACL", "SETUSER", "u", *["(+get)"] * 10_001)
+    half = ["SUBSCRIBE", *many[: MOST_AT_ONCE // 2]]
+    client.run("MULTI")
+    client.run(*half)
+    assert b"too many arguments" in client.error(*half)
     assert client.receive(b"*%d\r\n$3\r\nDEL\r\n" % (MOST_WORDS + 1)).startswith(b"-ERR the command has too many")
+
+
+async def test_messages_with_many_receivers_are_delivered_in_steps_and_in_order(node):
+    set_thresholds(step_deliveries=4)
+    publisher, subscribers = DirectClient(node), [DirectClient(node) for _ in range(2)]
+    for subscriber in subscribers:
+        subscriber.ask("SUBSCRIBE", "c")
+    publisher.send("MULTI", *[f"PUBLISH c {number}" for number in range(8)], "EXEC")
+    waiting = node.server.state.pubsub.waiting
+    assert waiting.held_bytes()
+    publisher.send("PUBLISH c 8")
+    await eventually(lambda: subscribers[1].wire.written.endswith(b"8\r\n"))
+    assert subscribers[1].wire.written.split()[6::7] == [b"%d" % number for number in range(9)]
+
+    publisher.send("MULTI", *["PUBLISH c lost"] * 8, "EXEC")
+    waiting.shed()
+    assert [one.wire.closed for one in (publisher, *subscribers)] == [False, True, True]
 
 
 async def test_subscriptions_change_in_steps(cluster):

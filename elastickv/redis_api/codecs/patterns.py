@@ -12,7 +12,7 @@ from elastickv.redis_api.codecs import glob
 
 
 class Patterns:
-    __slots__ = ("_added", "_anchors", "_filed", "_matchers")
+    __slots__ = ("_added", "_anchors", "_filed", "_matchers", "tried")
 
     def __init__(self, patterns: Iterable[bytes] = ()) -> None:
         self._anchors: dict[bytes, bytes] = {}
@@ -20,6 +20,8 @@ class Patterns:
         """By the length of the anchor and the anchor: the patterns, with their place in the order of `add`."""
         self._matchers: dict[bytes, glob.Matcher] = {}
         self._added = 0
+        self.tried = 0
+        """How many patterns the last `matching` has tried."""
         for pattern in patterns:
             self.add(pattern)
 
@@ -48,6 +50,7 @@ class Patterns:
     def matching(self, string: bytes) -> list[bytes]:
         """Return the patterns that match, in the order in which they were added."""
         found: dict[bytes, int] = {}
+        self.tried = 0
         for length, anchors in self._filed.items():
             places = len(string) - length + 1
             contained: Iterable[bytes]
@@ -56,6 +59,7 @@ class Patterns:
             else:
                 contained = anchors.keys() & [string[at : at + length] for at in range(places)]
             for anchor in contained:
+                self.tried += len(anchors[anchor])
                 for pattern, place in anchors[anchor].items():
                     matches = self._matchers.get(pattern)
                     if matches is None:

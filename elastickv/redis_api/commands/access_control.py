@@ -32,6 +32,8 @@ _MAX_BITS: Final = 4096
 _BAD_BITS: Final = RedisError(
     b"ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to 4096"
 )
+_MOST_SELECTORS: Final = 10_000
+"""Each node parses them in one step."""
 _BAD_USERNAME: Final = RedisError(b"ERR Usernames can't contain spaces or null characters")
 
 
@@ -50,7 +52,11 @@ def acl_setuser(call: Call) -> Reply:
     if rules.has_spaces(name):
         raise _BAD_USERNAME
     try:
-        user = (users.get(name) or User(name)).changed(merge_selectors(call.argv[3:]))
+        before, words = users.get(name) or User(name), merge_selectors(call.argv[3:])
+        added = sum(word.startswith(b"(") for word in words)
+        if added and len(before.selectors) - 1 + added > _MOST_SELECTORS:
+            raise RedisError(b"ERR a user can have at most %d selectors" % _MOST_SELECTORS)
+        user = before.changed(words)
     except UnmatchedParenthesis as error:
         raise RedisError(b"ERR Unmatched parenthesis in acl selector starting at '%b'." % error.word) from None
     except RuleError as error:

@@ -117,9 +117,13 @@ def _check_words(session: Session, route: Route, argv: list[bytes]) -> None:
     queued = session.queue is not None and not route.immediate
     if queued and session.queue_words + len(argv) > MOST_WORDS:
         raise _TOO_LONG_QUEUE
-    if len(argv) <= MOST_AT_ONCE or route.attempt or route.job or route.executes_queue:
+    if route.attempt or route.job or route.executes_queue:
         return
-    if queued or not route.name.endswith("subscribe"):
+    if queued and route.irreversible:  # all of these are executed in one step after the commit
+        session.postponed_words += len(argv)
+        if session.postponed_words > MOST_AT_ONCE:
+            raise TOO_MANY
+    elif len(argv) > MOST_AT_ONCE and not route.name.endswith("subscribe"):
         raise TOO_MANY
 
 

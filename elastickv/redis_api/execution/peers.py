@@ -38,7 +38,8 @@ class Peers:
         self._clients = clients
         self._network = network
         self._streams = Streams(state.pubsub, self._review, self._messages_lost, self._slow_publishers_down)
-        state.budget.sources.append(self._streams.outgoing.values)
+        state.budget.sources.append(lambda: [state.pubsub.waiting, *self._streams.outgoing.values()])
+        state.pubsub.waiting.on_lost = self._waiting_messages_lost
         self.older = OlderNodes(state, self._streams)
         self._running = False
         self._members: dict[str, str] = {}
@@ -59,7 +60,10 @@ class Peers:
 
     def delivered(self) -> bool:
         """Whether no message waits here for a node that is heard."""
-        return not any(stream.awaited and stream.waiting_bytes for stream in self._streams.outgoing.values())
+        streams = self._streams.outgoing.values()
+        return not (
+            self._state.pubsub.waiting.held_bytes() or any(one.awaited and one.waiting_bytes for one in streams)
+        )
 
     async def stop(self) -> None:
         self._running = False
@@ -212,6 +216,14 @@ class Peers:
         if self._timer is not None:
             self._timer.cancel()
         self._timer, self._missed_long = None, False
+
+    def _waiting_messages_lost(self) -> None:
+        """Some may have been meant for other nodes, which notice that on the next stream."""
+        self._disconnect("messages were dropped for lack of memory", set())
+        for node in self._state.pubsub.recipients:
+            self._state.pubsub.meant[node] += 1
+        for stream in list(self._streams.outgoing.values()):
+            stream.abort()
 
     def _messages_lost(self, node: str) -> None:
         self._disconnect(f"messages of {node} were lost", set())

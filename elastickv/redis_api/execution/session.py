@@ -292,6 +292,7 @@ class Session:
         "perform",
         "permits",
         "plain",
+        "postponed_words",
         "queue",
         "queue_bytes",
         "queue_failed",
@@ -395,6 +396,8 @@ class Session:
         """Commands between MULTI and EXEC; None outside."""
         self.queue_bytes = self.queue_words = 0
         """The length and the number of their words."""
+        self.postponed_words = 0
+        """Those of the commands that are executed after the commit."""
         self.database_in_queue = 0
         """The database that is selected after these commands; only kept for users with restrictions."""
         self.queue_failed = False
@@ -512,7 +515,8 @@ class Session:
             raise from_fault(KvError(Fault.OVERLOAD, NO_MEMORY))
 
     def open_queue(self, queue: list[list[bytes]]) -> None:
-        self.queue, self.queue_bytes, self.queue_words = [], 0, 0
+        self.queue = []
+        self.queue_bytes = self.queue_words = self.postponed_words = 0
         for argv in queue:
             self.enqueue(argv)
 

@@ -142,6 +142,7 @@ class SentinelEvents:
         for name in self._state.settings.sentinel_masters:
             for channel, message in _changes(name, before, now.master, known, now.replicas):
                 self._state.pubsub.deliver((Kind.CHANNEL, channel, message.encode()))
+                self._state.pubsub.settle()
 
 
 def _changes(

@@ -15,10 +15,12 @@ import asyncio
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from enum import Enum
+from functools import partial
 from typing import Final, Protocol
 
 from elastickv.marks import reached
 from elastickv.redis_api.codecs.patterns import Patterns
+from elastickv.redis_api.messages.waiting_messages import WaitingMessages
 from elastickv.thresholds import THRESHOLDS
 
 
@@ -88,27 +90,27 @@ class Tracker(Protocol):
 class RemoteSubscribers:
     """The numbers of subscribers on another node."""
 
-    __slots__ = ("_patterns", "counts")
+    __slots__ = ("counts", "patterns")
 
     def __init__(self) -> None:
         self.counts: Counts = {kind: {} for kind in Kind}
-        self._patterns = Patterns()
+        self.patterns = Patterns()
 
     def note(self, kind: Kind, name: bytes, count: int) -> None:
         if count:
             self.counts[kind][name] = count
             if kind is Kind.PATTERN:
-                self._patterns.add(name)
+                self.patterns.add(name)
         else:
             self.counts[kind].pop(name, None)
             if kind is Kind.PATTERN:
-                self._patterns.discard(name)
+                self.patterns.discard(name)
 
     def receivers(self, kind: Kind, channel: bytes) -> int:
         counts = self.counts
         total = counts[kind].get(channel, 0)
         if kind is Kind.CHANNEL:
-            for pattern in self._patterns.matching(channel):
+            for pattern in self.patterns.matching(channel):
                 total += counts[Kind.PATTERN][pattern]
         return total
 
@@ -183,6 +185,7 @@ class PubSub:
         """Open streams to other nodes, by node ID."""
         self.nodes: Nodes
         self.published = 0
+        self.waiting = WaitingMessages()
         self.tracking: Tracker | None = None
         self.tracked_changed: Callable[[], None] = lambda: None
         """Called when `tracked` may have changed."""
@@ -280,11 +283,26 @@ class PubSub:
         """End a group of messages that belong together, for clients that track keys in broadcasting mode."""
         if self.tracking is not None:
             self.tracking.flush()
+        self.waiting.go_on()
 
     def publish(self, event: Event) -> None:
         """Deliver a message on this node, and send it to the nodes that have subscribers for it."""
         self.published += 1
-        self.deliver(event)
+        self._in_turn(self._publish, event)
+
+    def deliver(self, event: Event) -> None:
+        """Send a message to the subscribers on this node: first by channel, then by pattern, as in Redis."""
+        self._in_turn(self._deliver, event)
+
+    def _in_turn(self, send: Callable[[Event], None], event: Event) -> None:
+        kind, channel, message = event
+        if kind is not Kind.TRACKING and self.waiting.must_wait:
+            self.waiting.add(partial(send, event), len(channel) + len(message))
+        else:
+            send(event)
+
+    def _publish(self, event: Event) -> None:
+        self._deliver(event)
         kind, channel, _ = event
         if kind is Kind.TRACKING:
             channel = b""
@@ -293,9 +311,9 @@ class PubSub:
                 self.meant[node] += kind is not Kind.TRACKING
                 if link := self.links.get(node):
                     link.send(event)
+            self.waiting.work += subscribers.patterns.tried
 
-    def deliver(self, event: Event) -> None:
-        """Send a message to the subscribers on this node: first by channel, then by pattern, as in Redis."""
+    def _deliver(self, event: Event) -> None:
         kind, channel, message = event
         if kind is Kind.TRACKING:
             if self.tracking is not None:
@@ -303,10 +321,13 @@ class PubSub:
             return
         clients = self.listeners[kind].get(channel)
         if clients:
+            self.waiting.work += len(clients)
             push_all(clients, (b"smessage" if kind is Kind.SHARD else b"message", channel, message))
         if kind is Kind.CHANNEL and self.listeners[Kind.PATTERN]:
             for pattern, clients in self._matching(channel):
+                self.waiting.work += len(clients)
                 push_all(clients, (b"pmessage", pattern, channel, message))
+            self.waiting.work += self._patterns.tried
 
     def _matching(self, channel: bytes) -> Iterator[tuple[bytes, dict[Subscriber, None]]]:
         for pattern in self._patterns.matching(channel):
