@@ -63,6 +63,8 @@ class Thresholds:
     """After an entry with so many writes, the next batch does not wait for clients (`Executor.committed`)."""
     untracked_keys: int = _threshold(1000, least=1)
     """So many keys are invalidated in one turn after `tracking-table-max-keys` was lowered."""
+    tracked_at_once: int = _threshold(1 << 16, least=3)
+    """After a read with more words, the client is told to drop all keys, because remembering them would take long."""
     few_key_patterns: int = _threshold(32, least=0)
     """Up to this many patterns of a user are compared with a key one by one."""
     budget_steps: int = _threshold(16, least=1)

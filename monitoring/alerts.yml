@@ -176,7 +176,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The clock of {{ $labels.node_id }} is wrong by {{ $value | humanizeDuration }}"
+          summary: "The clock of {{ $labels.node_id }} differs from the cluster time by {{ $value | humanizeDuration }}"
           runbook: docs/runbooks.md#elastickvclockwrong
 
       - alert: ElastickvCertificateExpires

@@ -47,6 +47,7 @@ HOLDINGS = {
     "watches": command("WATCH", *NAMES),
     "keys of BLPOP": command("BLPOP", *NAMES[:5000], 0),
     "prefixes": command("CLIENT", "TRACKING", "ON", "BCAST", *[w for n in NAMES[10_000:] for w in (b"PREFIX", n)]),
+    "descriptions": command("COMMAND", "INFO", *["client"] * 3000),
     "names": command("CLIENT", "SETNAME", VALUE * 5) + command("CLIENT", "SETINFO", "LIB-NAME", VALUE * 5),
 }
 
@@ -206,6 +207,14 @@ async def test_a_table_of_tracked_keys_is_emptied_instead_of_closing_clients(nod
     assert not client.wire.closed
 
 
+async def test_a_read_of_very_many_keys_is_followed_by_an_invalidation_of_all(client):
+    set_thresholds(tracked_at_once=3)
+    client.send("HELLO 3", "CLIENT TRACKING ON")
+    assert client.send("MGET a b c") == b"*3\r\n_\r\n_\r\n_\r\n"
+    assert await client.later() == b">2\r\n$10\r\ninvalidate\r\n_\r\n"
+    assert not len(client.state.tracking.keys)
+
+
 async def test_no_request_begins_until_shed_memory_is_freed(node):
     greedy, client = DirectClient(node), DirectClient(node)
     client.ask("CONFIG", "SET", "maxmemory-clients", "1mb")
@@ -271,6 +280,7 @@ async def test_commands_that_cannot_pause_have_a_limit_of_arguments(client):
     for start in (["WATCH"], ["ACL", "SETUSER"], ["CLIENT", "TRACKING"], ["PUBSUB", "NUMSUB"], ["COMMAND", "INFO"]):
         assert b"too many arguments" in client.error(*start, *many)
     assert b"10000 selectors" in client.error("ACL", "SETUSER", "u", *["(+get)"] * 10_001)
+    assert b"50000 rules" in client.error("ACL", "SETUSER", "u", "(" + "+@read " * 50_001 + ")")
     half = ["SUBSCRIBE", *many[: MOST_AT_ONCE // 2]]
     client.run("MULTI")
     client.run(*half)

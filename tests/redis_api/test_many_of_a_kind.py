@@ -77,6 +77,11 @@ async def test_ten_times_as_many(before: str, measured: str, growth: int) -> Non
     assert growth * cost(40) > cost(400)
 
 
+async def test_the_commands_of_a_category_are_found_once(client: DirectClient) -> None:
+    send(client, "ACL SETUSER u +@read")
+    assert lines_run(send, client, "ACL SETUSER u [+@read]", 100) < 200_000
+
+
 def test_the_patterns_of_another_node_are_not_all_tried() -> None:
     remote = RemoteSubscribers()
     for number in range(5000):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from functools import cache
 from typing import Final
 
 from elastickv.redis_api.table.registry import COMMANDS, Command, Flag
@@ -84,5 +85,7 @@ def all_commands(commands: Mapping[str, Command] = COMMANDS) -> Iterator[Command
         yield from command.subcommands.values()
 
 
-def members(category: str) -> list[Command]:
-    return [command for command in all_commands() if category in categories(command)]
+@cache
+def members(category: str) -> tuple[Command, ...]:
+    """Finding them takes milliseconds, and each rule of each user asks."""
+    return tuple(command for command in all_commands() if category in categories(command))

@@ -129,7 +129,8 @@ class HotLoop(Recipient):
                 arity = found.arity
                 if arity != length and (arity > 0 or length < -arity):
                     break
-                if restricted and call.denial(found.command, argv) is not None:
+                # A long command becomes a job, whose keys would be checked a second time.
+                if restricted and (length > THRESHOLDS.many_arguments or call.denial(found.command, argv) is not None):
                     break
                 if ends and found is not route:
                     self._count(route, before, ends, commands, len(parts))

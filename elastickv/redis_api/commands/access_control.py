@@ -32,6 +32,7 @@ _MAX_BITS: Final = 4096
 _BAD_BITS: Final = RedisError(
     b"ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to 4096"
 )
+_MOST_RULES: Final = 50_000
 _MOST_SELECTORS: Final = 10_000
 """Each node parses them in one step."""
 _BAD_USERNAME: Final = RedisError(b"ERR Usernames can't contain spaces or null characters")
@@ -56,6 +57,8 @@ def acl_setuser(call: Call) -> Reply:
         added = sum(word.startswith(b"(") for word in words)
         if added and len(before.selectors) - 1 + added > _MOST_SELECTORS:
             raise RedisError(b"ERR a user can have at most %d selectors" % _MOST_SELECTORS)
+        if sum(len(word.split(maxsplit=_MOST_RULES)) for word in words) > _MOST_RULES:
+            raise RedisError(b"ERR too many arguments; the limit is %d rules" % _MOST_RULES)
         user = before.changed(words)
     except UnmatchedParenthesis as error:
         raise RedisError(b"ERR Unmatched parenthesis in acl selector starting at '%b'." % error.word) from None

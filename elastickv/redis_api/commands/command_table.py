@@ -157,6 +157,10 @@ def command_info(call: Call) -> Reply:
     if not names:
         return command(call)
     found = {name: describe(one) for name in set(names) if (one := COMMANDS.named(name)) is not None}
+    if len(names) > len(found) + THRESHOLDS.many_arguments:  # repeated names cost a copy, and not their encoding
+        encoded = {name: Raw(encode(one, call.protocol)) for name, one in found.items()}
+        call.session.reserve(2 * sum(len(encoded[name].encoded) for name in names if name in encoded))
+        return [encoded.get(name) for name in names]
     return [found.get(name) for name in names]
 
 

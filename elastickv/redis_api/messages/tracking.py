@@ -183,6 +183,10 @@ class Tracking:
         mode, unsent = session.tracking, session.unsent_reads
         if mode is None or unsent is None or not mode.caches:
             return
+        if len(argv) > THRESHOLDS.tracked_at_once:
+            reached("a read has too many keys to be tracked")
+            self.forget(session)
+            return
         keys = [key for key, _ in keys_with_access(command, argv)]
         unsent.add(keys)
         if not self.covered:
@@ -196,7 +200,7 @@ class Tracking:
 
     def expect_changes(self, session: TrackingClient, command: Command, argv: Sequence[bytes]) -> None:
         """A tracking client has sent a write to the leader. As in Redis, its reply precedes its invalidations."""
-        if session.unsent_reads is not None:
+        if session.unsent_reads is not None and len(argv) <= THRESHOLDS.tracked_at_once:
             session.unsent_reads.add([key for key, _ in keys_with_access(command, argv)])
 
     def expect_reads(self, session: TrackingClient) -> None:
