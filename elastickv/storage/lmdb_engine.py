@@ -118,6 +118,10 @@ class LmdbEngine:
                     raise self._environment.translated(error, "a read") from error
 
     def _mark(self, transaction: ReadTransaction) -> tuple[bytes, bytes]:
+        # If the name of a database is damaged, opening it has created an empty one. A running node tests this, too, or
+        # it would send snapshots that no node can open.
+        if transaction.stat(self._environment.handle(b""))["entries"] != 2:
+            raise Corruption("its list of databases is wrong")
         mark = transaction.get(APPLIED_KEY, db=self._environment.handle(MARK))
         if mark is None and transaction.stat(self._environment.handle(DATA))["entries"]:
             raise Corruption("the applied mark is missing")
@@ -189,9 +193,6 @@ class LmdbEngine:
     def _read_applied(self) -> Applied:
         transaction = self._environment.begin()
         try:
-            # If the name of a database is damaged, opening it has created an empty one.
-            if transaction.stat(self._environment.handle(b""))["entries"] != 2:
-                raise Corruption("its list of databases is wrong")
             mark = self._mark(transaction)[1]
             return decode_applied(mark) if mark else Applied()
         except NewerFormat:

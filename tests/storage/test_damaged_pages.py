@@ -34,6 +34,14 @@ def test_a_damaged_header(tmp_path: Path, file: StateFile, offset: int) -> None:
         engine.write(WriteBatch(Applied(2, 1), dict(RECORDS)))
 
 
+def test_a_state_that_cannot_be_opened_again_gives_no_snapshot(tmp_path: Path, file: StateFile) -> None:
+    with closing(LmdbEngine(tmp_path)) as engine:
+        for start in (0, PAGE):
+            file.flip(start + 126, 8)  # the number of databases
+        with pytest.raises(DamagedState):
+            engine.snapshot()
+
+
 def test_a_damaged_name_of_a_database(tmp_path: Path, file: StateFile) -> None:
     with closing(LmdbEngine(tmp_path)) as engine:
         for offset in file.find(b"mark"):
