@@ -41,6 +41,7 @@ class Thresholds:
     single_command_bytes: int = _threshold(512, least=0)
     """Input up to this size is first parsed as one command."""
     backlog_commands: int = _threshold(1024, least=0)
+    backlog_bytes: int = _threshold(1 << 20, least=0)
     outbox_turns: int = _threshold(64, least=0)
     """With more in the backlog or in the outbox, the input of a client waits."""
     large_input_bytes: int = _threshold(64 << 10, least=1)
@@ -274,6 +275,8 @@ class Thresholds:
     """A larger frame is sent in pieces, between which other frames pass."""
     relay_pieces: int = _threshold(4, least=1)
     """So many pieces are sent in one turn of the event loop."""
+    relay_reply_bytes: int = _threshold(4 << 20, least=0)
+    """While more replies of DynamoDB and gRPC wait for a follower, so do its reads of these APIs."""
     channel_piece_bytes: int = _threshold(768 << 10, least=128)
     """So much of one channel is sent before the other channels of its link have their turn."""
     step_subscriptions: int = _threshold(1000, least=1)

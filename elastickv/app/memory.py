@@ -20,7 +20,7 @@ class Shares:
 
     @property
     def scripts(self) -> int:
-        return max(16 << 20, min(SCRIPT_BYTES, self.total // 4))
+        return max(16 << 20, min(SCRIPT_BYTES, self.total // 8))
 
     @property
     def memtable(self) -> int:

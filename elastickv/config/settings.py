@@ -307,7 +307,7 @@ class RedisSettings:
         optional(size(least=16 << 20, most=1 << 36)),
         "",
         "memory limit for all scripts and functions together; while they use more than half of it, they cannot call "
-        "commands. Without this flag: 256mb, or a quarter of the memory if that is less",
+        "commands. Without this flag: 256mb, or an eighth of the memory if that is less",
     )
     sentinel_masters: tuple[str, ...] = flag(
         "redisSentinelMasters",

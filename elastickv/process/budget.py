@@ -115,9 +115,12 @@ class Budget:
         """Return by how much more the process may grow. Garbage is freed before a client has to pay for it."""
         resident = self.resident()
         self._tidy = min(self._tidy, resident)
-        if resident + wanted > self.most_resident and resident > self._tidy + self.most_resident // _TIDY_SHARE:
-            gc.collect()
+        tight = self.most_resident * 2 // 3 - wanted  # earlier than needed, because one step may take much
+        if resident > max(tight, self._tidy + self.most_resident // _TIDY_SHARE):
             allocator.trim()
+            if self.resident() > tight:
+                gc.collect()
+                allocator.trim()
             self._tidy = resident = self.resident()
         return self.most_resident - resident - wanted
 

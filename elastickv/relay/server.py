@@ -32,6 +32,8 @@ log = logging.getLogger(__name__)
 CLOCK_NS: Final = 250_000
 """How long requests may share one reading of the clock."""
 OPENING_SECONDS: Final = 2.0
+PARKED_SECONDS: Final = 0.002
+_UNORDERED_READS: Final = (frames.DYNAMODB + frames.READ, frames.GRPC + frames.READ)
 SMALL_REPLY_BYTES: Final = 1024
 """Larger replies are only logged while those of one entry have half the size that a request may write."""
 RECEIPT_BYTES: Final = 16
@@ -60,12 +62,43 @@ class Follower:
         self.link = Link(stream, server.applied_index)
         self.dropped: set[int] = set()
         """Requests that were dropped while they arrived."""
+        self.replies: list[_Reply] = []
+        """Large ones. Some may have been sent."""
+        self.parked: deque[Incoming] = deque()
 
     @property
     def late(self) -> bool:
         """Whether an answer may never arrive."""
         watched = self.link.stream.link
         return watched is not None and watched.late
+
+    def count(self, reply: _Reply) -> None:
+        self.replies = [one for one in self.replies if one.held_bytes()]
+        self.replies.append(reply)
+        self.server.store.budget.note(reply.size)
+
+    def park(self, incoming: Incoming) -> bool:
+        """Let a read wait while the replies to earlier ones have not been sent, and return whether it does. Redis needs
+        none of this, because its clients have one request at a time."""
+        if incoming.kind not in _UNORDERED_READS or not (self.parked or self._is_congested()):
+            return False
+        reached("a forwarded read waits until earlier replies are sent")
+        if not self.parked:
+            asyncio.get_running_loop().call_later(PARKED_SECONDS, self._unpark)
+        self.parked.append(incoming)
+        return True
+
+    def _is_congested(self) -> bool:
+        waiting = [one.held_bytes() for one in self.replies if one.request.kind in _UNORDERED_READS]
+        return sum(waiting) > THRESHOLDS.relay_reply_bytes
+
+    def _unpark(self) -> None:
+        if self._is_congested() and not self.link.closed:
+            asyncio.get_running_loop().call_later(PARKED_SECONDS, self._unpark)
+            return
+        parked, self.parked = self.parked, deque()
+        self.server.queue.extendleft(reversed(parked))
+        self.server.work_unless_scheduled()
 
     def received(self, packet: bytes) -> None:
         arrived, link, queue = frames.decode(packet), self.link, self.server.queue
@@ -157,7 +190,7 @@ class Incoming:
         else:
             ticket.wait(reply)
         if reply.size > THRESHOLDS.relay_piece_bytes and kind == frames.ANSWER:
-            self.follower.server.count(reply)
+            self.follower.count(reply)
 
     def refuse(self, fault: Exception) -> None:
         """Report that the request has failed. If the log knows better, end the stream, so that the follower asks it."""
@@ -175,7 +208,7 @@ class _Reply:
     """A reply that waits for a ticket, or for the network. Implements `process.budget.Holder`."""
 
     def __init__(self, request: Incoming, kind: int, head: bytes, parts: list[bytes]) -> None:
-        self._request = request
+        self.request = request
         self._kind = kind
         self._head = head
         self._parts: list[bytes] | None = parts
@@ -185,7 +218,7 @@ class _Reply:
     def send(self) -> None:
         parts, self._parts = self._parts, None
         if parts is not None:
-            self._request.follower.link.send_parts(self._kind, self._request.id, self._head, parts)
+            self.request.follower.link.send_parts(self._kind, self.request.id, self._head, parts)
 
     def release(self, ticket: Ticket) -> None:
         self.send()
@@ -193,10 +226,10 @@ class _Reply:
     def fail(self, ticket: Ticket, fault: Exception) -> None:
         if self._parts is not None:
             self._parts = None
-            self._request.refuse(fault)
+            self.request.refuse(fault)
 
     def held_bytes(self) -> int:
-        waits = self._parts is not None or self._request.follower.link.is_sending(self._request.id)
+        waits = self._parts is not None or self.request.follower.link.is_sending(self.request.id)
         return self.size if waits else 0
 
     def is_protected(self) -> bool:
@@ -204,7 +237,7 @@ class _Reply:
 
     def shed(self) -> str:
         reached("the answer to a forwarded request is dropped before it is sent")
-        request = self._request
+        request = self.request
         self._parts, self.size = None, 0
         request.follower.link.stop_sending(request.id)
         wrote = request.kind & frames.KIND_BITS == frames.WRITE
@@ -246,22 +279,13 @@ class RelayServer:
         self._loop = asyncio.get_running_loop()
         self._scheduled = False
         self._stopped = False
-        self._replies: deque[_Reply] = deque()
-        """Large ones. Some may have been sent."""
         store.budget.sources.append(self._holders)
         store.hooks.on_not_serving.append(self.close_all)
 
-    def count(self, reply: _Reply) -> None:
-        replies = self._replies
-        while replies and not replies[0].held_bytes():
-            replies.popleft()
-        replies.append(reply)
-        self.store.budget.note(reply.size)
-
     def _holders(self) -> list[Holder]:
-        self._replies = deque([one for one in self._replies if one.held_bytes()])
-        holders: list[Holder] = [*self._replies]
+        holders: list[Holder] = []
         for follower in self.followers.values():
+            holders += follower.replies
             holders += [Arriving(follower.link, one, follower.dropped.add) for one in follower.link.arrived_bytes]
         return holders
 
@@ -329,7 +353,7 @@ class RelayServer:
                 clock_due = now + CLOCK_NS
                 self.view.now_ms = self._clock.wall_ms()
             incoming = queue.popleft()
-            if not incoming.follower.link.closed:
+            if not (incoming.follower.link.closed or incoming.follower.park(incoming)):
                 self._execute(incoming)
 
     def _execute(self, incoming: Incoming) -> None:

@@ -78,11 +78,12 @@ class Greed:
     def attack(self, *clients: tuple[str, Node]) -> None:
         self.peaks = {node: own_memory_mb(node.pid) for node in self.cluster.nodes}
         with ThreadPoolExecutor(len(clients)) as pool:
-            for running in [pool.submit(GREEDY[name], node) for name, node in clients]:
-                running.result()
+            ended = [pool.submit(GREEDY[name], node) for name, node in clients]
         for node in self.cluster.nodes:
             assert node.running, f"{node.id} has ended with {node.process.returncode}\n{node.log_tail()}"
             assert "Traceback" not in node.log_text(), node.log_tail(60)
+        for client in ended:
+            client.result()
 
 
 @contextmanager

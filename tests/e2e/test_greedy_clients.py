@@ -2,8 +2,10 @@
 
 `python -m tests.e2e.greed` runs every kind, and random mixes."""
 
+import grpc
 import pytest
 
+from elastickv.pb import rawkv_pb2
 from tests.e2e.greed import greed
 from tests.kit.clusters.memory_cgroup import NoCgroup
 
@@ -14,10 +16,19 @@ KINDS = (
 )
 
 
+def read_at_once(node):
+    """A client that reads its responses may ask for more than the budget."""
+    request = rawkv_pb2.RawGetRequest(key=b"raw0").SerializeToString()
+    with grpc.insecure_channel(node.address, [("grpc.use_local_subchannel_pool", 1)]) as channel:
+        get = channel.unary_unary("/RawKV/RawGet", None, len)
+        assert all(call.result() > 1 << 20 for call in [get.future(request, timeout=60) for _ in range(200)])
+
+
 def test_nodes_with_512_mb_survive(make_cluster):
     cluster = make_cluster(started=False)
     try:
         with greed(cluster) as run:
+            read_at_once(cluster.followers()[0])
             for kinds in KINDS:
                 for node in (cluster.wait_for_leader(), cluster.followers()[0]):
                     run.attack(*[(kind, node) for kind in kinds])

@@ -158,6 +158,13 @@ async def test_all_that_a_client_holds_counts(cluster, other, name):
     assert state_of(cluster, name).stats.evicted_clients == len(HOLDINGS)
 
 
+async def test_a_follower_slows_down_a_long_pipeline_instead_of_holding_it(cluster):
+    await configure(cluster, ["n2"], "maxmemory-clients", "6mb")
+    async with cluster.client("n2") as client:
+        client.writer.write(command("SET", "k", VALUE) * 200)
+        await client.expect(" ".join(["+OK"] * 200))
+
+
 async def test_subscribers_that_do_not_read_count_together(node):
     publisher, subscribers = DirectClient(node), [DirectClient(node) for _ in range(10)]
     publisher.ask("CONFIG", "SET", "maxmemory-clients", "2mb")

@@ -43,6 +43,8 @@ class Input:
         """Bytes that were received of an incomplete command."""
         self.recent_bytes = 0
         """Bytes that were parsed since the connection has forgotten its last command."""
+        self._backlog_bytes = 0
+        """Bytes of the commands that have entered the backlog since it was empty."""
         self.reading = True
         self.ended = False
         """The client will send nothing more."""
@@ -79,6 +81,7 @@ class Input:
         whole = not self.unfinished and self.parser.idle and self.parser.error is None
         if whole and not self._backlog and not self._state.store.serving:
             self.forwarder.raw = (data, commands)
+        self._backlog_bytes = self.unfinished + len(data) + (self._backlog_bytes if self._backlog else 0)
         self.unfinished = 0
         self._backlog.extend(commands)
         if self._session.forwarded_from:
@@ -138,7 +141,9 @@ class Input:
         session = self._session
         queued = 0 if session.queue is None else session.queue_bytes
         if self.unfinished + self.held.size + queued > self._state.query_buffer_limit and not self.closed:
-            log.warning("client %d closed: it exceeded the limit of its input buffer", session.id)
+            log.warning(
+                "client %d at %s closed: its input exceeds client-query-buffer-limit", session.id, session.who()[0]
+            )
             self._state.stats.input_limit_disconnections += 1
             self._owner.abort()
         return not self.closed
@@ -184,6 +189,7 @@ class Input:
             self._output.paused
             or self.parser.waiting
             or len(self._backlog) > THRESHOLDS.backlog_commands
+            or (self._backlog and self._backlog_bytes > THRESHOLDS.backlog_bytes)
             or len(self._output.outbox) > THRESHOLDS.outbox_turns
             or (self._backlog and ((self._state.view.overloaded and not session.blocked) or self._waits_for_client()))
         )

@@ -374,7 +374,11 @@ class Output:
 
     def cut_off(self) -> None:
         if self.transport is not None:
-            log.warning("client %d closed: its unread replies exceed client-output-buffer-limit", self._session.id)
+            log.warning(
+                "client %d at %s closed: its replies exceed client-output-buffer-limit",
+                self._session.id,
+                self._session.who()[0],
+            )
             self._stats.output_limit_disconnections += 1
             self._owner.abort()
 
