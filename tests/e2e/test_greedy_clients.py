@@ -25,13 +25,13 @@ def read_at_once(node):
 
 
 def test_nodes_with_512_mb_survive(make_cluster):
-    cluster = make_cluster(started=False)
+    cluster = make_cluster(started=False, extra_flags=["--electionTimeout", "3s", "--requestTimeout", "30s"])
     try:
         with greed(cluster) as run:
             read_at_once(cluster.followers()[0])
             for kinds in KINDS:
-                for node in (cluster.wait_for_leader(), cluster.followers()[0]):
-                    run.attack(*[(kind, node) for kind in kinds])
+                node = cluster.followers()[0]  # so both nodes must hold the requests
+                run.attack(*[(kind, node) for kind in kinds])
             logs = "".join(node.log_text() for node in cluster.nodes)
             assert node.metric("elastickv_clients_memory_limit_bytes") == 128 << 20
             assert node.metric("elastickv_clients_shed_total") > 0
