@@ -6,7 +6,7 @@ from tests.kit.sim.runner import run_seed
 
 def test_the_seeds_pass_and_repair_states():
     marks = set()
-    for seed in (*range(13), 121, 195):  # a write hides a damaged key; a suspended job meets damage
+    for seed in (*range(14), 509):  # in the last one, EXEC cannot read a watched key
         outcome = run_seed(seed, "damage")
         assert isinstance(outcome, Result), str(outcome)
         marks.update(outcome.marks)

@@ -48,8 +48,10 @@ def exec(call: Call) -> Reply:
     if queue is None:
         raise EXEC_WITHOUT_MULTI
     failed = session.queue_failed
-    dirty = is_dirty(call)
-    session.end_transaction()
+    try:
+        dirty = is_dirty(call)
+    finally:  # also if a watched key cannot be read
+        session.end_transaction()
     if failed:
         raise EXEC_ABORT
     if dirty:

@@ -25,6 +25,7 @@ from collections import OrderedDict, deque
 from collections.abc import Iterator
 from typing import Final
 
+from elastickv.errors import NotServing
 from elastickv.kv.ports import Ticket
 from elastickv.kv.replicator import ReadRound
 from elastickv.marks import reached
@@ -337,7 +338,10 @@ class Blocking:
                 self.ready[queue] = None
                 self.ready.move_to_end(queue, last=False)
                 return
-            record = queue.database.lookup(queue.key)
+            try:
+                record = queue.database.lookup(queue.key)
+            except NotServing:  # the state is damaged, so these clients go on waiting at the next leader
+                return
             if record is None and not queue.any_change:
                 return
             if blocked.kind is not None and (record is None or record.type is not blocked.kind):
