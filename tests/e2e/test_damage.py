@@ -179,6 +179,7 @@ def test_a_single_node_keeps_its_file_until_an_operator_discards_the_damage(make
     cluster = make_cluster(1, extra_flags=FLAGS)
     (node,) = cluster.nodes
     say(node, "MSET", "balance", "1000735019", "sound", "kept", password=None)
+    say(node, "EXPIRE", "sound", 3600, password=None)  # its deadline is a sound record just before the metadata
     flush(node)
     say(node, "SET", "only in the log", "kept", password=None)
     cluster_id = node.status()["cluster_id"]
