@@ -3,7 +3,7 @@
 import json
 import os
 import re
-import signal
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -52,7 +52,7 @@ class Machine:
         return done.stderr if code else done.stdout
 
     def task(self, name: str, *options: str, code: int = 0) -> str:
-        words = (name, "--address", self.address, "--keep=--keep-last=2", *options)
+        words = (name, "--address", self.address, "--keep=--keep-last=2", "--poll-seconds=0.5", *options)
         return self.run(sys.executable, str(PROGRAM), *words, code=code)
 
     def wait_for_lock(self) -> None:
@@ -123,7 +123,7 @@ def test_a_machine_waits_for_a_backup_that_takes_longer_than_its_delay(machine):
         # It has begun at the same time as the first one.
         earlier = "import runpy, time; now = time.time; time.time = lambda: now() - 600"
         program = f"{earlier}; runpy.run_path('{PROGRAM}', run_name='__main__')"
-        command = [sys.executable, "-c", program, "create", "--delay=0.1", "--lock-seconds=5"]
+        command = [sys.executable, "-c", program, "create", "--delay=0.1", "--poll-seconds=0.5"]
         with subprocess.Popen(command, env=machine.environment, stdout=subprocess.PIPE, text=True) as second:
             with pytest.raises(subprocess.TimeoutExpired):
                 second.wait(4)
@@ -132,13 +132,22 @@ def test_a_machine_waits_for_a_backup_that_takes_longer_than_its_delay(machine):
     assert len(machine.snapshots()) == 1
 
 
-def test_the_lock_of_a_dead_machine_is_removed_when_it_is_not_refreshed(machine):
-    # A stopped process neither refreshes its lock, nor can restic see that it has ended.
-    with subprocess.Popen(["restic", "key", "passwd"], stdin=subprocess.PIPE, env=machine.environment) as dead:
-        try:
-            machine.wait_for_lock()
-            dead.send_signal(signal.SIGSTOP)
-            assert "; verified the backup " in machine.task("first", "--lock-seconds=3")
-        finally:
-            dead.kill()
-    assert machine.snapshots() == [["elastickv", "verified"]]
+def test_a_lock_stays_until_restic_calls_it_stale(machine, tmp_path):
+    """To the machine that waits, whose clock is ahead, the lock seems to be 20 minutes old."""
+    calls, locks = tmp_path / "calls", tmp_path / "repository" / "locks"
+    wrapper = tmp_path / "bin" / "restic"
+    wrapper.write_text(f'#!/bin/sh\necho "$@" >>{calls}\nexec {shutil.which("restic")} "$@"\n')
+    wrapper.chmod(0o755)
+    ahead = "import runpy, time; now = time.time; time.time = lambda: now() + 1200"
+    program = f"{ahead}; runpy.run_path('{PROGRAM}', run_name='__main__')"
+    command = [sys.executable, "-c", program, "create", "--poll-seconds=0.1", "--keep=--keep-last=2"]
+    with subprocess.Popen(["restic", "key", "passwd"], stdin=subprocess.PIPE, env=machine.environment) as owner:
+        machine.wait_for_lock()
+        with subprocess.Popen(command, env=machine.environment, stdout=subprocess.PIPE, text=True) as waiting:
+            try:
+                machine.wait_until(lambda: calls.read_text().count("list locks") > 1, "it has waited for the lock")
+                assert (any(locks.iterdir()), "backup" in calls.read_text().split()) == (True, False)
+            finally:
+                owner.kill()
+                owner.wait()
+            assert "made the backup " in waiting.communicate(timeout=60)[0]

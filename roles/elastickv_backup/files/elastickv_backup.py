@@ -56,28 +56,26 @@ def locks() -> list[dict[str, Any]]:
         with contextlib.suppress(Failed):  # restic replaces a lock when it refreshes it
             found.append(json.loads(restic("cat", "lock", name, "--no-lock", "--quiet")))
             continue
-        found.append({"time": datetime.now().astimezone().isoformat(), "exclusive": False})
+        found.append({"exclusive": False})
     return found
 
 
 def wait_for_others(settings: argparse.Namespace, *, also_shared: bool) -> None:
     """Wait while another process has locked the repository. restic lists a backup only when it is complete.
 
-    restic refreshes a lock every five minutes, but only after 30 does it remove that of a machine that has died."""
+    Only restic may call a lock stale, which takes 30 minutes if its machine has died. A process whose lock is removed
+    earlier goes on, and a prune then deletes what it has uploaded."""
     began, waited = time.monotonic(), False
     while True:
-        found = locks()
-        alive = [lock for lock in found if time.time() - made_at(lock) < settings.lock_seconds]
         shared = also_shared and time.monotonic() - began < SHARED_LOCK_SECONDS
-        if any(lock["exclusive"] or shared for lock in alive):
+        if any(lock["exclusive"] or shared for lock in locks()):
             waited = True
-            time.sleep(min(settings.lock_seconds / 10, 20))
+            time.sleep(settings.poll_seconds)
+            restic("unlock", "--quiet")
         elif waited:
             waited = False
             time.sleep(settings.delay / 30)  # the machines that have waited continue in their order
         else:
-            if found and not alive:
-                restic("unlock", "--quiet", "--remove-all")
             return
 
 
@@ -120,11 +118,16 @@ def create(settings: argparse.Namespace, began: float) -> str:
     last = newest()
     if last and made_at(last) >= began - settings.delay / 2:
         return f"another machine has made the backup {name_of(last)}"
+    known, started = {one["id"] for one in backups()}, time.time()
     pipe(
         ["docker", "exec", settings.container, "/app", "backup", "-"],
         ["restic", "backup", "--quiet", "--host", HOST, "--tag", TAG, "--stdin", "--stdin-filename", FILE],
     )
-    made = f"made the backup {name_of(newest())}"
+    # The newest one may be that of a machine whose clock is ahead.
+    new = [one for one in backups() if one["id"] not in known]
+    if not new:
+        raise Failed("restic has succeeded, but the repository has no new backup")
+    made = f"made the backup {name_of(min(new, key=lambda one: abs(made_at(one) - started)))}"
     try:
         restic("forget", "--quiet", "--host", HOST, "--tag", TAG, "--prune", *settings.keep)
     except Failed as error:  # for example, because another process uses the repository
@@ -176,7 +179,7 @@ def main() -> int:
     parser.add_argument("--scratch", default="/var/tmp/elastickv-verify", help="directory for the restored data")
     parser.add_argument("--tls", type=str.split, default=[], help="options of `docker run` to connect with TLS")
     parser.add_argument("--keep", action="append", default=[], help="option of `restic forget`, such as --keep-daily=7")
-    parser.add_argument("--lock-seconds", type=float, default=420, help="age of a lock whose process counts as dead")
+    parser.add_argument("--poll-seconds", type=float, default=20, help="how often to look whether a lock is gone")
     settings = parser.parse_args()
     began = time.time()
     time.sleep(settings.delay)
