@@ -84,6 +84,10 @@ def test_from_redis_to_a_cluster_while_clients_write(make_cluster: ClusterFactor
                     for _ in range(1000):
                         pipeline.incr("counter")
                     pipeline.execute()
+                node.pause()
+                assert old.pipeline(transaction=False).set("waited", 1).wait(1, 2200).execute() == [True, 0]
+                node.resume()
+                assert old.pipeline(transaction=False).set("waited", 2).wait(1, 0).execute() == [True, 1]
                 other.rpush("list", 1, 2, 3)
                 old.delete(f"{PREFIX}string3")
                 time.sleep(0.2)

@@ -33,6 +33,7 @@ class Follower:
         self._writer = writer
         self._error: Exception | None = None
         self._replication = server.replication()
+        self._replication.executed = lambda: self.forwarding.offset
         self._thread = threading.Thread(target=self._run, name=f"following {server}", daemon=True)
 
     def start(self) -> None:

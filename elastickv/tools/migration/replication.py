@@ -48,6 +48,8 @@ class Replication:
         """The ID of the replication stream. INFO on the source shows it as master_replid."""
         self.offset = 0
         """How much of the replication stream was read. INFO on the source shows the total as master_repl_offset."""
+        self.executed: Callable[[], int] = int
+        """Returns how much of it is in the cluster. The source counts that as a copy for WAIT."""
         self._ended = threading.Event()
 
     def begin(self) -> RdbReader:
@@ -119,7 +121,7 @@ class Replication:
             yield words, self.offset
 
     def _receive(self) -> None:
-        """Fill the backlog, and tell the source what was read, or it would close the connection after a minute.
+        """Fill the backlog, and tell the source what was executed, or it would close the connection after a minute.
 
         One thread does both, because a TLS connection must not be used by two.
         """
@@ -140,7 +142,7 @@ class Replication:
                     heard = time.monotonic()
                 if time.monotonic() - acknowledged >= _ACK_SECONDS:
                     acknowledged = time.monotonic()
-                    self._send("REPLCONF", "ACK", str(self.offset if self._following else 0))
+                    self._send("REPLCONF", "ACK", str(self.executed() if self._following else 0))
         except TransferError as error:
             self._backlog.end(error)
         except OSError as error:
