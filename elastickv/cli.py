@@ -59,6 +59,7 @@ SUBCOMMANDS: Final = {
     "recover": Subcommand("recover.recover", "continue a cluster that has lost its quorum for ever"),
     "import": Subcommand("import_.import_", "copy the data of Redis or Valkey into a cluster"),
     "export": Subcommand("export.export_", "write the Redis keys of a cluster to an RDB file"),
+    "compare": Subcommand("compare.compare_", "compare the Redis keys of a cluster with a copy on another server"),
     "drill": Subcommand("drill.drill", "test a cluster while nodes fail, and write a report"),
 }
 

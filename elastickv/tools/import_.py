@@ -4,17 +4,11 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
-from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
-from urllib.parse import unquote, urlsplit
 
 from elastickv.config import BOOLEAN, OPTIONAL_PATH, UsageError, flag
-from elastickv.tools.frame import Action, Call, Tool, to_stderr
-from elastickv.tools.settings import RedisClientSettings, passwords_in
-
-if TYPE_CHECKING:
-    from elastickv.tools.migration.source import Server, Tls
+from elastickv.tools.frame import Action, Call, Tool
+from elastickv.tools.settings import RedisClientSettings
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,6 +66,8 @@ def _import(call: Call[ImportSettings]) -> None:
     from elastickv.tools.migration.from_file import import_file, readers_of_file
     from elastickv.tools.migration.from_server import import_server
     from elastickv.tools.migration.session import SOURCE, reach, session
+    from elastickv.tools.migration.source import Tls
+    from elastickv.tools.other_server import server_at
 
     settings, show = call.settings, call.show
     source = "" if settings.finish else call.operands[0]
@@ -83,7 +79,8 @@ def _import(call: Call[ImportSettings]) -> None:
         call.warn_unused("when SOURCE is a file", "sourcePassFile", *_OF_TLS)
     if re.fullmatch(r"[^/]+:[0-9]+", source) and not Path(source).exists():
         raise UsageError("SOURCE is no file; the URL of a running server begins with redis:// or rediss://")
-    server = _server(source, settings) if "://" in source else None
+    tls = Tls(settings.source_ca_file, settings.source_cert_file, settings.source_key_file)
+    server = server_at(source, "source", settings.source_password_file, tls) if "://" in source else None
     with session(call) as (cluster, signals):
         if server:
             reach(server.client, SOURCE)
@@ -96,45 +93,6 @@ def _import(call: Call[ImportSettings]) -> None:
             import_server(cluster, server, show, signals.expect_request, replace=settings.replace)
         else:
             import_file(cluster, Path(source), show, replace=settings.replace)
-
-
-def _server(url: str, settings: ImportSettings) -> Server:
-    from elastickv.tools.migration.session import accepted
-    from elastickv.tools.migration.source import Server
-
-    try:
-        parts = urlsplit(url)
-        port = parts.port or 6379
-    except ValueError as error:
-        raise UsageError(f"SOURCE is not the URL of a server: {error}") from None
-    if parts.scheme not in ("redis", "rediss", "valkey", "valkeys") or not parts.hostname:
-        raise UsageError(f'"{url}" is not the URL of a server, such as redis://old.example.com:6379')
-    if parts.path.strip("/") or parts.query:
-        to_stderr(
-            "elastickv: warning: the database and the options in the URL have no effect; all databases are copied"
-        )
-    tls = _tls(settings, wanted=parts.scheme in ("rediss", "valkeys"))
-    server = partial(Server, parts.hostname, port, unquote(parts.username or ""), tls=tls)
-    passwords = passwords_in(settings.source_password_file, "sourcePassFile") or [unquote(parts.password or "")]
-    return server(accepted(passwords, lambda password: server(password).client))
-
-
-def _tls(settings: ImportSettings, *, wanted: bool) -> Tls | None:
-    from elastickv.tools.migration.source import Tls
-
-    tls = Tls(settings.source_ca_file, settings.source_cert_file, settings.source_key_file)
-    given = ", ".join(f'--{name} "{file}"' for name, file in zip(_OF_TLS, tls, strict=True) if file)
-    if not wanted:
-        if given:  # the password would be sent in the clear
-            raise UsageError(f"{given}: the URL of a server with TLS begins with rediss://")
-        return None
-    if tls.key and not tls.certificate:
-        raise UsageError("--sourceTlsKeyFile needs --sourceTlsCertFile")
-    try:
-        tls.context()
-    except OSError as error:
-        raise UsageError(f"{given}: a file cannot be used: {error.strerror or error}") from None
-    return tls
 
 
 import_ = Tool("import", USAGE, {"": Action(ImportSettings, _import, ("SOURCE",), instead="finish")})

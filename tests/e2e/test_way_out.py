@@ -127,3 +127,38 @@ def test_back_to_valkey_while_clients_write(cluster: LocalCluster) -> None:
                 assert sorted(itertools.chain(*scan(target, database))) == names
                 pairs = zip(names, read(source, database, names), read(target, database, names), strict=True)
                 assert [name for name, one, other in pairs if difference(one, other)] == []
+
+
+def test_compare_finds_differences_and_deletes_only_leftovers(cluster: LocalCluster) -> None:
+    node = cluster.followers()[0]
+
+    def compare(url: str, *flags: str, code: int) -> str:
+        command = [sys.executable, "-m", "elastickv", "compare", url, "--redisAddress", node.redis_address, *flags]
+        done = subprocess.run(command, capture_output=True, text=True, timeout=120)
+        assert done.returncode == code, done.stderr
+        return done.stdout + done.stderr
+
+    with (
+        node.redis() as ours,
+        running_redis_server(server=Server.VALKEY) as server,
+        redis.Redis(port=server.port) as copy,
+    ):
+        url, leftovers = f"redis://127.0.0.1:{server.port}", [b"user\n", b"user\0x"]
+        ours.flushall()
+        copy.mset(dict.fromkeys([b"user", b"stale", *leftovers], "old"))
+        assert "would empty the target" in compare(url, "--cleanUp", code=1)
+
+        ours.mset({"user": "old", "stale": "new"})
+        ours.set("later", 1, ex=1000)
+        copy.set("later", 1, ex=1005)
+        copy.set("expiring", 1, ex=9)  # it has just expired in the cluster
+        said = compare(url, "--cleanUp", code=1)
+        assert "nothing was cleaned up" in said
+        assert [said.count(what) for what in ("has another value", "exists only", "expiry time")] == [1, 2, 0]
+
+        copy.set("stale", "new")
+        assert "has another expiry time" in compare(url, "--expirySlack", "1s", code=1)
+        assert copy.exists(*leftovers) == 2
+        assert "a node of Elastickv" in compare(f"redis://{node.redis_address}", "--cleanUp", code=1)
+        assert "3 of 3 compared values are equal" in compare(url, "--cleanUp", code=0)
+        assert sorted(copy.keys()) == [b"later", b"stale", b"user"]

@@ -28,6 +28,10 @@ class Comparison:
         self._differences: list[str] = []
         self._values = self._equal_values = 0
 
+    @property
+    def is_equal(self) -> bool:
+        return not self._differences
+
     def note(self, text: str) -> None:
         self._lines.append(text)
 

@@ -29,6 +29,7 @@ class Side(NamedTuple):
 
 CLUSTER: Final = Side("the cluster", "--tlsCaFile", "--tlsCaFile", "--tlsCertFile")
 SOURCE: Final = Side("the source", "rediss://", "--sourceTlsCaFile", "--sourceTlsCertFile")
+TARGET: Final = Side("the target", "rediss://", "--targetTlsCaFile", "--targetTlsCertFile")
 
 
 @contextmanager

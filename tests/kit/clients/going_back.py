@@ -7,6 +7,8 @@ changes: it deletes a key only on the event `del`, and copies the remaining time
 from __future__ import annotations
 
 import queue
+import subprocess
+import sys
 import threading
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -44,11 +46,8 @@ def going_back(cluster_address: str, target_port: int) -> Iterator[None]:
             for database in counts_in(cluster.info("keyspace")):
                 _touch_streams(cluster, database)
             catch_up()
-        for database in counts_in(target.info("keyspace")):
-            for names in scan(target, database):
-                exist = ask(cluster, database, [("EXISTS", name) for name in names])
-                ask(target, database, [("DEL", name) for name, found in zip(names, exist, strict=True) if not found])
-        target.function_restore(cluster.function_dump(), "FLUSH")
+    command = ["compare", f"redis://127.0.0.1:{target_port}", "--redisAddress", cluster_address, "--cleanUp"]
+    subprocess.run([sys.executable, "-m", "elastickv", *command, "--expirySlack", "2m"], check=True, timeout=SECONDS)
 
 
 def _touch_streams(cluster: redis.Redis, database: int) -> None:

@@ -1,0 +1,73 @@
+"""`elastickv compare`: checks a copy of the Redis keys on another server."""
+
+from __future__ import annotations
+
+from contextlib import closing
+from dataclasses import dataclass
+from pathlib import Path
+
+from elastickv.config import BOOLEAN, OPTIONAL_PATH, flag
+from elastickv.config.kinds import duration
+from elastickv.tools.frame import Action, Call, Tool
+from elastickv.tools.settings import RedisClientSettings
+
+
+@dataclass(frozen=True, slots=True)
+class CompareSettings(RedisClientSettings):
+    """Flags of `elastickv compare`"""
+
+    clean_up: bool = flag(
+        "cleanUp",
+        BOOLEAN,
+        "false",
+        "if all keys of the cluster are equal on the target, delete the keys that only the target has, and copy the "
+        "functions",
+    )
+    expiry_slack: float = flag(
+        "expirySlack",
+        duration(least=0),
+        "10s",
+        "how much expiry times may differ, because a copy of the remaining time expires later",
+    )
+    target_password_file: Path | None = flag(
+        "targetPassFile", OPTIONAL_PATH, "", "file with the password of the target, to keep it out of the command line"
+    )
+    target_ca_file: Path | None = flag(
+        "targetTlsCaFile",
+        OPTIONAL_PATH,
+        "",
+        "certificates of the authorities of a rediss:// target, if the system does not trust them",
+    )
+    target_cert_file: Path | None = flag(
+        "targetTlsCertFile", OPTIONAL_PATH, "", "certificate to show to a rediss:// target that asks for one"
+    )
+    target_key_file: Path | None = flag(
+        "targetTlsKeyFile", OPTIONAL_PATH, "", "private key of --targetTlsCertFile, unless that file has it"
+    )
+
+
+USAGE = """\
+Usage: elastickv compare TARGET [flags]
+
+Compares every Redis key of a cluster, with its value and expiry time, and all functions with a copy on Redis or Valkey
+7.0 or newer. TARGET is its URL, such as redis://user:password@new.example.com:6379, or rediss://… for TLS. No client
+may write to either meanwhile. The exit code is 0 only if both have the same data. Nothing is changed without --cleanUp.
+
+"""
+
+
+def _compare(call: Call[CompareSettings]) -> None:
+    from elastickv.tools.migration.session import TARGET, reach, session
+    from elastickv.tools.migration.source import Tls
+    from elastickv.tools.migration.to_server import compare
+    from elastickv.tools.other_server import server_at
+
+    settings = call.settings
+    tls = Tls(settings.target_ca_file, settings.target_cert_file, settings.target_key_file)
+    server = server_at(call.operands[0], "target", settings.target_password_file, tls)
+    with closing(server), session(call) as (cluster, _):
+        reach(server.client, TARGET)
+        compare(cluster, server.client, call.show, round(settings.expiry_slack * 1000), clean_up=settings.clean_up)
+
+
+compare_ = Tool("compare", USAGE, {"": Action(CompareSettings, _compare, ("TARGET",))})
