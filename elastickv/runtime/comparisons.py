@@ -42,6 +42,8 @@ _AFTER_FAILURE: Final = 1 / 4
 """Shares of the interval: a leader waits for so long after its start, and after a comparison without agreement."""
 _PAUSES: Final = 20
 """See `PastState.pauses`. This is about a tenth of a core."""
+_SHORTER_STEPS: Final = 8
+"""A request that arrives during a step waits for it, because the step holds the interpreter lock."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -138,7 +140,7 @@ class Comparisons:
         if record and machine.index > machine.snapshot_index and not replica.stopping:
             with suppress(KvError):  # a restart applies an old entry again, or the state is not in use
                 state = self._state = PastState(replica, self._group.flushing, machine.index)
-                state.pauses = _PAUSES
+                state.pauses, state.step_pairs = _PAUSES, 1 + state.step_pairs // _SHORTER_STEPS
                 self._size_before = replica.engine.size_bytes()
                 self._task = replica.loop.create_task(self._calculate(record, state), name="comparison")
 

@@ -58,6 +58,7 @@ class PastState:
         self.index = index
         self.pauses = USUAL_PAUSES
         """A pause is so many times as long as reading a step. The caller needs about as long for it as the reading."""
+        self.step_pairs = THRESHOLDS.past_step_pairs
         self.stop = threading.Event()
         """Setting this, on any thread, ends `steps` with KvError(SHUTTING_DOWN)."""
         self._flushed = replica.engine.snapshot()
@@ -94,7 +95,7 @@ class PastState:
             for pair in pairs:
                 step.append(pair)
                 size += len(pair[1])
-                if len(step) == THRESHOLDS.past_step_pairs or size >= THRESHOLDS.past_step_bytes:
+                if len(step) >= self.step_pairs or size >= THRESHOLDS.past_step_bytes:
                     break
         return step
 
