@@ -67,7 +67,7 @@ async def test_a_process_near_its_end_sheds_large_holders_whatever_the_limit(lim
     ordinary, protected = Held(MB // 2), Held(2 * MB, protected=True)
     budget = budget_of(limit, ordinary, protected)
     budget.resident, budget.most_resident = lambda: 500 * MB, 400 * MB
-    budget.enforce()
+    budget.check_process()
     assert (ordinary.size, protected.size) == (MB // 2, 0)
     assert "running out of memory" in caplog.text
 

@@ -96,6 +96,11 @@ class Budget:
     def used(self) -> int:
         return sum([holder.held_bytes() for source in self.sources for holder in source()])
 
+    def check_process(self) -> None:
+        """Call this regularly, because the rest of the process may grow while no client takes anything."""
+        if self._spare(0) < 0:
+            self.enforce()
+
     def enforce(self, asking: Holder | None = None, wanted: int = 0) -> None:
         """Shed the largest holders until the others fit."""
         if self._counting:

@@ -224,7 +224,7 @@ class RedisServer:
         state.output_per_second = max(0, stats.bytes_out - self._bytes[1])
         self._bytes = (stats.bytes_in, stats.bytes_out)
         self.scripts.engine.tidy()
-        state.budget.enforce()  # the rest of the process may have grown
+        state.budget.check_process()
         self._peers.check()
         self._sentinel_events.update()
         limit = state.timeout_seconds
