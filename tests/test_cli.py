@@ -182,7 +182,7 @@ CLOSED = "127.79.2.9:1"
         (f"import -finish --redisAddress={CLOSED}", f"connecting to {CLOSED}"),
         (f"import --finish=true --replace --redisAddress={CLOSED}", "--replace has no effect with --finish"),
         (f"import --sourcePassFile=p --redisAddress={CLOSED} -- -x", "--sourcePassFile has no effect when SOURCE is"),
-        (f"import redis://{CLOSED}/3 --redisAddress={CLOSED}", "have no effect; all databases are copied"),
+        (f"import redis://{CLOSED}/3 --redisAddress={CLOSED}", "have no effect; all databases are used"),
         (f"export dump.rdb --redisAddress={CLOSED}", "the cluster cannot be reached: "),
         (f"status --stable=1s --address={CLOSED}", "--stable has no effect without --wait"),
         (f"status --tlsCertFile=c --address={CLOSED}", "--tlsCertFile has no effect without --tlsCaFile"),

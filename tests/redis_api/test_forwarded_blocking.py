@@ -160,11 +160,11 @@ async def test_xread_and_xreadgroup_without_block_when_the_leader_is_lost(
     """XREAD only reads, so it is repeated. The outcome of XREADGROUP is unknown."""
     store = cluster.store("n1")
     store.hold = store.hold_reads = True
-    peer.send("XREAD STREAMS k 0", "XREADGROUP GROUP g c STREAMS k >")
+    peer.send("XREADGROUP GROUP g c STREAMS k >", "XREAD STREAMS k 0")
     await eventually(lambda: len(store.tickets) > 0)
     store.hold = store.hold_reads = False
     for session in list(cluster.nodes["n1"].server.hub.clients.values()):
         session.link.abort()
     await peer.expect_only(
-        b"*-1\r\n-ERR outcome unknown: the connection to the leader was lost after the command was sent\r\n"
+        b"-ERR outcome unknown: the connection to the leader was lost after the command was sent\r\n*-1\r\n"
     )
