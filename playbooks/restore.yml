@@ -1,5 +1,5 @@
 ---
-# Replaces the data of the cluster by a backup, and keeps the present data beside it. docs/backups.md describes the sources:
+# Replaces the data of the cluster by a backup, and keeps the present data beside it. docs/disasters.md describes the sources:
 #   ansible-playbook elastickv.cluster.restore -e elastickv_restore_cluster_id=<ID> -e elastickv_restore_snapshot=latest
 - name: Check the inventory
   ansible.builtin.import_playbook: parts/group.yml

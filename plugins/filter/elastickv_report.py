@@ -130,7 +130,7 @@ def survivors(hosts: Sequence[str], hostvars: Mapping[str, Any], inspected: str,
             "want to continue with --limit, and run the command again"
         )
     elif not best:
-        refusal = "No host has usable data; restore a backup (docs/backups.md)"
+        refusal = "No host has usable data; restore a backup (docs/disasters.md)"
     elif len(usable) > len(usable[best]["members"]) // 2 > 0:
         refusal = "Most nodes have their data, so nothing is lost. Start them: ansible-playbook elastickv.cluster.start"
     if refusal:
