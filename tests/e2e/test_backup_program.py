@@ -19,6 +19,8 @@ DOCKER = """#!{python}
 import os, sys
 if sys.argv[1] == "inspect":
     sys.exit(print("sha256:1"))
+if sys.argv[3] == "cat":
+    os.execvp("cat", ["cat", os.environ["DATA"] + "/identity.json"])
 words = sys.argv[sys.argv.index("/app") + 1 :] if "/app" in sys.argv else sys.argv[sys.argv.index("verify") :]
 words = ["{scratch}" if word == "/scratch" else word for word in words]
 if words[0] == "backup":
@@ -61,7 +63,8 @@ class Machine:
 
     def snapshots(self) -> list[list[str]]:
         """Return the tags of the backups in the repository."""
-        return [snapshot["tags"] for snapshot in json.loads(self.run("restic", "snapshots", "--json"))]
+        listed = json.loads(self.run("restic", "snapshots", "--json"))
+        return [[tag for tag in snapshot["tags"] if "=" not in tag] for snapshot in listed]
 
 
 @pytest.fixture
@@ -118,6 +121,8 @@ def test_another_machine_uses_the_repository(machine: Machine) -> None:
 
 def test_a_machine_waits_for_a_backup_that_takes_longer_than_its_delay(machine):
     slow = ["restic", "backup", "--quiet", "--stdin", "--host", "elastickv", "--tag", "elastickv"]
+    cluster_id = json.loads(Path(machine.environment["DATA"], "identity.json").read_bytes())["cluster_id"]
+    slow += ["--tag", f"charge=0,cluster={cluster_id}"]
     with subprocess.Popen(slow, stdin=subprocess.PIPE, env=machine.environment) as first:
         machine.wait_for_lock()
         # It has begun at the same time as the first one.

@@ -1,4 +1,5 @@
 ---
+elastickv_backup_previous_password: ""
 elastickv_backup_environment: {}
 elastickv_backup_calendar: "*-*-* 02:00:00"
 elastickv_backup_verify_calendar: "*-*-* 05:00:00"

@@ -1,10 +1,14 @@
 #!/usr/bin/python3
 """Backs up the cluster with restic, and verifies backups. systemd runs this on every machine.
 
-    elastickv_backup.py create|verify|first --delay 900 --container elastickv --address 10.0.0.12:50051 ...
+    elastickv_backup.py create|verify|first|take-charge|list --delay 900 --container elastickv ...
 
 The machines begin one after the other. The first whose node works does the task, and the others notice this. So backups
-do not depend on a certain machine. `first` makes and verifies a backup if the repository has no verified one.
+do not depend on a certain machine. `first` makes and verifies a backup if the cluster has no verified one.
+
+A restore or a recovery creates a cluster with a new ID, and machines of the former one may return. So the repository
+has numbered records of which cluster is in charge, and only that one makes and removes backups. The playbooks write
+them with `take-charge`; a timer never does. `list` prints the clusters and the backups as JSON, and writes nothing.
 
 The settings of restic, such as RESTIC_REPOSITORY, are in the environment.
 """
@@ -14,13 +18,16 @@ from __future__ import annotations
 import argparse
 import contextlib
 import json
+import re
 import subprocess
 import sys
 import time
 from datetime import datetime
-from typing import Any
+from typing import Any, NamedTuple
 
 HOST, TAG, VERIFIED, FILE = "elastickv", "elastickv", "verified", "elastickv.backup"
+RECORD = "elastickv-in-charge"
+"""The tag of a record, which is a tiny snapshot. It lacks TAG, so `restic forget` never sees it."""
 SHARED_LOCK_SECONDS = 6 * 3600
 """How long a machine waits for another one that may be doing the task. It could also be `restic mount`."""
 
@@ -29,21 +36,73 @@ class Failed(Exception):
     """The message says what failed."""
 
 
-def restic(*words: str) -> str:
-    done = subprocess.run(["restic", *words], check=False, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
+class Charge(NamedTuple):
+    """A period in which one cluster is in charge. Its record and its backups have the same two tags."""
+
+    number: int
+    """0 before the first record. Periods are ordered by this, because the clocks of two clusters may differ."""
+    cluster_id: str
+
+    @property
+    def tags(self) -> str:
+        return f"charge={self.number},cluster={self.cluster_id}"
+
+
+def restic(*words: str, text: str = "") -> str:
+    done = subprocess.run(["restic", *words], check=False, input=text, stdout=subprocess.PIPE, text=True)
     if done.returncode:
         raise Failed(f"restic {words[0]} failed with exit code {done.returncode}")
     return done.stdout
 
 
-def newest() -> dict[str, Any]:
-    """Return the newest backup in the repository; empty when there is none."""
-    return max(backups(), key=made_at, default={})
+def charge_of(snapshot: dict[str, Any]) -> Charge:
+    values = dict(tag.split("=", 1) for tag in snapshot["tags"] if "=" in tag)
+    return Charge(int(values.get("charge", 0)), values.get("cluster", ""))
 
 
-def backups() -> list[dict[str, Any]]:
-    # This must also work while another machine has locked the repository to remove old backups, or has died then.
-    return json.loads(restic("snapshots", "--no-lock", "--host", HOST, "--tag", TAG, "--json") or "[]") or []
+class Contents:
+    """The records and the backups that the repository has now, oldest first."""
+
+    def __init__(self) -> None:
+        # This must also work while another machine has locked the repository to remove old backups, or has died then.
+        listed = restic("snapshots", "--no-lock", "--host", HOST, "--tag", TAG, "--tag", RECORD, "--json")
+        snapshots = json.loads(listed or "[]") or []
+        self.records = sorted((one for one in snapshots if RECORD in one["tags"]), key=charge_of)
+        self.charges = [charge_of(one) for one in self.records]
+        self.backups = [one for one in snapshots if TAG in one["tags"]]
+        self.backups.sort(key=lambda one: (charge_of(one).number, made_at(one)))
+
+    def counts(self, backup: dict[str, Any]) -> bool:
+        """Report whether its cluster was in charge when it began. Earlier releases do not look at the records."""
+        if charge_of(backup).number:
+            return charge_of(backup) in self.charges
+        return not self.records or made_at(backup) < made_at(self.records[0])
+
+    def charge(self, cluster_id: str) -> Charge:
+        """Return the present period, if this cluster may write."""
+        present = self.charges[-1] if self.charges else Charge(0, cluster_id)
+        if present.cluster_id != cluster_id:
+            raise Failed(
+                f"this machine belongs to the cluster {cluster_id}, but the cluster {present.cluster_id} is in charge "
+                "of the repository, as after a restore or a recovery. Keep clients away from this machine. If its "
+                "cluster is the right one, run site.yml for it; two clusters need two repositories"
+            )
+        return present
+
+    def own(self, cluster_id: str) -> list[dict[str, Any]]:
+        """Return the backups that this cluster has made since it took charge."""
+        charge = self.charge(cluster_id)
+        return [one for one in self.backups if charge_of(one) == charge]
+
+
+def own_cluster(settings: argparse.Namespace) -> str:
+    """Return the ID of the cluster of this machine's node. Its status could also show nodes of another cluster."""
+    command = ["docker", "exec", settings.container, "cat", "/var/lib/elastickv/identity.json"]
+    found = subprocess.run(command, check=False, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE)
+    cluster_id = "" if found.returncode else json.loads(found.stdout).get("cluster_id")
+    if not cluster_id:
+        raise Failed(f"the node in the container {settings.container} does not run, or has not joined a cluster")
+    return str(cluster_id)
 
 
 def name_of(snapshot: dict[str, Any]) -> str:
@@ -81,11 +140,12 @@ def wait_for_others(settings: argparse.Namespace, *, also_shared: bool) -> None:
 
 def made_at(snapshot: dict[str, Any]) -> float:
     # Python 3.9 understands neither nanoseconds nor "Z".
-    text, zone = snapshot["time"].replace("Z", "+00:00"), ""
+    text, digits, zone = snapshot["time"].replace("Z", "+00:00"), "", ""
     if "." in text:
         text, rest = text.split(".")
         zone = rest.lstrip("0123456789")
-    return datetime.fromisoformat(text + zone).timestamp()
+        digits = rest.removesuffix(zone)
+    return datetime.fromisoformat(text + zone).timestamp() + float(f"0.{digits}0")
 
 
 def pipe(source: list[str], target: list[str]) -> None:
@@ -113,35 +173,49 @@ def pipe(source: list[str], target: list[str]) -> None:
         raise Failed(f"{' '.join(target[:4])} … failed with exit code {writer.returncode}")
 
 
-def create(settings: argparse.Namespace, began: float) -> str:
+def create(settings: argparse.Namespace) -> str:
     wait_for_others(settings, also_shared=settings.delay > 0)
-    last = newest()
-    if last and made_at(last) >= began - settings.delay / 2:
-        return f"another machine has made the backup {name_of(last)}"
-    known, started = {one["id"] for one in backups()}, time.time()
+    cluster_id, before = own_cluster(settings), Contents()
+    charge, own = before.charge(cluster_id), before.own(cluster_id)
+    if own and made_at(own[-1]) >= settings.began - settings.delay / 2:
+        return f"another machine has made the backup {name_of(own[-1])}"
+    started = time.time()
     pipe(
         ["docker", "exec", settings.container, "/app", "backup", "-"],
-        ["restic", "backup", "--quiet", "--host", HOST, "--tag", TAG, "--stdin", "--stdin-filename", FILE],
-    )
+        ["restic", "backup", "--quiet", "--host", HOST, "--tag", f"{TAG},{charge.tags}",
+         "--stdin", "--stdin-filename", FILE],
+    )  # fmt: skip
+    after = Contents().own(cluster_id)
     # The newest one may be that of a machine whose clock is ahead.
-    new = [one for one in backups() if one["id"] not in known]
+    new = [one for one in after if one not in own]
     if not new:
         raise Failed("restic has succeeded, but the repository has no new backup")
     made = f"made the backup {name_of(min(new, key=lambda one: abs(made_at(one) - started)))}"
+    forget = ("forget", "--quiet", "--host", HOST, "--prune", *settings.keep)
+    # Without a rule, restic keeps all backups, but --keep-tag alone would remove all others.
+    has_rule = any(re.match("--keep-|-[lHdwmy]", option) for option in settings.keep)
     try:
-        restic("forget", "--quiet", "--host", HOST, "--tag", TAG, "--prune", *settings.keep)
+        # The backups of other clusters take no place of an own one, and stay until an own one is verified.
+        restic(*forget, "--tag", f"{TAG},{charge.tags}")
+        if has_rule and len(own) < len(before.backups) and any(VERIFIED in one["tags"] for one in after):
+            restic(*forget, "--tag", TAG, "--keep-tag", charge.tags)
     except Failed as error:  # for example, because another process uses the repository
         return f"{made}; old backups were not removed: {error}"
     return made
 
 
 def verify(settings: argparse.Namespace) -> str:
-    last = newest()
-    if VERIFIED not in last.get("tags", ()):
+    cluster_id = own_cluster(settings)
+    own = Contents().own(cluster_id)
+    if not own or VERIFIED not in own[-1]["tags"]:
         wait_for_others(settings, also_shared=True)
-        last = newest()
-    if not last:
+        contents = Contents()
+        own = contents.own(cluster_id)
+        if contents.backups and not own:  # the cluster has taken charge after the time for backups
+            return f"{create(settings)}; {verify(settings)}"
+    if not own:
         raise Failed("there is no backup")
+    last = own[-1]
     if VERIFIED in last["tags"]:
         return f"the backup {name_of(last)} is verified already"
     inspect = ["docker", "inspect", "--format", "{{.Image}}", settings.container]
@@ -158,21 +232,52 @@ def verify(settings: argparse.Namespace) -> str:
     wait_for_others(settings, also_shared=True)
     restic("tag", "--quiet", "--add", VERIFIED, last["id"])
     # restic has replaced the snapshot by one with the tag, and another ID.
-    tagged = next((one for one in backups() if one["time"] == last["time"] and VERIFIED in one["tags"]), None)
+    tagged = next((one for one in Contents().backups if one["time"] == last["time"] and VERIFIED in one["tags"]), None)
     if tagged is None:
         raise Failed(f"the backup {name_of(last)} can be used, but restic has not tagged it")
     return f"verified the backup {name_of(last)}; its ID is now {name_of(tagged)}"
 
 
-def first(settings: argparse.Namespace, began: float) -> str:
-    if any(VERIFIED in one["tags"] for one in backups()):
+def first(settings: argparse.Namespace) -> str:
+    if any(VERIFIED in one["tags"] for one in Contents().own(own_cluster(settings))):
         return "there is a verified backup"
-    return f"{create(settings, began)}; {verify(settings)}"
+    return f"{create(settings)}; {verify(settings)}"
+
+
+def take_charge(settings: argparse.Namespace) -> str:
+    cluster_id = own_cluster(settings)
+    last = max(Contents().charges, default=Charge(0, ""))
+    if last.cluster_id == cluster_id:
+        return f"the cluster {cluster_id} is in charge already"
+    wait_for_others(settings, also_shared=False)
+    tags = f"{RECORD},{Charge(last.number + 1, cluster_id).tags}"
+    restic("backup", "--quiet", "--host", HOST, "--tag", tags, "--stdin", "--stdin-filename", RECORD, text=cluster_id)
+    return f"the cluster {cluster_id} has taken charge"
+
+
+def listing() -> dict[str, Any]:
+    contents = Contents()
+    backups = [
+        {
+            "id": one["id"],
+            "original": one.get("original", ""),
+            "cluster_id": charge_of(one).cluster_id,
+            "unix_ms": int(made_at(one) * 1000),
+            "verified": VERIFIED in one["tags"],
+            "counts": contents.counts(one),
+        }
+        for one in contents.backups
+    ]
+    latest = next((one for one in reversed(backups) if one["counts"]), None)
+    return {"clusters": [one.cluster_id for one in contents.charges], "backups": backups, "latest": latest}
+
+
+TASKS = {"create": create, "verify": verify, "first": first, "take-charge": take_charge}
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=(__doc__ or "").partition("\n")[0])
-    parser.add_argument("task", choices=["create", "verify", "first"])
+    parser.add_argument("task", choices=[*TASKS, "list"])
     parser.add_argument("--delay", type=float, default=0, help="seconds to wait before the task")
     parser.add_argument("--container", default="elastickv", help="container of the node")
     parser.add_argument("--address", default="localhost:50051", help="address of the node")
@@ -181,12 +286,14 @@ def main() -> int:
     parser.add_argument("--keep", action="append", default=[], help="option of `restic forget`, such as --keep-daily=7")
     parser.add_argument("--poll-seconds", type=float, default=20, help="how often to look whether a lock is gone")
     settings = parser.parse_args()
-    began = time.time()
+    settings.began = time.time()
     time.sleep(settings.delay)
     try:
+        if settings.task == "list":
+            sys.stdout.write(json.dumps(listing()) + "\n")
+            return 0
         restic("unlock", "--quiet")  # removes only the locks of processes that have ended
-        make = first if settings.task == "first" else create
-        text = verify(settings) if settings.task == "verify" else make(settings, began)
+        text = TASKS[settings.task](settings)
     except Failed as error:
         sys.stderr.write(f"elastickv-backup: {error}\n")
         return 1

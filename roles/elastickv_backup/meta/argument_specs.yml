@@ -20,6 +20,10 @@ argument_specs:
         type: str
         required: true
         description: Password that encrypts the repository. Without it, the backups are lost.
+      elastickv_backup_previous_password:
+        type: str
+        default: ""
+        description: The password before a change of C(elastickv_backup_password). docs/backups.md says when it can be removed.
       elastickv_backup_environment:
         type: dict
         default: {}

@@ -2,11 +2,10 @@
 - name: Install restic
   ansible.builtin.import_tasks: restic.yml
 
-- name: Write the program and the units
+- name: Write the units
   elastickv.cluster.elastickv_files:
     files:
       - {path: "{{ elastickv_backup_scratch_path }}", state: directory, owner: "{{ elastickv_user_id }}", mode: "0700"}
-      - {path: "{{ _elastickv_backup_program }}", content: "{{ lookup('ansible.builtin.file', 'elastickv_backup.py', rstrip=false) }}", mode: "0755"}
       - path: "{{ _elastickv_backup_units }}-create.service"
         content: "{{ lookup('ansible.builtin.template', 'service.j2', template_vars={'job': 'create'}) }}"
       - path: "{{ _elastickv_backup_units }}-verify.service"
@@ -41,6 +40,14 @@
     argv: "{{ _elastickv_restic + ['cat', 'config', '--no-lock'] }}"
   changed_when: false
   when: not ansible_check_mode and __elastickv_backup_checked.rc != 0
+
+- name: Record in the repository that this cluster is in charge of it
+  ansible.builtin.command:
+    argv: "{{ _elastickv_with_restic + [_elastickv_backup_program, 'take-charge'] + _elastickv_backup_options }}"
+  register: __elastickv_backup_charge
+  changed_when: "'has taken charge' in __elastickv_backup_charge.stdout"
+  run_once: true
+  when: not ansible_check_mode
 
 - name: Start the timers
   ansible.builtin.systemd_service:
