@@ -194,6 +194,13 @@ groups:
           summary: The archive cannot restore the last two minutes
           runbook: docs/runbooks.md#elastickvarchiveisbehind
 
+      - alert: ElastickvBackupFailed
+        expr: max by (cluster, task) (elastickv_backup_failed) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "The last attempt to {{ $labels.task }} a backup has failed"
+          runbook: docs/runbooks.md#elastickvbackupfailed
+
       - alert: ElastickvNoVerifiedBackup
         expr: time() - max by (cluster) (elastickv_backup_verified_timestamp_seconds) > 2 * 24 * 3600
         for: 1h

@@ -247,6 +247,23 @@ tests:
       - alertname: ElastickvArchiveIsBehind
         eval_time: 12m
 
+  - name: A verification fails, and succeeds again
+    interval: 1m
+    input_series:
+      - {series: 'elastickv_backup_failed{instance="a", task="create"}', values: 0x5}
+      - {series: 'elastickv_backup_failed{instance="a", task="verify"}', values: 0 1 1 0 0}
+      - {series: 'elastickv_backup_failed{instance="b", task="verify"}', values: 0 1 1 0 0}
+    alert_rule_test:
+      - alertname: ElastickvBackupFailed
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: warning, task: verify}
+            exp_annotations:
+              summary: The last attempt to verify a backup has failed
+              runbook: docs/runbooks.md#elastickvbackupfailed
+      - alertname: ElastickvBackupFailed
+        eval_time: 3m
+
   - name: The newest verified backup is too old
     interval: 1m
     # The time begins at zero, so these backups are from the day before yesterday.

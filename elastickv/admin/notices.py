@@ -239,7 +239,8 @@ def notices(
     upgrade = upgrade_of(reports)
     if upgrade:
         found.append(Notice(WARNING, upgrade, command="" if "cannot" in upgrade else playbooks.tool("finalize")))
-    return found + _archive(answers, now, playbooks) + _backup(answers, now, playbooks)
+    found += _archive(answers, now, playbooks) + _failed_backups(answers, now, playbooks)
+    return found + _backup(answers, now, playbooks)
 
 
 def _with_cause(problem: Notice, reports: Sequence[Report], links: LinkFaults) -> Notice:
@@ -360,6 +361,24 @@ def _archive(answers: Sequence[Report], now: float, playbooks: Playbooks) -> lis
     forget = playbooks.tool("archive --forget")
     remedy = f"Its log says why. If the cluster is no longer meant to have an archive, run `{forget}`."
     return [Notice(WARNING, text, remedy, f"docker logs --tail 20 {playbooks.container or 'elastickv'}-archive")]
+
+
+def _failed_backups(answers: Sequence[Report], now: float, playbooks: Playbooks) -> list[Notice]:
+    newest = max(answers, key=lambda report: report["applied_index"], default=None)
+    return [
+        Notice(
+            WARNING,
+            f"the last attempt to {task} a backup failed {age_text(now - failure['time'])} ago: {failure['reason']}",
+            "Read the log on the machine that has tried it, and remove the cause.",
+            f"journalctl -u elastickv-backup-{task} --since -2d",
+            (
+                Alternative(
+                    "Then try it again there, or wait for its timer.", f"systemctl start elastickv-backup-{task}"
+                ),
+            ),
+        )
+        for task, failure in (newest.get("backup_failures", {}) if newest else {}).items()
+    ]
 
 
 def _backup(answers: Sequence[Report], now: float, playbooks: Playbooks) -> list[Notice]:

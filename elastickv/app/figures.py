@@ -19,6 +19,7 @@ from elastickv.observability.health import Health, liveness
 from elastickv.observability.http import MetricsServer
 from elastickv.observability.metrics import Metrics
 from elastickv.observability.sources import ClusterPoints, dynamodb_operations, health, redis_commands
+from elastickv.observability.status import BACKUP_TASKS
 
 
 class Figures:
@@ -160,7 +161,10 @@ class Figures:
         if (space := parts.group.flushing.space) is not None:
             yield m.STORAGE_FREE_BYTES(space[0], group_id)
             yield m.STORAGE_DISK_BYTES(space[1], group_id)
-        if (restorable := parts.facts()["archive_restorable"]) is not None:
+        facts = parts.facts()
+        if (restorable := facts["archive_restorable"]) is not None:
             yield m.ARCHIVE_RESTORABLE(restorable)
+        for task in BACKUP_TASKS:
+            yield m.BACKUP_FAILED(int(task in facts["backup_failures"]), task)
         for error, count in parts.redis.state.stats.errors.items():
             yield m.REDIS_ERRORS(count, error.decode(errors="replace"))

@@ -18,6 +18,7 @@ from elastickv.dynamodb_api.server import DynamoServer
 from elastickv.grpc_api.calls import holding
 from elastickv.grpc_api.server import GrpcServer
 from elastickv.kv.keyspace import BACKUP_KEY, read_u64
+from elastickv.metadata.backups import FAILURES_KEY, failures_in
 from elastickv.metadata.events import EVENTS_KEY, EventLog
 from elastickv.network.tls import Tls, TlsFiles
 from elastickv.observability.memory import own_memory, total_memory
@@ -125,6 +126,8 @@ class Parts:
         )
         self.backup_ms = 0
         self.store.observe(BACKUP_KEY, self._note_backup)
+        self._backup_failures: bytes | None = None
+        self.store.observe(FAILURES_KEY, self._note_backup_failures)
         self.store.observe(EVENTS_KEY, EventLog().use)
 
     def _open_group(self, settings: GroupSettings, loop: asyncio.AbstractEventLoop, rng: random.Random) -> Group:
@@ -170,12 +173,16 @@ class Parts:
             "certificate_expires": expires,
             "certificate_authority": self.tls.expiring_authority if self.tls is not None else "",
             "backup_verified": self.backup_ms / 1000,
+            "backup_failures": failures_in(self._backup_failures, self.data_dir.cluster_id),
             "archive_restorable": archived_ms and self.replica.view.corrections.unix_ms(archived_ms) / 1000,
             "atomic_transactions": True,
         }
 
     def _note_backup(self, value: bytes | None) -> None:
         self.backup_ms = read_u64(value) if value else 0
+
+    def _note_backup_failures(self, record: bytes | None) -> None:
+        self._backup_failures = record
 
 
 def _group_settings(settings: Settings, shares: Shares) -> GroupSettings:

@@ -72,7 +72,7 @@ def read_command_line(  # noqa: C901
     arguments: Sequence[str], flags: Iterable[Flag], operands: Sequence[str] = (), instead: str = ""
 ) -> CommandLine:
     """Parse a command line. It must contain an argument for each of the `operands`, before, between or after the
-    flags, unless the boolean flag `instead` is set."""
+    flags, unless one of the flags in `instead` is set, whose names are separated by spaces."""
     known = {name: f for f in flags for name in (f.name, f.old_name) if name}
     texts: dict[str, str] = {}
     found: list[str] = []
@@ -108,7 +108,7 @@ def read_command_line(  # noqa: C901
             else:
                 raise UsageError(f"--{name} needs a value: --{name} {last.kind.placeholder}")
         texts[last.name] = text
-    if instead in texts and parse_value(known[instead].kind, texts[instead], f"--{instead}"):
+    if any(name in texts and parse_value(known[name].kind, texts[name], f"--{name}") for name in instead.split()):
         operands, rest = (), found + rest
     if rest:
         hint = ""

@@ -44,7 +44,7 @@ _RAFT_ADMIN: Final = (
     "AddNonvoter", "AddVoter", "DemoteVoter", "RemoveServer", "LeadershipTransfer", "LeadershipTransferToServer",
     "AddLearner", "PromoteLearner", "TransferLeadership", "FinalizeUpgrade", "Defragment", "Digest", "Backup",
     "Entries", "RecordBackup", "RecordArchive", "Snapshot", "Shutdown", "SetAccessKey", "DeleteAccessKey",
-    "CorrectTime",
+    "CorrectTime", "RecordBackupResult",
 )  # fmt: skip
 ADMINISTRATION: Final = frozenset(f"/RaftAdmin/{name}" for name in _RAFT_ADMIN)
 _OF_ACCESS_KEYS: Final = frozenset(

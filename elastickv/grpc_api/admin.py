@@ -38,8 +38,8 @@ from elastickv.kv.forwarding import execute_at_leader
 from elastickv.kv.keyspace import BACKUP_KEY, read_u64, u64
 from elastickv.kv.ports import ClusterControl, Leader, Store
 from elastickv.kv.view import View
-from elastickv.metadata import archives
-from elastickv.observability.status import ClusterStatus, MemberStatus
+from elastickv.metadata import archives, backups
+from elastickv.observability.status import BACKUP_TASKS, ClusterStatus, MemberStatus
 from elastickv.pb import raftadmin_pb2 as pb
 
 log = logging.getLogger(__name__)
@@ -131,6 +131,7 @@ class RaftAdmin:
             "Backup": self.backup,
             "Entries": self.entries,
             "RecordBackup": self.record_backup,
+            "RecordBackupResult": self.record_backup_result,
             "RecordArchive": self.record_archive,
         }
 
@@ -406,6 +407,18 @@ class RaftAdmin:
                 view.put(BACKUP_KEY, u64(request.unix_ms))
 
         await self._store.execute(newer, timeout=self._timeout(context))
+        return pb.RecordBackupResponse()
+
+    async def record_backup_result(
+        self, request: pb.RecordBackupResultRequest, context: Context
+    ) -> pb.RecordBackupResponse:
+        def note(view: View) -> None:
+            backups.note(view, cluster_id, request.task, request.failure)
+
+        if request.task not in BACKUP_TASKS:
+            raise KvError(Fault.BAD_REQUEST, f"the task is {' or '.join(BACKUP_TASKS)}")
+        cluster_id = self._control.status().cluster_id
+        await self._store.execute(note, timeout=self._timeout(context))
         return pb.RecordBackupResponse()
 
     async def record_archive(self, request: pb.RecordArchiveRequest, context: Context) -> pb.RecordArchiveResponse:

@@ -353,6 +353,11 @@ BACKUP_VERIFIED = _gauge(
     "elastickv_backup_verified_timestamp_seconds",
     "When the newest backup was made that `elastickv verify` has verified; 0 when there is none.",
 )
+BACKUP_FAILED = _gauge(
+    "elastickv_backup_failed",
+    "1 while the last attempt to `create` or to `verify` a backup has failed, as `elastickv backup --failed` reports.",
+    "task",
+)
 TLS_EXPIRY = _gauge(
     "elastickv_tls_certificate_expiry_timestamp_seconds",
     "The earliest expiry in the chain of certificates of this node; 0 without TLS.",

@@ -6,10 +6,19 @@ from dataclasses import dataclass, field
 from typing import Final, TypedDict
 
 _STUCK: Final = "cannot_catch_up."
-_JSON: Final = ("not_ready", "link_faults", "heard_members", "disputed_digests", "repairs", "agreeing_clocks")
+_JSON: Final = (
+    "not_ready", "link_faults", "heard_members", "disputed_digests", "repairs", "agreeing_clocks", "backup_failures",
+)  # fmt: skip
+BACKUP_TASKS: Final = ("create", "verify")
 
 
 class Repair(TypedDict):
+    time: float
+    """Unix time."""
+    reason: str
+
+
+class BackupFailure(TypedDict):
     time: float
     """Unix time."""
     reason: str
@@ -44,6 +53,8 @@ class Facts(TypedDict, total=False):
     """The newest time that the archive can restore, in Unix time; 0 when there is none, None without an archive."""
     backup_verified: float | None
     """When the newest verified backup was made, in Unix time; 0 when there is none, None when it is unknown."""
+    backup_failures: dict[str, BackupFailure]
+    """Those of BACKUP_TASKS whose last attempt has failed."""
     atomic_transactions: bool
     """False for earlier releases, which can commit half a transaction, and lose updates in spite of WATCH."""
     data_agreed: float | None
@@ -165,6 +176,7 @@ def from_stats(stats: Mapping[str, str]) -> Facts:
         "certificate_authority": stats.get("certificate_authority", ""),
         "archive_restorable": time("archive_restorable"),
         "backup_verified": time("backup_verified"),
+        "backup_failures": json.loads(stats.get("backup_failures", "{}")),
         "atomic_transactions": stats.get("atomic_transactions") == "True",
         "data_agreed": time("data_agreed"),
         "comparison_overdue": stats.get("comparison_overdue") == "True",

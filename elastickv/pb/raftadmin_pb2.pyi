@@ -413,6 +413,14 @@ class RecordBackupResponse(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...
 
+class RecordBackupResultRequest(_message.Message):
+    __slots__ = ("task", "failure")
+    TASK_FIELD_NUMBER: _ClassVar[int]
+    FAILURE_FIELD_NUMBER: _ClassVar[int]
+    task: str
+    failure: str
+    def __init__(self, task: _Optional[str] = ..., failure: _Optional[str] = ...) -> None: ...
+
 class RecordArchiveRequest(_message.Message):
     __slots__ = ("id", "cluster_id", "unix_ms", "needs_from", "forget")
     ID_FIELD_NUMBER: _ClassVar[int]

@@ -10,10 +10,18 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import BinaryIO
 
-from elastickv.config import duration, flag
+from elastickv.config import BOOLEAN, UsageError, duration, flag
+from elastickv.config.kinds import Kind, choice, optional
 from elastickv.files import writing
+from elastickv.observability.status import BACKUP_TASKS
 from elastickv.tools.frame import Action, Call, Tool, to_stderr
 from elastickv.tools.settings import SecretSettings
+
+
+def _reason(text: str) -> str:
+    if not text.strip():
+        raise ValueError("it must say what has failed")
+    return text.encode(errors="replace").decode()  # the output of other programs need not be UTF-8
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,10 +29,19 @@ class BackupSettings(SecretSettings):
     """Flags of `elastickv backup`"""
 
     timeout: float = flag("timeout", duration(least=1), "1h", "how long the backup may take")
+    failed: str | None = flag(
+        "failed",
+        optional(Kind("text", _reason)),
+        "",
+        "instead, report that a backup has failed, and why; the first 500 characters are kept. Needs no FILE",
+    )
+    succeeded: bool = flag("succeeded", BOOLEAN, "false", "instead, report that it has succeeded again. Needs no FILE")
+    task: str = flag("task", choice(*BACKUP_TASKS), "create", "what has failed or succeeded")
 
 
 USAGE = """\
 Usage: elastickv backup FILE [flags]
+       elastickv backup --failed TEXT | --succeeded [--task create|verify] [flags]
 
 Writes all data of a running cluster to a file, or to standard output if FILE is "-". The backup contains every write
 that was acknowledged before the command. It comes from a follower if possible, and clients can go on reading and
@@ -32,12 +49,21 @@ writing. A program such as restic can encrypt the backup and store it elsewhere:
 
   elastickv backup - | restic backup --stdin --stdin-filename elastickv.backup
 
+A program that makes backups regularly reports its results with --failed and --succeeded. `status`, `doctor`, the
+console and the metric elastickv_backup_failed show a failure until the same task has succeeded.
+
 """
 
 
 def _backup(call: Call[BackupSettings]) -> None:
     from elastickv.tools.backups.client import receive
 
+    if not call.operands:
+        _report(call)
+        return
+    if "failed" in call.given:
+        raise UsageError("--failed must say what has failed")
+    call.warn_unused("without --failed or --succeeded", "task")
     settings, file, secret = call.settings, call.operands[0], call.use_credentials()
     with _target(file) as target:
         node, reader = receive(settings.address_texts, target, timeout=settings.timeout, secret=secret)
@@ -50,6 +76,20 @@ def _backup(call: Call[BackupSettings]) -> None:
     (replace(call, show=to_stderr) if file == "-" else call).result(facts, text)
 
 
+def _report(call: Call[BackupSettings]) -> None:
+    from elastickv.pb import raftadmin_pb2 as pb
+    from elastickv.tools.backups.client import call_leader
+
+    settings = call.settings
+    if settings.succeeded and "failed" in call.given:
+        raise UsageError("--failed and --succeeded cannot be used together")
+    call.warn_unused("with --failed or --succeeded", "timeout")
+    request = pb.RecordBackupResultRequest(task=settings.task, failure=settings.failed)
+    call_leader(settings.address_texts, request, pb.RecordBackupResponse, call.use_credentials())
+    text = f"recorded that the task {settings.task} has {'succeeded' if settings.succeeded else 'failed'}"
+    call.result({"task": settings.task, "failed": not settings.succeeded}, text)
+
+
 @contextmanager
 def _target(file: str) -> Iterator[BinaryIO]:
     if file != "-":
@@ -60,4 +100,6 @@ def _target(file: str) -> Iterator[BinaryIO]:
     sys.stdout.buffer.flush()
 
 
-backup = Tool("backup", USAGE, {"": Action(BackupSettings, _backup, ("FILE",))}, has_drafts=True)
+backup = Tool(
+    "backup", USAGE, {"": Action(BackupSettings, _backup, ("FILE",), instead="failed succeeded")}, has_drafts=True
+)

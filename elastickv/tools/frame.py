@@ -81,7 +81,7 @@ class Action(Generic[S_co]):
     """Returns the exit code, or None for success."""
     operands: Sequence[str] = ()
     instead: str = ""
-    """A boolean flag that takes the place of the operands."""
+    """The flags that take the place of the operands, separated by spaces."""
 
     def flags(self) -> tuple[list[Flag], list[Flag]]:
         """Return the flags of the action itself, and those for the connection to the cluster."""

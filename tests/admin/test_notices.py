@@ -91,6 +91,11 @@ def test_a_dead_node() -> None:
             "elastickv-archive",
         ),
         ({"backup_verified": NOW - 3 * DAY}, "the newest verified backup is 3 days old", ".backup"),
+        (
+            {"backup_failures": {"verify": {"time": NOW - 5, "reason": "no space"}}, "applied_index": 10},
+            "the last attempt to verify a backup failed 5 s ago: no space",
+            "journalctl -u elastickv-backup-verify --since -2d",
+        ),
         ({"disk_bytes": 10**11, "disk_free_bytes": 8 * 10**9}, "n2 has 8.0 GB of free disk space, 8 % of the disk", ""),
         ({"lag": 12_345}, "n2 has not applied the last 12,345 entries of the log yet", ""),
         ({"warnings": ["clock: it is wrong"]}, "n2: clock: it is wrong", "timedatectl set-ntp true"),

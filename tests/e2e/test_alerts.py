@@ -280,6 +280,18 @@ def no_backup(world: World) -> Iterator[None]:
 
 
 @contextmanager
+def failed_backup(world: World) -> Iterator[None]:
+    def run(*words: str) -> str:
+        command = [sys.executable, "-m", "elastickv", *words, "--address", world.cluster["n1"].address]
+        return subprocess.run(command, check=True, capture_output=True, text=True).stdout
+
+    run("backup", "--failed", "wrong password", "--task", "verify")
+    yield
+    assert " ago: wrong password" in run("status")
+    run("backup", "--succeeded", "--task", "verify")
+
+
+@contextmanager
 def too_little_memory(world: World) -> Iterator[None]:
     node = world.cluster["n1"]
     with node.redis() as client, requests(node, "SET", "key", "value"):
@@ -313,6 +325,7 @@ Fault = Callable[[World], AbstractContextManager[None]]
     ("fault", "alerts"),
     [
         (no_backup, ["NoVerifiedBackup"]),
+        (failed_backup, ["BackupFailed"]),
         (full_disk, ["DiskFull", "DiskAlmostFull"]),
         (old_certificate, ["CertificateExpires"]),
         (follower_without_tls, ["LinkFault"]),

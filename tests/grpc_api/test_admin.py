@@ -12,6 +12,7 @@ import pytest
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.calls import HOP_KEY
 from elastickv.kv.keyspace import BACKUP_KEY, u64
+from elastickv.metadata.backups import FAILURES_KEY, failures_in
 from elastickv.pb import raftadmin_pb2 as pb
 from tests.kit.clusters.grpc_node import Node, follower_of, grpc_node, refused
 from tests.kit.eventually import eventually
@@ -338,6 +339,22 @@ async def test_only_a_newer_backup_is_recorded(node: Node) -> None:
     for unix_ms in (5, 3):
         await node.call("RaftAdmin/RecordBackup", unix_ms=unix_ms)
     assert await node.store.execute(lambda view: view.get(BACKUP_KEY)) == u64(5)
+
+
+async def test_a_failed_backup_is_kept_until_the_same_task_succeeds(node: Node) -> None:
+    async def record(task: str, failure: str = "") -> dict[str, str]:
+        await node.call("RaftAdmin/RecordBackupResult", task=task, failure=failure)
+        stored = await node.store.execute(lambda view: view.get(FAILURES_KEY))
+        assert failures_in(stored, "a restored cluster") == {}
+        return {task: each["reason"] for task, each in failures_in(stored, node.control.status().cluster_id).items()}
+
+    assert await record("create") == {}
+    assert await record("verify", "wrong\n\x1b[2J password") == {"verify": "wrong [2J password"}
+    assert await record("create", "x" * 9999) == {"verify": "wrong [2J password", "create": "x" * 500}
+    assert list(await record("create")) == ["verify"]
+    assert await record("verify") == {}
+    with pytest.raises(grpc.RpcError, match="the task is create or verify"):
+        await record("prune", "why")
 
 
 async def test_access_keys(node: Node, caplog: pytest.LogCaptureFixture) -> None:

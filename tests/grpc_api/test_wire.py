@@ -125,6 +125,7 @@ GOLDEN: list[tuple[Message, str]] = [
     (admin.EntriesResponse(data=b"ab", unix_ms=5), "0a026162 1005"),
     (admin.RecordBackupRequest(unix_ms=5), "0805"),
     (admin.RecordBackupResponse(), ""),
+    (admin.RecordBackupResultRequest(task="a", failure="b"), "0a0161 120162"),
     (
         admin.RecordArchiveRequest(id="a", cluster_id="c", unix_ms=5, needs_from=6, forget=True),
         "0a0161120163180520062801",
@@ -224,7 +225,7 @@ METHODS = {
         "LeadershipTransfer LeadershipTransferToServer RemoveServer Shutdown Snapshot State Stats VerifyLeader Await "
         "Forget Status Configuration AddLearner PromoteLearner TransferLeadership FinalizeUpgrade CorrectTime "
         "Defragment Digest "
-        "Backup Entries RecordBackup RecordArchive SetAccessKey DeleteAccessKey ListAccessKeys",
+        "Backup Entries RecordBackup RecordBackupResult RecordArchive SetAccessKey DeleteAccessKey ListAccessKeys",
     ),
     raw: ("RawKV", "RawPut RawGet RawDelete RawLatestCommitTS RawScanAt"),
     txn: ("TransactionalKV", "Put Get Delete Scan PreWrite Commit Rollback"),

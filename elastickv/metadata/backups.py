@@ -1,0 +1,34 @@
+"""The failures that the timers of the backups have reported (`elastickv backup --failed`).
+
+They are part of the data, so every node knows them. Earlier releases ignore the record, so it needs no format version.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+import orjson
+
+from elastickv.kv.keyspace import META
+from elastickv.kv.view import View
+from elastickv.observability.status import BackupFailure
+
+FAILURES_KEY: Final = META + b"backup-failures"
+"""A JSON object with the `cluster_id` and the `failures` by task. A restored cluster has that of the former one."""
+MOST_CHARACTERS: Final = 500
+
+
+def note(view: View, cluster_id: str, task: str, reason: str) -> None:
+    """Record that a task has failed or, without a reason, that it has succeeded. The other task is not affected."""
+    failures = failures_in(view.get(FAILURES_KEY), cluster_id)
+    if reason:
+        line = " ".join("".join(each if each.isprintable() else " " for each in reason[:MOST_CHARACTERS]).split())
+        failures[task] = {"time": view.now_ms / 1000, "reason": line}
+    elif failures.pop(task, None) is None:
+        return
+    view.put(FAILURES_KEY, orjson.dumps({"cluster_id": cluster_id, "failures": failures}))
+
+
+def failures_in(record: bytes | None, cluster_id: str) -> dict[str, BackupFailure]:
+    found = orjson.loads(record) if record else {}
+    return found["failures"] if found.get("cluster_id") == cluster_id else {}
