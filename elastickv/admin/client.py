@@ -60,6 +60,8 @@ class Report(Facts, total=False):
     change_pending: bool
     members: list[Member]
     cluster_id: str
+    other_cluster: bool
+    """Whether the node belongs to another cluster than the one that the status is about."""
     instance: str
     problem: str
     version: str

@@ -33,7 +33,8 @@ def ask(nodes: Mapping[str, str], timeout: float) -> list[Report]:
 def ask_members(addresses: Sequence[str], timeout: float) -> list[Report]:
     """Ask nodes for the members of their cluster, and query them all. Raises AdminError when none of the nodes answers.
 
-    If one of the nodes has not joined yet, was removed, has moved or is a copy, it is among the reports, too.
+    If one of the nodes has not joined yet, was removed, has moved or is a copy, it is among the reports, too. So is
+    a node of another cluster than that of the first node that answers.
     """
     first = {report["address"]: report for report in ask({address: address for address in addresses}, timeout)}
     answers = [report for report in first.values() if report["reachable"]]
@@ -44,17 +45,23 @@ def ask_members(addresses: Sequence[str], timeout: float) -> list[Report]:
             # To a client, a node that refuses the handshake looks like one that does not run.
             reasons.append("if the nodes run, the cause may be TLS: check --tlsCaFile, --tlsCertFile and --tlsKeyFile")
         raise kind("; ".join(reasons))
+    cluster_id = next(filter(None, (report["cluster_id"] for report in answers)), "")
+    strangers = [report for report in answers if report["cluster_id"] not in ("", cluster_id)]
+    answers = [report for report in answers if report not in strangers]
     newest = max(answers, key=lambda report: report["configuration_index"])
     nodes = {member["id"]: member["address"] for member in newest["members"]}
     for report in answers:
         nodes.setdefault(report["node_id"], report["address"])
+    for report in strangers:
+        if report["address"] not in nodes.values():
+            nodes[report["address"] if report["node_id"] in nodes else report["node_id"]] = report["address"]
     others = ask({node_id: address for node_id, address in nodes.items() if address not in first}, timeout)
     known = first | {report["address"]: report for report in others}
     for report in filter(has_moved, answers):
         node_id = report["node_id"]
         is_copy = known[nodes[node_id]].get("node_id") == node_id and not has_moved(known[nodes[node_id]])
         nodes[f"{node_id}-copy" if is_copy else node_id] = report["address"]
-    return with_lag([{**known[address], "id": node_id} for node_id, address in nodes.items()])
+    return with_lag([{**known[address], "id": node_id} for node_id, address in nodes.items()], cluster_id)
 
 
 def has_moved(report: Report) -> bool:
@@ -69,17 +76,50 @@ def ask_expected(nodes: Mapping[str, str], timeout: float) -> list[Report]:
     return with_lag(reports + ask(others, timeout)) if others else reports
 
 
-def with_lag(reports: list[Report]) -> list[Report]:
-    leader = leader_of(reports)
+def with_lag(reports: list[Report], cluster_id: str = "") -> list[Report]:
+    """Add what follows from all reports together. They are about this cluster, by default the first of `clusters`."""
+    cluster_id = cluster_id or next(iter(clusters(reports)), "")
     for report in reports:
         if report["reachable"]:
-            report["lag"] = max(leader["commit_index"] - report["applied_index"], 0) if leader else None
+            report["other_cluster"], report["lag"] = report["cluster_id"] not in ("", cluster_id), None
+    if leader := leader_of(reports):
+        for report in own_answers(reports):
+            report["lag"] = max(leader["commit_index"] - report["applied_index"], 0)
     return reports
+
+
+def clusters(reports: Sequence[Report]) -> dict[str, list[Report]]:
+    """Return the nodes that answer by the ID of their cluster, beginning with the cluster that is probably wanted.
+
+    A former cluster still has members whose machines now work for the one that has replaced it.
+    """
+    found: dict[str, list[Report]] = {}
+    for report in reports:
+        if report["reachable"] and report["cluster_id"]:
+            found.setdefault(report["cluster_id"], []).append(report)
+    leading = {report["cluster_id"] for report in reports if report.get("state") == "leader"}
+
+    def rank(cluster_id: str) -> tuple[bool, bool, int]:
+        members = {member["address"] for report in found[cluster_id] for member in report["members"]}
+        taken = {report["address"] for other in leading - {cluster_id} for report in found.get(other, ())}
+        return bool(members & taken), cluster_id not in leading, -len(found[cluster_id])
+
+    return {cluster_id: found[cluster_id] for cluster_id in sorted(found, key=rank)}
+
+
+def own_answers(reports: Sequence[Report]) -> list[Report]:
+    """Return the reports of the nodes that answer, and do not belong to another cluster."""
+    return [report for report in reports if report["reachable"] and not report.get("other_cluster")]
+
+
+def lost_data(reports: Sequence[Report]) -> list[str]:
+    """Return the nodes that wait to be replaced."""
+    return [report["id"] for report in own_answers(reports) if report["problem"].startswith(("amnesiac", "lost_log"))]
 
 
 def leader_of(reports: Sequence[Report]) -> Report | None:
     """Return the leader with the highest term. A deposed leader may still report that it is one."""
-    leading = [report for report in reports if report["reachable"] and report["state"] == "leader"]
+    leading = [report for report in own_answers(reports) if report["state"] == "leader"]
     return max(leading, key=lambda report: report["term"], default=None)
 
 
@@ -96,8 +136,8 @@ def quorum_of(members: Sequence[Member]) -> int:
 
 def summary(reports: Sequence[Report]) -> dict[str, Any]:
     """Return the facts about the cluster that docs/members.md and the Ansible module `elastickv_info` explain."""
-    answers = [report for report in reports if report["reachable"]]
-    answering = [report["id"] for report in answers]
+    answers = own_answers(reports)
+    answering = [report["id"] for report in reports if report["reachable"]]
     leader = leader_of(reports)
     # Followers know the leader even if it does not answer.
     following = max((r for r in answers if r["leader_id"]), key=lambda r: r["term"], default=None)
@@ -106,7 +146,7 @@ def summary(reports: Sequence[Report]) -> dict[str, Any]:
         silent_leader = ""
     source = leader or max((r for r in answers if r["members"]), key=lambda r: r["configuration_index"], default=None)
     members = source["members"] if source else []
-    cluster_ids = sorted({report["cluster_id"] for report in answers} - {""})
+    cluster_ids = sorted(clusters(reports))
     # A node that was started on an empty disk answers, too, but it cannot vote. Nor can the others here.
     unable = (
         "amnesiac",
@@ -127,7 +167,9 @@ def summary(reports: Sequence[Report]) -> dict[str, Any]:
     working = [member for member in members if member["suffrage"] == "voter" and member["id"] in intact]
     can_lose = max(len(working) - quorum_of(members), 0)
     term = max((report["term"] for report in answers), default=0)
-    message = f"{len(answers)} of {len(reports)} nodes answer"
+    message = f"{len(answering)} of {len(reports)} nodes answer"
+    if strangers := len(answering) - len(answers):
+        message += f", {strangers} of them for another cluster"
     if leader:
         message = f"{leader['id']} is the leader in term {term}; {message}; {can_lose} more may fail"
     elif silent_leader:
@@ -219,7 +261,7 @@ def problems(  # noqa: C901
     excused, stuck = set(absent), stuck_members(reports)
     for report in reports:
         node_id, address = report["id"], report["address"]
-        if node_id in excused or (expected is not None and node_id not in expected):
+        if node_id in excused or report.get("other_cluster") or (expected is not None and node_id not in expected):
             continue
         if not report["reachable"]:
             found.append(f"{node_id} at {address} does not answer: {report['error']}")
@@ -308,7 +350,10 @@ def table(facts: Mapping[str, Any]) -> list[str]:
     rows = [["NODE", "ADDRESS", "ROLE", "TERM", "APPLIED", "LAG", "VERSION", "REMARK"]]
     for node in facts["nodes"]:
         row = [node["id"], node["address"]]
-        if node["reachable"]:
+        if node.get("other_cluster"):
+            row += [node["state"], node["term"], node["applied_index"], "-", node["version"]]
+            rows.append([*map(str, row), f"of another cluster, {node['cluster_id']}"])
+        elif node["reachable"]:
             suffrage = suffrages.get(node["id"], "not a member")
             lag = "-" if node["lag"] is None else node["lag"]
             row += [node["state"] if suffrage == "voter" else suffrage, node["term"], node["applied_index"], lag]

@@ -8,16 +8,16 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import timedelta
 from typing import Final
 
+from elastickv.admin.advice import PROBLEM, WARNING, Alternative, Notice, workable
 from elastickv.admin.client import Report
-from elastickv.admin.cluster import leader_of, stuck_members, upgrade_of
+from elastickv.admin.cluster import leader_of, lost_data, own_answers, stuck_members, summary, upgrade_of
 from elastickv.admin.link_faults import LinkFaults, remedy_for
+from elastickv.admin.other_clusters import strangers, two_clusters
 from elastickv.admin.playbooks import PLAIN, Playbooks
-
-PROBLEM, WARNING = "problem", "warning"
 
 CERTIFICATE_SECONDS: Final = 14 * 86400
 """Warn when a certificate is valid for less than this. The playbook renews it from 45 days on."""
@@ -35,31 +35,14 @@ LAG_ENTRIES: Final = 10_000
 """Warn when a node has not applied more entries than this."""
 
 
-@dataclass(frozen=True, slots=True)
-class Alternative:
-    remedy: str
-    command: str
-
-
-@dataclass(frozen=True, slots=True)
-class Notice:
-    level: str
-    """PROBLEM or WARNING."""
-    text: str
-    remedy: str = ""
-    """A sentence, if more than the text has to be said."""
-    command: str = ""
-    """The command that fixes it. Empty if it depends on the cause, or nothing has to be done."""
-    alternatives: tuple[Alternative, ...] = ()
-    """What to do instead, if the command cannot help."""
-
-
 _UNITS: Final = ((2 * 86400, 86400, "days"), (7200, 3600, "hours"), (120, 60, "minutes"))
 _PLAYBOOK: Final = "elastickv.cluster."
 _START: Final = f"{_PLAYBOOK}start"
 _REPLACE: Final = f"{_PLAYBOOK}scale -e elastickv_replace={{host}}"
 _SILENT: Final = r"(?P<node>\S+) at \S+ does not answer: "
+_AMNESIAC: Final = r"(?P<node>\S+) reports: amnesiac: "
 _NO_LEADER: Final = r"there is no leader$"
+_RECOVERY: Final = "this compares the remaining nodes, the archive and the backups, and proposes the newest."
 _CLOCK: Final = "clock: "
 _MOVED: Final = re.compile(r" runs at \S+, but the cluster knows it at ")
 
@@ -79,11 +62,11 @@ REMEDIES: Final[tuple[tuple[str, str, str, *tuple[tuple[str, str], ...]], ...]] 
         _NO_LEADER,
         "A majority of the voters must run and reach each other. Start the missing nodes.",
         _START,
-        ("If most machines are lost for ever, this shows what is left, and how to continue.", f"{_PLAYBOOK}recover"),
+        (f"If most machines are lost for ever, {_RECOVERY}", f"{_PLAYBOOK}recover"),
     ),
     (r"the leader \S+ does not answer$", "The other nodes elect a new leader within seconds.", ""),
     (
-        r"(?P<node>\S+) reports: amnesiac: ",
+        _AMNESIAC,
         "Replace the node: it receives all data again.",
         _REPLACE,
     ),
@@ -93,7 +76,7 @@ REMEDIES: Final[tuple[tuple[str, str, str, *tuple[tuple[str, str], ...]], ...]] 
         "no other node meanwhile.",
         "",
         (
-            "If no sound majority is left, stop all nodes and recover from a sound one, or restore a backup.",
+            f"If no sound majority is left, {_RECOVERY}",
             f"{_PLAYBOOK}recover",
         ),
         (
@@ -212,9 +195,11 @@ def notices(
 ) -> list[Notice]:
     """Return all notices about a cluster, the most important first. `problems` are those of `cluster.problems`, and
     `now` is Unix time."""
-    answers = [report for report in reports if report["reachable"]]
-    links = LinkFaults(reports)
-    found = [_with_cause(notice(PROBLEM, text, (), playbooks), reports, links) for text in problems]
+    answers = own_answers(reports)
+    links = LinkFaults([report for report in reports if not report.get("other_cluster")])
+    split = [text for text in problems if text.startswith("more than one cluster: ")]
+    found = [_problem(text, reports, links, playbooks) for text in problems if text not in split]
+    found += strangers(reports, playbooks)
     unnamed = [fault for fault in links.between_running_nodes() if not any(str(fault) in each.text for each in found)]
     found += [Notice(WARNING, str(fault), remedy_for([fault])) for fault in unnamed]
     leader = leader_of(reports)
@@ -240,7 +225,23 @@ def notices(
     if upgrade:
         found.append(Notice(WARNING, upgrade, command="" if "cannot" in upgrade else playbooks.tool("finalize")))
     found += _archive(answers, now, playbooks) + _failed_backups(answers, now, playbooks)
-    return found + _backup(answers, now, playbooks)
+    found += _backup(answers, now, playbooks)
+    return [two_clusters(text, reports, playbooks) for text in split] + workable(found, reports, playbooks)
+
+
+def _problem(text: str, reports: Sequence[Report], links: LinkFaults, playbooks: Playbooks) -> Notice:
+    found = notice(PROBLEM, text, (), playbooks)
+    members = [member["id"] for member in summary(reports)["members"]]
+    if (silent := re.match(_SILENT, text)) and members and silent["node"] not in members:
+        remedy = (
+            "It is not a member. If it has the data of a former cluster, do not start it, and keep clients from it."
+        )
+        take_back = "When its machine can be reached, this adds it. The data of a former cluster are moved aside."
+        outside = [report["id"] for report in reports if not report["reachable"] and report["id"] not in members]
+        return Notice(PROBLEM, text, remedy, "", (Alternative(take_back, playbooks.replace(outside)),))
+    if re.match(_AMNESIAC, text):  # the playbook refuses to replace only some of them
+        return replace(found, command=playbooks.replace(lost_data(reports)))
+    return _with_cause(found, reports, links)
 
 
 def _with_cause(problem: Notice, reports: Sequence[Report], links: LinkFaults) -> Notice:
@@ -339,7 +340,10 @@ def _certificates(answers: Sequence[Report], now: float, playbooks: Playbooks) -
 
 def archived_until(reports: Sequence[Report]) -> float | None:
     """Return the newest time that the archive can restore; None when no node knows of an archive."""
-    return max((until for report in reports if (until := report.get("archive_restorable")) is not None), default=None)
+    return max(
+        (until for report in own_answers(reports) if (until := report.get("archive_restorable")) is not None),
+        default=None,
+    )
 
 
 def age_text(seconds: float) -> str:
@@ -358,9 +362,11 @@ def _archive(answers: Sequence[Report], now: float, playbooks: Playbooks) -> lis
         if until
         else "the archive cannot restore anything before its first backup is complete"
     )
-    forget = playbooks.tool("archive --forget")
-    remedy = f"Its log says why. If the cluster is no longer meant to have an archive, run `{forget}`."
-    return [Notice(WARNING, text, remedy, f"docker logs --tail 20 {playbooks.container or 'elastickv'}-archive")]
+    log = f"docker logs --tail 20 {playbooks.container or 'elastickv'}-archive"
+    forget = Alternative(
+        "If the cluster is no longer meant to have an archive, say so.", playbooks.tool("archive --forget")
+    )
+    return [Notice(WARNING, text, "Its log says why.", log, (forget,))]
 
 
 def _failed_backups(answers: Sequence[Report], now: float, playbooks: Playbooks) -> list[Notice]:

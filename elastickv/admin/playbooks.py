@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 import shlex
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
@@ -36,10 +36,21 @@ class Playbooks:
         IDs come from the network. There is no command for one that Ansible would take for more than a name.
         """
         names = {"node": node, "host": self.hosts.get(node, node)}
-        if any(_SPECIAL.search(name) or not name.isprintable() for name in names.values()):
+        if not all(map(_is_plain, names.values())):
             return ""
         words = [f"elastickv.cluster.{playbook}", *(word.format_map(names) for word in options.split())]
         return f"{self.program} {shlex.join(words)}"
+
+    def replace(self, nodes: Sequence[str]) -> str:
+        """Return the command that gives these nodes the data of the cluster; empty if there are none."""
+        hosts = [self.hosts.get(node, node) for node in nodes]
+        if not hosts or not all(map(_is_plain, hosts)):
+            return ""
+        return f"{self.program} elastickv.cluster.scale -e {shlex.quote('elastickv_replace=' + ','.join(hosts))}"
+
+
+def _is_plain(name: str) -> bool:
+    return name.isprintable() and not _SPECIAL.search(name)
 
 
 PLAIN: Final = Playbooks()

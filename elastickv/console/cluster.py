@@ -59,7 +59,7 @@ class Cluster:
             report = report_of(answer.status, answer.configuration, answer.stats)
             return {"id": node_id, "address": address, "reachable": True, **report}
 
-        reports = with_lag(list(await asyncio.gather(*(ask(*node) for node in nodes.items()))))
+        reports = with_lag(list(await asyncio.gather(*(ask(*node) for node in nodes.items()))), status.cluster_id)
         self._members = {member["id"]: member["address"] for member in summary(reports)["members"]}
         # Former members are still in `nodes` this time.
         current = [report for report in reports if report["id"] in (self._members or nodes) or report["id"] == own]

@@ -8,6 +8,7 @@ from typing import Final, TypedDict
 _STUCK: Final = "cannot_catch_up."
 _JSON: Final = (
     "not_ready", "link_faults", "heard_members", "disputed_digests", "repairs", "agreeing_clocks", "backup_failures",
+    "strangers",
 )  # fmt: skip
 BACKUP_TASKS: Final = ("create", "verify")
 
@@ -24,6 +25,12 @@ class BackupFailure(TypedDict):
     reason: str
 
 
+class Stranger(TypedDict):
+    id: str
+    address: str
+    cluster_id: str
+
+
 class Facts(TypedDict, total=False):
     """What a node reports about itself besides the state of Raft."""
 
@@ -31,6 +38,8 @@ class Facts(TypedDict, total=False):
     """About the settings of the node."""
     cannot_catch_up: dict[str, str]
     """On the leader: the reason for each member that cannot catch up."""
+    strangers: list[Stranger]
+    """The nodes of other clusters that try to connect, as they describe themselves."""
     time_error_seconds: float
     """On the leader: how far the cluster time is ahead of the clocks of a majority, if these agree with each other and
     not with it; otherwise 0."""
@@ -165,6 +174,7 @@ def from_stats(stats: Mapping[str, str]) -> Facts:
     return {
         "warnings": stats.get("warnings", "").splitlines(),
         "cannot_catch_up": {key.removeprefix(_STUCK): stats[key] for key in sorted(stats) if key.startswith(_STUCK)},
+        "strangers": json.loads(stats.get("strangers", "[]")),
         "time_error_seconds": float(stats.get("time_error_seconds", "0")),
         "agreeing_clocks": json.loads(stats.get("agreeing_clocks", "[]")),
         "timestamp_lead_ms": int(stats.get("timestamp_lead_ms", "0")),

@@ -264,6 +264,9 @@ class Group:
     def peer_answered(self, peer: Hello) -> None:
         self.replica.peers.addresses.answered(peer)
 
+    def stranger_called(self, peer: Hello) -> None:
+        self.replica.peers.strangers.called(peer, self.replica.clock.monotonic())
+
     def check_peer(self, peer: Hello, *, calling: bool) -> Refusal | None:
         own = self.replica.data_dir.cluster_id
         if own and peer.cluster_id not in ("", own) and self.transport.connected(peer.node_id):

@@ -21,6 +21,7 @@ from dataclasses import replace
 
 from elastickv.raft.types import ConfChangeKind, ConfChangeStep, ConfState, Member, NodeId
 from elastickv.runtime.addresses import Addresses, same_address
+from elastickv.runtime.strangers import Strangers
 from elastickv.runtime.upgrades import conflict
 from elastickv.transport.base import (
     AMNESIAC,
@@ -54,6 +55,7 @@ class Peers:
     ) -> None:
         self._monotonic = monotonic
         self.addresses = Addresses()
+        self.strangers = Strangers()
         self._node_id = node_id
         self._hello = hello
         self.members: dict[NodeId, Member] = {}

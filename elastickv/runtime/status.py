@@ -96,6 +96,7 @@ def status_of(group: Group, own: Facts) -> ClusterStatus:
             "agreeing_clocks": agreeing,
             "timestamp_lead_ms": replica.view.corrections.lead_ms,
             "cannot_catch_up": dict(stuck),
+            "strangers": replica.peers.strangers.recent(now),
             "disk_free_bytes": free,
             "disk_bytes": total,
             "state_bytes": group.flushing.state_bytes,

@@ -14,8 +14,8 @@ from elastickv.tools.frame import FAILED, OK, Action, Call, Tool
 from elastickv.tools.settings import SecretSettings
 
 if TYPE_CHECKING:
+    from elastickv.admin.advice import Notice
     from elastickv.admin.client import Report
-    from elastickv.admin.notices import Notice
     from elastickv.admin.playbooks import Playbooks
 
 SLOW_DISK_SECONDS: Final = 0.1
@@ -44,8 +44,9 @@ code is 1 if there is a problem, and 0 if there are only warnings.
 
 
 def _doctor(call: Call[DoctorSettings]) -> int:
+    from elastickv.admin.advice import PROBLEM, workable
     from elastickv.admin.cluster import ask_members, problems, summary
-    from elastickv.admin.notices import PROBLEM, notice_lines, notices
+    from elastickv.admin.notices import notice_lines, notices
     from elastickv.admin.playbooks import read_playbooks
     from elastickv.admin.soundness import soundness, soundness_lines
     from elastickv.tools.load import ask_load
@@ -55,7 +56,7 @@ def _doctor(call: Call[DoctorSettings]) -> int:
     figures, errors = ask_load(reports, settings.timeout, secret)
     playbooks = read_playbooks(settings.secret_dir)
     found = notices(reports, problems(reports), time.time(), playbooks)
-    found += [*about_members(reports, playbooks), *about_machines(figures)]
+    found += workable([*about_members(reports, playbooks), *about_machines(figures)], reports, playbooks)
     lines = [summary(reports)["message"], *soundness_lines(reports, time.time()), *notice_lines(found)]
     lines += [f"the machine of {node_id} was not examined: {error}" for node_id, error in errors.items()]
     text = "\n".join(lines if found or errors else [*lines, "Nothing needs attention."])
@@ -65,8 +66,8 @@ def _doctor(call: Call[DoctorSettings]) -> int:
 
 def about_members(reports: Sequence[Report], playbooks: Playbooks) -> Iterator[Notice]:
     """Yield what is wrong with the choice of the members."""
+    from elastickv.admin.advice import WARNING, Notice
     from elastickv.admin.cluster import summary
-    from elastickv.admin.notices import WARNING, Notice
 
     add = playbooks.command("scale")
     voters = [member for member in summary(reports)["members"] if member["suffrage"] == "voter"]
@@ -88,7 +89,7 @@ def about_members(reports: Sequence[Report], playbooks: Playbooks) -> Iterator[N
 
 def about_machines(figures: Mapping[str, Mapping[str, Any]]) -> Iterator[Notice]:
     """Yield what is wrong with the machines, from the figures of each node by ID."""
-    from elastickv.admin.notices import WARNING, Notice
+    from elastickv.admin.advice import WARNING, Notice
     from elastickv.tools.load import busy
 
     for node_id, node in figures.items():

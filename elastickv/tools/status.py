@@ -62,6 +62,7 @@ def _status(call: Call[StatusSettings]) -> int:
         ask_expected,
         ask_members,
         compare_data,
+        own_answers,
         problems,
         summary,
         table,
@@ -100,7 +101,7 @@ def _status(call: Call[StatusSettings]) -> int:
         **soundness(reports),
     }
     if settings.digest:
-        nodes = {report["id"]: report["address"] for report in reports if report["reachable"]}
+        nodes = {report["id"]: report["address"] for report in own_answers(reports)}
         digests, differences = compare_data(nodes, secret)
         wrong += differences
         facts["digests"] = {

@@ -87,6 +87,10 @@ class Inbox(Protocol):
         """Note who has answered at the address of a member. Nothing is proven yet, and it may refuse this node."""
         ...
 
+    def stranger_called(self, peer: Hello) -> None:
+        """Note that a node of another cluster has connected. It is refused, and nothing is proven."""
+        ...
+
     def check_peer(self, peer: Hello, *, calling: bool) -> Refusal | None:
         """Decide whether to accept a connection with this peer, which this node has opened if it is `calling`. Return
         None, or the reason to refuse it."""

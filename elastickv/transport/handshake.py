@@ -112,6 +112,9 @@ def answer(inbox: Inbox, own_id: NodeId, is_node: IsNode = lambda _: True) -> St
     if isinstance(found, Refusal):
         raise wire.WireError("the stream begins with a refusal")
     peer, own = found.hello, inbox.hello()
+    is_stranger = own.cluster_id and peer.cluster_id and own.cluster_id != peer.cluster_id
+    if is_stranger:
+        inbox.stranger_called(peer)
     refusal = None
     if found.callee != own_id:
         refusal = Refusal(WRONG_NODE, f"{peer.node_id} expected {found.callee}, but this is {own_id}")
@@ -119,7 +122,7 @@ def answer(inbox: Inbox, own_id: NodeId, is_node: IsNode = lambda _: True) -> St
         refusal = Refusal(WRONG_NODE, f"{peer.address} has the same node ID as this node, {own_id}")
     elif not is_node(peer.node_id):
         refusal = _foreign_certificate(peer)
-    elif own.cluster_id and peer.cluster_id and own.cluster_id != peer.cluster_id:
+    elif is_stranger:
         refusal = inbox.check_peer(peer, calling=False)
     if refusal is not None:
         return Outcome(wire.write_refusal(refusal), None)

@@ -89,7 +89,7 @@ def test_status_of_a_node_that_waits(
         in said
     )
     assert "\nproblem: there is no leader\n" in said
-    assert "\nproblem: n1 does not belong to a cluster yet\n  Add the node.\n" in said
+    assert "\nproblem: n1 does not belong to a cluster yet\n  Add the node. This has to wait until" in said
 
 
 def test_status_of_an_unreachable_node(capsys: pytest.CaptureFixture[str]) -> None:

@@ -4,8 +4,9 @@ from typing import Any
 
 import pytest
 
+from elastickv.admin.advice import PROBLEM, WARNING
 from elastickv.admin.cluster import problems, summary, table
-from elastickv.admin.notices import PROBLEM, WARNING, notices
+from elastickv.admin.notices import notices
 from elastickv.admin.playbooks import Playbooks
 from elastickv.config import WITHOUT_TLS
 from elastickv.network.nodes import Cause
@@ -176,13 +177,13 @@ def test_the_problem_of_an_excluded_node_is_not_repeated():
 @pytest.mark.parametrize(
     ("problem", "remedy", "otherwise"),
     [
-        ("damaged: a zeroed page", "The node repairs itself", ".recover"),
-        ("disk broken: the disk refused a write: Input/output error", "Check the disk", "elastickv_replace=n3"),
+        ("damaged: a zeroed page", "The node repairs itself", "meets the damage again."),
+        ("disk broken: the disk refused a write: Input/output error", "Check the disk", "replace the node afterwards."),
     ],
 )
 def test_a_node_with_a_bad_disk_is_not_intact(problem: str, remedy: str, otherwise: str) -> None:
     reports = three(n3=report("n3", problem=problem))
     (found,) = notices(reports, problems(reports), NOW)
     assert found.remedy.startswith(remedy)
-    assert found.alternatives[0].command.endswith(otherwise)
+    assert found.alternatives[0].remedy.endswith(otherwise)
     assert summary(reports)["intact"] == ["n1", "n2"]

@@ -37,6 +37,9 @@ class Inbox:
     def hello(self) -> Hello:
         return self._hello
 
+    def stranger_called(self, peer: Hello) -> None:
+        pass
+
     def peer_answered(self, peer: Hello) -> None:
         pass
 

@@ -346,6 +346,10 @@ async def test_nodes_of_two_clusters_refuse_each_other(tmp_path: Path) -> None:
         await other.stop("n1", "n2")
         await eventually(lambda: stranger.control.status().problem.startswith("wrong_cluster"))
         assert stranger.group.replica.view.get(b"k") != b"one"
+        await eventually(lambda: stranger.control.status().facts["strangers"])
+        assert {each["cluster_id"] for each in stranger.control.status().facts["strangers"]} == {
+            first.control.status().cluster_id
+        }
 
 
 async def test_a_leader_that_cannot_write_its_state_transfers_its_leadership(

@@ -47,6 +47,9 @@ class RecordingInbox:
     def hello(self) -> Hello:
         return self.own
 
+    def stranger_called(self, peer: Hello) -> None:
+        pass
+
     def peer_answered(self, peer: Hello) -> None:
         pass
 

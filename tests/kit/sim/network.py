@@ -104,6 +104,9 @@ class _Mailbox:
     def hello(self) -> Hello:
         return self._inbox.hello()
 
+    def stranger_called(self, peer: Hello) -> None:
+        self._inbox.stranger_called(peer)
+
     def peer_answered(self, peer: Hello) -> None:
         self._inbox.peer_answered(peer)
 
