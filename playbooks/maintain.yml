@@ -1,6 +1,6 @@
 ---
 # Runs your own tasks on one machine after the other, for example updates and a reboot, while clients use the cluster.
-# Before each machine, the cluster must be healthy, and the leadership is transferred to another node.
+# Before each machine, the other nodes must be healthy, and the leadership is transferred to another node.
 #   ansible-playbook elastickv.cluster.maintain -e elastickv_maintain_tasks=$PWD/patch.yml
 - name: Start the proof
   ansible.builtin.import_playbook: proof_start.yml

@@ -35,7 +35,7 @@
           run_once: true
           when: >-
             ansible_check_mode or _elastickv_addresses | list | intersect(_elastickv_members_leaving) | length > 0
-            or _elastickv_chosen | map(attribute='id') | list is subset(_elastickv_status.members | map(attribute='id') | list)
+            or _elastickv_chosen | map(attribute='id') | list is subset(_elastickv_members_before)
 
 - name: Add and replace nodes
   ansible.builtin.import_playbook: site.yml

@@ -12,7 +12,7 @@ running node. The verdicts:
     STOPPED      there is data, but no node runs           start all nodes, without the flag
     PARTIAL      some nodes run                            start the others, if each of them has its data
     CONFLICT     the data does not belong together         change nothing
-    UNKNOWN      no host can be reached                    change nothing
+    UNKNOWN      too few hosts can be examined             change nothing
 
 Nodes that are not members yet are only added when `scale` is set, which playbooks/scale.yml does. A node that has lost
 its data is only replaced when it is named, because its disk may just not be mounted.
@@ -43,8 +43,8 @@ MEANINGS = {
 }
 
 Evidence = Mapping[str, Any]
-"""The state of one node: host, id, address, reachable; data {state, node_id, cluster_id, format_0}; marker
-{cluster_id, node_id}; container {state: absent|running|stopped}; live {reachable, cluster_id, problem,
+"""The state of one node: host, id, address, reachable, excluded; data {state, node_id, cluster_id, format_0}; marker
+{cluster_id, node_id, replaced}; container {state: absent|running|stopped}; live {reachable, cluster_id, problem,
 configuration_index, members}."""
 
 
@@ -84,8 +84,8 @@ def _decide(evidence: Sequence[Evidence], scale: bool, replace: str | Sequence[s
     if not cluster_id:
         # There is no cluster on the reachable hosts, but there may be one on the others.
         refusals = [
-            f"{node['host']}: cannot be reached or was excluded, so it may have the data of an existing cluster; "
-            "repair the connection, omit --limit, or remove the host from the inventory"
+            f"{_missing(node)}, so it may have the data of an existing cluster; {_remedy(node)}, or remove the host "
+            "from the inventory"
             for node in unreachable
         ]
         begun = any(_runs(node) or node["container"]["state"] != "absent" or _data(node) == "fresh" for node in seen)
@@ -96,17 +96,18 @@ def _decide(evidence: Sequence[Evidence], scale: bool, replace: str | Sequence[s
     complete = len(with_data) == len(seen)
     if not marked and not complete:
         refusals = [
-            f"{node['host']}: cannot be reached, and the first deployment is incomplete; repair the connection first"
+            f"{_missing(node)}, and the other hosts do not show whether the first deployment has finished; "
+            f"{_remedy(node)}"
             for node in unreachable
         ]
-        return _decision(INTERRUPTED, cluster_id, start=start, refusals=refusals)
+        return _decision(UNKNOWN if unreachable else INTERRUPTED, cluster_id, start=start, refusals=refusals)
 
     members = _members(evidence)
     empty = [node for node in evidence if (node["reachable"] and _data(node) != "member") or _reports_loss(node)]
-    lost = [node for node in empty if node["marker"].get("cluster_id") or _reports_loss(node) or node["id"] in members]
+    voters = {node_id for node_id, member in members.items() if member["suffrage"] == "voter"}
+    lost = [node for node in empty if node["marker"].get("cluster_id") or _reports_loss(node) or node["id"] in voters]
     new = [node for node in empty if node not in lost]
     # A node that was removed, or whose addition was interrupted while it received the data.
-    voters = {node_id for node_id, member in members.items() if member["suffrage"] == "voter"}
     removed = [node for node in evidence if members and node["id"] not in voters and node not in empty]
     lost_hosts = [node["host"] for node in lost]
     voting = voters or {node["id"] for node in evidence}
@@ -123,10 +124,11 @@ def _decide(evidence: Sequence[Evidence], scale: bool, replace: str | Sequence[s
         for host in lost_hosts
         if host not in replaced
     ]
+    whole = [node for node in seen if node["host"] in replaced and node not in (*empty, *removed)]
     refusals += [
-        f"{host}: still has its data, so it is not replaced; remove {host} from elastickv_replace"
-        for host in replaced
-        if host in {node["host"] for node in evidence if node["reachable"] and node not in (*empty, *removed)}
+        f"{node['host']}: still has its data, so it is not replaced; remove {node['host']} from elastickv_replace"
+        for node in whole
+        if not node["marker"].get("replaced")
     ]
     refusals += [
         f"{host}: is not in the inventory; correct elastickv_replace"
@@ -151,22 +153,22 @@ def _decide(evidence: Sequence[Evidence], scale: bool, replace: str | Sequence[s
         for node_id, member in members.items()
         if node_id not in {node["id"] for node in evidence}
     ]
-    joining = [node["host"] for node in (*new, *removed) if node["reachable"]]
-    replacing = [node["host"] for node in lost if node["host"] in replaced]
+    # An interrupted replacement may have removed the member, and left its data.
+    outside = [node for node in removed if node["reachable"] and node["id"] not in members]
+    replacing = [node["host"] for node in (*lost, *outside) if node["host"] in replaced]
+    joining = [node["host"] for node in (*new, *removed) if node["reachable"] and node["host"] not in replacing]
     start = [host for host in start if host not in (*joining, *replacing)]
-    warnings = [f"{node['host']}: cannot be reached and is not changed" for node in unreachable]
+    warnings = [f"{_missing(node)} and is not changed" for node in unreachable]
+    warnings += [f"{node['host']}: an earlier run has replaced it already" for node in whole if not refusals]
     if not running:
-        refusals += [
-            f"{node['host']}: cannot be reached while the whole cluster is stopped; repair the connection first"
-            for node in unreachable
-        ]
+        refusals += [f"{_missing(node)} while the whole cluster is stopped; {_remedy(node)}" for node in unreachable]
         refusals += [
             f"{host}: cannot be added while the whole cluster is stopped; start the others first: "
             "ansible-playbook elastickv.cluster.start"
             for host in (*joining, *replacing)
         ]
         return _decision(STOPPED, cluster_id, start=start, refusals=refusals)
-    verdict = PARTIAL if start or refusals or joining or lost else RUNNING
+    verdict = PARTIAL if start or refusals or joining or replacing else RUNNING
     return _decision(
         verdict,
         cluster_id,
@@ -201,6 +203,14 @@ def _decision(
         "refusals": list(refusals),
         "warnings": list(warnings),
     }
+
+
+def _missing(node: Evidence) -> str:
+    return f"{node['host']}: {'is excluded by --limit' if node.get('excluded') else 'cannot be reached'}"
+
+
+def _remedy(node: Evidence) -> str:
+    return "omit --limit" if node.get("excluded") else "repair the connection"
 
 
 def _data(node: Evidence) -> str:
@@ -286,6 +296,7 @@ def decide_for(
             {
                 **node,
                 "reachable": seen.get("reachable", False),
+                "excluded": node["host"] not in facts,
                 "data": seen.get("data", {"state": "unknown"}),
                 "marker": seen.get("marker", {}),
                 "container": {"state": "absent" if not container else "running" if container["running"] else "stopped"},

@@ -60,7 +60,7 @@ options:
     type: dict
     default: {}
   reload:
-    description: Container whose node first reads its secrets again.
+    description: Container whose node reads its secrets again. This is a change if anything was not as expected.
     type: str
   wait:
     description: How many seconds to wait until everything is as expected.
@@ -146,6 +146,13 @@ def problems(p: Mapping[str, Any]) -> Iterator[str]:
                 yield f"the access key {key} of {option} is {'not' if valid else 'still'} valid"
 
 
+def differences(p: Mapping[str, Any]) -> list[str]:
+    try:
+        return list(problems(p))
+    except (OSError, http.client.HTTPException, RedisError) as error:
+        return [str(error)]
+
+
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
@@ -163,22 +170,18 @@ def main() -> None:
         supports_check_mode=True,
     )
     p = module.params
+    changed = False
     if p["reload"] and not module.check_mode:
+        changed = bool(differences(p))
         # After `docker kill`, even with this signal, Docker would not start the container again after a reboot.
         module.run_command(["docker", "exec", p["reload"], "sh", "-c", "kill -HUP 1"], check_rc=True)
     deadline = time.monotonic() + p["wait"]
-    while True:
-        try:
-            found = list(problems(p))
-        except (OSError, http.client.HTTPException, RedisError) as error:
-            found = [str(error)]
-        if not found:
-            break
+    while found := differences(p):
         if time.monotonic() > deadline:
             module.fail_json(msg=f"{p['host']}: {'; '.join(found)}")
         time.sleep(POLL_SECONDS)
     module.exit_json(
-        changed=False,
+        changed=changed,
         checks=sum(len(p[each]) for each in ("passwords", "former_passwords", "access_keys", "former_access_keys")),
     )
 

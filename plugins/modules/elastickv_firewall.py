@@ -14,8 +14,8 @@ DOCUMENTATION = r"""
 module: elastickv_firewall
 short_description: Load or remove the nftables table of Elastickv
 description:
-  - Checks, writes and loads the rules. With systemd, they are also loaded before Docker starts, and whenever the
-    machine's own service C(nftables) has removed all rules.
+  - Writes the rules, and loads them if the active ones differ. With systemd, they are also loaded before Docker starts,
+    and whenever the machine's own service C(nftables) has removed all rules.
 options:
   path:
     description: File for the rules.
@@ -41,6 +41,7 @@ previous: {description: The former rules; empty when there were none., type: str
 
 NFT = "/usr/sbin/nft"
 TABLE = ["table", "inet", "elastickv"]
+LIST = [NFT, "--stateless", "list", *TABLE]
 SERVICE = "elastickv-firewall.service"
 UNITS = "/etc/systemd/system"
 
@@ -88,9 +89,21 @@ def set_services(module: AnsibleModule, load: str) -> bool:
         ]
     else:
         changes = [paths.remove(module, path) for path in (link, addition, unit)]
-    if any(changes) and not module.check_mode:
+    # Without `load`, an interrupted run may have removed the files, and systemd would still let Docker need the unit.
+    if (any(changes) or not load) and not module.check_mode:
         module.run_command(["systemctl", *(["reenable", SERVICE] if load else ["daemon-reload"])], check_rc=True)
     return any(changes)
+
+
+def active_rules(module: AnsibleModule) -> str:
+    return str(module.run_command(LIST)[1]) if os.path.exists(NFT) else ""
+
+
+def would_be_active(module: AnsibleModule, rules: str) -> str | None:
+    """Return the rules as nft lists them, by loading them in an empty network namespace; None if that fails."""
+    script = f"{NFT} --file - && {' '.join(LIST)}"
+    code, output, _ = module.run_command(["unshare", "--net", "sh", "-c", script], data=rules)
+    return None if code else str(output)
 
 
 def main() -> None:
@@ -100,14 +113,16 @@ def main() -> None:
     )
     path, rules = module.params["path"], module.params["rules"]
     previous = paths.read(path) or ""
-    active = os.path.exists(NFT) and module.run_command([NFT, "list", *TABLE])[0] == 0
-    loaded = rules != previous or active != bool(rules)
+    active = active_rules(module)
+    # Loading the same rules again would reset their counters.
+    loaded = active != (would_be_active(module, rules) if rules else "")
     if loaded and not module.check_mode:
         # nft applies all rules or none, so the file only gets rules that can be loaded after a reboot.
         if rules:
             module.run_command([NFT, "--file", "-"], data=rules, check_rc=True)
-        elif active:
+        else:
             module.run_command([NFT, "delete", *TABLE], check_rc=True)
+        loaded = active_rules(module) != active
     changes = [loaded]
     if rules:
         changes += [paths.make_directory(module, os.path.dirname(path)), paths.write(module, path, rules)]

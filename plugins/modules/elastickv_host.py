@@ -309,7 +309,7 @@ def engine_state(container: str | None, image: str | None) -> dict[str, object]:
         "docker_modules": modules,
         "docker_usable": answering and modules,
         "docker_enabled": os.path.lexists("/etc/systemd/system/multi-user.target.wants/docker.service"),
-        "docker_outdated": systemd and answering and 0 < started < options,
+        "docker_outdated": answering and 0 < started < options,
         "container": docker.container(container) if container else {},
         "archiver": bool(container and docker.container(f"{container}-archive")),
         "image": docker.image(image) if image else {},

@@ -14,13 +14,14 @@ import subprocess
 import time
 
 from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.elastickv.cluster.plugins.module_utils.elastickv_paths import read
 
 DOCUMENTATION = r"""
 module: elastickv_process
 short_description: Start or stop a node that is a process instead of a container
 description:
   - The process continues to run after the playbook. Nothing restarts it when it ends.
-  - A process whose flags, environment or limit differ is restarted. The bootstrap flags make no difference.
+  - A process whose flags, environment, limit or O(files) differ is restarted. The bootstrap flags make no difference.
   - The module recognizes the process by the data directory on its command line.
 options:
   state:
@@ -41,7 +42,8 @@ options:
     type: path
   environment: {description: Additional environment variables., type: dict, default: {}}
   nofile: {description: Limit for open files. V(0) keeps the present one., type: int, default: 0}
-  restart: {description: "Restart the process in any case, for example for new secrets.", type: bool, default: false}
+  files: {description: Files that the process reads when it starts., type: list, elements: path, default: []}
+  restart: {description: Restart the process in any case., type: bool, default: false}
   stop_seconds: {description: How long the process may take to end before it is killed., type: float, default: 30}
 author: The Elastickv authors
 """
@@ -76,9 +78,9 @@ def running(data_path: str) -> int:
     return 0
 
 
-def settings_of(command: list[str], environment: dict[str, str], nofile: int) -> str:
+def settings_of(command: list[str], environment: dict[str, str], nofile: int, files: list[str]) -> str:
     lasting = command[: command.index("--raftBootstrapMembers")] if "--raftBootstrapMembers" in command else command
-    return hashlib.sha256(repr((lasting, sorted(environment.items()), nofile)).encode()).hexdigest()
+    return hashlib.sha256(repr((lasting, sorted(environment.items()), nofile, *map(read, files))).encode()).hexdigest()
 
 
 def has_settings(pid: int, settings: str) -> bool:
@@ -90,7 +92,7 @@ def start(command: list[str], data_path: str, log: str, environment: dict[str, s
     os.makedirs(data_path, exist_ok=True)
     if nofile:
         resource.setrlimit(resource.RLIMIT_NOFILE, (nofile, nofile))
-    environment = {**os.environ, **environment, SETTINGS: settings_of(command, environment, nofile)}
+    environment = {**os.environ, **environment}
     with open(log, "ab") as output:
         process = subprocess.Popen(
             command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True, env=environment
@@ -118,6 +120,7 @@ def main() -> None:
             "log": {"type": "path"},
             "environment": {"type": "dict", "default": {}},
             "nofile": {"type": "int", "default": 0},
+            "files": {"type": "list", "elements": "path", "default": []},
             "restart": {"type": "bool", "default": False},
             "stop_seconds": {"type": "float", "default": 30},
         },
@@ -126,15 +129,16 @@ def main() -> None:
     )
     p = module.params
     p["environment"] = {name: str(value) for name, value in p["environment"].items()}
+    settings = settings_of(p["command"] or [], p["environment"], p["nofile"], p["files"])
     pid = running(p["data_path"])
     changed = bool(pid) != (p["state"] == "started")
     if pid and not changed:
-        changed = p["restart"] or not has_settings(pid, settings_of(p["command"], p["environment"], p["nofile"]))
+        changed = p["restart"] or not has_settings(pid, settings)
     if changed and not module.check_mode:
         if pid:
             stop(pid, p["data_path"], p["stop_seconds"])
         if p["state"] == "started":
-            pid = start(p["command"], p["data_path"], p["log"], p["environment"], p["nofile"])
+            pid = start(p["command"], p["data_path"], p["log"], p["environment"] | {SETTINGS: settings}, p["nofile"])
     module.exit_json(changed=changed, pid=pid)
 
 

@@ -79,7 +79,7 @@ def test_no_cluster_is_created_while_a_host_is_unreachable(silent: str) -> None:
     found = five(node, **{silent: unreachable(silent)})
     assert (found["verdict"], found["proceed"], found["bootstrap"], found["start"]) == ("FRESH", False, False, [])
     assert found["refusals"][0].startswith(f"{silent}: cannot be reached")
-    assert "--limit" in found["refusals"][0]
+    assert "repair the connection" in found["refusals"][0]
 
 
 # ---- INTERRUPTED ----------------------------------------------------------------------------------------------------
@@ -270,6 +270,44 @@ def test_a_node_that_was_removed_is_only_added_again_on_request(container: str) 
     assert refusal.endswith("add it again: ansible-playbook elastickv.cluster.scale")
     found = decide(*nodes, scale=True)
     assert (found["proceed"], found["add"], found["start"]) == (True, ["n5"], [])
+
+
+def with_learner(name: str) -> dict[str, Any]:
+    made: dict[str, Any] = knowing(well, *NAMES)(name)
+    made["live"]["members"][-1]["suffrage"] = "nonvoter"
+    return made
+
+
+@pytest.mark.parametrize("data", [EMPTY, member("n5")])
+def test_an_interrupted_addition_continues(data: dict[str, str]) -> None:
+    found = decide(*map(with_learner, NAMES[:4]), node("n5", data, "running"), scale=True)
+    assert (found["refusals"], found["add"]) == ([], ["n5"])
+
+
+def test_an_interrupted_replacement_continues() -> None:
+    def again(others: Any, last: dict[str, Any]) -> tuple[Any, ...]:
+        found = decide(*map(others, NAMES[:4]), last, scale=True, replace="n5")
+        return found["refusals"], found["replace"], found["add"], found["warnings"]
+
+    noted = well("n5") | {"marker": {"cluster_id": ID, "node_id": "n5", "replaced": "yes"}}
+    assert again(knowing(well, *NAMES[:4]), down("n5")) == ([], ["n5"], [], [])
+    assert again(with_learner, noted) == ([], [], ["n5"], [])
+    assert again(knowing(well, *NAMES), noted) == ([], [], [], ["n5: an earlier run has replaced it already"])
+
+
+def test_hosts_that_limit_excludes_are_called_so() -> None:
+    def limited(host: str, **facts: Any) -> Any:
+        nodes = [{"host": name, "id": name} for name in ("n1", "n2", "n3")]
+        status = {"nodes": [{"id": name, "reachable": True, "cluster_id": ID} for name in ("n1", "n2")]}
+        return decision.decide_for(nodes, {host: {"reachable": True, **facts}}, status, True, [])
+
+    new = limited("n3", data=ABSENT)
+    assert new["verdict"] == "UNKNOWN"
+    assert [(text[:26], text[-12:]) for text in new["refusals"]] == [
+        (f"{host}: is excluded by --limit", "omit --limit") for host in ("n1", "n2")
+    ]
+    old = limited("n1", data=member("n1"), marker={"cluster_id": ID}, container={"running": True})
+    assert old["lines"][1:] == [f"{host}: is excluded by --limit and is not changed" for host in ("n2", "n3")]
 
 
 def test_a_member_that_is_not_in_the_inventory_is_named() -> None:

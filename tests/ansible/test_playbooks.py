@@ -217,7 +217,7 @@ def test_no_cluster_is_created_while_a_host_cannot_be_reached(tmp_path: Path) ->
 def test_no_cluster_is_created_while_a_host_is_excluded(tmp_path: Path) -> None:
     code, output = run(tmp_path, hosts(tmp_path), "site.yml", "--tags", "preflight", "--limit", "n1,n2")
     assert code != 0
-    assert "n3: cannot be reached or was excluded" in output
+    assert "n3: is excluded by --limit" in output
 
 
 @pytest.fixture

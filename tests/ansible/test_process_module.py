@@ -63,6 +63,17 @@ async def test_other_settings_restart_the_process(tmp_path, start, flags, more):
     assert await start(*flags, **more | {"restart": False}) == (False, second)
 
 
+async def test_a_process_is_restarted_until_it_has_read_the_present_files(tmp_path, start):
+    file = tmp_path / "password"
+    file.write_text("old")
+    _, first = await start(files=[str(file)])
+    assert await start(files=[str(file)]) == (False, first)
+    file.write_text("new")
+    changed, second = await start(files=[str(file)])
+    assert changed
+    assert await start(files=[str(file)]) == (False, second)
+
+
 async def test_a_process_that_does_not_end_in_time_is_killed(tmp_path, start):
     await start(environment={"STUBBORN": "yes"})
     run_module("elastickv_process", data_path=str(tmp_path / "data"), state="stopped", stop_seconds=0.2)

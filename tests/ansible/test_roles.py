@@ -162,6 +162,32 @@ def test_no_result_hides_a_variable():
     assert {name for name in stored & given if name.startswith("__")} == set()
 
 
+MAY_ASK_WHAT_HAS_CHANGED = {
+    "roles/elastickv_node/tasks/roll.yml: Determine whether the node must be changed": "that task only compares",
+    "roles/elastickv_firewall/tasks/configure.yml: Wait until the cluster is healthy": (
+        "otherwise this run has just seen that the cluster is healthy with these rules"
+    ),
+    "roles/elastickv_backup/tasks/archive.yml: Tell the cluster that it has no archive any more": (
+        "`doctor` offers this command as long as the cluster waits for an archive"
+    ),
+}
+
+
+def test_no_step_depends_on_a_change_in_the_same_run():
+    """After an interruption, the next run would find nothing to change, and leave the step out for ever."""
+    change = re.compile(r"\bis (not )?changed?\b|[.'\"](changed|actions|loaded)\b")
+    only_reported = ("name", "changed_when", "sees", "block", "rescue", "always", "tasks", "pre_tasks", "post_tasks")
+    found = set()
+    for file, task in TASKS:
+        expressions = re.findall(r"(?s){{.*?}}", str([task[key] for key in task if key not in only_reported]))
+        conditions = [str(task.get(key, "")) for key in ("when", "until", "failed_when")]
+        if "notify" in task or "handlers" in task or change.search(" ".join(expressions + conditions)):
+            found.add(place(file, task))
+    for file in PROJECT.glob("roles/*/vars/main.yml"):
+        found |= {f"{file}: {name}" for name, value in role_docs.load(file).items() if change.search(str(value))}
+    assert found == set(MAY_ASK_WHAT_HAS_CHANGED)
+
+
 def is_on_the_controller(task: dict[str, Any]) -> bool:
     host = str(task.get("delegate_to", ""))
     return "localhost" in host or "127.0.0.1" in host or task.get("connection") == "local" or "local_action" in task

@@ -14,6 +14,7 @@
       # It may have the password of a proxy.
       docker_options: "{{ '/etc/docker/daemon.json' if elastickv_docker_engine_options | default({}) else '/dev/null' }}"
       firewall: "{{ _elastickv_firewall_file }}"
+      former_members: "{{ _elastickv_former_members_file }}"
       playbooks: "{{ elastickv_data_path }}/playbooks.json"
       timer: /etc/systemd/system/elastickv-backup-create.timer
     endpoints: "{{ dict(_elastickv_node.items() | selectattr(0, 'in', ['raft', 'redis', 'dynamo'])) if _elastickv_probe else {} }}"

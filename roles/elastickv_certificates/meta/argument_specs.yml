@@ -15,6 +15,12 @@ argument_specs:
         description: >-
           Directories like O(elastickv_tls_authority) of other authorities that nodes trust while one replaces another
           (docs/tls.md).
+      elastickv_certificates_replace_authority:
+        type: bool
+        default: false
+        description: >-
+          For one run, if the authority of the nodes is lost: use the one in O(elastickv_tls_authority) at once, and create it if it is
+          missing. Clients cannot connect until they trust it.
       elastickv_certificates_names:
         type: list
         elements: str

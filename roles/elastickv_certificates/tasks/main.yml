@@ -5,6 +5,20 @@
     tasks_from: gather
   when: not _elastickv_gathered
 
+- name: Check that the controller has the authority of the nodes
+  vars:
+    __elastickv_certificates_holders: "{{ _elastickv_facts.items() | selectattr('1.files.authorities') | map('first') | list }}"
+  ansible.builtin.fail:
+    msg: >-
+      No certificate was changed. There are certificates on {{ __elastickv_certificates_holders | join(', ') }}, but the controller lacks their
+      authority: there is no {{ _elastickv_authority }}/ca.crt. Put this directory back, or set elastickv_tls_authority to its place.
+      If it is lost for ever, add -e elastickv_certificates_replace_authority=true to this command; clients then need the new ca.crt
+      (docs/tls.md)
+  when:
+    - __elastickv_certificates_holders | length > 0 and _elastickv_certificates_files | first is not exists
+    - not elastickv_certificates_replace_authority | bool
+  run_once: true
+
 - name: Create missing authorities on the controller
   ansible.builtin.include_tasks: authority.yml
   loop: "{{ _elastickv_certificates_files | reject('exists') | map('dirname') | list }}"
@@ -24,8 +38,10 @@
     quiet: true
     fail_msg: >-
       No certificate was changed, because the nodes would not trust each other. Change the authority in three steps: add the new one to
-      elastickv_certificates_trusted; exchange the two; remove the old one (docs/tls.md). After each step:
+      elastickv_certificates_trusted; exchange the two; remove the old one (docs/tls.md). If the old one is lost, add
+      -e elastickv_certificates_replace_authority=true to this command instead. After each of the three steps:
       {{ _elastickv_ansible }} elastickv.cluster.certificates
+  when: not elastickv_certificates_replace_authority | bool
 
 - name: Install what Ansible needs to create keys
   ansible.builtin.include_role:
@@ -89,11 +105,10 @@
         content: "{{ __elastickv_certificates_issued.certificate }}"
         owner: "{{ _elastickv_owner }}"
         mode: "0400"
-  register: __elastickv_certificates_written
 
-- name: Let the running node use the new files
+- name: Let the running node use these files
   ansible.builtin.include_tasks: reload.yml
   when:
-    - __elastickv_certificates_written is changed and not ansible_check_mode
+    - not ansible_check_mode
     - _elastickv_host.container.running | default(false)
     - _elastickv_host.container.arguments | select('match', '--tls=') | list | length > 0

@@ -25,6 +25,7 @@
       elastickv.cluster.elastickv_files:
         files:
           - {path: "{{ _elastickv_marker }}", state: absent}
+          - {path: "{{ _elastickv_former_members_file }}", state: absent}
           - {path: "{{ elastickv_config_path }}/secrets", state: absent}
           - {path: "{{ _elastickv_tls_path }}", state: absent}
           - {path: "{{ _elastickv_restic_file }}", state: absent}

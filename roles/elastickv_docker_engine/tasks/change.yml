@@ -10,15 +10,15 @@
       + ([{'path': '/etc/docker/daemon.json.before-elastickv', 'content': _elastickv_host.files.docker_options}]
       if _elastickv_host.files.docker_options else [])
       + [{'path': '/etc/docker/daemon.json', 'content': _elastickv_docker_engine_plan.options}] }}
+  # The address of a proxy may contain its password.
+  diff: "{{ ansible_diff_mode and '@' not in _elastickv_docker_engine_plan.options ~ _elastickv_host.files.docker_options }}"
   when: _elastickv_keeps_machine and _elastickv_docker_engine_plan.options | length > 0
 
 - name: Start and enable the engine with systemd
-  vars:
-    __elastickv_docker_engine_outdated: "{{ _elastickv_docker_engine_plan.options | length > 0 or _elastickv_docker_engine_plan.outdated }}"
   ansible.builtin.systemd_service:
     name: docker
     # A restart would stop a running node, so the role elastickv_node restarts such engines one at a time.
-    state: "{{ 'restarted' if __elastickv_docker_engine_outdated and not _elastickv_host.container.running | default(false) else 'started' }}"
+    state: "{{ 'restarted' if _elastickv_docker_engine_outdated and not _elastickv_host.container.running | default(false) else 'started' }}"
     enabled: true
   when:
     - _elastickv_keeps_machine and _elastickv_host.systemd

@@ -4,7 +4,7 @@
     msg: >-
       {{ inventory_hostname }}: /etc/docker/daemon.json has changed, but this role cannot restart the engine without systemd;
       stop dockerd and run this playbook again
-  when: _elastickv_docker_engine_plan.options | length > 0 and _elastickv_host.docker_socket
+  when: _elastickv_docker_engine_outdated and _elastickv_host.docker_socket
 
 - name: Start the engine
   # The package's init script increases limits, which is not allowed on some hosts.

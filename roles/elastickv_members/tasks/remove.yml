@@ -15,19 +15,32 @@
   when: not _elastickv_status.leader
   run_once: true
 
-- name: Check that the named nodes are members
+- name: Read who the members were before an earlier run
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv
+    tasks_from: gather
   vars:
-    __elastickv_members_ids: "{{ _elastickv_status.members | map(attribute='id') | list }}"
+    _elastickv_optional: true
+  when: _elastickv_members_leaving is not subset(_elastickv_members_present)
+
+- name: Check that the named nodes are members, or were until then
   ansible.builtin.fail:
     msg: >-
-      No member was removed. elastickv_remove contains {{ _elastickv_members_leaving | difference(__elastickv_members_ids) | join(', ') }},
-      but the members are {{ __elastickv_members_ids | join(', ') }}. If it was removed already, omit elastickv_remove
-  when: _elastickv_members_leaving is not subset(__elastickv_members_ids)
+      No member was removed. elastickv_remove contains {{ _elastickv_members_leaving | difference(_elastickv_members_present) | join(', ') }},
+      but the members are {{ _elastickv_members_present | join(', ') }}. If it was removed already, omit elastickv_remove
+  when: _elastickv_members_leaving is not subset(_elastickv_members_before)
   run_once: true
+
+# So the same command can continue after an interruption, and a mistyped name is still refused.
+- name: Note who the members were
+  elastickv.cluster.elastickv_files:
+    files: [{path: "{{ _elastickv_former_members_file }}", content: "{{ _elastickv_members_before | join(' ') }}\n"}]
+  ignore_unreachable: true
+  when: elastickv_id in _elastickv_status.intact and elastickv_id in _elastickv_members_present and not ansible_check_mode
 
 - name: Remove one member
   ansible.builtin.include_tasks: remove_one.yml
-  loop: "{{ _elastickv_members_leaving }}"
+  loop: "{{ _elastickv_members_leaving | select('in', _elastickv_members_present) | list }}"
   loop_control:
     loop_var: __elastickv_members_turn
 

@@ -1,10 +1,5 @@
 ---
-- name: Stop the node that has lost its data
-  community.docker.docker_container:
-    name: "{{ elastickv_container_name }}"
-    state: absent
-  when: _elastickv_node in _elastickv_members_replaced
-
+# This comes first, because only a running node can say that it has lost data.
 - name: Remove the former member with this ID
   elastickv.cluster.elastickv_member:
     program: "{{ _elastickv_asked.program }}"
@@ -17,8 +12,22 @@
   delegate_to: "{{ _elastickv_asked.host }}"
   run_once: true
 
+- name: Stop the node that has lost its data
+  community.docker.docker_container:
+    name: "{{ elastickv_container_name }}"
+    state: absent
+  when: _elastickv_node in _elastickv_members_replaced
+
 - name: Keep what is left of its data
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv_data_directory
     tasks_from: set_aside
+  when: _elastickv_node in _elastickv_members_replaced
+
+- name: Note in the marker that the node is replaced
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv_node
+    tasks_from: mark
+  vars:
+    _elastickv_node_cluster_id: "{{ _elastickv_decision.cluster_id }}"
   when: _elastickv_node in _elastickv_members_replaced

@@ -4,3 +4,8 @@ _elastickv_members_joining: "{{ _elastickv_members_hosts | map('extract', dict(g
 _elastickv_members_replaced: "{{ _elastickv_members_joining | selectattr('host', 'in', _elastickv_decision.replace) | list }}"
 # IDs of the members to remove.
 _elastickv_members_leaving: "{{ elastickv_remove | elastickv.cluster.elastickv_names }}"
+_elastickv_members_present: "{{ _elastickv_status.members | map(attribute='id') | list }}"
+# IDs of the members before their removal began, which may have been in an earlier run.
+_elastickv_members_before: >-
+  {{ ([_elastickv_members_present] + _elastickv_facts.values() | map(attribute='files.former_members', default='') | select | map('split') | list)
+  | select('superset', _elastickv_members_leaving) | first | default([]) }}

@@ -5,7 +5,6 @@
     dest: "{{ elastickv_monitoring_path }}/prometheus.yml"
     mode: "0644"
     validate: promtool check config %s
-  notify: Restart Prometheus and Alertmanager
 
 - name: Write the configuration of Alertmanager
   ansible.builtin.copy:
@@ -16,4 +15,3 @@
     validate: amtool check-config %s
   # It may contain passwords.
   no_log: true
-  notify: Restart Prometheus and Alertmanager

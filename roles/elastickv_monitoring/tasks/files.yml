@@ -26,7 +26,6 @@
     src: "{{ role_path }}/../../monitoring/alerts.yml"
     dest: "{{ elastickv_monitoring_path }}/rules/elastickv.yml"
     mode: "0644"
-  notify: Restart Prometheus and Alertmanager
 
 - name: Write the targets
   ansible.builtin.copy:

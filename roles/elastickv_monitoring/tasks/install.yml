@@ -20,7 +20,6 @@
       prometheus-alertmanager: >-
         --config.file={{ elastickv_monitoring_path }}/alertmanager.yml --web.listen-address={{ elastickv_monitoring_alertmanager_address }}
         --cluster.listen-address=
-  notify: Restart Prometheus and Alertmanager
 
 - name: Check whether the packages are installed
   ansible.builtin.stat:
@@ -45,9 +44,11 @@
   ansible.builtin.include_tasks: configuration.yml
 
 - name: Start Prometheus and Alertmanager
-  ansible.builtin.systemd_service:
-    name: "{{ item }}"
-    enabled: true
-    state: started
-  loop: [prometheus, prometheus-alertmanager]
+  ansible.builtin.include_tasks: start.yml
+  loop:
+    - {name: prometheus, files: [prometheus.yml, rules/elastickv.yml]}
+    - {name: prometheus-alertmanager, files: [alertmanager.yml]}
+  loop_control:
+    loop_var: __elastickv_monitoring_service
+    label: "{{ __elastickv_monitoring_service.name }}"
   when: not ansible_check_mode

@@ -1,8 +1,9 @@
 ---
-- name: Wait until the cluster is healthy
+# An interrupted run may have left a node stopped. Its turn is the first one.
+- name: Get the status of the cluster
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
-    tasks_from: gate
+    tasks_from: status
   run_once: true
 
 - name: Maintain one machine after the other

@@ -1,7 +1,10 @@
 ---
 - name: Write the marker with the cluster's ID
   vars:
-    __elastickv_node_marker: {cluster_id: "{{ _elastickv_node_cluster_id }}", node_id: "{{ elastickv_id | string }}"}
+    __elastickv_node_ids: {cluster_id: "{{ _elastickv_node_cluster_id }}", node_id: "{{ elastickv_id | string }}"}
+    # With this note, the command that replaces a node can be repeated, although the node has data again.
+    __elastickv_node_marker: >-
+      {{ __elastickv_node_ids | combine({'replaced': 'yes'} if inventory_hostname in elastickv_replace | elastickv.cluster.elastickv_names else {}) }}
     # With this, `elastickv status` and the console offer commands that work as they are.
     __elastickv_node_playbooks: >-
       {{ {'command': _elastickv_ansible, 'container': elastickv_container_name,
@@ -11,7 +14,7 @@
       - {path: "{{ _elastickv_marker }}", content: "{{ __elastickv_node_marker | to_nice_json(indent=2) }}\n"}
       - {path: "{{ elastickv_data_path }}/playbooks.json", content: "{{ __elastickv_node_playbooks | string }}"}
   # Another controller or inventory is no change of the cluster.
-  changed_when: __elastickv_node_marker != _elastickv_host.marker
+  changed_when: __elastickv_node_ids != dict(_elastickv_host.marker.items() | rejectattr(0, 'equalto', 'replaced'))
   when:
     - _elastickv_node_cluster_id | length > 0
     - __elastickv_node_marker != _elastickv_host.marker or __elastickv_node_playbooks | string != _elastickv_host.files.playbooks

@@ -23,6 +23,8 @@
         command: "{{ [ansible_playbook_python, '-m', 'elastickv'] + _elastickv_node_command }}"
         environment: "{{ _elastickv_node_environment }}"
         nofile: "{{ elastickv_node_nofile }}"
-        restart: "{{ __elastickv_node_written is changed }}"
+        files: >-
+          {{ _elastickv_secrets.files | list
+          + ([_elastickv_tls_path ~ '/node.crt', _elastickv_tls_path ~ '/ca.crt'] if _elastickv_tls_mode != 'off' else []) }}
         stop_seconds: "{{ _elastickv_stop_seconds }}"
         log: "{{ elastickv_config_path }}/log"

@@ -15,6 +15,4 @@
     client_cert_file: "{{ _elastickv_tls_path ~ '/node.crt' if _elastickv_tls_mode != 'off' else omit }}"
     client_key_file: "{{ _elastickv_tls_path ~ '/node.key' if _elastickv_tls_mode != 'off' else omit }}"
     wait: "{{ elastickv_gate_seconds }}"
-  # A node that has the same secrets already does nothing.
-  changed_when: __elastickv_node_written is changed
-  when: __elastickv_node_written is not skipped and not ansible_check_mode
+  when: _elastickv_secrets.files | length > 0 and not ansible_check_mode

@@ -14,4 +14,4 @@ _elastickv_node_founder: "{{ _elastickv_decision.bootstrap | default(false) and 
 # The role elastickv_docker_engine does not restart an engine on which a node runs.
 _elastickv_node_restarts_engine: >-
   {{ _elastickv_host.docker_outdated and _elastickv_keeps_machine and elastickv_docker_engine_options | default({}) | length > 0
-  and 'docker' not in ansible_skip_tags }}
+  and _elastickv_host.systemd and 'docker' not in ansible_skip_tags }}
