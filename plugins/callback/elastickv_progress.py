@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import yaml
-from ansible import constants
+from ansible import constants, context
 from ansible.plugins.callback.default import CallbackModule as Default
 from ansible.utils.display import Display
 
@@ -16,7 +16,7 @@ name: elastickv_progress
 type: stdout
 short_description: Show the steps of a playbook with their times
 description:
-  - Shows one line for each role, the messages of the roles, and failures in full.
+  - Shows one line for each role, the messages of the roles, the differences of C(--diff), and failures in full.
   - The output of the callback plugin V(default) is written to the file in E(ANSIBLE_LOG_PATH).
 extends_documentation_fragment:
   - default_callback
@@ -39,6 +39,10 @@ def _purpose(role: Any) -> str:
     specs = yaml.safe_load(file.read_bytes())["argument_specs"] if file.exists() else {}
     entry = specs.get(Path(role._from_files.get("tasks", "main")).stem, {})
     return str(entry.get("short_description", role.get_name()))
+
+
+def _name(task: Any) -> str:
+    return str(task.get_name(include_role_fqcn=False)).rpartition(" : ")[2].strip()
 
 
 class _Log:
@@ -104,6 +108,14 @@ class CallbackModule(Default):  # type: ignore[misc]  # Ansible has no types
             self._message = message
             self._show_indented(message)
 
+    def v2_on_file_diff(self, result: Any) -> None:
+        super().v2_on_file_diff(result)
+        # Ansible has removed the differences of tasks with no_log already.
+        task, found = _parts(result)
+        for item in found.get("results", ()) if task.loop and "results" in found else [found]:
+            if item.get("changed") and item.get("diff") and (text := self._get_diff(item["diff"]).strip()):
+                self._show_indented([f"{self.host_label(result)}: {_name(task)}", text])
+
     def v2_runner_on_failed(self, result: Any, ignore_errors: bool = False) -> None:
         found = dict(_parts(result)[1])
         super().v2_runner_on_failed(result, ignore_errors)
@@ -122,8 +134,7 @@ class CallbackModule(Default):  # type: ignore[misc]  # Ansible has no types
             self._display.display(str(exception))
 
     def _show_failure(self, result: Any, how: str, found: dict[str, Any]) -> None:
-        name = _parts(result)[0].get_name(include_role_fqcn=False).rpartition(" : ")[2].strip()
-        self._show(f"{self.host_label(result)}: {how} at “{name}”", constants.COLOR_ERROR)
+        self._show(f"{self.host_label(result)}: {how} at “{_name(_parts(result)[0])}”", constants.COLOR_ERROR)
         items = [item for item in found.get("results", ()) if item.get("failed")] or [found]
         for item in items:
             for member in ("msg", "stderr", "stdout"):
@@ -140,5 +151,6 @@ class CallbackModule(Default):  # type: ignore[misc]  # Ansible has no types
         hosts = sorted(stats.processed)
         changed = [host for host in hosts if stats.summarize(host)["changed"]]
         wrong = [host for host in hosts if stats.summarize(host)["failures"] or stats.summarize(host)["unreachable"]]
-        end = f"failed on {', '.join(wrong)}" if wrong else f"done; changed: {', '.join(changed) or 'nothing'}"
+        done = "checked; would change" if context.CLIARGS.get("check") else "done; changed"
+        end = f"failed on {', '.join(wrong)}" if wrong else f"{done}: {', '.join(changed) or 'nothing'}"
         self._show_step(end, constants.COLOR_ERROR if wrong else constants.COLOR_OK)

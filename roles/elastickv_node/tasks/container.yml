@@ -26,6 +26,8 @@
       org.elastickv.settings: >-
         memory={{ _elastickv_node_memory }} nofile={{ elastickv_node_nofile }} stop={{ _elastickv_stop_seconds }}
         environment={{ elastickv_node_environment | sort | join(',') }} log={{ elastickv_node_log_options | sort | join(',') }}
+  # The differences would show the environment, which may have secrets.
+  diff: "{{ ansible_diff_mode and not elastickv_node_environment }}"
   register: __elastickv_node_container
   check_mode: "{{ ansible_check_mode or __elastickv_node_only_look | default(false) }}"
   changed_when: __elastickv_node_container.changed and (ansible_check_mode or not __elastickv_node_only_look | default(false))
