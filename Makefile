@@ -30,10 +30,12 @@ BENCHMARKS ?= bench_resp bench_redis_server bench_writes bench_commands bench_dy
 ARCHIVE ?=
 # COMPILE=1 lets `make cluster` compile the hot modules, as `make image` does. Only inventories/local does without them.
 COMPILE ?= $(if $(LOCAL),,1)
-# Scenarios that `make molecule` runs. If none is chosen, it also runs `make local-clusters`.
+# Scenarios that `make molecule` runs. If none is chosen, it also runs `make interruptions` and `make local-clusters`.
 # The longest come first, because AT_ONCE of them run at the same time. They wait much, for alerts and timeouts.
 SCENARIO ?= disaster day2 failover-5 refusals failover-4 first-day default
 AT_ONCE ?= 2
+# Chooses the moments of `make interruptions`.
+SEED ?= 1
 # Ansible inventory for `make cluster`, `make cluster-status` and so on.
 INVENTORY ?= inventories/local
 # ID of the cluster whose data `make cluster-remove` removes.
@@ -154,6 +156,11 @@ deployment: $(READY) ## run the Molecule scenario default, and check that it lea
 local-clusters: $(READY) ## test `make cluster` with containers and with processes, and a rolling upgrade from the last release
 	@pytest -q -m slow -n 2 --dist loadfile tests/ansible/test_local_cluster.py tests/ansible/test_processes.py tests/formats
 
+.PHONY: interruptions
+interruptions: $(READY) ## kill 30 playbooks at moments that SEED=1 chooses, and run each again
+	@$(PYTHON) images/dockerd.py start && $(PYTHON) images/build.py
+	@$(PYTHON) -m tests.ansible.interruptions --seed $(SEED)
+
 .PHONY: installation
 installation: $(READY) ## make a release, install it in all documented ways, and deploy a cluster from dist/ alone
 	@$(MAKE) release
@@ -162,7 +169,7 @@ installation: $(READY) ## make a release, install it in all documented ways, and
 .PHONY: molecule
 molecule: $(READY) ## test the playbooks on containers that act as machines; SCENARIO="default day2 ..."
 	@mkdir -p build/molecule && $(PYTHON) images/dockerd.py start
-	@$(MAKE) -k -j $(AT_ONCE) $(SCENARIO:%=scenario-%) $(if $(filter file,$(origin SCENARIO)),local-clusters)
+	@$(MAKE) -k -j $(AT_ONCE) $(SCENARIO:%=scenario-%) $(if $(filter file,$(origin SCENARIO)),interruptions local-clusters)
 	@$(PYTHON) molecule/shared/summary.py --show $(SCENARIO:%=build/molecule/%)
 
 scenario-%:
