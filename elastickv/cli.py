@@ -54,6 +54,7 @@ SUBCOMMANDS: Final = {
     "backup": Subcommand("backup.backup", "write all data of a running cluster to a file"),
     "archive": Subcommand("archive.archive", "archive a running cluster continuously"),
     "restore": Subcommand("restore.restore", "create a data directory from a backup or an archive"),
+    "undo": Subcommand("undo.undo", "bring keys or a table of an earlier time back into a running cluster"),
     "verify": Subcommand("verify.verify", "prove that a backup can be used"),
     "inspect": Subcommand("inspect.inspect", "show what the data directory of a stopped node contains"),
     "recover": Subcommand("recover.recover", "continue a cluster that has lost its quorum for ever"),

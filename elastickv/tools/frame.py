@@ -20,7 +20,7 @@ OK, FAILED = 0, 1
 Show: TypeAlias = Callable[[str], object]
 """Writes lines to standard output."""
 
-_OF_CONNECTIONS = ("address", "redisAddress", "raftDataDir", "redisUser", "redisRequirePassFile", "tls")
+_OF_CONNECTIONS = ("address", "redisAddress", "raftDataDir", "redisUser", "redisRequirePassFile", "dynamo", "tls")
 """How the names of the flags begin that the help lists after those of the subcommand itself."""
 
 S_co = TypeVar("S_co", covariant=True)

@@ -97,7 +97,7 @@ def _restore(call: Call, backup: Backup, source: Mapping[str, Any], moment: floa
     name = call.request["TargetTableName"] = new_name(call.request["TargetTableName"])
     if tables.find(call.view, name) is not None:
         raise TableAlreadyExistsException(f"Table already exists: {name}")
-    request = _as_create_table(call.request, source)
+    request = as_create_table(call.request, source)
     check(request)
     restore = {
         "Table": backup.table_name,
@@ -123,7 +123,7 @@ def _same_index(one: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
     return parts(one) == parts(other)
 
 
-def _as_create_table(request: Mapping[str, Any], source: Mapping[str, Any]) -> dict[str, Any]:
+def as_create_table(request: Mapping[str, Any], source: Mapping[str, Any]) -> dict[str, Any]:
     """Return the request of CreateTable for a table with the settings of `source` and the overrides of the request."""
     billing = request.get("BillingModeOverride", source["BillingMode"])
     unused = "OnDemandThroughput" if billing == "PROVISIONED" else "ProvisionedThroughput"

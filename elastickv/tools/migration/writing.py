@@ -24,12 +24,18 @@ _LIMIT: Final = "--raftMaxEntryBytes"
 
 
 class KeyWriter:
-    """Existing keys are only replaced if `replace` is set. Several threads may use it."""
+    """Existing keys are only replaced if `replace` is set. Several threads may use it.
 
-    def __init__(self, cluster: redis.Redis, *, replace: bool, postpone_expiry: bool = False) -> None:
+    With `lifetime_ms`, a key without an expiry time expires so long after its last piece was written.
+    """
+
+    def __init__(
+        self, cluster: redis.Redis, *, replace: bool, postpone_expiry: bool = False, lifetime_ms: int = 0
+    ) -> None:
         self._cluster = cluster
         self._options = ["REPLACE"] if replace else []
         self._postpone_expiry = postpone_expiry
+        self._lifetime_ms = lifetime_ms
         self._lock = threading.Lock()
         self.libraries: set[bytes] = set()
         """The code that was loaded. Each shard of a Redis Cluster has the same."""
@@ -81,12 +87,13 @@ class KeyWriter:
         for key in keys:
             time = self._time(key)
             payload = with_postponed_fields(key.payload) if self._postpone_expiry else key.payload
-            commands.append(("RESTORE", key.name, time, payload, *(["ABSTTL"] if time else []), *self._options))
+            options = [*(["ABSTTL"] if time else []), *self._options]
+            commands.append(("RESTORE", key.name, time or self._lifetime_ms, payload, *options))
         for key, answer in zip(keys, ask(self._cluster, database, commands, strict=False), strict=True):
             if not isinstance(answer, Exception):
                 continue
-            if _LIMIT not in str(answer):
-                raise _failure(key, answer)
+            if not is_too_large(answer):
+                raise not_written(key, answer) from answer
             for _ in self._write_pieces(LargeKey.of(key)):  # it is much larger in the cluster than in the file
                 pass
 
@@ -95,30 +102,31 @@ class KeyWriter:
         if self._options:
             self._execute(key, [[b"UNLINK", key.name]])
         elif self._execute(key, [[b"EXISTS", key.name]]) == [1]:
-            raise _failure(key, "BUSYKEY Target key name already exists.")
+            raise not_written(key, "BUSYKEY Target key name already exists.")
         pieces = Pieces(key, self._most_bytes, postpone_expiry=self._postpone_expiry)
+        renewal = [[b"PEXPIRE", key.name, b"%d" % self._lifetime_ms]] if self._lifetime_ms else []
         try:
             for batch in _batches(pieces):
-                self._execute(key, batch)
+                self._execute(key, batch + renewal)
                 yield
             (length,) = self._execute(key, [pieces.length_command])
             if not pieces.elements - pieces.expiring <= length <= pieces.elements:
                 causes = "the source has an element twice, or the key was changed or evicted meanwhile"
-                raise _failure(key, f"it has {length} elements instead of {pieces.elements}: {causes}")
+                raise not_written(key, f"it has {length} elements instead of {pieces.elements}: {causes}")
             if key.expires_ms:
                 self._execute(key, [[b"PEXPIREAT", key.name, b"%d" % self._time(key)]])
         except BaseException as error:
             with suppress(redis.RedisError):  # a part of a value must not look like the value
                 ask(self._cluster, key.database, [("UNLINK", key.name)])
             if isinstance(error, rdb.BadFormat):
-                raise _failure(key, cause_of(error, self._most_bytes)) from None
+                raise not_written(key, cause_of(error, self._most_bytes)) from None
             raise
 
     def _execute(self, key: LargeKey, commands: Sequence[Command]) -> list[Any]:
         answers = ask(self._cluster, key.database, commands, strict=False)
         for answer in answers:
             if isinstance(answer, Exception):
-                raise _failure(key, answer)
+                raise not_written(key, answer) from answer
         return answers
 
 
@@ -142,7 +150,12 @@ def cause_of(error: rdb.BadFormat, most: int) -> str:
     return f"its value is damaged{f': {error}' if str(error) else ''}"
 
 
-def _failure(key: Key | LargeKey, cause: object) -> TransferError:
+def is_too_large(error: Exception) -> bool:
+    """Report whether a command has failed because its changes do not fit into one log entry."""
+    return _LIMIT in str(error)
+
+
+def not_written(key: Key | LargeKey, cause: object) -> TransferError:
     where = f"the key {key_text(key.name)} of database {key.database}"
     return TransferError(f"{where} cannot be written: {_advised(cause)}")
 

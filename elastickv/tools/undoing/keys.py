@@ -1,0 +1,191 @@
+"""Gives Redis keys the values of an earlier time.
+
+Whether a key exists is decided by the command that writes it. A large value is written under another name, as a
+*draft*, and then renamed, so that no client sees a part of it.
+"""
+
+from __future__ import annotations
+
+import secrets
+import tempfile
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from functools import partial
+from itertools import islice
+from typing import IO, Any, Final
+
+import redis
+
+from elastickv.redis_api.codecs import glob, rdb
+from elastickv.redis_api.values import key_scans, rdb_saving, strings
+from elastickv.redis_api.values.database import Database
+from elastickv.redis_api.values.records import Record, RecordType, has_expired
+from elastickv.tools.migration.databases import ask, counts_in
+from elastickv.tools.migration.errors import TransferError, key_text
+from elastickv.tools.migration.rdb_file import Key, LargeKey
+from elastickv.tools.migration.writing import KeyWriter, is_too_large, not_written
+from elastickv.tools.undoing.past import Past
+from elastickv.tools.undoing.patience import patiently
+from elastickv.tools.undoing.report import Outcome, Report
+
+KEYS_AT_ONCE: Final = 100
+LARGE_BYTES = 32 << 10
+"""Less than for an import, because the writes of other clients wait while RESTORE runs."""
+_DRAFT_MS: Final = 3_600_000
+"""The draft of a run that was killed expires after this time."""
+_TEMPORARY: Final = ("BUSY ", "outcome unknown", "no such key")
+"""The last one is about a draft that has expired or was evicted."""
+
+
+@dataclass(frozen=True, slots=True)
+class Selection:
+    database: int | None
+    """None for all."""
+    pattern: bytes
+    into_database: int | None = None
+    prefix: bytes = b""
+
+
+def undo_keys(cluster: redis.Redis, past: Past, selection: Selection, report: Report, *, replace: bool) -> None:
+    """Raises TransferError and redis.RedisError."""
+    matches = glob.matcher(selection.pattern)
+    then = {db.number: db for db in rdb_saving.databases_with_keys(past.view)}
+    numbers = sorted(then) if selection.database is None else [selection.database]
+    chosen = [number for number in numbers if number in then and any(key_scans.records(then[number], matches=matches))]
+    if not chosen:
+        where = "" if selection.database is None else f" in database {selection.database}"
+        what = "" if selection.pattern == b"*" else f" that matches {key_text(selection.pattern)}"
+        others = ", ".join(map(str, then)) or "none"
+        raise TransferError(f"{past} had no key{where}{what}; the databases with keys were: {others}")
+    if replace and selection.database is None:
+        info: Any = patiently(partial(cluster.info, "keyspace"), _is_temporary)
+        chosen = sorted({*chosen, *counts_in(info)})
+    targets = {number: _Target(cluster, past, number, selection, report, replace=replace) for number in chosen}
+    for number, target in targets.items():
+        if number in then:
+            target.write(then[number], key_scans.records(then[number], matches=matches))
+        if replace:
+            target.delete_others(then.get(number), selection.pattern)
+
+
+def _is_temporary(error: BaseException) -> bool:
+    if isinstance(error, TransferError):
+        return error.__cause__ is not None and _is_temporary(error.__cause__)
+    if isinstance(error, redis.ConnectionError | redis.TimeoutError | redis.exceptions.ClusterDownError):
+        return not isinstance(error, redis.AuthenticationError)
+    return isinstance(error, redis.ResponseError) and str(error).startswith(_TEMPORARY)
+
+
+class _Target:
+    """The database of the cluster that gets the keys of one database of the past."""
+
+    def __init__(
+        self, cluster: redis.Redis, past: Past, number: int, selection: Selection, report: Report, *, replace: bool
+    ) -> None:
+        self._cluster, self._past, self._report, self._replace = cluster, past, report, replace
+        self._number = number if selection.into_database is None else selection.into_database
+        self._place, self._prefix = f"keys of database {self._number}", selection.prefix
+        self._writer = KeyWriter(cluster, replace=True, lifetime_ms=_DRAFT_MS)
+        patiently(self._now_ms, _is_temporary)  # a database that cannot be selected is found before anything is written
+
+    def _ask(self, commands: Iterable[Sequence[Any]], *, strict: bool = True) -> list[Any]:
+        return ask(self._cluster, self._number, commands, strict=strict)
+
+    def _now_ms(self) -> int:
+        ((seconds, microseconds),) = self._ask([("TIME",)])
+        return int(seconds * 1000 + microseconds // 1000)
+
+    def _note(self, name: bytes, outcome: Outcome) -> None:
+        self._report.note(self._place, outcome, partial(key_text, name))
+
+    def write(self, db: Database, records: Iterator[tuple[bytes, Record]]) -> None:
+        while pending := {self._prefix + name: record for name, record in islice(records, KEYS_AT_ONCE)}:
+            patiently(partial(self._write_pending, db, pending), _is_temporary)
+
+    def _write_pending(self, db: Database, pending: dict[bytes, Record]) -> None:
+        """Remove each key from `pending` when it is done, so that another attempt continues with the others."""
+
+        def done(name: bytes, outcome: Outcome) -> None:
+            del pending[name]
+            self._note(name, outcome)
+
+        exists = dict(zip(pending, self._ask([("EXISTS", name) for name in pending]), strict=True))
+        written = {name: Outcome.REPLACED if exists[name] and self._replace else Outcome.RESTORED for name in pending}
+        now_ms, small = self._now_ms(), []
+        for name, record in list(pending.items()):
+            if exists[name] and not self._replace:
+                done(name, Outcome.KEPT)
+            elif has_expired(record.raw, now_ms):
+                done(name, Outcome.EXPIRED)
+            elif self._report.dry_run:
+                done(name, written[name])
+            else:
+                with tempfile.SpooledTemporaryFile(LARGE_BYTES, dir=str(self._past.scratch)) as file:
+                    key = self._value(db, name, record, file)
+                    if key.size <= LARGE_BYTES:
+                        small.append(key.whole())
+                    else:
+                        done(name, written[name] if self._write_large(key) else Outcome.KEPT)
+        for name, is_written in self._write_small(small):
+            done(name, written[name] if is_written else Outcome.KEPT)
+
+    def _value(self, db: Database, name: bytes, record: Record, file: IO[bytes]) -> LargeKey:
+        kind, parts = rdb_saving.value_parts(db, record, "valkey")
+        size = sum(map(file.write, parts))
+        if record.type is RecordType.STRING:
+            size = strings.length_of(record)
+        return LargeKey(self._number, name, record.deadline, kind, rdb.VALKEY_VERSION, file, size)
+
+    def _write_small(self, keys: list[Key]) -> Iterator[tuple[bytes, bool]]:
+        """Yield the names, and whether they were written. The first error comes after all of these."""
+        options = ("ABSTTL", "REPLACE") if self._replace else ("ABSTTL",)
+        answers = self._ask(
+            [("RESTORE", key.name, key.expires_ms, key.payload, *options) for key in keys], strict=False
+        )
+        failed = []
+        for key, answer in zip(keys, answers, strict=True):
+            if not isinstance(answer, Exception) or str(answer).startswith("BUSYKEY"):
+                yield key.name, not isinstance(answer, Exception)
+            else:
+                failed.append((key, answer))
+        for key, error in failed:
+            if not is_too_large(error):
+                raise not_written(key, error) from error
+            yield key.name, self._write_large(LargeKey.of(key))
+
+    def _write_large(self, key: LargeKey) -> bool:
+        """Report whether it was written. Each attempt has its own draft, because requests may arrive late."""
+        draft = b"%b:elastickv-undo:%b" % (key.name, secrets.token_hex(8).encode())
+        try:
+            for _ in self._writer.write([key._replace(name=draft, expires_ms=0)]):
+                self._report.show_progress(self._place)
+            deadline = ("PEXPIREAT", draft, key.expires_ms) if key.expires_ms else ("PERSIST", draft)
+            rename = ("RENAME" if self._replace else "RENAMENX", draft, key.name)
+            _, renamed = self._ask([("MULTI",), deadline, rename, ("EXEC",)])[-1]
+            if isinstance(renamed, Exception):
+                raise not_written(key, renamed) from renamed
+            return bool(renamed)
+        finally:
+            patiently(partial(self._ask, [("UNLINK", draft)]), _is_temporary)
+
+    def delete_others(self, db: Database | None, pattern: bytes) -> None:
+        """Delete the selected keys that did not exist then, or that would have expired by now."""
+        prefixed = b"".join(b"\\%c" % byte for byte in self._prefix) + pattern
+
+        def belongs(name: bytes, now_ms: int) -> bool:
+            raw = None if db is None else db.view.get(db.physical(name.removeprefix(self._prefix)))
+            return raw is not None and not has_expired(raw, now_ms)
+
+        def step(cursor: int) -> int:
+            ((following, names),) = self._ask([("SCAN", cursor, "MATCH", prefixed, "COUNT", KEYS_AT_ONCE)])
+            now_ms = self._now_ms() if names else 0
+            others = [name for name in names if not belongs(name, now_ms)]
+            if others and not self._report.dry_run:
+                self._ask([("UNLINK", *others)])
+            for name in others:
+                self._note(name, Outcome.DELETED)
+            return int(following)
+
+        cursor = 0
+        while cursor := patiently(partial(step, cursor), _is_temporary):
+            self._report.show_progress(self._place)

@@ -1,0 +1,52 @@
+"""Opens the data of an earlier time. No node runs with it, so nothing expires while it is read."""
+
+from __future__ import annotations
+
+import tempfile
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from datetime import datetime
+from pathlib import Path
+from typing import NamedTuple
+
+from elastickv.clock import SystemClock
+from elastickv.config import UsageError
+from elastickv.kv.hybrid_clock import HybridClock
+from elastickv.kv.view import View
+from elastickv.storage.lmdb_engine import LmdbEngine
+from elastickv.tools.backups import directories
+from elastickv.tools.backups.restore_points import Source, time_text
+from elastickv.tools.backups.restoring import with_source
+
+
+class Past(NamedTuple):
+    view: View
+    """Its `now_ms` is the time of the data."""
+    cluster_id: str
+    scratch: Path
+    """A directory for temporary files."""
+
+    def __str__(self) -> str:
+        return f"cluster {self.cluster_id} at {time_text(self.view.now_ms)}"
+
+
+@contextmanager
+def opened(file: str, until: datetime | None, cluster_id: str, scratch: Path | None) -> Iterator[Past]:
+    """Restore a backup or an archive into a temporary directory. Raises what `directories.restore` does."""
+    with tempfile.TemporaryDirectory(prefix="elastickv-undo-", dir=scratch) as directory:
+        path = Path(directory)
+
+        def attempt(source: Source) -> Source:
+            if source.later is None and (until or cluster_id):
+                raise UsageError(f"{'--until' if until else '--cluster'} needs an archive, and {file} is a backup")
+            if source.later is not None and not until:
+                raise UsageError("an archive needs --until; `elastickv restore SOURCE --list` shows the times")
+            directories.restore(source.reader, path, "undo", "localhost:1", later=source.later or ())
+            return source
+
+        until_ms = None if until is None else round(until.timestamp() * 1e6) // 1000
+        source = with_source(file, until_ms, attempt, cluster_id)
+        with closing(LmdbEngine(path / "state")) as engine:
+            view = View(engine, HybridClock(SystemClock()))
+            view.now_ms, view.format_version = source.unix_ms, engine.applied().conf_state.format_version
+            yield Past(view, source.reader.header.cluster_id, path)
