@@ -1,0 +1,12 @@
+---
+# Brings keys, a database or a table of an earlier time back into the running cluster. --check is a dry run. See docs/undo.md:
+#   ansible-playbook elastickv.cluster.undo -e 'elastickv_undo_to="2026-12-17 14:05:00"' -e elastickv_undo_database=3
+- name: Check the inventory
+  ansible.builtin.import_playbook: parts/group.yml
+
+- name: Undo a mistake
+  hosts: elastickv
+  gather_facts: false
+  any_errors_fatal: true
+  roles:
+    - role: elastickv.cluster.elastickv_undo

@@ -1,0 +1,58 @@
+---
+- name: Run the command with a temporary directory
+  check_mode: false
+  block:
+    - name: Remove what an interrupted run has left
+      ansible.builtin.import_tasks: clean.yml
+
+    - name: Create the temporary directory
+      ansible.builtin.file:
+        path: "{{ _elastickv_undo_path }}"
+        state: directory
+        owner: "{{ elastickv_user_id }}"
+        mode: "0700"
+      changed_when: false
+
+    - name: Copy the password or the access key
+      ansible.builtin.copy:
+        src: "{{ elastickv_undo_secret_file | elastickv.cluster.elastickv_local_path }}"
+        dest: "{{ _elastickv_undo_secret }}"
+        owner: "{{ elastickv_user_id }}"
+        mode: "0400"
+      diff: false
+      changed_when: false
+      when: elastickv_undo_secret_file | length > 0
+
+    - name: Write what opens the archive
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv_backup
+        tasks_from: archive_access
+        apply: {check_mode: false}
+      vars:
+        _elastickv_archive_access: "{{ _elastickv_undo_path }}/archive"
+      when: _elastickv_undo_in_s3 | bool
+
+    - name: Read the data of that time, and bring the selection back
+      ansible.builtin.command:
+        argv: >-
+          {{ ['docker', 'run', '--rm', '--name', _elastickv_undo_name, '--pull', 'never', '--network', 'host', '--no-healthcheck',
+          '--user', elastickv_user_id ~ ':' ~ elastickv_user_id, '--cap-drop', 'ALL', '--security-opt', 'no-new-privileges']
+          + _elastickv_undo_mounts + [elastickv_image, 'undo', _elastickv_undo_archive if _elastickv_undo_in_s3 | bool else '/archive']
+          + _elastickv_undo_selection + _elastickv_undo_flags.items() | selectattr(1) | map('join', '=') | list }}
+        expand_argument_vars: false
+      register: __elastickv_undo_result
+      changed_when: __elastickv_undo_result.stdout_lines[-1:] != ['there is nothing to change']
+      failed_when: false
+
+    - name: Show the result
+      ansible.builtin.debug:
+        msg: "{{ __elastickv_undo_result.stdout_lines }}"
+      when: __elastickv_undo_result.stdout | length > 0
+
+    - name: Check that it has succeeded
+      ansible.builtin.fail:
+        msg: "{{ __elastickv_undo_result.stderr or __elastickv_undo_result.msg }}"
+      when: __elastickv_undo_result.rc != 0
+  always:
+    - name: Remove the temporary directory
+      ansible.builtin.import_tasks: clean.yml
