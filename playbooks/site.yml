@@ -14,22 +14,9 @@
     # These checks run with any tags, because nothing may be changed before. Only --skip-tags preflight disables them.
     - role: elastickv.cluster.elastickv_preflight
       tags: [preflight, always]
-    - role: elastickv.cluster.elastickv_docker_engine
-      tags: [docker, containers]
-    - role: elastickv.cluster.elastickv_image
-      tags: [image, node, containers]
-    - role: elastickv.cluster.elastickv_data_directory
-      tags: [node, containers]
-    - role: elastickv.cluster.elastickv_firewall
-      tags: [firewall, containers]
   tasks:
-    - name: Issue and renew the certificates of the nodes
-      ansible.builtin.include_role:
-        name: elastickv.cluster.elastickv_certificates
-        apply: {tags: [node]}
-      # Check mode cannot create the keys that the other tasks need.
-      when: _elastickv_tls_mode != 'off' and not ansible_check_mode
-      tags: [node]
+    - name: Set up the machines
+      ansible.builtin.import_tasks: tasks/machines.yml
 
     - name: Add and replace nodes
       ansible.builtin.include_role:
@@ -62,7 +49,7 @@
         name: elastickv.cluster.elastickv_backup
         tasks_from: update
         apply: {tags: [backup, containers]}
-      when: elastickv_backup_repository | default('') | length > 0
+      when: elastickv_backup_repository | default('') | length > 0 and not _elastickv_facts | elastickv.cluster.elastickv_is_rehearsal
       tags: [backup, containers]
 
     - name: Verify the cluster

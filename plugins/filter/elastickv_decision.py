@@ -13,9 +13,11 @@ running node. The verdicts:
     PARTIAL      some nodes run                            start the others, if each of them has its data
     CONFLICT     the data does not belong together         change nothing
     UNKNOWN      too few hosts can be examined             change nothing
+    RESTORING    a restore or a recovery did not finish    change nothing
 
 Nodes that are not members yet are only added when `scale` is set, which playbooks/scale.yml does. A node that has lost
-its data is only replaced when it is named, because its disk may just not be mounted.
+its data is only replaced when it is named, because its disk may just not be mounted. The same holds for a machine that
+returns with the data of a former cluster, whose place this one has taken in a restore or a recovery.
 
 The marker is a file that is written on every host once the cluster is healthy. If there is no marker on any host, the
 first deployment is incomplete. The marker is outside of the data directory, so it also distinguishes a node that has
@@ -24,15 +26,18 @@ lost its disk from a new one.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any
 
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_restore import former_clusters, unfinished_lines
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import names
 
 FRESH, RUNNING, STOPPED, PARTIAL, INTERRUPTED, CONFLICT, UNKNOWN = (
     "FRESH", "RUNNING", "STOPPED", "PARTIAL", "INTERRUPTED", "CONFLICT", "UNKNOWN",
 )  # fmt: skip
+RESTORING = "RESTORING"
 MEANINGS = {
+    RESTORING: "a restore did not finish",
     FRESH: "there is no cluster yet",
     INTERRUPTED: "a first deployment did not finish",
     RUNNING: "the cluster is running",
@@ -48,14 +53,61 @@ Evidence = Mapping[str, Any]
 configuration_index, members}."""
 
 
-def decide(evidence: Sequence[Evidence], *, scale: bool = False, replace: str | Sequence[str] = ()) -> dict[str, Any]:
+def decide(
+    evidence: Sequence[Evidence],
+    *,
+    scale: bool = False,
+    replace: str | Sequence[str] = (),
+    former: Collection[str] = (),
+) -> dict[str, Any]:
     """Return the verdict, and the hosts whose nodes to start, to add, to replace and to migrate from format 0.
 
-    `replace` has the hosts whose nodes have lost their data.
+    `replace` has the hosts whose nodes have lost their data, or have those of another cluster; these are also in
+    `take_back`. `former` has the IDs of the clusters that are known to be former ones.
     """
+    returned, cluster_id = _returned(evidence, names(replace), former)
+    if refusals := _not_taken_back(evidence, returned, names(replace), cluster_id):
+        return _decision(CONFLICT, cluster_id, refusals=refusals) | {"migrate": [], "take_back": []}
+    nothing = {"data": {"state": "empty"}, "marker": {}, "container": {"state": "absent"}, "live": {}}
+    evidence = [{**node, **nothing} if node["host"] in returned else node for node in evidence]
     decision = _decide(evidence, scale, replace)
+    decision["take_back"] = returned if decision["proceed"] else []
     old = [node["host"] for node in evidence if node["data"].get("format_0") and _data(node) == "member"]
     return decision | {"migrate": [host for host in old if host in decision["start"]]}
+
+
+def _returned(evidence: Sequence[Evidence], replaced: Sequence[str], former: Collection[str]) -> tuple[list[str], str]:
+    """Return the hosts of other clusters, and the ID of the present one, if it is clear which that is."""
+    ids = _cluster_ids(evidence)
+    present = [cluster for cluster in ids if cluster not in former]
+    if len(present) > 1:  # after a restore by hand, only the operator knows
+        present = list(_cluster_ids([node for node in evidence if node["host"] not in replaced]).keys() - former)
+    if len(present) != 1:
+        return [], ""
+    others = [node for node in evidence if node["data"].get("cluster_id") != present[0]]
+    return [node["host"] for node in others if _cluster_ids([node]).keys() - present], present[0]
+
+
+def _not_taken_back(
+    evidence: Sequence[Evidence], returned: Sequence[str], replaced: Sequence[str], cluster_id: str
+) -> list[str]:
+    refusals = []
+    for node in (node for node in evidence if node["host"] in returned):
+        if node["host"] not in replaced:
+            refusals.append(
+                f"{node['host']}: belongs to a former cluster, whose place {cluster_id} has taken. Its clients work "
+                "with other data, so keep them away. To move its data aside and add it to the present cluster: "
+                f"ansible-playbook elastickv.cluster.scale -e elastickv_replace={','.join(returned)}"
+            )
+        elif not node["reachable"]:
+            refusals.append(f"{node['host']}: cannot be reached or was excluded, so its node cannot be stopped")
+    leaders = [node["live"] for node in evidence if node.get("live", {}).get("state") == "leader"]
+    if returned and not refusals and all(leader["cluster_id"] != cluster_id for leader in leaders):
+        refusals.append(
+            f"{', '.join(returned)}: cannot be added while cluster {cluster_id} has no leader; first start its nodes: "
+            f"ansible-playbook elastickv.cluster.start --limit 'elastickv:!{':!'.join(returned)}'"
+        )
+    return refusals
 
 
 def _decide(evidence: Sequence[Evidence], scale: bool, replace: str | Sequence[str]) -> dict[str, Any]:
@@ -257,7 +309,8 @@ def _conflicts(seen: Sequence[Evidence], ids: Mapping[str, Sequence[str]]) -> li
         where = "; ".join(f"{cluster_id} at {', '.join(places)}" for cluster_id, places in sorted(ids.items()))
         texts.append(
             f"{seen[0]['host']}: the hosts have data of more than one cluster: {where}; "
-            "move the data directories and markers of other clusters away, or correct the inventory"
+            "correct the inventory; or, to move the data of some hosts aside and add them to the cluster of the "
+            "others: ansible-playbook elastickv.cluster.scale -e elastickv_replace=<hosts>"
         )
     for node in seen:
         if _data(node) == "foreign":
@@ -281,7 +334,12 @@ def _conflicts(seen: Sequence[Evidence], ids: Mapping[str, Sequence[str]]) -> li
 
 
 def decide_for(
-    nodes: Sequence[Mapping[str, Any]], facts: Mapping[str, Any], status: Mapping[str, Any], scale: bool, replace: Any
+    nodes: Sequence[Mapping[str, Any]],
+    facts: Mapping[str, Any],
+    status: Mapping[str, Any],
+    scale: bool,
+    replace: Any,
+    restore_step: str = "",
 ) -> dict[str, Any]:
     """Decide with the results of elastickv_host (`facts`, by host) and of elastickv_info, and add `lines` to show.
 
@@ -303,10 +361,15 @@ def decide_for(
                 "live": live.get(node["id"], {"reachable": False}),
             }
         )
-    decision = decide(evidence, scale=scale, replace=replace)
+    decision = decide(evidence, scale=scale, replace=replace, former=former_clusters(facts))
+    if restore_step == "begin":  # whatever the hosts have is replaced
+        decision |= _decision(decision["verdict"], decision["cluster_id"], add=list(facts))
+    elif not restore_step and (refusals := unfinished_lines(facts)):
+        decision |= _decision(RESTORING, "", refusals=refusals)
+    decision["joining_ids"] = [node["id"] for node in nodes if node["host"] in decision["add"] + decision["replace"]]
     cluster = f" ({decision['cluster_id']})" if decision["cluster_id"] else ""
     verdict = f"{decision['verdict']}: {MEANINGS[decision['verdict']]}{cluster}"
-    return decision | {"lines": [verdict, *decision["warnings"]]}
+    return decision | {"lines": [] if restore_step == "begin" else [verdict, *decision["warnings"]]}
 
 
 class FilterModule:

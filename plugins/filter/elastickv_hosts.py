@@ -33,9 +33,7 @@ def host_problems(
                 f"{host}: {endpoint} is in use by another program ({port['by']}); "
                 f"stop it or choose another elastickv_{api}_port"
             )
-    for peer, state in seen["peers"].items():
-        if state not in ("open", "refused", "unresolved"):
-            texts.append(f"{host}: cannot reach {peer} ({state}); check the routes and firewalls between them")
+    texts += peer_problems({host: seen})
     free, least = int(seen["disk"]["free_bytes"]), int(limits["disk_bytes"])
     if free < least:
         texts.append(
@@ -67,6 +65,15 @@ def host_problems(
     return list(dict.fromkeys(texts))
 
 
+def peer_problems(facts: Mapping[str, Any]) -> list[str]:
+    return [
+        f"{host}: cannot reach {peer} ({state}); check the routes and firewalls between them"
+        for host, seen in facts.items()
+        for peer, state in seen["peers"].items()
+        if state not in ("open", "refused", "unresolved")
+    ]
+
+
 @pass_context
 def preflight(variables: Any, node: Node, seen: Mapping[str, Any], decision: Mapping[str, Any]) -> list[str]:
     """Return the problems of one host, with the limits in its variables."""
@@ -74,8 +81,9 @@ def preflight(variables: Any, node: Node, seen: Mapping[str, Any], decision: Map
     if not seen["reachable"]:
         remedy = f"repair the connection, or exclude the host with --limit 'elastickv:!{host}'"
         return [f"{host}: cannot be reached ({seen['why']})" + ("" if decision["refusals"] else f"; {remedy}")]
-    if host in (*decision["add"], *decision["replace"]):
-        seen = {**seen, "peers": {}}  # the firewalls of the members do not know new machines yet
+    # The firewalls of the members do not know new machines yet, and that of a machine that returns may not know them.
+    joins, others = host in (*decision["add"], *decision["replace"]), decision.get("joining_ids", ())
+    seen = {**seen, "peers": {peer: state for peer, state in seen["peers"].items() if not joins and peer not in others}}
     limits = {
         name: variables[f"elastickv_preflight_{name}"]
         for name in ("disk_bytes", "memory_bytes", "fsync_ms", "clock_seconds")
@@ -138,6 +146,7 @@ class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {
             "elastickv_host_problems": host_problems,
+            "elastickv_peer_problems": peer_problems,
             "elastickv_preflight": preflight,
             "elastickv_name_problems": name_problems,
             "elastickv_engine_plan": engine_plan,

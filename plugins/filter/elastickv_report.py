@@ -4,21 +4,27 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_restore import unfinished_lines
+
 
 def status_lines(
-    status: Sequence[str], containers: Mapping[str, str], hosts: Sequence[Mapping[str, Any]] = ()
+    status: Sequence[str],
+    containers: Mapping[str, str],
+    hosts: Sequence[Mapping[str, Any]] = (),
+    facts: Mapping[str, Any] | None = None,
 ) -> list[str]:
     """Return the output of `elastickv status`, and the containers that do not run.
 
     When no node runs, `status` is empty. Then the cluster ID comes from `hosts`, the results of `elastickv_host`.
+    `facts` has them by host.
     """
     lines = list(status) or ["No node runs on a host that can be reached", f"cluster {_on_disk(hosts)}"]
     fine = ("running", "running (healthy)", "running (starting)")
-    return lines + [f"{node_id}: {state}" for node_id, state in containers.items() if state not in fine]
+    lines += [f"{node_id}: {state}" for node_id, state in containers.items() if state not in fine]
+    return lines + unfinished_lines(facts or {})
 
 
 def container_states(nodes: Sequence[Mapping[str, Any]], facts: Mapping[str, Any]) -> dict[str, str]:
@@ -87,70 +93,11 @@ def valid_credentials(keys: Sequence[str], has_password: bool, previous: int, ex
     return lines
 
 
-def survivors(hosts: Sequence[str], hostvars: Mapping[str, Any], inspected: str, checked: str) -> dict[str, Any]:
-    """Choose the node with the newest data, or say in `refusal` why the cluster must not be recovered.
-
-    `inspected` and `checked` are the variables with the results of `elastickv inspect --json` and of `elastickv_host`.
-    As in an election, the highest term of the last log entry decides, and then its index.
-    """
-    usable, texts, unknown = {}, {}, []
-    clusters: dict[str, list[str]] = {}
-    for host in hosts:
-        result = hostvars[host][inspected]
-        if result.get("rc") != 0:
-            error = result.get("stderr") or result.get("msg", "")
-            damaged = result.get("rc") == 1 and "damaged" in error
-            if hostvars[host][checked]["data"]["state"] == "member" and not damaged:
-                unknown.append(host)
-            texts[host] = f"{'the data cannot be inspected' if host in unknown else 'no usable data'}: {error}"
-            continue
-        data = json.loads(result["stdout"])
-        # A node that was started on an empty disk may have received the ID of the cluster, but nothing else.
-        if not data["cluster_id"] or not data["last_index"]:
-            texts[host] = "no usable data: the log is empty"
-            continue
-        clusters.setdefault(data["cluster_id"], []).append(host)
-        texts[host] = f"cluster {data['cluster_id']} up to log entry {data['last_index']} of term {data['last_term']}"
-        if data["lost"]:
-            texts[host] += f", but a part is lost: {data['lost']}"
-        else:
-            usable[host] = data
-    best = max(usable, key=lambda host: (usable[host]["last_term"], usable[host]["last_index"]), default="")
-    refusal = ""
-    if unknown:
-        refusal = (
-            f"The data on {', '.join(unknown)} cannot be inspected, and it may be the newest. Correct the error above, "
-            "for example by loading the image there, and run the same command again. To give this data up, exclude "
-            f"these hosts with --limit, too: 'elastickv:!{':!'.join(unknown)}'"
-        )
-    elif len(clusters) > 1:
-        where = "; ".join(f"{cluster} on {', '.join(names)}" for cluster, names in clusters.items())
-        refusal = (
-            f"The hosts have data of more than one cluster: {where}. Exclude the hosts of the clusters that you do not "
-            "want to continue with --limit, and run the command again"
-        )
-    elif not best:
-        refusal = "No host has usable data; restore a backup (docs/disasters.md)"
-    elif len(usable) > len(usable[best]["members"]) // 2 > 0:
-        refusal = "Most nodes have their data, so nothing is lost. Start them: ansible-playbook elastickv.cluster.start"
-    if refusal:
-        best = ""
-    chosen = usable.get(best, {"cluster_id": "", "last_index": 0})
-    return {
-        "host": best,
-        "cluster_id": chosen["cluster_id"],
-        "last_index": chosen["last_index"],
-        "refusal": refusal,
-        "table": [f"{host}: {text}{' (the newest data)' if host == best else ''}" for host, text in texts.items()],
-    }
-
-
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {
             "elastickv_container_states": container_states,
             "elastickv_status_lines": status_lines,
             "elastickv_verify_problem": verify_problem,
-            "elastickv_survivors": survivors,
             "elastickv_valid_credentials": valid_credentials,
         }

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import tempfile
 import time
 
@@ -33,6 +34,9 @@ options:
   cluster_id:
     description: Required for V(removed). The data of another cluster is refused.
     type: str
+  aside:
+    description: Name for the new directory instead of C(aside-<time>). It must begin with C(aside-), too.
+    type: str
   replacement:
     description: Name of a directory C(aside-<name>) in the data directory, whose content then becomes the data.
     type: str
@@ -57,12 +61,23 @@ def move(source: str, names: list[str], target: str) -> None:
         os.rename(os.path.join(source, name), os.path.join(target, name))
 
 
+def set_aside(path: str, names: list[str], name: str) -> str:
+    aside = os.path.join(path, name or time.strftime("aside-%Y%m%dT%H%M%SZ", time.gmtime()))
+    # If the names differ, this continues a move that was interrupted.
+    if os.path.lexists(aside) and not (name and set(names).isdisjoint(os.listdir(aside))):
+        aside = tempfile.mkdtemp(prefix=f"{aside}-")
+    os.makedirs(aside, 0o700, exist_ok=True)
+    move(path, names, aside)
+    return aside
+
+
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
             "path": {"type": "path", "required": True},
             "state": {"type": "str", "choices": ["aside", "removed"], "required": True},
             "cluster_id": {"type": "str"},
+            "aside": {"type": "str"},
             "replacement": {"type": "str"},
         },
         required_if=[("state", "removed", ["cluster_id"])],
@@ -74,6 +89,8 @@ def main() -> None:
     source = os.path.join(path, p["replacement"]) if p["replacement"] and not module.check_mode else ""
     if source and not (p["state"] == "aside" and p["replacement"].startswith("aside-") and os.path.isdir(source)):
         module.fail_json(msg=f"{source} is not a directory aside-<name> that can replace the data; nothing was changed")
+    if p["aside"] and not re.fullmatch("aside-[^/]+", p["aside"]):
+        module.fail_json(msg=f"{p['aside']} is not a name aside-<name>; nothing was changed")
     if p["state"] == "removed":
         try:
             found = json.loads(paths.read(os.path.join(path, "identity.json")) or "{}").get("cluster_id")
@@ -85,12 +102,10 @@ def main() -> None:
             paths.remove(module, os.path.join(path, name))
     else:
         names = [name for name in names if name != "lost+found" and not name.startswith("aside-")]
-        if names and not module.check_mode:
-            aside = os.path.join(path, time.strftime("aside-%Y%m%dT%H%M%SZ", time.gmtime()))
-            if os.path.lexists(aside):
-                aside = tempfile.mkdtemp(prefix=f"{aside}-")
-            os.makedirs(aside, 0o700, exist_ok=True)
-            move(path, names, aside)
+        # Without an identity, and with other names, these are the parts of the replacement that have moved already.
+        begun = source and "identity.json" not in names and set(names).isdisjoint(os.listdir(source))
+        if names and not begun and not module.check_mode:
+            aside = set_aside(path, names, p["aside"])
     if source:
         move(source, os.listdir(source), path)
         os.rmdir(source)

@@ -3,6 +3,7 @@
 import json
 import os
 from pathlib import Path
+from unittest.mock import DEFAULT, Mock, patch
 
 import pytest
 
@@ -81,6 +82,19 @@ def test_data_that_is_moved_aside_does_not_replace_former_data(data):
     second = Path(change(data, state="aside")["aside"])
     assert (tree(first), tree(second)) == (["identity.json", "log/1"], ["identity.json"])
     assert set(os.listdir(data)) == {first.name, second.name, "aside-restored", "lost+found"}
+
+
+@pytest.mark.parametrize("renames", range(4))
+def test_a_replacement_that_is_interrupted_is_continued(data, renames):
+    (data / "aside-restored/log").mkdir()
+    (data / "aside-restored/log/2").touch()
+    wanted = {"state": "aside", "aside": "aside-one", "replacement": "aside-restored"}
+    rename = Mock(wraps=os.rename, side_effect=[*[DEFAULT] * renames, KeyboardInterrupt])
+    with patch("os.rename", rename), pytest.raises(KeyboardInterrupt):
+        change(data, **wanted)
+    change(data, **wanted)
+    assert tree(data) == ["aside-one/identity.json", "aside-one/log/1", "identity.json", "log/2", "lost+found/1"]
+    assert "new" in (data / "identity.json").read_text()
 
 
 def test_restored_data_takes_the_place_of_the_present_data(data):

@@ -429,7 +429,7 @@ def test_a_restore_refuses_to_leave_excluded_nodes_running(tmp_path: Path) -> No
         arguments = [str(playbook), "--check", "--limit", "n1", "-e", json.dumps(variables)]
         code, output = run(tmp_path, hosts_of(tmp_path, cluster), *arguments)
         assert code != 0
-        assert "these excluded nodes still answer: n2, n3" in output
+        assert "These excluded nodes still answer: n2, n3" in output
         cluster["n2"].kill()
         cluster["n3"].kill()
         code, output = run(tmp_path, hosts_of(tmp_path, cluster), *arguments)

@@ -231,6 +231,6 @@ def test_every_playbook_that_changes_something_can_be_proved() -> None:
     without = {
         file.stem
         for file in (PROJECT / "playbooks").glob("*.yml")
-        if not re.search(r"import_playbook: (proof_start|site|scale)\.yml", file.read_text(encoding="utf-8"))
+        if not re.search(r"import_playbook: (proof_start|site|scale|parts/new_cluster)\.yml", TEXTS[file])
     }
     assert without == {"bundle", "drill", "proof_finish", "proof_start", "status", "verify"}

@@ -2,6 +2,7 @@
 
 import asyncio
 import io
+import time
 from collections.abc import AsyncIterator
 from pathlib import Path
 
@@ -139,6 +140,7 @@ async def test_a_directory_with_data_is_not_overwritten(nodes: GroupCluster, tmp
 
 
 async def test_one_survivor_continues_the_cluster(nodes: GroupCluster) -> None:
+    began_ms = time.time() * 1000
     for number in range(300):
         await nodes.put(b"k%d" % number, b"%d" % number)
     await nodes.converged()
@@ -150,6 +152,7 @@ async def test_one_survivor_continues_the_cluster(nodes: GroupCluster) -> None:
     before = inspect(path)
     assert (before.node_id, before.cluster_id) == ("n1", old.cluster_id)
     assert before.last_index >= old.commit_index
+    assert began_ms <= before.last_unix_ms <= time.time() * 1000
     assert [member.partition("=")[0] for member in before.members] == ["n1", "n2", "n3"]
 
     made = recover(path, "127.0.0.1:1")

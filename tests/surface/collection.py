@@ -43,7 +43,10 @@ def playbooks(checkout: Path) -> Iterator[str]:
     for file in (*checkout.glob("site.yml"), *checkout.glob("playbooks/*.yml")):
         name = file.relative_to(checkout)
         yield str(name)
-        yield from (f"{name} --tags {tag}" for each in _mappings(_yaml(file)) for tag in each.get("tags", ()))
+        parts = list(_mappings(_yaml(file)))
+        imported = [file.parent / path for each in parts if (path := each.get("ansible.builtin.import_tasks"))]
+        parts += [each for tasks in imported for each in _mappings(_yaml(tasks))]
+        yield from (f"{name} --tags {tag}" for each in parts for tag in each.get("tags", ()))
 
 
 def roles(checkout: Path) -> Iterator[str]:

@@ -45,7 +45,7 @@ REMOVALS = [
     ("results", "elastickv/admin/cluster.py", '"can_lose":', '"spare":', "--json => .can_lose"),
     ("results", "elastickv/cli.py", "USAGE_ERROR = 2", "USAGE_ERROR = 64", "--noSuchFlag => exit code 2"),
     ("results", "elastickv/observability/http.py", '"/livez"', '"/alive"', "GET {metrics}/livez => 200"),
-    ("playbooks", "playbooks/site.yml", "tags: [firewall,", "tags: [nft,", "playbooks/site.yml --tags firewall"),
+    ("playbooks", "playbooks/tasks/machines.yml", "[firewall,", "[nft,", "playbooks/site.yml --tags firewall"),
     ("playbooks", "playbooks/rejoin.yml", "", "", "playbooks/rejoin.yml"),
     ("roles", "roles/elastickv_rejoin/tasks/main.yml", "", "", "elastickv.cluster.elastickv_rejoin"),
     ("roles", "roles/elastickv/tasks/gate.yml", "", "", "elastickv tasks_from gate"),

@@ -21,10 +21,11 @@ import orjson
 
 from elastickv.admin.playbooks import PLAYBOOKS_FILE
 from elastickv.formats import SUPPORTED, newer
+from elastickv.kv.hybrid_clock import milliseconds
 from elastickv.kv.keyspace import AFTER_META, META, expiry_key, read_u64, u64
 from elastickv.kv.layers import Layer, Puts
 from elastickv.kv.state_machine import TIMESTAMP_KEY, merge_entries
-from elastickv.kv.time_corrections import CORRECTIONS_KEY
+from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
 from elastickv.raft.confchange import changed, from_conf_state, to_conf_state
 from elastickv.raft.types import ConfChange, ConfState, Entry, EntryKind, HardState, Member, SnapshotMeta
 from elastickv.storage import damage
@@ -38,6 +39,7 @@ from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.lmdb_env import DATA_FILE
 from elastickv.storage.lmdb_rescue import Rescue
 from elastickv.storage.losses import AWAITS_SNAPSHOT, lost_part
+from elastickv.tools.backups.archive import timestamp_of
 
 _BYTES_PER_COMMIT: Final = 16 << 20
 _PAIR_OVERHEAD_BYTES: Final = 100
@@ -62,6 +64,8 @@ class Contents:
     format_version: int
     lost: str
     """Which part of the data the node has lost; empty when none."""
+    last_unix_ms: int = 0
+    """The time of the last change."""
 
 
 # -- restore ----------------------------------------------------------------------------------------------------------
@@ -208,8 +212,10 @@ def _contents(directory: DataDirectory, engine: Engine, log: DiskLog) -> Content
     last = max(applied.index, log.last_index())
     state = applied.conf_state
     lost = _lost(directory, engine, log)
+    timestamp = read_u64(engine.get(TIMESTAMP_KEY) or u64(0))
     for entries in _after(applied, log) if not lost else ():
         state = _configuration(state, entries)
+        timestamp = next(filter(None, map(timestamp_of, reversed(entries))), timestamp)
     return Contents(
         node_id=directory.node_id,
         cluster_id=directory.cluster_id,
@@ -219,6 +225,7 @@ def _contents(directory: DataDirectory, engine: Engine, log: DiskLog) -> Content
         commit_index=max(applied.index, log.initial_state()[0].commit),
         format_version=state.format_version,
         lost=lost,
+        last_unix_ms=Corrections.decode(engine.get(CORRECTIONS_KEY)).unix_ms(milliseconds(timestamp)),
     )
 
 

@@ -48,4 +48,5 @@ _elastickv_absent: []
 _elastickv_wait_seconds: "{{ elastickv_gate_seconds }}"
 _elastickv_stable_seconds: "{{ elastickv_gate_stable_seconds }}"
 _elastickv_scale: false
+_elastickv_restore_step: ""
 _elastickv_replace: "{{ elastickv_replace }}"

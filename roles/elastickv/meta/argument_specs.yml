@@ -172,6 +172,7 @@ argument_specs:
       Does C(gather) and C(status), and sets C(_elastickv_decision) to FRESH, RUNNING, STOPPED, PARTIAL, INTERRUPTED, CONFLICT or UNKNOWN.
     options:
       _elastickv_scale: {type: bool, description: Whether nodes may be added.}
+      _elastickv_restore_step: {type: str, description: "In a restore, C(begin) until the new cluster has its first node, and then C(join)."}
       _elastickv_replace: {type: raw, description: The hosts whose nodes are still to be replaced.}
   status:
     short_description: Get the status of the cluster

@@ -16,6 +16,7 @@
       firewall: "{{ _elastickv_firewall_file }}"
       former_members: "{{ _elastickv_former_members_file }}"
       playbooks: "{{ elastickv_data_path }}/playbooks.json"
+      restore: "{{ _elastickv_restore_record_file }}"
       timer: /etc/systemd/system/elastickv-backup-create.timer
     endpoints: "{{ dict(_elastickv_node.items() | selectattr(0, 'in', ['raft', 'redis', 'dynamo'])) if _elastickv_probe else {} }}"
     peers: "{{ dict(_elastickv_addresses.items() | rejectattr(0, 'in', _elastickv_excluded + [elastickv_id])) if _elastickv_probe else {} }}"

@@ -12,10 +12,12 @@
 - name: Decide which nodes to start
   ansible.builtin.set_fact:
     _elastickv_decision: >-
-      {{ _elastickv_nodes | elastickv.cluster.elastickv_decide_for(_elastickv_facts, _elastickv_status, _elastickv_scale, _elastickv_replace) }}
+      {{ _elastickv_nodes | elastickv.cluster.elastickv_decide_for(_elastickv_facts, _elastickv_status, _elastickv_scale, _elastickv_replace,
+      _elastickv_restore_step) }}
   run_once: true
 
 - name: Show the decision
   ansible.builtin.debug:
     msg: "{{ _elastickv_decision.lines }}"
+  when: _elastickv_decision.lines | length > 0
   run_once: true

@@ -11,4 +11,5 @@ argument_specs:
   set_aside:
     short_description: Move the data of a stopped node aside
     options:
+      _elastickv_data_directory_aside: {type: str, description: The name of the directory for the data. By default it has the present time.}
       _elastickv_data_directory_replacement: {type: str, description: A directory in the data directory whose content becomes the data.}

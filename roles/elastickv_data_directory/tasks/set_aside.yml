@@ -3,6 +3,7 @@
   elastickv.cluster.elastickv_data:
     path: "{{ elastickv_data_path }}"
     state: aside
+    aside: "{{ _elastickv_data_directory_aside }}"
     replacement: "{{ _elastickv_data_directory_replacement }}"
   register: __elastickv_data_directory_moved
 

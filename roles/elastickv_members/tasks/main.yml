@@ -11,6 +11,10 @@
   changed_when: true
   when: ansible_check_mode and inventory_hostname in _elastickv_members_hosts
 
+- name: Take back the machines of a former cluster
+  ansible.builtin.include_tasks: take_back.yml
+  when: not ansible_check_mode and inventory_hostname in _elastickv_decision.take_back
+
 - name: Add or replace the nodes
   ansible.builtin.include_tasks: add.yml
   when: not ansible_check_mode and _elastickv_members_hosts | length > 0

@@ -14,7 +14,8 @@
     __elastickv_preflight_tls: "{{ groups['elastickv'] | elastickv.cluster.elastickv_tls_plan(_elastickv_facts, _elastickv_tls_mode) }}"
     __elastickv_preflight_cluster: >-
       {{ _elastickv_decision.refusals + _elastickv_nodes | elastickv.cluster.elastickv_name_problems(_elastickv_facts)
-      + __elastickv_preflight_tls | elastickv.cluster.elastickv_tls_refusals(elastickv_tls | bool, elastickv_tls_required | bool)
+      + ([] if _elastickv_restore_step else __elastickv_preflight_tls)
+      | elastickv.cluster.elastickv_tls_refusals(elastickv_tls | bool, elastickv_tls_required | bool)
       + (_elastickv_facts | elastickv.cluster.elastickv_image_problems if _elastickv_preflight_image else []) }}
   ansible.builtin.set_fact:
     _elastickv_preflight_found: >-

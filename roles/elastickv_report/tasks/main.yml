@@ -22,7 +22,9 @@
       {{ {} if _elastickv_processes else _elastickv_nodes | elastickv.cluster.elastickv_container_states(__elastickv_report_facts) }}
   ansible.builtin.debug:
     msg: >-
-      {{ _elastickv_status.lines | elastickv.cluster.elastickv_status_lines(__elastickv_report_containers, __elastickv_report_facts.values() | list) }}
+      {{ _elastickv_status.lines | elastickv.cluster.elastickv_status_lines(__elastickv_report_containers, __elastickv_report_facts.values() | list,
+      {} if _elastickv_restore_step else __elastickv_report_facts)
+      | map('replace', ': ansible-playbook elastickv.', ': ' ~ _elastickv_ansible ~ ' elastickv.') | list }}
   run_once: true
 
 - name: Write the status to a file

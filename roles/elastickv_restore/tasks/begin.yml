@@ -1,8 +1,27 @@
 ---
-- name: Remove the markers of the former cluster
-  elastickv.cluster.elastickv_files:
-    files: [{path: "{{ _elastickv_marker }}", state: absent}]
+- name: Start the node that has the data
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv_node
+    tasks_from: begin
+  vars:
+    _elastickv_node_tls: "{{ _elastickv_tls_mode }}"
 
-- name: Begin the new cluster on the host that has the data
-  ansible.builtin.include_tasks: first.yml
-  when: inventory_hostname == _elastickv_restore_host
+- name: Wait until it serves the data
+  elastickv.cluster.elastickv_info:
+    container: "{{ elastickv_container_name }}"
+    nodes: "{{ {elastickv_id: _elastickv_node.raft} }}"
+    wait: "{{ elastickv_gate_seconds }}"
+    stable: 0
+  register: __elastickv_restore_started
+
+- name: Say why it does not run
+  ansible.builtin.fail:
+    msg: "The node does not start: {{ __elastickv_restore_started.why }}. Remove the cause, and run the same command again"
+  when: __elastickv_restore_started.why is defined
+
+- name: Write the marker with the ID of the new cluster
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv_node
+    tasks_from: mark
+  vars:
+    _elastickv_node_cluster_id: "{{ _elastickv_restore_record.cluster_id }}"

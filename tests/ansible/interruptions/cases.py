@@ -108,7 +108,7 @@ CASES = {
         Case("scale", add, 10),
         Case("site", setting, 8),
         Case("scale", empty_disk, 7),
-        Case("restore", restore, 16),
+        Case("restore", restore, 12),
         Case("scale", swap, 12),
         Case("certificates", lost_authority, 7),
         Case("scale", new_machine, 12),

@@ -1,0 +1,251 @@
+# Copyright the Elastickv authors
+# SPDX-License-Identifier: Apache-2.0
+"""Finds the newest data of a lost cluster: on a surviving node, in the archive, or in a backup."""
+
+from __future__ import annotations
+
+import json
+import math
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import asdict, dataclass, field
+from typing import Any
+
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_restore import former_clusters, time_text
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import names
+
+NODE, ARCHIVE, BACKUP = "node", "archive", "backup"
+_CLOCK_SECONDS = 5
+"""How much the clock of a lost machine may have been ahead."""
+
+Result = Mapping[str, Any]
+"""What the module `command` returns."""
+
+
+@dataclass(frozen=True)
+class Source:
+    kind: str = ""
+    host: str = ""
+    """Where it can be read."""
+    cluster_id: str = ""
+    """Backups of earlier releases do not name theirs."""
+    unix_ms: int = 0
+    last_term: int = 0
+    last_index: int = 0
+    snapshot: str = ""
+
+    @property
+    def name(self) -> str:
+        return self.host if self.kind == NODE else self.kind
+
+    @property
+    def text(self) -> str:
+        return {NODE: f"the node on {self.host}", ARCHIVE: "the archive"}.get(self.kind, f"the backup {self.snapshot}")
+
+    @property
+    def extent(self) -> str:
+        ends = [time_text(self.unix_ms)] if self.unix_ms else []
+        if self.kind != BACKUP:
+            ends.append(f"log entry {self.last_index} of term {self.last_term}")
+        return f"cluster {self.cluster_id or 'unknown'} up to {', '.join(ends)}"
+
+
+@dataclass
+class _Found:
+    rows: list[Source | str] = field(default_factory=list)
+    unknown: list[str] = field(default_factory=list)
+    """What cannot be inspected."""
+    archived: list[str] = field(default_factory=list)
+    """The clusters of the archive, in the order in which their files begin."""
+    in_charge: list[str] = field(default_factory=list)
+    """The clusters in the order in which they took charge of the repository. This is more reliable."""
+    on_nodes: dict[str, list[str]] = field(default_factory=dict)
+    members: dict[str, int] = field(default_factory=dict)
+
+    def sources(self, *kinds: str) -> list[Source]:
+        return [row for row in self.rows if isinstance(row, Source) and (not kinds or row.kind in kinds)]
+
+    def add_node(self, host: str, result: Result, seen: Mapping[str, Any]) -> None:
+        if result.get("rc") != 0:
+            error = _error(result)
+            if seen["data"]["state"] == "member" and not (result.get("rc") == 1 and "damaged" in error):
+                self.unknown.append(host)
+            self.rows.append(
+                f"{host}: {'the data cannot be inspected' if host in self.unknown else 'no usable data'}: {error}"
+            )
+            return
+        data = json.loads(result["stdout"])
+        # A node that was started on an empty disk may have received the ID of the cluster, but nothing else.
+        if not data["cluster_id"] or not data["last_index"]:
+            self.rows.append(f"{host}: no usable data: the log is empty")
+            return
+        self.on_nodes.setdefault(data["cluster_id"], []).append(host)
+        self.members[host] = len(data["members"])
+        one = Source(NODE, host, data["cluster_id"], data.get("last_unix_ms", 0), data["last_term"], data["last_index"])
+        self.rows.append(f"{host}: {one.extent}, but a part is lost: {data['lost']}" if data["lost"] else one)
+
+    def add_archives(self, results: Mapping[str, Result]) -> None:
+        """Each host may have an archive of its own."""
+        ranges = [
+            (one, host)
+            for host, result in results.items()
+            if result["rc"] == 0
+            for one in json.loads(result["stdout"])["ranges"]
+        ]
+        if not ranges:
+            self.unknown.append(ARCHIVE)
+            self.rows.append(f"{ARCHIVE}: the data cannot be inspected: {_error(next(iter(results.values())))}")
+        self.archived = list(dict.fromkeys(one["cluster_id"] for one, _ in sorted(ranges, key=_first_ms)))
+        for cluster in self.archived:
+            one, host = max((pair for pair in ranges if pair[0]["cluster_id"] == cluster), key=_last_ms)
+            self.rows.append(Source(ARCHIVE, host, cluster, one["last_ms"], one["last_term"], one["last_index"]))
+
+    def add_backups(self, host: str, result: Result) -> None:
+        if result["rc"] != 0:
+            self.unknown.append(BACKUP)
+            self.rows.append(f"{BACKUP}: the data cannot be inspected: {_error(result)}")
+            return
+        listed = json.loads(result["stdout"])
+        self.in_charge = listed["clusters"]
+        if one := listed["latest"]:
+            self.rows.append(Source(BACKUP, host, one["cluster_id"], one["unix_ms"], snapshot=one["id"][:8]))
+        else:
+            self.rows.append(f"{BACKUP}: the repository has none")
+
+
+def _error(result: Result) -> str:
+    return str(result.get("stderr") or result.get("msg", "")).strip()
+
+
+def _first_ms(pair: tuple[Mapping[str, Any], str]) -> int:
+    return int(pair[0]["first_ms"])
+
+
+def _last_ms(pair: tuple[Mapping[str, Any], str]) -> int:
+    return int(pair[0]["last_ms"])
+
+
+def _newest(sources: Sequence[Source], clusters: Sequence[str]) -> Source:
+    """Return the newest data of the last of these clusters that has any.
+
+    Between logs, the term of the last entry decides, and then its index, as in an election: a deposed leader may have
+    later entries, and lack acknowledged ones. A backup only has a time.
+    """
+    present = next((one for one in reversed(clusters) if any(each.cluster_id == one for each in sources)), None)
+    suitable = [one for one in sources if present is None or one.cluster_id in (present, "")]
+    logs = [one for one in suitable if one.kind != BACKUP]
+    best = max(logs, key=lambda one: (one.last_term, one.last_index), default=Source())
+    # A log of a release that gives no times may be newer than any backup.
+    reached = max((one.unix_ms or 1 << 63 for one in logs), default=0)
+    return next((one for one in suitable if one.kind == BACKUP and one.unix_ms > reached), best)
+
+
+def _refusal(found: _Found, best: Source, present: Sequence[str], named: str) -> str:
+    intact = [one for one in found.sources(NODE) if one.cluster_id == best.cluster_id]
+    if intact and len(intact) > found.members[_newest(intact, ()).host] // 2 > 0:
+        return "Most nodes have their data, so nothing is lost. Start them: ansible-playbook elastickv.cluster.start"
+    if named:
+        usable = ", ".join(dict.fromkeys(one.name for one in found.sources())) or "none"
+        return "" if best.kind else f"elastickv_restore_source is {named}, but the usable sources are: {usable}"
+    choose = "To choose the data yourself, add -e elastickv_restore_source=<a host, archive or backup>"
+    if found.unknown:
+        hosts = [one for one in found.unknown if one not in (ARCHIVE, BACKUP)]
+        places = ", ".join(one if one in hosts else f"the {one}" for one in found.unknown)
+        limit = f"; or exclude these hosts with --limit, too: 'elastickv:!{':!'.join(hosts)}'" if hosts else ""
+        return (
+            f"The data {'on' if hosts else 'in'} {places} cannot be inspected, and it may be the newest. Correct the "
+            f"error above, and run the same command again. {choose}{limit}"
+        )
+    if len(present) > 1:
+        where = "; ".join(f"{cluster} on {', '.join(found.on_nodes[cluster])}" for cluster in present)
+        return f"The hosts have data of more than one cluster: {where}. {choose}"
+    return "" if best.kind else "No host has usable data, and there is no archive and no backup (docs/disasters.md)"
+
+
+def _ran(hosts: Sequence[str], hostvars: Mapping[str, Any], name: str) -> dict[str, Result]:
+    results = {host: hostvars[host].get(name, {}) for host in hosts}
+    return {host: result for host, result in results.items() if "rc" in result}
+
+
+def sources(
+    hosts: Sequence[str],
+    hostvars: Mapping[str, Any],
+    inspected: str,
+    checked: str,
+    archived: str = "",
+    listed: str = "",
+    request: Mapping[str, Any] | None = None,
+    began: float = math.inf,
+) -> dict[str, Any]:
+    """Choose the newest data, or say in `refusal` why the cluster must not be recovered. `table` shows all data.
+
+    The four names are those of the variables with the results of `elastickv inspect --json`, `elastickv_host`,
+    `elastickv restore --list --json` and `elastickv-backup list`. With a `request`, it also has to confirm the choice.
+    `began` is when the playbook began.
+    """
+    facts, found = {host: hostvars[host][checked] for host in hosts}, _Found()
+    for host, result in _ran(hosts, hostvars, inspected).items():
+        found.add_node(host, result, facts[host])
+    if archives := _ran(hosts, hostvars, archived):
+        found.add_archives(archives)
+    for host, result in _ran(hosts, hostvars, listed).items():
+        found.add_backups(host, result)
+    former = former_clusters(facts) | (set(found.in_charge) - set(found.in_charge[-1:]))
+    present = [cluster for cluster in found.on_nodes if cluster not in former]
+    named = (request or {}).get("source", "")
+    candidates = [one for one in found.sources() if named in ("", one.name)]
+    best = _newest(candidates, [*found.on_nodes, *found.archived, *found.in_charge, *present])
+    refusal = _refusal(found, best, present, named)
+    if refusal:
+        best = Source()
+    elif request and not request["rehearsal"]:
+        refusal = _still_alive(found, best, float(began)) or _unconfirmed(best, facts, request)
+
+    def line(one: Source) -> str:
+        remark = " (a former cluster)" if one.cluster_id in former else ""
+        remark += "" if one is not best else " (chosen)" if named else " (the newest data)"
+        return f"{one.name}{one.snapshot and ' ' + one.snapshot}: {one.extent}{remark}"
+
+    table = [line(row) if isinstance(row, Source) else row for row in found.rows]
+    return asdict(best) | {"text": best.text, "refusal": refusal, "table": table}
+
+
+def _still_alive(found: _Found, best: Source, began: float) -> str:
+    """A cluster without a quorum adds nothing to its archive."""
+    began_ms = (began + _CLOCK_SECONDS) * 1000
+    if not any(one.cluster_id == best.cluster_id and one.unix_ms > began_ms for one in found.sources(ARCHIVE)):
+        return ""
+    return (
+        f"Cluster {best.cluster_id} still runs somewhere, because its archive has grown since this playbook began; or "
+        "the clock of the controller is slow. Stop it first. To rehearse on these machines, add "
+        "-e elastickv_restore_rehearsal=true"
+    )
+
+
+def _unconfirmed(best: Source, facts: Mapping[str, Any], request: Mapping[str, Any]) -> str:
+    needed = sorted({best.cluster_id, *(seen["data"].get("cluster_id", "") for seen in facts.values())} - {""})
+    if set(needed) <= set(names(request["cluster_id"])) and (needed or request["source"]):
+        return ""
+    option = f"cluster_id={','.join(needed)}" if needed else f"source={best.name}"
+    return (
+        "First try to repair the missing machines: nothing is lost if a majority of the members returns. If they are "
+        f"lost for ever, a new cluster can begin with {best.text}, which has {best.extent}; later writes are lost. "
+        f"To do this, run the same command again and add -e elastickv_restore_{option}"
+    )
+
+
+def survivors(hosts: Sequence[str], hostvars: Mapping[str, Any], inspected: str, checked: str) -> dict[str, Any]:
+    """Like `sources`, but only compare the nodes."""
+    return sources(hosts, hostvars, inspected, checked)
+
+
+def snapshot(listed: Mapping[str, Any], wanted: str) -> str:
+    """Return the ID of a backup in the result of `elastickv-backup list`. It gets a new ID when it is verified."""
+    if wanted == "latest":
+        return str((listed["latest"] or {}).get("id", ""))
+    renamed = (one["id"] for one in listed["backups"] if one["original"].startswith(wanted))
+    return str(next(renamed, wanted))
+
+
+class FilterModule:
+    def filters(self) -> dict[str, Callable[..., Any]]:
+        return {"elastickv_snapshot": snapshot, "elastickv_sources": sources, "elastickv_survivors": survivors}

@@ -1,0 +1,66 @@
+---
+- name: Check that a recovery is not in check mode
+  ansible.builtin.fail:
+    msg: >-
+      Nothing was changed. Check mode cannot inspect the data, because the nodes must stop for this. Omit --check: without
+      elastickv_restore_cluster_id, the playbook changes no data and only shows what is left
+  when: ansible_check_mode and _elastickv_restore_playbook == 'recover'
+  run_once: true
+
+- name: Determine the state of all nodes
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv
+    tasks_from: observe
+  when: not _elastickv_gathered
+
+# Only -e overrides the variables of a task.
+- name: Find out what was given on the command line
+  vars:
+    elastickv_backup_repository: not given  # noqa: var-naming[no-role-prefix]
+    elastickv_restore_to: not given
+  ansible.builtin.set_fact:
+    # It may be the repository of another cluster, which the timers of this one must not use.
+    _elastickv_restore_own_repository: "{{ elastickv_backup_repository == 'not given' }}"
+    _elastickv_restore_time_given: "{{ elastickv_restore_to != 'not given' }}"
+
+- name: Look for an interrupted run, and for reasons to refuse
+  ansible.builtin.set_fact:
+    _elastickv_restore_checked: >-
+      {{ _elastickv_facts | elastickv.cluster.elastickv_restore_check(_elastickv_restore_request, _elastickv_status, _elastickv_excluded) }}
+    _elastickv_restore_began: "{{ _elastickv_facts.values() | selectattr('reachable') | map(attribute='controller_clock.0') | list | min | default(0) }}"
+  run_once: true
+
+- name: Report the problems
+  vars:
+    _elastickv_problems: "{{ _elastickv_restore_checked.problems }}"
+    _elastickv_outcome: Nothing was changed; solve the problems above first
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv
+    tasks_from: refuse
+  when: _elastickv_problems | length > 0
+  run_once: true
+
+- name: Check that there is one source
+  ansible.builtin.assert:
+    that:
+      - "[elastickv_restore_file, elastickv_restore_snapshot, _elastickv_restore_archive] | select | length == 1"
+      - elastickv_restore_to | length == 0 or _elastickv_restore_archive | length > 0
+      - not (_elastickv_restore_time_given and _elastickv_restore_archive and not elastickv_restore_to)
+      - elastickv_restore_source | length == 0
+    quiet: true
+    fail_msg: >-
+      Nothing was changed. Set exactly one of elastickv_restore_file, elastickv_restore_snapshot and elastickv_restore_archive;
+      elastickv_restore_to needs an archive or elastickv_backup_archive_path, and is a time such as "2026-12-17 14:05:00"; doctor and
+      docs/archive.md say how to find it. To use the newest data, or elastickv_restore_source, run recover.yml instead
+  when: _elastickv_restore_playbook == 'restore'
+  run_once: true
+
+- name: Check that a recovery has no variables of a restore
+  ansible.builtin.assert:
+    that: "[elastickv_restore_file, elastickv_restore_snapshot, elastickv_restore_to] | select | length == 0"
+    quiet: true
+    fail_msg: >-
+      Nothing was changed. recover.yml uses the newest data. For elastickv_restore_file, elastickv_restore_snapshot or
+      elastickv_restore_to, run restore.yml instead
+  when: _elastickv_restore_playbook == 'recover'
+  run_once: true

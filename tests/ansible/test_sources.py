@@ -1,0 +1,183 @@
+"""With which data a lost cluster continues (plugins/filter/elastickv_sources.py)."""
+
+import json
+
+import pytest
+
+from tests.ansible.plugins import filters
+
+sources = filters("elastickv_sources")
+
+NOON = 1_797_508_800_000
+"""2026-12-17 12:00:00 UTC"""
+BEGAN = NOON / 1000 + 600
+
+
+def printed(value):
+    return {"rc": 0, "stdout": json.dumps(value)}
+
+
+def host(term, index, lost="", cluster="c", unix_ms=0):
+    data = {"cluster_id": cluster, "last_term": term, "last_index": index, "lost": lost, "members": ["n1"] * 7}
+    checked = {"data": {"state": "member", "cluster_id": cluster}}
+    return {"inspected": printed(data | {"last_unix_ms": unix_ms}), "checked": checked}
+
+
+def failed(code, error, state="member"):
+    return {"inspected": {"rc": code, "stdout": "", "stderr": error}, "checked": {"data": {"state": state}}}
+
+
+def survivors(*hosts):
+    named = {f"n{number}": each for number, each in enumerate(hosts, 1)}
+    return sources.survivors(list(named), named, "inspected", "checked")
+
+
+def test_the_newest_term_decides_before_the_index() -> None:
+    found = survivors(
+        host(3, 900),
+        host(4, 100),
+        host(4, 120),
+        host(5, 999, lost="the log is missing"),
+        failed(1, "/var/lib/elastickv is not the data directory of a node", "empty"),
+        failed(1, "log entry 7 is damaged"),
+    )
+    assert (found["host"], found["cluster_id"], found["last_index"], found["refusal"]) == ("n3", "c", 120, "")
+    assert found["table"] == [
+        "n1: cluster c up to log entry 900 of term 3",
+        "n2: cluster c up to log entry 100 of term 4",
+        "n3: cluster c up to log entry 120 of term 4 (the newest data)",
+        "n4: cluster c up to log entry 999 of term 5, but a part is lost: the log is missing",
+        "n5: no usable data: /var/lib/elastickv is not the data directory of a node",
+        "n6: no usable data: log entry 7 is damaged",
+    ]
+
+
+@pytest.mark.parametrize(("code", "error"), [(125, "No such image"), (1, "is in use by another process"), (137, "")])
+def test_data_that_cannot_be_inspected_may_be_the_newest(code: int, error: str) -> None:
+    found = survivors(host(1, 1), failed(code, error))
+    assert found["host"] == ""
+    assert "The data on n2 cannot be inspected" in found["refusal"]
+    assert "elastickv:!n2" in found["refusal"]
+
+
+def test_the_logs_of_different_clusters_are_not_compared() -> None:
+    found = survivors(host(1, 1), host(9, 9, cluster="d"))
+    assert found["host"] == ""
+    assert "more than one cluster: c on n1; d on n2" in found["refusal"]
+
+
+def test_a_majority_needs_no_recovery() -> None:
+    assert "Most nodes have their data" in survivors(*[host(1, 1)] * 4)["refusal"]
+
+
+def test_nodes_with_empty_disks_are_not_a_majority() -> None:
+    found = survivors(*[host(0, 0)] * 4, host(1, 1))
+    assert (found["host"], found["refusal"]) == ("n5", "")
+
+
+def test_nobody_has_survived() -> None:
+    found = survivors(failed(125, "No such image", "absent"), host(0, 0))
+    assert (found["host"], found["cluster_id"]) == ("", "")
+    assert "No host has usable data" in found["refusal"]
+
+
+# ---- the archive and the backups ------------------------------------------------------------------------------------
+
+EMPTY = {"inspected": {"skipped": True}, "checked": {"data": {"state": "absent"}}}
+BROKEN = {"rc": 1, "stdout": "", "stderr": "connection refused"}
+
+
+def span(term, index, unix_ms, cluster="c", first_ms=1):
+    return {"cluster_id": cluster, "first_ms": first_ms, "last_ms": unix_ms, "last_term": term, "last_index": index}
+
+
+def archive(*ranges):
+    return {"archived": printed({"ranges": ranges})}
+
+
+def repository(unix_ms, cluster="c", clusters=("c",)):
+    latest = {"id": "0123456789", "cluster_id": cluster, "unix_ms": unix_ms} if unix_ms else None
+    return {"listed": printed({"clusters": clusters, "latest": latest})}
+
+
+def compare(*hosts, **given):
+    named = {f"n{number}": each for number, each in enumerate(hosts, 1)}
+    request = {"cluster_id": "c", "source": "", "rehearsal": False} | given
+    return sources.sources(list(named), named, "inspected", "checked", "archived", "listed", request, BEGAN)
+
+
+def test_an_archive_that_has_more_than_the_survivor_is_proposed():
+    first = host(2, 2075, unix_ms=NOON) | archive(span(2, 2185, NOON + 25_000)) | repository(NOON - 3_600_000)
+    found = compare(first, cluster_id="")
+    assert found["table"] == [
+        "n1: cluster c up to 2026-12-17 12:00:00 UTC, log entry 2075 of term 2",
+        "archive: cluster c up to 2026-12-17 12:00:25 UTC, log entry 2185 of term 2 (the newest data)",
+        "backup 01234567: cluster c up to 2026-12-17 11:00:00 UTC",
+    ]
+    assert "can begin with the archive" in found["refusal"]
+    assert found["refusal"].endswith("-e elastickv_restore_cluster_id=c")
+    assert compare(first)["refusal"] == ""
+
+
+@pytest.mark.parametrize(
+    ("node", "archived", "backup_ms", "kind"),
+    [
+        ((2, 101, NOON), (2, 100, NOON + 900), 1, "node"),  # the archive's time also passes between two entries
+        ((2, 100, NOON), (2, 100, NOON + 900), 1, "node"),
+        ((2, 120, NOON + 900), (3, 101, NOON), 1, "archive"),  # a deposed leader
+        ((2, 100, NOON), (2, 101, NOON + 5), NOON + 6, "backup"),  # the archive had stopped
+        ((2, 100, 0), (2, 99, NOON), NOON + 6, "node"),  # the image of the node gives no time
+    ],
+)
+def test_the_newest_of_three(node, archived, backup_ms, kind):
+    first = host(*node[:2], unix_ms=node[2]) | archive(span(*archived)) | repository(backup_ms)
+    assert compare(first)["kind"] == kind
+
+
+def test_each_machine_may_have_an_archive_of_its_own():
+    found = compare(EMPTY | {"archived": BROKEN}, EMPTY | archive(span(2, 9, NOON)), EMPTY | archive(span(2, 8, 5)))
+    assert (found["kind"], found["host"], found["refusal"]) == ("archive", "n2", "")
+
+
+def test_a_former_cluster_does_not_count_although_it_went_on_for_longer():
+    stores = archive(span(9, 900, NOON + 9000, "old", first_ms=7), span(3, 100, NOON)) | repository(
+        5, "c", ["old", "c"]
+    )
+    found = compare(host(9, 901, cluster="old", unix_ms=NOON + 9000) | stores)
+    assert (found["kind"], found["cluster_id"]) == ("archive", "c")
+    assert found["table"][0].endswith("(a former cluster)")
+    assert found["refusal"].endswith("-e elastickv_restore_cluster_id=c,old")
+
+
+def test_a_cluster_without_any_data_leaves_those_of_the_one_before():
+    found = compare(EMPTY | repository(NOON, "old", ["old", "c"]), cluster_id="old")
+    assert (found["kind"], found["snapshot"], found["refusal"]) == ("backup", "01234567", "")
+
+
+@pytest.mark.parametrize(("store", "name"), [("archived", "archive"), ("listed", "backup")])
+def test_a_store_that_cannot_be_read_may_have_the_newest_data(store, name):
+    first = host(1, 1) | {store: BROKEN}
+    found = compare(first)
+    assert f"The data in the {name} cannot be inspected" in found["refusal"]
+    assert f"{name}: the data cannot be inspected: connection refused" in found["table"]
+    assert (compare(first, source="n1")["host"], compare(first, source="n1")["refusal"]) == ("n1", "")
+    assert "the usable sources are: n1" in compare(first, source=name)["refusal"]
+
+
+def test_a_backup_without_a_cluster_is_confirmed_by_its_name():
+    first = EMPTY | repository(NOON, "", [])
+    assert compare(first, cluster_id="")["refusal"].endswith("-e elastickv_restore_source=backup")
+    assert compare(first, cluster_id="", source="backup")["refusal"] == ""
+
+
+def test_only_a_rehearsal_may_copy_a_cluster_that_still_runs():
+    first = EMPTY | archive(span(2, 9, BEGAN * 1000 + 30_000))
+    assert "Cluster c still runs somewhere" in compare(first)["refusal"]
+    assert compare(first, cluster_id="", rehearsal=True)["refusal"] == ""
+
+
+def test_a_backup_is_found_by_each_of_its_names():
+    backups = [{"id": "aaaa", "original": ""}, {"id": "bbbb", "original": "cccc"}]
+    listed = {"backups": backups, "latest": backups[0]}
+    assert [sources.snapshot(listed, name) for name in ("latest", "bb", "cc")] == ["aaaa", "bb", "bbbb"]
+    assert sources.snapshot({"backups": backups, "latest": None}, "latest") == ""
