@@ -7,7 +7,7 @@ ansible:
         - --inventory=${MOLECULE_PROJECT_DIRECTORY}/molecule/shared/inventory
         - --inventory=${MOLECULE_SCENARIO_DIRECTORY}/inventory
   playbooks:
-    prepare: prepare.yml
+    prepare: ../shared/registry.yml
 scenario:
   test_sequence:
     - destroy

@@ -40,7 +40,7 @@
         molecule_machines: "{{ groups['all'] }}"
 
 - name: Wait until the machines are ready
-  hosts: elastickv:elastickv_monitoring
+  hosts: elastickv:elastickv_monitoring:molecule_others
   gather_facts: false
   tasks:
     - name: Wait until the machines are ready

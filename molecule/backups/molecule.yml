@@ -15,6 +15,5 @@ scenario:
     - side_effect backups.yml
     - side_effect archive.yml
     - side_effect restores.yml
-    - side_effect lost_machines.yml
     - verify
     - destroy

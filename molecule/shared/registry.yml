@@ -90,7 +90,7 @@
         mode: "0644"
 
 - name: Install the certificate authority on the machines
-  hosts: elastickv
+  hosts: all
   gather_facts: false
   vars:
     molecule_trust: "/etc/docker/certs.d/{{ molecule_net }}.2:5000"

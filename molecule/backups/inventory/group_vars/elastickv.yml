@@ -5,7 +5,7 @@ elastickv_image_archive: "{{ query('ansible.builtin.fileglob', molecule_project 
 
 # archive.yml creates this file where an operator would edit the inventory.
 elastickv_tls: "{{ (molecule_build ~ '/tls-on') is exists }}"
-elastickv_extra_flags: {tlsNodeName: disaster.elastickv, grpcTrustMembers: false}
+elastickv_extra_flags: {tlsNodeName: backups.elastickv, grpcTrustMembers: false}
 
 elastickv_metrics_address: "{{ ansible_host }}:9090"
 elastickv_metrics_token: only-for-molecule

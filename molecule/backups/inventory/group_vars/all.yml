@@ -1,5 +1,5 @@
 ---
-molecule_scenario: disaster
+molecule_scenario: backups
 # First three parts of the addresses: .1 is the controller, and the nodes start at .11.
 molecule_net: 10.213.68
 molecule_base: five_nodes
@@ -13,4 +13,3 @@ molecule_drills:
   - stopped-archive-raises-its-alert
   - latest-backup-restored
   - flushall-undone
-  - three-machines-destroyed

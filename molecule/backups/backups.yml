@@ -43,7 +43,7 @@
       vars:
         molecule_drill: backup-under-load
         molecule_change: a backup with restic
-        molecule_arguments: ["{{ molecule_project }}/molecule/disaster/back_up.yml"]
+        molecule_arguments: ["{{ molecule_project }}/molecule/backups/back_up.yml"]
 
     - name: Find the files of the repository
       ansible.builtin.find:
@@ -107,7 +107,7 @@
       become: false
       run_once: true
 
-    # If it died while it removes old backups, its lock would delay the next backup by seven minutes.
+    # If it died while it removes old backups, its lock would delay the next backup by 30 minutes.
     - name: Let the first machine begin no further backup
       ansible.builtin.systemd_service:
         name: elastickv-backup-create.timer
