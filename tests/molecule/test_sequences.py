@@ -33,7 +33,7 @@ def expected(scenario: Path) -> list[str]:
 
 
 def test_all_scenarios_are_found() -> None:
-    assert NAMES == ["day2", "default", "disaster", "failover-4", "failover-5", "first-day", "refusals"]
+    assert NAMES == ["backups", "day2", "default", "disaster", "failover-4", "failover-5", "first-day", "refusals"]
 
 
 @pytest.mark.parametrize("scenario", SCENARIOS, ids=NAMES)
@@ -60,8 +60,8 @@ def test_a_sequence_verifies_the_cluster_and_removes_it(scenario: Path) -> None:
     steps = [step.split()[0] for step in sequence(scenario)]
     assert steps[0] == steps[-1] == "destroy"
     assert {"create", "converge", "verify"} <= set(steps)
-    # These check instead that the refused playbooks change nothing.
-    assert "idempotence" in steps or scenario.name in ("first-day", "refusals")
+    # These check instead that the refused playbooks change nothing, or deploy with an inventory of their own.
+    assert "idempotence" in steps or scenario.name in ("disaster", "first-day", "refusals")
 
 
 def test_every_drill_is_part_of_a_sequence() -> None:

@@ -5,7 +5,8 @@
     python -m tests.kit.clients.every_type digest 10.213.67.13
 
 The Molecule scenarios use this. The password of Redis is in REDISCLI_AUTH. ELASTICKV_TLS_CA_FILE has the path of the
-authority's certificate, or is empty without TLS. FILE contains what the nodes return after the data was written.
+authority's certificate, or is empty without TLS. If the nodes need them, ELASTICKV_TLS_CERT_FILE and _KEY_FILE name the
+client's certificate, and AWS's variables its access key. FILE contains what the nodes return after the data was written.
 `digest` shows the number of all Redis keys, and a digest of them and their values.
 """
 
@@ -20,6 +21,7 @@ from typing import Any
 
 import boto3
 import redis
+from botocore.config import Config
 
 PREFIX = "kept:"
 TABLE = "kept"
@@ -82,25 +84,43 @@ def digest(store: redis.Redis) -> str:
 
 
 def clients(
-    redis_address: str, dynamo_address: str, password: str = "", authority: str = ""
+    redis_address: str,
+    dynamo_address: str,
+    password: str = "",
+    authority: str = "",
+    certificate: tuple[str, str] | None = None,
+    access_key: tuple[str, str] = ("a", "a"),
 ) -> tuple[redis.Redis, Any]:
     """Return a client for each API. They use TLS if the certificate of the authority is given."""
     host, _, port = redis_address.rpartition(":")
     tls: dict[str, Any] = {"ssl": True, "ssl_ca_certs": authority} if authority else {}
+    tls |= dict(zip(("ssl_certfile", "ssl_keyfile"), certificate or (), strict=False))
     return redis.Redis(host, int(port), password=password or None, socket_timeout=10, **tls), boto3.client(
         "dynamodb",
         "local",
         endpoint_url=f"{'https' if authority else 'http'}://{dynamo_address}",
         verify=authority or None,
-        aws_access_key_id="a",
-        aws_secret_access_key="a",
+        aws_access_key_id=access_key[0],
+        aws_secret_access_key=access_key[1],
+        config=Config(client_cert=certificate),
+    )
+
+
+def clients_of_environment(host: str) -> tuple[redis.Redis, Any]:
+    get = os.environ.get
+    certificate = (get("ELASTICKV_TLS_CERT_FILE", ""), get("ELASTICKV_TLS_KEY_FILE", ""))
+    return clients(
+        f"{host}:6379",
+        f"{host}:8000",
+        os.environ["REDISCLI_AUTH"],
+        os.environ["ELASTICKV_TLS_CA_FILE"],
+        certificate if all(certificate) else None,
+        (get("AWS_ACCESS_KEY_ID", "a"), get("AWS_SECRET_ACCESS_KEY", "a")),
     )
 
 
 def main(action: str, host: str, file: str = "") -> int:
-    store, dynamodb = clients(
-        f"{host}:6379", f"{host}:8000", os.environ["REDISCLI_AUTH"], os.environ["ELASTICKV_TLS_CA_FILE"]
-    )
+    store, dynamodb = clients_of_environment(host)
     if action == "digest":
         sys.stdout.write(f"{digest(store)}\n")
         return 0

@@ -1,0 +1,34 @@
+---
+# Writes the operator's inventory. It has only what docs/disasters.md says to keep, and the present machines.
+#   molecule_machines   the hosts of the cluster
+#   molecule_variables  further variables
+- name: Create the directories of the inventory
+  ansible.builtin.file:
+    path: "{{ molecule_controller }}/inventory/group_vars/{{ item }}"
+    state: directory
+    mode: "0755"
+  loop: [all, elastickv]
+
+- name: Copy the variables
+  ansible.builtin.copy:
+    src: "{{ molecule_project }}/{{ item.value }}"
+    dest: "{{ molecule_controller }}/inventory/group_vars/{{ item.key }}.yml"
+    mode: "0644"
+  with_dict:
+    all/1: molecule/shared/inventory/group_vars/all.yml
+    all/2: molecule/disaster/inventory/group_vars/all.yml
+    elastickv/1: inventories/hardened/group_vars/elastickv/main.yml
+    elastickv/2: molecule/shared/inventory/group_vars/elastickv.yml
+    elastickv/3: molecule/disaster/inventory/group_vars/elastickv.yml
+
+- name: Write the hosts
+  ansible.builtin.copy:
+    content: |
+      elastickv:
+        vars: {{ molecule_variables | default({}) | to_json }}
+        hosts:
+      {% for host in molecule_machines %}
+          {{ host }}: {ansible_host: {{ hostvars[host].ansible_host }}}
+      {% endfor %}
+    dest: "{{ molecule_controller }}/inventory/hosts.yml"
+    mode: "0644"
