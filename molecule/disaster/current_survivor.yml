@@ -6,9 +6,9 @@
     molecule_witness: old-1
     molecule_machines: [mid-2, mid-3, old-1]
   tasks:
-    - name: Check that the survivor leads, so that it has every acknowledged write
+    - name: Let the survivor lead, so that it has every acknowledged write
       ansible.builtin.command:
-        argv: [docker, exec, "{{ molecule_prefix }}-old-1", docker, exec, elastickv, /app, leader, transfer, old-1]
+        argv: [docker, exec, "{{ molecule_prefix }}-old-1", docker, exec, elastickv, /app, leader, --to, old-1]
       changed_when: true
 
     - name: Destroy the others

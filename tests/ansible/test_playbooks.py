@@ -443,6 +443,6 @@ def test_a_restore_does_not_change_the_repository_of_the_timers(tmp_path: Path) 
     source = "elastickv_restore_snapshot=latest elastickv_backup_repository=/nowhere elastickv_backup_password=other"
     code, output = run(tmp_path, hosts(tmp_path, 1), str(playbook), "-e", source, "-v")
     assert code != 0
-    assert "--property=EnvironmentFile=/run/elastickv-restore.env" in output
+    assert "--property=EnvironmentFile=/run/elastickv-test-n1-restore.env" in output
     assert not (tmp_path / "config" / "n1" / "backup.env").exists()
-    assert not Path("/run/elastickv-restore.env").exists()
+    assert not Path("/run/elastickv-test-n1-restore.env").exists()

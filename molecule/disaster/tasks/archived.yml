@@ -8,7 +8,9 @@
   ansible.builtin.command:
     argv: [docker, exec, "{{ molecule_prefix }}-{{ molecule_witness }}", docker, exec, elastickv, /app, status, --json]
   register: molecule_status
-  until: (molecule_status.stdout | from_json).nodes | map(attribute='archive_restorable', default=0) | select | select('gt', molecule_written_at | float) | list is truthy
+  until: >-
+    (molecule_status.stdout | from_json).nodes | map(attribute='archive_restorable', default=0) | select
+    | select('gt', molecule_written_at | float) | list is truthy
   retries: 60
   delay: 2
   changed_when: false

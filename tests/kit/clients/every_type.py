@@ -6,8 +6,8 @@
 
 The Molecule scenarios use this. The password of Redis is in REDISCLI_AUTH. ELASTICKV_TLS_CA_FILE has the path of the
 authority's certificate, or is empty without TLS. If the nodes need them, ELASTICKV_TLS_CERT_FILE and _KEY_FILE name the
-client's certificate, and AWS's variables its access key. FILE contains what the nodes return after the data was written.
-`digest` shows the number of all Redis keys, and a digest of them and their values.
+client's certificate, and AWS's variables its access key. FILE contains what the nodes return after the data was
+written. `digest` shows the number of all Redis keys, and a digest of them and their values.
 """
 
 from __future__ import annotations
