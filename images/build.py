@@ -337,6 +337,10 @@ def _trim(packages: Path) -> None:
     for path in [*packages.rglob("tests"), *packages.rglob("__pycache__"), *packages.glob("*.dist-info/sboms")]:
         if path.is_dir():
             shutil.rmtree(path)
+    # botocore describes all services of AWS. An archive needs S3, and those that give it access keys.
+    for path in packages.glob("botocore/data/*"):
+        if path.is_dir() and path.name not in ("s3", "signin", "sso", "sso-oidc", "sts"):
+            shutil.rmtree(path)
     # These files contain the build directory or depend on it, so the image would differ from build to build.
     for name in ("direct_url.json", "INSTALLER", "REQUESTED", "RECORD"):
         for path in packages.glob(f"*.dist-info/{name}"):

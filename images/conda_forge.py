@@ -30,6 +30,7 @@ PACKAGES = {
     "valkey-benchmark": "valkey-server=9.1",
     "valkey-cli": "valkey-server=9.1",
     "valkey-server": "valkey-server=9.1",
+    "weed": "seaweedfs=4.18",
 }
 """The package that contains each program. A version at the end of a name is not part of the name in the package."""
 SUBDIRECTORIES = {"x86_64": "linux-64", "aarch64": "linux-aarch64"}

@@ -30,11 +30,11 @@ def ask(nodes: Mapping[str, str], timeout: float) -> list[Report]:
         return with_lag(list(pool.map(report, nodes.keys(), nodes.values())))
 
 
-def ask_members(addresses: Sequence[str], timeout: float) -> list[Report]:
+def ask_members(addresses: Sequence[str], timeout: float, cluster_id: str = "") -> list[Report]:
     """Ask nodes for the members of their cluster, and query them all. Raises AdminError when none of the nodes answers.
 
     If one of the nodes has not joined yet, was removed, has moved or is a copy, it is among the reports, too. So is
-    a node of another cluster than that of the first node that answers.
+    a node of another cluster than `cluster_id`, which by default is that of the first node that answers.
     """
     first = {report["address"]: report for report in ask({address: address for address in addresses}, timeout)}
     answers = [report for report in first.values() if report["reachable"]]
@@ -45,9 +45,11 @@ def ask_members(addresses: Sequence[str], timeout: float) -> list[Report]:
             # To a client, a node that refuses the handshake looks like one that does not run.
             reasons.append("if the nodes run, the cause may be TLS: check --tlsCaFile, --tlsCertFile and --tlsKeyFile")
         raise kind("; ".join(reasons))
-    cluster_id = next(filter(None, (report["cluster_id"] for report in answers)), "")
+    cluster_id = cluster_id or next(filter(None, (report["cluster_id"] for report in answers)), "")
     strangers = [report for report in answers if report["cluster_id"] not in ("", cluster_id)]
     answers = [report for report in answers if report not in strangers]
+    if not answers:
+        raise AdminError(f"no node of cluster {cluster_id} answers, only of cluster {strangers[0]['cluster_id']}")
     newest = max(answers, key=lambda report: report["configuration_index"])
     nodes = {member["id"]: member["address"] for member in newest["members"]}
     for report in answers:

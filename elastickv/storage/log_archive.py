@@ -7,7 +7,6 @@ alone.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from pathlib import Path
 from typing import Final
 
 from elastickv.raft.types import Entry, HardState
@@ -25,9 +24,8 @@ def decode_entries(data: bytes, offset: int = 0) -> tuple[Record, int] | None:
     return decode(_MARKER, data, offset)
 
 
-def read_entries(path: Path) -> Iterator[Record]:
+def records_in(data: bytes) -> Iterator[Record]:
     """Yield the records of a file, up to the first that is damaged, or incomplete after a crash."""
-    data = path.read_bytes()
     offset = 0
     while found := decode_entries(data, offset):
         record, offset = found

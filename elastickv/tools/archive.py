@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
+import json
+from contextlib import closing, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from elastickv.config import BOOLEAN, duration, flag
+from elastickv.config import BOOLEAN, UsageError, duration, flag
+from elastickv.tools.backups import locations
 from elastickv.tools.frame import Action, Call, Tool
 from elastickv.tools.settings import SecretSettings
 
@@ -17,25 +19,33 @@ class ArchiveSettings(SecretSettings):
 
     every: float = flag("every", duration(least=1), "24h", "time between two complete backups")
     keep: float = flag("keep", duration(least=1), "168h", "how far back the cluster can be restored to any second")
-    as_json: bool = flag(
-        "json", BOOLEAN, "false", "write the log as JSON, also on a terminal, and the result of --forget"
+    as_json: bool = flag("json", BOOLEAN, "false", "write the log as JSON, also on a terminal, and results")
+    check: bool = flag(
+        "check", BOOLEAN, "false", "instead, only try whether the archive can be written; create it if there is none"
+    )
+    change_password: bool = flag(
+        "changePassword",
+        BOOLEAN,
+        "false",
+        "instead, make the first line of the password file the password of an archive that another line opens",
     )
     forget: bool = flag(
         "forget", BOOLEAN, "false", "instead, tell the cluster that it has no archive any more; needs no DIRECTORY"
     )
 
 
-USAGE = """\
+USAGE = f"""\
 Usage: elastickv archive DIRECTORY [flags]
        elastickv archive --forget [flags]
 
 Archives a running cluster continuously, until it is stopped: complete backups, and between them every change within a
-second. `elastickv restore DIRECTORY --until TIME` restores the data of any second. The directory must not fail
+second or two. `elastickv restore DIRECTORY --until TIME` restores the data of any second. The directory must not fail
 together with the nodes. If nodes fail, it uses others, and after a restart it goes on where it was. If several
 machines run it with the same directory, one of them archives, and another one continues when that one fails.
 
 The cluster keeps the log entries that the archive still needs, and warns when the archive is behind.
 
+{locations.HELP}
 """
 
 
@@ -47,6 +57,8 @@ def _archive(call: Call[ArchiveSettings]) -> None:
     from elastickv.tools.backups.follower import Schedule
 
     settings, secret = call.settings, call.use_credentials()
+    if settings.forget + settings.check + settings.change_password > 1:
+        raise UsageError("use only one of --forget, --check and --changePassword")
     if settings.forget:
         call.warn_unused("with --forget", "every", "keep")
         call_leader(settings.address_texts, pb.RecordArchiveRequest(forget=True), pb.RecordArchiveResponse, secret)
@@ -54,9 +66,29 @@ def _archive(call: Call[ArchiveSettings]) -> None:
             {"archive": None}, "the cluster has no archive now, unless `elastickv archive` still runs somewhere"
         )
         return
-    with Logging("json" if settings.as_json else "auto", "info"), suppress(KeyboardInterrupt):
-        schedule, directory = Schedule(settings.every, settings.keep), Path(call.operands[0])
-        Archiver(directory, settings.address_texts, schedule, lambda: call.use_credentials(again=True)).run()
+
+    def credentials() -> tuple[str, str]:
+        return _cluster_of(settings.secret_dir), call.use_credentials(again=True)
+
+    with closing(locations.open_store(call.operands[0])) as store:
+        if settings.check:
+            call.warn_unused("with --check", "every", "keep")
+            call.result({"archive": store.prepare()}, f"{store.location} can be used")
+        elif settings.change_password:
+            call.warn_unused("with --changePassword", "every", "keep")
+            changed = store.change_password()
+            call.result({"changed": changed}, f"{store.location} {'now' if changed else 'already'} has this password")
+        else:
+            with Logging("json" if settings.as_json else "auto", "info"), suppress(KeyboardInterrupt):
+                Archiver(store, settings.address_texts, Schedule(settings.every, settings.keep), credentials).run()
+
+
+def _cluster_of(data_dir: Path | None) -> str:
+    """Return the ID of the cluster whose secret is in this directory, or an empty text."""
+    with suppress(OSError, ValueError, KeyError, TypeError):
+        if data_dir is not None:
+            return str(json.loads((data_dir / "identity.json").read_bytes())["cluster_id"])
+    return ""
 
 
 archive = Tool(

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from datetime import datetime
-from pathlib import Path
 
 from elastickv.config import BOOLEAN, NODE_ID, SINGLE_NODE_ID, STRING, UsageError, flag
 from elastickv.config.kinds import OPTIONAL_TIME
+from elastickv.tools.backups import locations
 from elastickv.tools.frame import Action, Call, Tool
 from elastickv.tools.settings import NodeSettings
 
@@ -35,7 +35,7 @@ class RestoreSettings(NodeSettings):
     )
 
 
-USAGE = """\
+USAGE = f"""\
 Usage: elastickv restore FILE [flags]
 
 Creates a data directory from a backup, or from standard input if FILE is "-". FILE can also be a directory that
@@ -45,6 +45,7 @@ Creates a data directory from a backup, or from standard input if FILE is "-". F
 The data directory must be empty. Afterwards, start the node with the same flags: it is the only member of a new
 cluster. Add the other nodes with empty data directories (elastickv member add). Members of the old cluster cannot join.
 
+{locations.HELP}
 """
 
 
@@ -56,12 +57,12 @@ def _restore(call: Call[RestoreSettings]) -> None:
         raise UsageError("--until is empty; to restore the newest data, omit it")
     if settings.only_list and (settings.until or settings.cluster_id):
         raise UsageError("--list shows all times of all clusters; omit --until and --cluster")
-    if (settings.until or settings.only_list or settings.cluster_id) and not Path(file).is_dir():
+    if (settings.until or settings.only_list or settings.cluster_id) and not locations.is_archive(file):
         wanted = "--list" if settings.only_list else "--until" if settings.until else "--cluster"
         raise UsageError(f"{wanted} needs a directory that `elastickv archive` has written, and {file} is not one")
     if settings.only_list:
         call.warn_unused("with --list", "raftDataDir", "raftId", "address")
-        facts, text = restoring.overview(Path(file))
+        facts, text = restoring.overview(file)
     else:
         facts, text = restoring.restore(
             file, settings.until, settings.data_dir, settings.node_id, str(settings.address), settings.cluster_id

@@ -7,6 +7,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from elastickv.config import OPTIONAL_PATH, flag
+from elastickv.tools.backups import locations
 from elastickv.tools.frame import Action, Call, Tool
 from elastickv.tools.settings import ProtectedSettings
 
@@ -23,7 +24,7 @@ class VerifySettings(ProtectedSettings):
     )
 
 
-USAGE = """\
+USAGE = f"""\
 Usage: elastickv verify FILE [flags]
 
 Proves that a backup can be used: restores it to a temporary directory, compares the data, starts a node with it on this
@@ -32,6 +33,7 @@ machine's loopback address, and reads keys of every type. FILE can be "-" for st
 With --address, the time of the backup is recorded in that cluster. All its nodes show it as the metric
 elastickv_backup_verified_timestamp_seconds, so that an old one can raise an alert.
 
+{locations.HELP}
 """
 
 

@@ -167,9 +167,6 @@ MAY_ASK_WHAT_HAS_CHANGED = {
     "roles/elastickv_firewall/tasks/configure.yml: Wait until the cluster is healthy": (
         "otherwise this run has just seen that the cluster is healthy with these rules"
     ),
-    "roles/elastickv_backup/tasks/archive.yml: Tell the cluster that it has no archive any more": (
-        "`doctor` offers this command as long as the cluster waits for an archive"
-    ),
 }
 
 

@@ -27,21 +27,22 @@ from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.log_archive import encode_entries
 from elastickv.tools.backups import restore_points
-from elastickv.tools.backups.archive import BACKUP, ENTRIES, Archive, Status
+from elastickv.tools.backups.archive import BACKUP, ENTRIES, Status
+from elastickv.tools.backups.directory_store import DirectoryStore, DirectoryTimeline
 from elastickv.tools.backups.follower import Diverged, Follower, Schedule, Truncated
 from elastickv.tools.restore import restore
 
 DAY_MS = 86_400_000
 
 
-def add_backup(archive: Archive, index: int, day: int) -> Path:
+def add_backup(archive: DirectoryTimeline, index: int, day: int) -> Path:
     header = Header(1, "0.1.0", "c", index, 1, day * DAY_MS)
     path = archive.path(index, BACKUP)
     path.write_bytes(encode_header(header) + encode_end(header, End(0, xxhash.xxh3_128_hexdigest(b""))))
     return path
 
 
-def add_entries(archive: Archive, after: int, count: int, damaged: int = 0) -> Path:
+def add_entries(archive: DirectoryTimeline, after: int, count: int, damaged: int = 0) -> Path:
     """Write a file with two records, of which the end is missing if it is damaged."""
     path = archive.path(after, ENTRIES)
     entries = [stamped(after + number, 1) for number in range(1, count + 1)]
@@ -55,12 +56,12 @@ def indexes(parts: Sequence[Sequence[Entry]]) -> list[int]:
 
 
 @pytest.fixture
-def archive(tmp_path: Path) -> Archive:
+def archive(tmp_path: Path) -> DirectoryTimeline:
     (tmp_path / "c").mkdir()
-    return Archive(tmp_path / "c")
+    return DirectoryTimeline(tmp_path / "c")
 
 
-def test_entries_are_read_from_any_index(archive: Archive) -> None:
+def test_entries_are_read_from_any_index(archive: DirectoryTimeline) -> None:
     add_entries(archive, 0, 3)
     add_entries(archive, 3, 4)
     for after in range(8):
@@ -68,14 +69,14 @@ def test_entries_are_read_from_any_index(archive: Archive) -> None:
     assert archive.last_index() == 7
 
 
-def test_a_crash_may_leave_an_incomplete_end(archive: Archive) -> None:
+def test_a_crash_may_leave_an_incomplete_end(archive: DirectoryTimeline) -> None:
     add_entries(archive, 0, 3, damaged=1)
     assert archive.last_index() == 1
     add_entries(archive, 1, 5)
     assert indexes(list(archive.entries_after(0))) == [1, 2, 3, 4, 5, 6]
 
 
-def test_missing_entries_are_noticed(archive: Archive) -> None:
+def test_missing_entries_are_noticed(archive: DirectoryTimeline) -> None:
     add_entries(archive, 0, 3)
     add_entries(archive, 5, 3)
     with pytest.raises(Corruption, match="lacks the log entries 4 to 5"):
@@ -86,7 +87,9 @@ def test_missing_entries_are_noticed(archive: Archive) -> None:
         list(archive.entries_after(5))
 
 
-def test_the_status_is_on_disk_before_it_gets_its_name(archive: Archive, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_status_is_on_disk_before_it_gets_its_name(
+    archive: DirectoryTimeline, monkeypatch: pytest.MonkeyPatch
+) -> None:
     seen: list[int] = []
     monkeypatch.setattr(os, "fsync", lambda _: seen.append(archive.status().index))
     archive.note(Status(index=1))
@@ -94,7 +97,7 @@ def test_the_status_is_on_disk_before_it_gets_its_name(archive: Archive, monkeyp
 
 
 def test_timestamps_of_undone_changes_are_not_repeated(
-    archive: Archive, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    archive: DirectoryTimeline, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(signal, "signal", lambda *_: None)
     add_backup(archive, 10, 1)
@@ -110,7 +113,7 @@ def test_timestamps_of_undone_changes_are_not_repeated(
     assert archive.newest_timestamp() > earliest(4 * DAY_MS)
 
 
-def test_old_files_are_deleted_when_nothing_needs_them(archive: Archive) -> None:
+def test_old_files_are_deleted_when_nothing_needs_them(archive: DirectoryTimeline) -> None:
     backups = [add_backup(archive, index, day) for day, index in enumerate((10, 20, 30, 40))]
     entries = [add_entries(archive, after, 5) for after in range(5, 45, 5)]
     archive.prune(now=3 * 86_400, keep=1.5 * 86_400)
@@ -135,7 +138,7 @@ def chosen(path, until_ms=None, cluster_id=""):
         list(source.reader.pairs())
         return source.reader.header.index, indexes(list(source.later))
 
-    return restore_points.use(path, until_ms, read, cluster_id)
+    return restore_points.use(DirectoryStore(path), until_ms, read, cluster_id)
 
 
 @pytest.fixture
@@ -161,7 +164,7 @@ def test_the_newest_backup_before_a_time_is_used(archive, two_backups, tmp_path)
 
 def test_the_cluster_that_has_the_time_is_found(two_backups, tmp_path):
     (tmp_path / "d").mkdir()
-    add_backup(Archive(tmp_path / "d"), 1, 4)
+    add_backup(DirectoryTimeline(tmp_path / "d"), 1, 4)
     assert chosen(tmp_path, 2 * DAY_MS) == (11, [])
     assert chosen(tmp_path, 4 * DAY_MS) == (1, [])
     with pytest.raises(Corruption, match="contains several clusters; choose one of"):
@@ -181,7 +184,9 @@ def test_a_damaged_backup_costs_only_the_times_that_need_it(at, two_backups, tmp
     newer.write_bytes(intact)
     older.write_bytes(bytes(64))
     assert chosen(tmp_path) == (11, [12])
-    assert [(span.first_ms, span.last_ms) for span in restore_points.spans(tmp_path)] == [(2 * DAY_MS, 3 * DAY_MS)]
+    assert [(span.first_ms, span.last_ms) for span in restore_points.spans(DirectoryStore(tmp_path))] == [
+        (2 * DAY_MS, 3 * DAY_MS)
+    ]
 
 
 def test_damaged_entries_cost_only_the_times_until_the_next_backup(archive, two_backups, tmp_path):
@@ -245,9 +250,8 @@ def test_a_time_that_is_empty_or_ambiguous_is_refused(text, two_backups, tmp_pat
 
 @pytest.fixture
 def follower(archive, two_backups):
-    made = Follower(archive.directory, Schedule(every=10 * 86_400, keep=10 * 86_400))
-    yield made
-    made.disconnect()
+    with closing(DirectoryStore(archive.directory.parent)) as store, closing(store.lock("c")) as writer:
+        yield Follower(writer, Schedule(every=10 * 86_400, keep=10 * 86_400))
 
 
 def test_a_connection_continues_the_timeline_if_it_repeats_its_last_entry(follower, tmp_path):
@@ -280,12 +284,14 @@ def test_a_new_timeline_claims_no_time_before_it_has_a_backup(follower, archive,
     assert archive.status().unix_ms == follower.restorable_ms == 3 * DAY_MS
     assert chosen(archive.directory, 3 * DAY_MS) == chosen(archive.directory) == (11, [12])
 
-    add_backup(archive, 21, 5).rename(backup.path)
+    add_backup(archive, 21, 5).rename(backup.draft.path)
     backup.header, backup.ended = Header(1, "0.1.0", "c", 21, 1, 5 * DAY_MS), True
     follower.caught_up(6 * DAY_MS)
     assert follower.restorable_ms == 6 * DAY_MS
     assert chosen(archive.directory) == (21, [])
-    assert [(span.first_ms / DAY_MS, span.last_ms / DAY_MS) for span in restore_points.spans(tmp_path)] == [
+    assert [
+        (span.first_ms / DAY_MS, span.last_ms / DAY_MS) for span in restore_points.spans(DirectoryStore(tmp_path))
+    ] == [
         (1, 3),
         (5, 6),
     ]
@@ -308,11 +314,11 @@ def test_a_backup_is_not_used_if_the_nodes_may_have_been_set_back_when_it_began(
     follower.receive(encode_entries(11, 1, [stamped(12, 2.5)]))
     backup = follower.caught_up(20 * DAY_MS)
     follower.disconnect()
-    add_backup(archive, 12, 21).rename(backup.path)
+    add_backup(archive, 12, 21).rename(backup.draft.path)
     backup.header, backup.ended = Header(1, "0.1.0", "c", 12, 1, 21 * DAY_MS), True
     follower.settle_backup()
     assert [index for index, _ in archive.files(BACKUP)] == [10, 11]
-    assert not backup.path.exists()
+    assert not backup.draft.path.exists()
 
 
 def test_backups_go_on_when_the_others_are_damaged(follower, two_backups):

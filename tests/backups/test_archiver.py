@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from pathlib import Path
 
 import grpc
@@ -14,6 +15,7 @@ from elastickv.admin.client import AdminError
 from elastickv.admin.notices import notices
 from elastickv.metadata.archives import Archives, Report
 from elastickv.tools.backups.archiver import Archiver
+from elastickv.tools.backups.directory_store import DirectoryStore
 from elastickv.tools.backups.follower import Follower, Schedule
 from tests.kit.fakes.reports import report, three
 
@@ -32,7 +34,7 @@ def test_the_archive_of_the_former_cluster_restores_nothing_of_this_one() -> Non
 
 def test_tls_is_named_when_no_node_can_be_reached(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     """To a client without TLS, a node that requires it looks like a closed port."""
-    Archiver(tmp_path, ["127.0.0.1:1"], Schedule(1, 1), str)._archive_until_error()
+    Archiver(DirectoryStore(tmp_path), ["127.0.0.1:1"], Schedule(1, 1), lambda: ("", "")).take_turn()
     assert "127.0.0.1:1: not reachable; if the nodes run, the cause may be TLS: check --tlsCaFile" in caplog.text
 
 
@@ -49,10 +51,12 @@ def test_the_secret_of_another_cluster(secret: str, reason: str, tmp_path: Path)
     server = grpc.server(ThreadPoolExecutor(1), [grpc.method_handlers_generic_handler("RaftAdmin", methods)])
     port = server.add_insecure_port("127.0.0.1:0")
     server.start()
-    archiver = Archiver(tmp_path, [], Schedule(1, 1), str)
+    store = DirectoryStore(tmp_path)
+    archiver = Archiver(store, [], Schedule(1, 1), lambda: ("c", secret))
     archiver._secret = secret
     try:
-        with pytest.raises(AdminError, match=f"^Entries is refused to strangers: {reason}"):
-            archiver.follow(Follower(tmp_path / "c", Schedule(1, 1)), f"127.0.0.1:{port}")
+        refusal = pytest.raises(AdminError, match=f"^Entries is refused to strangers: {reason}")
+        with closing(store), closing(store.lock("c")) as writer, refusal:
+            archiver.follow(Follower(writer, Schedule(1, 1)), f"127.0.0.1:{port}")
     finally:
         server.stop(None)

@@ -3,12 +3,14 @@
 import signal
 import subprocess
 import sys
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 
 from elastickv.admin.client import AdminError
 from elastickv.tools.backups import archiver
+from elastickv.tools.backups.directory_store import DirectoryStore
 from elastickv.tools.backups.follower import Follower, Schedule
 
 NODE = """
@@ -35,8 +37,9 @@ def test_the_stream_ends_when_the_node_is_silent(tmp_path: Path, monkeypatch: py
         try:
             assert node.stdout is not None
             monkeypatch.setattr(Follower, "caught_up", lambda *_: node.send_signal(signal.SIGSTOP))
-            program = archiver.Archiver(tmp_path, [], Schedule(1, 1), str)
-            with pytest.raises(AdminError, match="not reachable"):
-                program.follow(Follower(tmp_path / "c", Schedule(1, 1)), f"127.0.0.1:{int(node.stdout.readline())}")
+            store = DirectoryStore(tmp_path)
+            program = archiver.Archiver(store, [], Schedule(1, 1), lambda: ("c", ""))
+            with closing(store), closing(store.lock("c")) as writer, pytest.raises(AdminError, match="not reachable"):
+                program.follow(Follower(writer, Schedule(1, 1)), f"127.0.0.1:{int(node.stdout.readline())}")
         finally:
             node.kill()

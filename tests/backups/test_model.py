@@ -14,27 +14,29 @@ from unittest import mock
 import pytest
 
 from elastickv.errors import KvError
-from elastickv.files import writing
 from elastickv.kv.hybrid_clock import milliseconds
 from elastickv.metadata import archives
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.codec import Corruption
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.tools.backups import restore_points, restoring
-from elastickv.tools.backups.archive import BACKUP, ENTRIES, timelines
+from elastickv.tools.backups.archive import BACKUP, ENTRIES
 from elastickv.tools.backups.follower import Diverged, Follower, Schedule, Truncated
+from elastickv.tools.backups.locations import open_store
 from tests.kit.clusters.group_cluster import GroupCluster
 from tests.kit.eventually import eventually
 from tests.kit.fakes.clock import OffClock
+from tests.kit.object_storage import BUCKET, Proxy, seaweedfs, use_password
 
 # The log is truncated after every few entries, unless the archive needs them.
 SHORT_LOG = {"log_retain": 1, "snapshot_entries": 1, "flush_interval": 0.01}
 
 
 class World:
-    def __init__(self, root, seed):
+    def __init__(self, root, seed, location=""):
         self.root, self.rng = root, Random(seed)
         self.cluster = GroupCluster(root / "nodes", changes=SHORT_LOG)
+        self.store = open_store(location or str(root / "archive"))
         self.data, self.copied = {}, None
         self.history = []
         """(first, last millisecond, data): between the answer to a change and the request of the next one."""
@@ -105,7 +107,8 @@ class World:
 
     async def stop_archiver(self):
         if self.follower is not None:
-            self.follower.disconnect()
+            self.follower.writer.close()
+            self.store.close()
         self.follower = self.source = None
 
     async def fill_target(self):
@@ -123,9 +126,7 @@ class World:
                 await self.stop_archiver()
 
     async def damage(self):
-        found = [
-            path for each in timelines(self.root / "archive") for _, path in each.files(BACKUP) + each.files(ENTRIES)
-        ]
+        found = [path for each in self.store.timelines() for _, path in each.files(BACKUP) + each.files(ENTRIES)]
         if found:
             with self.rng.choice(found).open("r+b") as file:
                 file.write(bytes(20))
@@ -136,7 +137,7 @@ class World:
         leader = await self.cluster.leader()
         cluster_id = leader.group.replica.data_dir.cluster_id
         if self.follower is None:
-            self.follower = Follower(self.root / "archive" / cluster_id, Schedule(every=0.4, keep=3600))
+            self.follower = Follower(self.store.lock(cluster_id), Schedule(every=0.4, keep=3600))
         follower = self.follower
         nodes = self.rng.sample(list(self.cluster.running.values()), 3)
         if (backup := follower.backup) is not None and not backup.ended:
@@ -187,7 +188,7 @@ class World:
         try:
             await self._barrier(node)
             data = b"".join([part async for part in node.control.backup()])
-            with writing(backup.path) as file:
+            with backup.draft.writing() as file:
                 file.write(data)
             backup.header = BackupReader(io.BytesIO(data), "").header
         except KvError:
@@ -200,7 +201,7 @@ class World:
     def restored(self, unix_ms):
         path = self.root / "restored"
         until = None if unix_ms is None else datetime.fromtimestamp(0, UTC) + timedelta(milliseconds=unix_ms)
-        facts, _ = restoring.restore(str(self.root / "archive"), until, path, "n1", "a:1")
+        facts, _ = restoring.restore(self.store.location, until, path, "n1", "a:1")
         assert unix_ms in (None, facts["restored_unix_ms"])
         with closing(LmdbEngine(path / "state")) as engine:
             data = dict(engine.scan(b"k", b"l"))
@@ -208,7 +209,7 @@ class World:
         return data
 
     def check(self):
-        spans = restore_points.spans(self.root / "archive")
+        spans = restore_points.spans(self.store)
         for span in spans:
             for edge in (span.first_ms, span.last_ms):
                 self.restored(edge)  # raises if it cannot
@@ -222,21 +223,65 @@ class World:
                     self.restored(unix_ms)
 
 
+class BucketWorld(World):
+    def __init__(self, root, seed, server, proxy):
+        super().__init__(root, seed, f"s3:http://127.0.0.1:{proxy.port}/{BUCKET}/model")
+        self.server, self.proxy = server, proxy
+        self.store.prepare()
+
+    async def fill_target(self):
+        """The server refuses all writes after some, or their answers are lost."""
+        calls, fault = iter(range(self.rng.randrange(4))), self.rng.choice([403, "lost"])
+        self.proxy.fault = lambda method, _: fault if method != "GET" and next(calls, None) is None else None
+        try:
+            await self.archive()
+        except OSError:
+            self.proxy.fault = lambda *_: None
+            await self.stop_archiver()
+        self.proxy.fault = lambda *_: None
+
+    async def damage(self):
+        if found := [name for name in self.server.names("model/") if "/entries/" in name or "/backups/" in name]:
+            self.server.write(self.rng.choice(found), bytes(20))
+            self.damaged = True
+
+    async def archive(self):
+        await super().archive()
+        self.follower.writer.clean_up()
+
+
 STEPS = {
-    World.write: 10, World.archive: 10, World.restart: 1, World.kill: 1, World.transfer: 1, World.snapshot: 1,
-    World.set_back: 2, World.stop_archiver: 1, World.fill_target: 1, World.damage: 0.3,
+    "write": 10, "archive": 10, "restart": 1, "kill": 1, "transfer": 1, "snapshot": 1,
+    "set_back": 2, "stop_archiver": 1, "fill_target": 1, "damage": 0.3,
 }  # fmt: skip
+SEEDS = int(os.environ.get("ELASTICKV_ARCHIVE_SEEDS", "3"))
 
 
-@pytest.mark.parametrize("seed", range(int(os.environ.get("ELASTICKV_ARCHIVE_SEEDS", "3"))))
+@pytest.mark.parametrize("seed", range(SEEDS))
 async def test_every_time_that_is_offered_restores_the_data_of_that_time(seed, tmp_path):
-    world = World(tmp_path, seed)
     (tmp_path / "archive").mkdir()
+    await try_random_steps(World(tmp_path, seed), seed, 50)
+
+
+@pytest.mark.e2e
+@pytest.mark.parametrize("seed", range(max(SEEDS // 3, 1)))
+async def test_the_same_in_a_bucket(seed, tmp_path, monkeypatch):
+    use_password(monkeypatch, "password")
+    for name, value in {"save_seconds": 0, "note_seconds": 0, "start": lambda _: None}.items():
+        monkeypatch.setattr(f"elastickv.tools.backups.bucket_writer.BucketWriter.{name}", value)
+    monkeypatch.setattr("elastickv.tools.backups.bucket_writer._MERGE_COUNT", 2)
+    monkeypatch.setattr("botocore.retries.standard.ExponentialBackoff.delay_amount", lambda *_: 0)
+    (tmp_path / "server").mkdir()
+    with seaweedfs(tmp_path / "server") as server, closing(Proxy(server)) as proxy:
+        await try_random_steps(BucketWorld(tmp_path, seed, server, proxy), seed, 25)
+
+
+async def try_random_steps(world, seed, count):
     await world.cluster.start()
     try:
-        for step in [World.write, *Random(seed).choices(list(STEPS), list(STEPS.values()), k=50)]:
-            await step(world)
-            world.done[step.__name__] += 1
+        for step in ["write", *Random(seed).choices(list(STEPS), list(STEPS.values()), k=count)]:
+            await getattr(world, step)()
+            world.done[step] += 1
         await world.stop_archiver()
         end = 0
         for _ in range(10):  # without faults, the archive gets a backup and catches up
@@ -249,7 +294,8 @@ async def test_every_time_that_is_offered_restores_the_data_of_that_time(seed, t
         await world.stop_archiver()
     finally:
         await world.cluster.stop()
-    world.check()
+    with closing(world.store):
+        world.check()
     assert world.done["restored"]
 
 
@@ -285,12 +331,12 @@ async def test_the_archive_continues_when_the_time_is_set_back(new_backup, tmp_p
         for _ in range(3):
             await write()
             await world.archive()
-        headers = [header for header, _ in world.follower.archive.headers()]
+        headers = [header for header, _ in world.follower.writer.timeline.headers()]
         await world.stop_archiver()
     finally:
         await world.cluster.stop()
     assert bool(headers[-1].time_corrections) == new_backup
-    (span,) = restore_points.spans(tmp_path / "archive")
+    (span,) = restore_points.spans(world.store)
     assert span.first_ms <= before[0] < after[0] <= span.last_ms < clock.wall_ms() + 1000
     for unix_ms, data in (before, (corrected_ms - 1, before[1]), (corrected_ms, wrong[1]), after):
         assert world.restored(unix_ms) == data

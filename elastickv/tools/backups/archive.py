@@ -1,12 +1,8 @@
-"""The files of an archive, from which a cluster can be restored to any moment.
+"""The timelines of an archive, from which a cluster can be restored to any moment. A `store` keeps their files:
 
-    <cluster ID>/                    the present timeline of a cluster
-        <index>.backup               the data after the log entry `index` (`storage.backup_file`)
-        <index>.entries              the log entries after the entry `index`, up to the next of these files
-        status.json                  up to which log entry and time everything is archived
-    <cluster ID>.<number>/           its former timelines, with the same files
-    id                               the name under which the cluster knows this archive
-    lock                             locked by the process that writes these files
+    backups     each has the data after a log entry (`storage.backup_file`)
+    entries     each has the log entries after a log entry, up to the next of these files (`storage.log_archive`)
+    status      up to which log entry and time everything is archived
 
 A *timeline* is one history without gaps. It ends when the log of the cluster does not continue it: because the nodes
 were set back to an older copy of their disks, or have deleted entries before they were archived. Archives of format 1
@@ -18,14 +14,12 @@ Times are steady time (`kv.time_corrections`), so they also rise when the cluste
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterator, Sequence
+from abc import ABC, abstractmethod
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, fields
 from itertools import chain, pairwise
-from pathlib import Path
-from typing import Final
-
-import orjson
+from typing import Any, BinaryIO, Final, Literal, Protocol
 
 from elastickv.kv.effects import decode
 from elastickv.kv.hybrid_clock import earliest
@@ -33,19 +27,28 @@ from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
 from elastickv.raft.types import Entry, EntryKind
 from elastickv.storage.backup_file import BackupReader, Header
 from elastickv.storage.codec import Corruption, NewerFormat
-from elastickv.storage.durable import write_file
-from elastickv.storage.log_archive import read_entries
+from elastickv.storage.log_archive import records_in
 
 _log = logging.getLogger(__name__)
 
-BACKUP, ENTRIES, STATUS = ".backup", ".entries", "status.json"
-ID: Final = "id"
-LOCK: Final = "lock"
+BACKUP: Final = ".backup"
+ENTRIES: Final = ".entries"
+
+
+class File(Protocol):
+    """A backup or a file with entries. Its text is its name for messages.
+
+    Reading raises Corruption or FileNotFoundError if it is damaged or gone, and PermissionError or ConnectionError if
+    nothing is known about it."""
+
+    def open(self, mode: Literal["rb"], /) -> BinaryIO: ...
+
+    def unlink(self) -> None: ...
 
 
 @dataclass(frozen=True, slots=True)
 class Status:
-    """Up to where everything is archived (status.json). The files may already contain more."""
+    """Up to where everything is archived. The files may already contain more."""
 
     since: int = 0
     """No log entry is missing between this one and `index`."""
@@ -54,25 +57,32 @@ class Status:
     """The newest time that can be restored, with all writes that were acknowledged before. Until the timeline has a
     backup, it is that of the timeline before."""
 
+    @classmethod
+    def of(cls, record: Mapping[str, Any]) -> Status:
+        return cls(**{field.name: int(record[field.name]) for field in fields(cls) if field.name in record})
 
-class Archive:
-    """The files of one timeline."""
 
-    def __init__(self, directory: Path) -> None:
-        self.directory = directory
-        self.cluster_id, _, number = directory.name.partition(".")
-        self.number = int(number) if number.isdecimal() else 0
-        """0 for the present timeline. Former ones are numbered from 1, the oldest first."""
-        self._damaged: set[Path] = set()
+class Timeline(ABC):
+    def __init__(self, cluster_id: str, location: str, cluster_location: str) -> None:
+        self.cluster_id = cluster_id
+        self.location = location
+        self.cluster_location = cluster_location
+        """A restore accepts both: for this timeline alone, and for all of its cluster."""
+        self._damaged: set[str] = set()
 
-    def files(self, suffix: str) -> list[tuple[int, Path]]:
-        """Return the files with their indexes, in order."""
-        return sorted((int(path.stem), path) for path in self.directory.glob(f"*{suffix}") if path.stem.isdecimal())
+    @abstractmethod
+    def files(self, suffix: str) -> Sequence[tuple[int, File]]:
+        """Return the files of one kind with their indexes, in order."""
 
-    def path(self, index: int, suffix: str) -> Path:
-        return self.directory / f"{index:016}{suffix}"
+    @abstractmethod
+    def status(self) -> Status:
+        """If it is damaged, it is empty. Then only the entries themselves tell how far the timeline reaches."""
 
-    def headers(self) -> list[tuple[Header, Path]]:
+    @abstractmethod
+    def read(self, files: Sequence[Any]) -> Iterator[bytes]:
+        """Yield the content of some of its files with entries. Raises FileNotFoundError."""
+
+    def headers(self) -> list[tuple[Header, File]]:
         """Return all backups, oldest first. Those whose header cannot be read are logged once, and left out."""
         found = []
         for index, path in self.files(BACKUP):
@@ -82,33 +92,29 @@ class Archive:
                 if header.index != index:
                     raise Corruption(f"{path} is damaged: it contains the index {header.index}")
                 found.append((header, path))
-            except (NewerFormat, PermissionError):
+            except (NewerFormat, PermissionError, ConnectionError):
                 raise
             except (Corruption, OSError) as error:
-                if path not in self._damaged:
-                    self._damaged.add(path)
+                if str(path) not in self._damaged:
+                    self._damaged.add(str(path))
                     _log.warning("a backup is not used: %s", error)
         return found
-
-    def note(self, status: Status) -> None:
-        write_file(self.directory / STATUS, orjson.dumps(status))
-
-    def status(self) -> Status:
-        """Without an intact file, only the entries themselves tell how far the timeline reaches."""
-        try:
-            record = orjson.loads((self.directory / STATUS).read_bytes())
-            return Status(**{field.name: int(record[field.name]) for field in fields(Status) if field.name in record})
-        except (FileNotFoundError, ValueError, TypeError):
-            return Status()
 
     def tail(self) -> list[Entry]:
         """Return the last entry with a timestamp, and those after it; nothing when there is none.
 
         A timestamp is unique, unlike an index and a term, which are used again after nodes were set back.
         """
+        with suppress(FileNotFoundError):  # the archiver has just merged files
+            return self._tail()
+        return self._tail()
+
+    def _tail(self) -> list[Entry]:
         tail: list[Entry] = []
-        for _, path in reversed(self.files(ENTRIES)):
-            for entry in reversed([entry for record in read_entries(path) for entry in record.entries]):
+        for _, file in reversed(self.files(ENTRIES)):
+            with file.open("rb") as stream:
+                data = stream.read()
+            for entry in reversed([entry for record in records_in(data) for entry in record.entries]):
                 if tail and entry.index + 1 < tail[0].index:
                     return []
                 if not tail or entry.index < tail[0].index:
@@ -140,21 +146,34 @@ class Archive:
 
     def entries_after(self, index: int) -> Iterator[Sequence[Entry]]:
         """Yield the archived entries after this index, some at a time. Raises Corruption when one is missing."""
+        failed_at = -1
+        while True:
+            try:
+                for entries in self._entries_after(index):
+                    yield entries
+                    index = entries[-1].index
+                return
+            except (Corruption, FileNotFoundError) as error:
+                # The archiver may have merged files since they were listed.
+                if failed_at == index:
+                    raise Corruption(str(error)) from None
+                failed_at = index
+
+    def _entries_after(self, index: int) -> Iterator[Sequence[Entry]]:
         end = self.status().index  # first, because the archive may be growing
         files = self.files(ENTRIES)
-        for number, (_, path) in enumerate(files):
-            if number + 1 < len(files) and files[number + 1][0] <= index:
-                continue
-            for record in read_entries(path):
+        first = max((number for number, (after, _) in enumerate(files) if after <= index), default=0)
+        for data in self.read([file for _, file in files[first:]]):
+            for record in records_in(data):
                 last = record.previous_index + len(record.entries)
                 if last <= index:
                     continue
                 if record.previous_index > index:
-                    raise Corruption(f"{self.directory} lacks the log entries {index + 1} to {record.previous_index}")
+                    raise Corruption(f"{self.location} lacks the log entries {index + 1} to {record.previous_index}")
                 yield record.entries[index - record.previous_index :]
                 index = last
         if index < end:
-            raise Corruption(f"{self.directory} lacks the log entries {index + 1} to {end}")
+            raise Corruption(f"{self.location} lacks the log entries {index + 1} to {end}")
 
     def prune(self, now: float, keep: float) -> None:
         """Delete what is not needed to restore the cluster to each moment of the last `keep` seconds."""
@@ -173,25 +192,3 @@ class Archive:
 def timestamp_of(entry: Entry) -> int:
     """Return the hybrid timestamp of an entry; 0 for those that change no data."""
     return decode(entry.data).timestamp if entry.kind is EntryKind.NORMAL else 0
-
-
-def timelines(path: Path) -> list[Archive]:
-    """Return the timelines in the directory of an archive, of a cluster or of one former timeline, each cluster's from
-    the oldest to the present one."""
-    own = Archive(path.resolve())
-    if not _is_timeline(own):
-        found = [Archive(each) for each in path.iterdir() if each.is_dir()]
-    elif own.number:
-        found = [own]
-    else:
-        found = [own, *former_timelines(own)]
-    return sorted(filter(_is_timeline, found), key=lambda each: (each.cluster_id, not each.number, each.number))
-
-
-def former_timelines(present: Archive) -> list[Archive]:
-    beside = map(Archive, present.directory.parent.glob("*.*"))
-    return [each for each in beside if each.cluster_id == present.cluster_id and each.number]
-
-
-def _is_timeline(archive: Archive) -> bool:
-    return bool(archive.files(BACKUP) or archive.files(ENTRIES) or (archive.directory / STATUS).exists())

@@ -8,7 +8,7 @@ from itertools import chain
 from typing import TYPE_CHECKING, BinaryIO
 
 from elastickv.admin.client import AdminClient, AdminError
-from elastickv.admin.cluster import ask_members, leader_of
+from elastickv.admin.cluster import ask_members, leader_of, own_answers
 from elastickv.pb import raftadmin_pb2 as pb
 from elastickv.storage.backup_file import BackupReader
 
@@ -21,13 +21,15 @@ if TYPE_CHECKING:
 STATUS_SECONDS = 3.0
 
 
-def receive(addresses: Sequence[str], target: BinaryIO, *, timeout: float, secret: str) -> tuple[str, BackupReader]:
+def receive(
+    addresses: Sequence[str], target: BinaryIO, *, timeout: float, secret: str, cluster_id: str = ""
+) -> tuple[str, BackupReader]:
     """Write a backup to `target`. Return the node that sent it, and the reader that has verified it.
 
     Raises AdminError and Corruption.
     """
     reasons = []
-    for report in candidates(ask_members(addresses, STATUS_SECONDS)):
+    for report in candidates(ask_members(addresses, STATUS_SECONDS, cluster_id)):
         with AdminClient(report["address"], timeout, secret) as client:
             parts = client.stream(pb.BackupRequest(), pb.BackupResponse)
             try:
@@ -51,9 +53,11 @@ def record(addresses: Sequence[str], unix_ms: int, secret: str) -> None:
         raise AdminError(f"the backup is verified, but this cannot be recorded: {error}") from None
 
 
-def call_leader(addresses: Sequence[str], request: Message, answer: type[Message], secret: str) -> None:
+def call_leader(
+    addresses: Sequence[str], request: Message, answer: type[Message], secret: str, cluster_id: str = ""
+) -> None:
     """Raises AdminError."""
-    leader = leader_of(ask_members(addresses, STATUS_SECONDS))
+    leader = leader_of(ask_members(addresses, STATUS_SECONDS, cluster_id))
     if leader is None:
         raise AdminError("there is no leader")
     with AdminClient(leader["address"], STATUS_SECONDS, secret) as client:
@@ -62,7 +66,7 @@ def call_leader(addresses: Sequence[str], request: Message, answer: type[Message
 
 def candidates(reports: Sequence[Report]) -> list[Report]:
     """Return the nodes that can create a backup: first the followers, beginning with the most up-to-date one."""
-    working = [report for report in reports if report["reachable"] and not report["problem"] and report["leader_id"]]
+    working = [report for report in own_answers(reports) if not report["problem"] and report["leader_id"]]
     return sorted(working, key=lambda report: (report["state"] == "leader", -report["applied_index"]))
 
 

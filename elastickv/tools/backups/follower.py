@@ -6,23 +6,25 @@ Each connection begins with entries that are archived already. If they are not t
 from __future__ import annotations
 
 import logging
-import os
+import time
 from collections import deque
 from dataclasses import dataclass
-from pathlib import Path
-from typing import BinaryIO, Final
+from typing import Final
 
 from elastickv.admin.client import AdminError
-from elastickv.files import sync_path
 from elastickv.raft.types import Entry
 from elastickv.storage.backup_file import Header
-from elastickv.storage.durable import remove_tree, rename
+from elastickv.storage.codec import Corruption
 from elastickv.storage.log_archive import decode_entries
-from elastickv.tools.backups.archive import BACKUP, ENTRIES, Archive, Status, former_timelines, timestamp_of
+from elastickv.tools.backups.archive import BACKUP, Status, timestamp_of
+from elastickv.tools.backups.store import Draft, Writer
 
 _log = logging.getLogger(__name__)
 
-_FILE_BYTES: Final = 64 << 20
+_UNSAVED_BYTES: Final = 8 << 20
+_OVERDUE_SECONDS: Final = 0.5
+"""Entries are saved when the node has sent all that it has. For a busy one, they wait this much longer."""
+_WHY: Final = "; were the nodes set back to an older copy of their disks?"
 _CHECK_MS: Final = 60_000
 """How often the backups are checked."""
 _FIRST_RETRY_MS: Final = 1000
@@ -38,7 +40,7 @@ class Schedule:
 
 
 class Diverged(AdminError):
-    """The cluster has another history than the archive."""
+    """The timeline cannot be continued, usually because the cluster has another history."""
 
 
 class Truncated(AdminError):
@@ -50,7 +52,7 @@ class NewBackup:
     """A backup that is being made. It may come from another node than the entries, and nodes may be set back meanwhile.
     So it only belongs to the timeline if a connection that was open before it began has got as far as the backup."""
 
-    path: Path
+    draft: Draft
     connection: int
     reached_index: int = 0
     reached_ms: int = 0
@@ -63,19 +65,22 @@ class NewBackup:
 class Follower:
     """All methods raise OSError and KvError when the files cannot be written. They can be called again afterwards."""
 
-    def __init__(self, directory: Path, schedule: Schedule) -> None:
-        """`directory` is that of the cluster in the archive."""
-        directory.mkdir(parents=True, exist_ok=True, mode=0o700)
-        self.archive = Archive(directory)
+    def __init__(self, writer: Writer, schedule: Schedule) -> None:
+        self.writer = writer
         self.backup: NewBackup | None = None
         self._schedule = schedule
-        self._tail = self.archive.tail()
-        self._status = self.archive.status()
+        self._tail = writer.timeline.tail()
+        self._status = writer.timeline.status()
         self._last = self._tail[-1].index if self._tail else 0
         self._expected: deque[Entry] = deque()
         """The entries of `_tail` that the present connection has not confirmed yet."""
         self._connection = 0
-        self._file: BinaryIO | None = None
+        self._unsaved = bytearray()
+        """The records after the entry `_saved`, up to `_last`."""
+        self._saved = self._last
+        self._overdue_at = self._save_at = self._note_at = 0.0
+        self.needs_from = self._tail[0].index if self._tail else 0
+        """The first entry that the nodes must keep; 0 before the timeline has begun."""
         self._newest: Header | None = None
         """The newest backup that the entries continue."""
         self._check_at = 0
@@ -86,13 +91,6 @@ class Follower:
     def restorable_ms(self) -> int:
         return self._status.unix_ms
 
-    @property
-    def needs_from(self) -> int:
-        """The first entry that the nodes must keep; 0 before the timeline has begun."""
-        if self._tail:
-            return self._tail[0].index
-        return self._last + 1 if self._last else 0
-
     def connect(self) -> int:
         """Prepare for a new connection. Return the index after which it has to begin."""
         self.disconnect()
@@ -102,26 +100,24 @@ class Follower:
         return max(self.needs_from - 1, 0)
 
     def disconnect(self) -> None:
+        """Save what has been received. Raises Diverged."""
         self._connection += 1
-        file, self._file = self._file, None
-        if file is not None:
-            file.close()
+        self._save()
+        self.writer.close_entries()
 
     def begin_timeline(self, reason: str) -> None:
         """End the present timeline. It stays if anything can be restored from it."""
         self.disconnect()
-        directory = self.archive.directory
-        if self.archive.files(BACKUP):
-            number = max((each.number for each in former_timelines(self.archive)), default=0) + 1
-            former = directory.with_name(f"{directory.name}.{number}")
-            rename(directory, former)
-            _log.warning("a new timeline begins, because %s; the one before is in %s", reason, former)
-        self._tail, self._last, self._newest, self._check_at = [], 0, None, 0
         if self.backup is not None:
             self.backup.reached_ms = 0
-        directory.mkdir(exist_ok=True, mode=0o700)
-        for _, path in reversed(self.archive.files(ENTRIES)):
-            remove_tree(path)
+        # If one of the next steps fails, `connect` begins again.
+        self._tail, self._newest, self._check_at = [], None, 0
+        self._last = self._saved = self.needs_from = 0
+        if self.writer.timeline.files(BACKUP):
+            former = self.writer.keep_timeline()
+            _log.warning("a new timeline begins, because %s; the one before is in %s", reason, former)
+        else:
+            self.writer.discard_timeline()
         self._note(Status(unix_ms=self._end_of_former_timelines()))
 
     def receive(self, data: bytes) -> None:
@@ -135,47 +131,57 @@ class Follower:
             if self._last:
                 raise Truncated(f"the log no longer has entry {wanted}")
             self._note(Status(record.previous_index, record.previous_index, self._status.unix_ms))
-            self._last = record.previous_index
+            self._last = self._saved = record.previous_index
+            self.needs_from = self._last + 1
         for entry in record.entries[: len(self._expected)]:
             if entry != self._expected.popleft():
-                raise Diverged(f"log entry {entry.index} of the cluster is not the one that was archived")
+                raise Diverged(f"log entry {entry.index} of the cluster is not the one that was archived{_WHY}")
         new = [entry for entry in record.entries if entry.index > self._last]
         if new:
-            self._append(data)
+            if not self._unsaved:
+                self._overdue_at = time.monotonic() + self.writer.save_seconds + _OVERDUE_SECONDS
+            self._unsaved += data
             self._last = new[-1].index
             stamped = next((at for at in reversed(range(len(new))) if timestamp_of(new[at])), None)
             self._tail = new[stamped:] if stamped is not None else self._tail and self._tail + new
+            if len(self._unsaved) >= _UNSAVED_BYTES or time.monotonic() > self._overdue_at:
+                self._save()
 
-    def _append(self, data: bytes) -> None:
-        if self._file is None or self._file.tell() >= _FILE_BYTES:
-            if self._file is not None:
-                self._file.close()
-            for index, path in self.archive.files(ENTRIES):
-                if index >= self._last:
-                    path.unlink()  # it is empty or damaged
-            path = self.archive.path(self._last, ENTRIES)
-            path.touch(mode=0o600)
-            self._file = path.open("wb")
-            sync_path(path.parent)
-        self._file.write(data)
-        self._file.flush()
-        os.fsync(self._file.fileno())
+    def _save(self) -> None:
+        if not self._unsaved:
+            return
+        try:
+            self.writer.append(self._saved, bytes(self._unsaved))
+        except Corruption as error:
+            self._unsaved.clear()
+            self._tail = []
+            raise Diverged(str(error)) from None
+        self._unsaved.clear()
+        self._saved = self._last
+        self.needs_from = self._tail[0].index if self._tail else self._last + 1
 
     def caught_up(self, unix_ms: int) -> NewBackup | None:
         """All writes that were acknowledged before this time have been received. Raises Diverged.
 
         Returns a backup that has to be made now, if one is due."""
         if self._expected:
-            raise Diverged(f"the cluster does not have log entry {self._expected[0].index}, which was archived")
+            raise Diverged(f"the cluster does not have log entry {self._expected[0].index}, which was archived{_WHY}")
+        if self._unsaved:
+            if time.monotonic() < self._save_at:
+                return None
+            self._save()
+            self._save_at = time.monotonic() + self.writer.save_seconds  # also a slow store gets many entries at once
         if self.backup is not None and self.backup.connection == self._connection:
             self.backup.reached_index, self.backup.reached_ms = self._last, unix_ms
         self.settle_backup()
         check = unix_ms >= self._check_at
         if check:
-            continued = [header for header, _ in self.archive.headers() if header.index >= self._status.since]
+            headers = self.writer.timeline.headers()
+            continued = [header for header, _ in headers if header.index >= self._status.since]
             self._newest = continued[-1] if continued else None
-        restorable = unix_ms if self._newest is not None else self._end_of_former_timelines()
-        self._note(Status(self._status.since, self._last, restorable))
+        if check or time.monotonic() >= self._note_at:
+            restorable = unix_ms if self._newest is not None else self._end_of_former_timelines()
+            self._note(Status(self._status.since, self._last, restorable))
         if not check or self.backup is not None:
             return None
         due = self._newest.steady_ms + int(self._schedule.every * 1000) if self._newest is not None else 0
@@ -184,7 +190,7 @@ class Follower:
             self._check_at = min(self._check_at, due)
             return None
         self._backup_began_ms = unix_ms
-        self.backup = NewBackup(self.archive.directory.with_suffix(".next"), self._connection)
+        self.backup = NewBackup(self.writer.draft(), self._connection)
         return self.backup
 
     def settle_backup(self) -> None:
@@ -197,28 +203,22 @@ class Follower:
             self.backup, self._check_at = None, min(self._check_at, self._backup_began_ms + self._retry_ms)
             self._retry_ms = min(2 * self._retry_ms, _CHECK_MS)
         elif (
-            header.cluster_id == self.archive.cluster_id
+            header.cluster_id == self.writer.timeline.cluster_id
             and header.index <= backup.reached_index
             and header.steady_ms <= backup.reached_ms
         ):
             self.backup, self._check_at, self._retry_ms = None, 0, _FIRST_RETRY_MS
-            rename(backup.path, self.archive.path(header.index, BACKUP))
+            backup.draft.add(header.index)
             _log.info("new backup at index %d", header.index)
-            self._prune(header.steady_ms / 1000)
+            self.writer.prune(header.steady_ms / 1000, self._schedule.keep)
         elif backup.connection != self._connection:
             self.backup, self._check_at = None, 0
-            backup.path.unlink(missing_ok=True)
+            backup.draft.discard()
             _log.warning("a backup is repeated, because the connection to the cluster has ended when it began")
 
-    def _prune(self, now: float) -> None:
-        self.archive.prune(now, self._schedule.keep)
-        for former in former_timelines(self.archive):
-            if 0 < former.status().unix_ms / 1000 < now - self._schedule.keep:
-                remove_tree(former.directory)
-
     def _end_of_former_timelines(self) -> int:
-        return max((each.status().unix_ms for each in former_timelines(self.archive)), default=0)
+        return max((each.status().unix_ms for each in self.writer.former_timelines()), default=0)
 
     def _note(self, status: Status) -> None:
-        self.archive.note(status)
-        self._status = status
+        self.writer.note(status)
+        self._status, self._note_at = status, time.monotonic() + self.writer.note_seconds

@@ -8,7 +8,6 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from math import inf
-from pathlib import Path
 from typing import TypeVar
 
 from elastickv.kv.effects import decode
@@ -18,7 +17,8 @@ from elastickv.metadata.events import EVENTS_KEY, Event, events_in
 from elastickv.raft.types import Entry, EntryKind
 from elastickv.storage.backup_file import BackupReader, Header
 from elastickv.storage.codec import Corruption, NewerFormat
-from elastickv.tools.backups.archive import BACKUP, Archive, timelines, timestamp_of
+from elastickv.tools.backups.archive import BACKUP, Timeline, timestamp_of
+from elastickv.tools.backups.store import Store
 
 _log = logging.getLogger(__name__)
 
@@ -33,6 +33,9 @@ class Span:
     directory: str
     first_ms: int
     last_ms: int
+    last_index: int
+    last_term: int
+    """Those of the last log entry."""
     events: list[Event] = field(default_factory=list)
     """The data of one millisecond before `unix_ms` do not contain the event."""
 
@@ -60,21 +63,23 @@ def time_text(unix_ms: int) -> str:
     return f"{time.replace(tzinfo=None).isoformat(' ', 'milliseconds')} UTC"
 
 
-def spans(path: Path) -> list[Span]:
+def spans(store: Store) -> list[Span]:
     """Return what can be restored, the oldest first. This reads all entries, but only the headers of the backups."""
-    return sorted((span for each in timelines(path) for span in _spans_of(each)), key=lambda span: span.first_ms)
+    return sorted((span for each in store.timelines() for span in _spans_of(each)), key=lambda span: span.first_ms)
 
 
-def _spans_of(archive: Archive) -> Iterator[Span]:
+def _spans_of(archive: Timeline) -> Iterator[Span]:
     status, reached, shown = archive.status(), -1, archive.corrections().unix_ms
     for header, _ in archive.headers():
         if header.index < reached:
             continue
-        span = Span(header.cluster_id, str(archive.directory), shown(header.steady_ms), shown(header.steady_ms))
+        first_ms = shown(header.steady_ms)
+        span = Span(header.cluster_id, archive.location, first_ms, first_ms, header.index, header.term)
         reached = header.index + 1
         with suppress(Corruption):
             for entries in archive.entries_after(header.index):
-                reached = entries[-1].index + 1
+                span.last_index, span.last_term = entries[-1].index, entries[-1].term
+                reached = span.last_index + 1
                 span.events += (event for entry in entries for event in _events_of(entry, shown))
                 # The next entry may be of the same millisecond.
                 newest = next(filter(None, map(timestamp_of, reversed(entries))), 0)
@@ -92,15 +97,15 @@ def _events_of(entry: Entry, shown: Callable[[int], int]) -> list[Event]:
     return [event._replace(unix_ms=at) for event in events_in(effects.puts.get(EVENTS_KEY))]
 
 
-def use(path: Path, until_ms: int | None, restore: Callable[[Source], T], cluster_id: str = "") -> T:
+def use(store: Store, until_ms: int | None, restore: Callable[[Source], T], cluster_id: str = "") -> T:
     """Call `restore` with the data of this time, or the newest. If a backup is damaged, repeat it with the one before.
 
     With `cluster_id`, only this cluster counts, and for an earlier time those from which it may have been restored.
     Raises Corruption, which says what can be restored.
     """
-    found = [each for each in timelines(path) if each.files(BACKUP)]
+    found = [each for each in store.timelines() if each.files(BACKUP)]
     if not found:
-        raise Corruption(f"{path} contains no backup")
+        raise Corruption(f"{store.location} contains no backup")
     newest_timestamp = max(each.newest_timestamp() for each in found)
     corrections = {each: each.corrections() for each in found}
     newest = max(corrections.values(), key=lambda one: one.lead_ms)
@@ -109,13 +114,13 @@ def use(path: Path, until_ms: int | None, restore: Callable[[Source], T], cluste
         own = [header.steady_ms for each in found if each.cluster_id == cluster_id for header, _ in each.headers()]
         former = [each for each in suitable if until_ms is not None and _end_of(each, 0) <= min(own, default=inf)]
         suitable = [each for each in suitable if each.cluster_id == cluster_id] or former
-    if len(clusters := {each.cluster_id: each.directory.with_name(each.cluster_id) for each in suitable}) > 1:
-        names = ", ".join(map(str, clusters.values()))
-        raise Corruption(f"{path} contains several clusters; choose one of {names}{_offer(path)}")
+    if len(clusters := {each.cluster_id: each.cluster_location for each in suitable}) > 1:
+        names = ", ".join(clusters.values())
+        raise Corruption(f"{store.location} contains several clusters; choose one of {names}{_offer(store)}")
     problem = (
-        f"{path} has no data of {time_text(until_ms)}"
+        f"{store.location} has no data of {time_text(until_ms)}"
         if until_ms is not None
-        else f"{path} has no intact backup{cluster_id and ' of this cluster'}"
+        else f"{store.location} has no intact backup{cluster_id and ' of this cluster'}"
     )
     for archive in suitable[-1:]:
         steady_ms = _end_of(archive, 0) if until_ms is None else corrections[archive].steady_ms(until_ms)
@@ -134,20 +139,20 @@ def use(path: Path, until_ms: int | None, restore: Callable[[Source], T], cluste
                 if reader is not None and reader.end is not None:
                     break  # the backup is intact, and older ones need the same entries
                 _log.warning("a backup is not used: %s", error)
-    raise Corruption(problem + _offer(path))
+    raise Corruption(problem + _offer(store))
 
 
-def _end_of(archive: Archive, before_ms: int) -> int:
+def _end_of(archive: Timeline, before_ms: int) -> int:
     """Return the newest time of a timeline, in which its last entry counts as this much older."""
     entries = (milliseconds(timestamp_of(entry)) - before_ms for entry in archive.tail())
     return max([archive.status().unix_ms, *entries, *(header.steady_ms for header, _ in archive.headers())])
 
 
-def _covers(archive: Archive, steady_ms: int) -> bool:
+def _covers(archive: Timeline, steady_ms: int) -> bool:
     return any(header.steady_ms <= steady_ms for header, _ in archive.headers()) and steady_ms <= _end_of(archive, 1)
 
 
-def _entries_until(archive: Archive, backup: Header, until_ms: int | None) -> Iterator[Sequence[Entry]]:
+def _entries_until(archive: Timeline, backup: Header, until_ms: int | None) -> Iterator[Sequence[Entry]]:
     try:
         for entries in archive.entries_after(backup.index):
             for number, entry in enumerate(entries):
@@ -161,6 +166,6 @@ def _entries_until(archive: Archive, backup: Header, until_ms: int | None) -> It
             raise
 
 
-def _offer(path: Path) -> str:
-    lines = [f"\n  {time_text(one.first_ms)} to {time_text(one.last_ms)} in {one.directory}" for one in spans(path)]
+def _offer(store: Store) -> str:
+    lines = [f"\n  {time_text(one.first_ms)} to {time_text(one.last_ms)} in {one.directory}" for one in spans(store)]
     return "\nThese times can be restored:" + "".join(lines) if lines else ""

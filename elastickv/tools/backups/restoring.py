@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 import time
 from collections.abc import Callable
+from contextlib import closing
 from dataclasses import asdict
 from datetime import datetime
 from pathlib import Path
@@ -13,6 +14,7 @@ from typing import Any, TypeVar
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.codec import Corruption
 from elastickv.tools.backups import directories, restore_points
+from elastickv.tools.backups.locations import is_archive, open_store
 from elastickv.tools.backups.restore_points import Source, time_text
 
 T = TypeVar("T")
@@ -24,8 +26,9 @@ _MOST_EVENTS = 50
 
 def with_source(file: str, until_ms: int | None, work: Callable[[Source], T], cluster_id: str = "") -> T:
     """Call `work` with a backup, standard input ("-") or the data of an archive."""
-    if Path(file).is_dir():
-        return restore_points.use(Path(file), until_ms, work, cluster_id)
+    if is_archive(file):
+        with closing(open_store(file)) as store:
+            return restore_points.use(store, until_ms, work, cluster_id)
     with sys.stdin.buffer if file == "-" else Path(file).open("rb") as stream:
         reader = BackupReader(stream, "the backup" if file == "-" else file)
         return work(Source(reader, None, reader.header.unix_ms, reader.header.index))
@@ -68,11 +71,12 @@ def restore(file: str, until: datetime | None, path: Path, node_id: str, address
     return {**asdict(made), **asdict(end), **facts}, "\n".join(lines)
 
 
-def overview(path: Path) -> Result:
+def overview(location: str) -> Result:
     """Describe what an archive can restore. Raises Corruption when that is nothing."""
-    spans = restore_points.spans(path)
+    with closing(open_store(location)) as store:
+        spans = restore_points.spans(store)
     if not spans:
-        raise Corruption(f"{path} contains no backup")
+        raise Corruption(f"{location} contains no backup")
     lines = []
     for span in spans:
         lines.append(f"{time_text(span.first_ms)} to {time_text(span.last_ms)}: cluster {span.cluster_id}")

@@ -59,8 +59,9 @@ argument_specs:
         type: str
         default: ""
         description: >-
-          Directory in which every change is archived, so that the data of any second can be restored. It should be on a file system that
-          all machines share and that does not fail with them, such as NFS. If empty, there is no archive.
+          Where every change is archived, so that the data of any second can be restored. Either in object storage, such as
+          C(s3:https://s3.example.com/backups/archive), with the password and the environment of the backups; or in a directory on a file
+          system that all machines share and that does not fail with them, such as NFS. If empty, there is no archive.
       elastickv_backup_archive_seconds:
         type: int
         default: 900

@@ -6,12 +6,38 @@
     owner: "{{ elastickv_user_id }}"
     group: "{{ elastickv_user_id }}"
     mode: "0700"
-  when: elastickv_backup_archive_path | length > 0
+  when: elastickv_backup_archive_path | length > 0 and not _elastickv_archive_in_bucket
 
-# The container that has locked the directory archives the changes. The others wait until it fails.
+- name: Look at the container that archives
+  community.docker.docker_container_info:
+    name: "{{ elastickv_container_name }}-archive"
+  register: __elastickv_backup_archiver
+
+- name: Give the machine access to the bucket
+  ansible.builtin.include_tasks: archive_bucket.yml
+  when: _elastickv_archive_in_bucket
+
+# The container is removed last, because it shows that this is still to be done.
+- name: End the archive
+  when: not elastickv_backup_archive_path and __elastickv_backup_archiver.exists and not ansible_check_mode
+  block:
+    - name: Stop the container that archives
+      community.docker.docker_container:
+        name: "{{ elastickv_container_name }}-archive"
+        state: stopped
+
+    - name: Tell the cluster that it has no archive any more
+      ansible.builtin.command:
+        argv: [docker, exec, "{{ elastickv_container_name }}", /app, archive, --forget]
+      changed_when: true
+
+# The container that has the lock archives the changes. The others wait until it fails.
 - name: Start or remove the container that archives every change
   vars:
     __elastickv_backup_tls: "{{ _elastickv_tls_mode != 'off' }}"
+    __elastickv_backup_place: >-
+      {{ _elastickv_archive_files ~ ':/run/archive:ro' if _elastickv_archive_in_bucket else elastickv_backup_archive_path ~ ':/archive' }}
+    __elastickv_backup_written: "{{ __elastickv_backup_access.files | map(attribute='mtime') | list if _elastickv_archive_in_bucket else [] }}"
   community.docker.docker_container:
     name: "{{ elastickv_container_name }}-archive"
     image: "{{ elastickv_image }}"
@@ -27,19 +53,23 @@
     log_driver: "{{ elastickv_node_log_driver }}"
     log_options: "{{ elastickv_node_log_options }}"
     volumes: >-
-      {{ [elastickv_backup_archive_path ~ ':/archive', elastickv_data_path ~ ':/var/lib/elastickv:ro']
+      {{ [__elastickv_backup_place, elastickv_data_path ~ ':/var/lib/elastickv:ro']
       + ([_elastickv_tls_path ~ ':/run/tls:ro'] if __elastickv_backup_tls else []) }}
     env: "{{ _elastickv_node | elastickv.cluster.elastickv_tls_environment if __elastickv_backup_tls else {} }}"
-    command: [archive, /archive, --address, "{{ _elastickv_addresses.values() | join(',') }}", --keep, "{{ elastickv_backup_archive_days | int * 24 }}h"]
+    env_file: "{{ _elastickv_archive_files ~ '/environment' if __elastickv_backup_written else omit }}"
+    # It reads its password and keys when it starts, so it is replaced if they are newer.
+    labels: "{{ {'org.elastickv.access': __elastickv_backup_written | max | string} if __elastickv_backup_written else omit }}"
+    command:
+      - archive
+      - "{{ elastickv_backup_archive_path | trim if _elastickv_archive_in_bucket else '/archive' }}"
+      - --address
+      - "{{ _elastickv_addresses.values() | join(',') }}"
+      - --keep
+      - "{{ elastickv_backup_archive_days | int * 24 }}h"
     command_handling: correct
     comparisons: {volumes: strict}
-  register: __elastickv_backup_archiver
 
-- name: Tell the cluster that it has no archive any more
-  ansible.builtin.command:
-    argv: [docker, exec, "{{ elastickv_container_name }}", /app, archive, --forget]
-  changed_when: true
-  when:
-    - not elastickv_backup_archive_path
-    - __elastickv_backup_archiver is changed
-    - not ansible_check_mode
+- name: Remove the password and the access keys of a former archive
+  elastickv.cluster.elastickv_files:
+    files: [{path: "{{ _elastickv_archive_files }}", state: absent}]
+  when: not _elastickv_archive_in_bucket

@@ -1,0 +1,101 @@
+"""An archive in a bucket: opens its key, finds its timelines, and decides when its lock has expired."""
+
+from __future__ import annotations
+
+import re
+import secrets
+import time
+from collections.abc import Mapping
+from functools import partial
+from typing import Final
+
+from elastickv.config import UsageError
+from elastickv.tools.backups import encryption
+from elastickv.tools.backups.bucket_timeline import CLUSTERS, BucketTimeline, Head, read_head, timeline_numbers
+from elastickv.tools.backups.bucket_writer import BucketWriter
+from elastickv.tools.backups.encryption import KEY, Encrypted
+from elastickv.tools.backups.s3 import Location, Objects
+from elastickv.tools.backups.store import Displaced
+
+_LOCK_SECONDS: Final = 15.0
+"""The lock has expired when another process has seen the same head for this time."""
+_PART_OF_ARCHIVE: Final = re.compile(rf"(.*?)(?:/{CLUSTERS}([0-9a-f]{{32}})(?:/(\d+))?)?/*", re.DOTALL)
+
+
+class BucketStore:
+    """For reading, the location may also be that of a cluster, or of one timeline."""
+
+    poll_seconds = 3.0
+
+    def __init__(self, location: str, environment: Mapping[str, str]) -> None:
+        """Raises UsageError."""
+        found = _PART_OF_ARCHIVE.fullmatch(location)
+        assert found is not None
+        root, self._only_cluster, self._only_number = found.groups("")
+        self.location = location
+        parsed, self._passwords = Location.parse(root), encryption.passwords_in(environment)
+        self._objects = Objects(parsed, root, environment)
+        self._opened: Encrypted | None = None
+        self._name = secrets.token_hex(16)
+        self._seen = ("", 0.0)
+        """The version of the head of another process, and since when it has not changed."""
+
+    def timelines(self) -> list[BucketTimeline]:
+        bucket = self._open()
+
+        def head(cluster_id: str) -> Head:
+            return read_head(bucket, cluster_id)[0]
+
+        return [
+            BucketTimeline(bucket, cluster_id, number, partial(head, cluster_id))
+            for cluster_id in ([self._only_cluster] if self._only_cluster else sorted(self._objects.folders(CLUSTERS)))
+            for number in timeline_numbers(bucket, cluster_id)
+            if self._only_number in ("", str(number))
+        ]
+
+    def prepare(self) -> str:
+        if self._only_cluster:
+            raise UsageError(f"{self.location} is a part of the archive {self._objects.text}; name that")
+        is_used = self._objects.folders(CLUSTERS)  # before the key, because another process may create both
+        self._objects.try_writing()
+        try:
+            return self._open().fingerprint
+        except FileNotFoundError:
+            if is_used:
+                raise FileNotFoundError(
+                    f"{self._objects.text} has lost its {KEY}; bring it back, or use another prefix"
+                ) from None
+        encryption.create_key(self._objects, self._passwords[0])
+        return self._open().fingerprint
+
+    def lock(self, cluster_id: str) -> BucketWriter | None:
+        bucket = self._open()
+        head, version = read_head(bucket, cluster_id)
+        if head.writer not in ("", self._name):
+            if version != self._seen[0]:
+                self._seen = version, time.monotonic()
+            if time.monotonic() < self._seen[1] + _LOCK_SECONDS:
+                return None
+        if bucket.key_has_changed() and not head.statuses:  # the bucket may have been emptied and used again
+            self._opened = None
+            return None
+        try:
+            writer = BucketWriter(bucket, cluster_id, Head(self._name, head.statuses), version)
+        except Displaced:
+            return None
+        writer.start()
+        return writer
+
+    def change_password(self) -> bool:
+        return encryption.change_password(self._objects, self._passwords)
+
+    def close(self) -> None:
+        self._objects.close()
+
+    def _open(self) -> Encrypted:
+        if self._opened is None:
+            try:
+                self._opened = Encrypted(self._objects, self._passwords)
+            except FileNotFoundError:
+                raise FileNotFoundError(f"{self._objects.text} is not an archive: it has no {KEY}") from None
+        return self._opened

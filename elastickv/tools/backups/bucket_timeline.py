@@ -1,0 +1,177 @@
+"""Reads the objects of an archive in a bucket. All are encrypted (`encryption`), and only `head` is ever replaced.
+
+key.age
+clusters/<cluster ID>/
+    head                         JSON: which process has the lock, and the status of each timeline
+    <number>/                    a timeline; the present one has the highest number
+        entries/<index>          the log entries after the entry `index`
+        entries/<index>-<last>   several of these objects in one, which replaces them
+        backups/<index>-<draft>  the number of parts, a line feed, and the first bytes of a backup
+        parts/<draft>/<number>   the rest of it
+"""
+
+from __future__ import annotations
+
+import io
+import re
+from collections.abc import Callable, Generator, Iterator, Sequence
+from contextlib import closing
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, BinaryIO, Final, Literal
+
+import orjson
+
+from elastickv.storage.codec import Corruption, load_object
+from elastickv.tools.backups.archive import BACKUP, Status, Timeline
+from elastickv.tools.backups.encryption import Encrypted
+from elastickv.tools.backups.s3 import Listed
+
+if TYPE_CHECKING:
+    from _typeshed import WriteableBuffer
+
+CLUSTERS: Final = "clusters/"
+PART_BYTES: Final = 8 << 20
+_FORMAT_VERSION: Final = 3
+
+
+@dataclass(frozen=True, slots=True)
+class Head:
+    writer: str = ""
+    """Empty if no process has the lock."""
+    statuses: dict[int, Status] = field(default_factory=dict)
+
+    def encode(self) -> bytes:
+        record = {"version": _FORMAT_VERSION, "writer": self.writer, "timelines": self.statuses}
+        return orjson.dumps(record, option=orjson.OPT_NON_STR_KEYS)
+
+
+def read_head(bucket: Encrypted, cluster_id: str) -> tuple[Head, str]:
+    """Return the head and its version, which is empty if there is none. Raises NewerFormat."""
+    name = f"{CLUSTERS}{cluster_id}/head"
+    try:
+        data, version = bucket.get(name)
+    except FileNotFoundError:
+        return Head(), ""
+    if data is None:
+        return Head("unknown"), version
+    record = load_object(data, f"{bucket.objects.text}/{name}")
+    return Head(record["writer"], {int(key): Status.of(one) for key, one in record["timelines"].items()}), version
+
+
+def timeline_numbers(bucket: Encrypted, cluster_id: str) -> list[int]:
+    """Return those of the timelines that have objects."""
+    return sorted(int(name) for name in bucket.objects.folders(f"{CLUSTERS}{cluster_id}/") if name.isdecimal())
+
+
+@dataclass(frozen=True, slots=True)
+class Entries:
+    bucket: Encrypted
+    listed: Listed
+    after: int
+    last: int
+    """0 unless it was merged."""
+
+    def __str__(self) -> str:
+        return f"{self.bucket.objects.text}/{self.listed.name}"
+
+    def open(self, _: Literal["rb"], /) -> BinaryIO:
+        return io.BytesIO(self.bucket.get(self.listed.name)[0] or b"")
+
+    def unlink(self) -> None:
+        self.bucket.objects.delete(self.listed.name)
+
+
+@dataclass(frozen=True, slots=True)
+class Backup:
+    bucket: Encrypted
+    name: str
+    parts: str
+    """The folder of its parts."""
+
+    def __str__(self) -> str:
+        return f"{self.bucket.objects.text}/{self.name}"
+
+    def open(self, _: Literal["rb"], /) -> BinaryIO:
+        return io.BufferedReader(_Joined(self._contents()), 1 << 20)
+
+    def _contents(self) -> Generator[bytes, None, None]:
+        """Those who only read the header fetch no part."""
+        try:
+            count, _, beginning = self.bucket.read(self.name).partition(b"\n")
+            yield beginning
+            parts = (Listed(f"{self.parts}{number:08}", PART_BYTES, 0) for number in range(int(count)))
+            with closing(self.bucket.get_all(parts)) as contents:
+                for content in contents:
+                    if content is None:
+                        raise Corruption(f"{self} is damaged: one of its parts cannot be decrypted")
+                    yield content
+        except FileNotFoundError as error:
+            raise Corruption(f"{self} is incomplete: {error}") from None
+
+    def unlink(self) -> None:
+        self.bucket.objects.delete(self.name)
+        for part in self.bucket.objects.below(self.parts):
+            self.bucket.objects.delete(part.name)
+
+
+class _Joined(io.RawIOBase):
+    def __init__(self, parts: Generator[bytes, None, None]) -> None:
+        self._parts = parts
+        self._rest = memoryview(b"")
+
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: WriteableBuffer) -> int:
+        self._rest = self._rest or memoryview(next(self._parts, b""))
+        space = memoryview(buffer).cast("B")
+        size = min(len(space), len(self._rest))
+        space[:size] = self._rest[:size]
+        self._rest = self._rest[size:]
+        return size
+
+    def close(self) -> None:
+        self._parts.close()
+        super().close()
+
+
+class BucketTimeline(Timeline):
+    def __init__(self, bucket: Encrypted, cluster_id: str, number: int, head: Callable[[], Head]) -> None:
+        cluster_location = f"{bucket.objects.text}/{CLUSTERS}{cluster_id}"
+        super().__init__(cluster_id, f"{cluster_location}/{number}", cluster_location)
+        self.number = number
+        self.folder = f"{CLUSTERS}{cluster_id}/{number}/"
+        self._bucket = bucket
+        self._head = head
+
+    def files(self, suffix: str) -> Sequence[tuple[int, Backup | Entries]]:
+        return self.backups() if suffix == BACKUP else [(one.after, one) for one in self.entries()[0]]
+
+    def backups(self) -> list[tuple[int, Backup]]:
+        return [
+            (int(found[1]), Backup(self._bucket, one.name, f"{self.folder}parts/{found[2]}/"))
+            for one, found in self._named("backups/", r"(\d+)-(\w+)")
+        ]
+
+    def entries(self) -> tuple[list[Entries], list[Entries]]:
+        """Return the objects that count, and those that a merged one has replaced."""
+        named = self._named("entries/", r"(\d+)(?:-(\d+))?")
+        found = [Entries(self._bucket, one, int(name[1]), int(name[2] or 0)) for one, name in named]
+        valid: list[Entries] = []
+        replaced: list[Entries] = []
+        merged_to = 0
+        for one in sorted(found, key=lambda one: (one.after, -one.last)):
+            (replaced if max(one.after + 1, one.last) <= merged_to else valid).append(one)
+            merged_to = max(merged_to, one.last)
+        return valid, replaced
+
+    def status(self) -> Status:
+        return self._head().statuses.get(self.number, Status())
+
+    def read(self, files: Sequence[Entries]) -> Iterator[bytes]:
+        with closing(self._bucket.get_all(file.listed for file in files)) as contents:
+            yield from (content or b"" for content in contents)
+
+    def _named(self, folder: str, pattern: str) -> list[tuple[Listed, re.Match[str]]]:
+        listed = sorted(self._bucket.objects.below(self.folder + folder), key=lambda one: one.name)
+        return [(one, found) for one in listed if (found := re.fullmatch(pattern, one.name.rpartition("/")[2]))]

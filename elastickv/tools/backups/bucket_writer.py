@@ -1,0 +1,268 @@
+"""Writes the timelines of one cluster to a bucket (`bucket_timeline`).
+
+A process that has lost the lock may not know this yet, and its requests may arrive late. So nothing depends on clocks:
+`head` is only replaced if it is still the one that the process wrote, and the object with the entries after an index
+is only created if there is none. What else it writes or deletes is right for every process.
+"""
+
+from __future__ import annotations
+
+import io
+import logging
+import secrets
+import threading
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from functools import partial
+from itertools import pairwise
+from typing import TYPE_CHECKING, BinaryIO, Final, cast
+
+from elastickv.errors import KvError
+from elastickv.storage.log_archive import records_in
+from elastickv.tools.backups.archive import Status
+from elastickv.tools.backups.bucket_timeline import (
+    CLUSTERS,
+    PART_BYTES,
+    BucketTimeline,
+    Entries,
+    Head,
+    read_head,
+    timeline_numbers,
+)
+from elastickv.tools.backups.encryption import Encrypted, patiently
+from elastickv.tools.backups.s3 import Conflict
+from elastickv.tools.backups.store import Displaced, Writer
+
+if TYPE_CHECKING:
+    from _typeshed import ReadableBuffer
+
+_log = logging.getLogger(__name__)
+
+_RENEW_SECONDS: Final = 7.0
+"""Usually, the status renews the lock before this time."""
+_KEY_SECONDS: Final = 60.0
+"""How often it is checked that the key exists."""
+_BEGINNING_BYTES: Final = 4096
+_MERGE_COUNT: Final = 256
+_SMALL_BYTES: Final = 1 << 20
+_ABANDONED_SECONDS: Final = 12 * 3600.0
+"""Twice the time after which an archiver gives up a backup."""
+
+
+class BucketWriter(Writer):
+    timeline: BucketTimeline
+    save_seconds = 1.0
+    note_seconds = 5.0
+
+    def __init__(self, bucket: Encrypted, cluster_id: str, head: Head, version: str) -> None:
+        """Take the lock by replacing this version of the head. Raises Displaced."""
+        self._bucket, self._cluster_id = bucket, cluster_id
+        self._head, self._version = head, version
+        self._changing = threading.RLock()
+        self._written_at = self._key_seen_at = time.monotonic()
+        self._closed = threading.Event()
+        self._pruning: tuple[float, float] | None = None
+        self._unmerged = _MERGE_COUNT  # the process before may have left some
+        self._write_head(head)
+        # An earlier head may have been damaged.
+        known = dict.fromkeys(timeline_numbers(bucket, cluster_id), Status()) | head.statuses
+        self._head = Head(head.writer, known)
+        self.timeline = self._timeline(max(known, default=0))
+
+    def start(self) -> None:
+        """Renew the lock and clean up in the background, so that neither waits for the other, nor entries for them."""
+        for task in (self._renew, self.clean_up):
+            threading.Thread(target=self._repeat, args=(task,), name="bucket", daemon=True).start()
+
+    def former_timelines(self) -> list[BucketTimeline]:
+        return [self._timeline(number) for number in sorted(self._head.statuses) if number < self.timeline.number]
+
+    def keep_timeline(self) -> str:
+        former = self.timeline
+        self._set_status(former.number + 1, Status())
+        self.timeline = self._timeline(former.number + 1)
+        return former.location
+
+    def discard_timeline(self) -> None:
+        former = self.timeline
+        self.keep_timeline()  # late requests of another process must not reach the new one
+        self.remove(former)
+
+    def remove(self, former: BucketTimeline) -> None:
+        for one in self._bucket.objects.below(former.folder):
+            self._bucket.objects.delete(one.name)
+        if former.number in self._head.statuses:
+            self._set_status(former.number, None)
+
+    def append(self, after: int, records: bytes) -> None:
+        self._renew()
+        name = f"{self.timeline.folder}entries/{after:016}"
+        try:
+            self._bucket.put(name, records, "")
+        except Conflict as error:
+            if self._bucket.read(name) != records:
+                raise Displaced(str(error)) from None
+        self._unmerged += 1
+
+    def close_entries(self) -> None:
+        """Each object is complete."""
+
+    def note(self, status: Status) -> None:
+        if time.monotonic() > self._key_seen_at + _KEY_SECONDS:
+            self._bucket.key_has_changed()
+            self._key_seen_at = time.monotonic()
+        self._set_status(self.timeline.number, status)
+
+    def draft(self) -> _Draft:
+        return _Draft(self._bucket, self.timeline.folder, self._closed)
+
+    def prune(self, now: float, keep: float) -> None:
+        self._pruning = now, keep  # thousands of requests
+
+    def close(self) -> None:
+        with self._changing, suppress(OSError, KvError):  # otherwise, the lock expires
+            self._write_head(Head("", self._head.statuses))
+        self._closed.set()
+
+    def clean_up(self) -> None:
+        """Do what is due: merge small objects, and delete old ones."""
+        if self._unmerged >= _MERGE_COUNT:
+            self._unmerged = 0
+            self._merge(self.timeline)
+        if (pruning := self._pruning) is not None:
+            self._pruning = None
+            super().prune(*pruning)
+            self._remove_abandoned_drafts(self.timeline)
+
+    def _timeline(self, number: int) -> BucketTimeline:
+        return BucketTimeline(self._bucket, self._cluster_id, number, lambda: self._head)
+
+    def _repeat(self, task: Callable[[], None]) -> None:
+        problem = ""
+        while not self._closed.wait(1):
+            try:
+                task()
+            except (OSError, KvError) as error:
+                if str(error) != problem and not self._closed.is_set():
+                    problem = str(error)
+                    _log.warning("the archive is not maintained: %s", error)
+
+    # the head
+
+    def _renew(self) -> None:
+        with self._changing:
+            if self._closed.is_set() or time.monotonic() > self._written_at + _RENEW_SECONDS:
+                self._write_head(self._head)
+
+    def _set_status(self, number: int, status: Status | None) -> None:
+        with self._changing:
+            statuses = {key: one for key, one in (self._head.statuses | {number: status}).items() if one is not None}
+            self._write_head(Head(self._head.writer, statuses))
+
+    def _write_head(self, head: Head) -> None:
+        for _ in range(3):
+            if self._closed.is_set():
+                break
+            began = time.monotonic()
+            try:
+                self._version = self._bucket.put(f"{CLUSTERS}{self._cluster_id}/head", head.encode(), self._version)
+            except Conflict:
+                found, self._version = read_head(self._bucket, self._cluster_id)
+                if found.writer != self._head.writer:  # otherwise, only the answer to a request was lost
+                    break
+            else:
+                self._head, self._written_at = head, began
+                if not head.writer:
+                    self._closed.set()
+                return
+        self._closed.set()
+        raise Displaced(f"another process has taken over the archive of cluster {self._cluster_id}")
+
+    # cleaning up
+
+    def _merge(self, timeline: BucketTimeline) -> None:
+        valid, replaced = timeline.entries()
+        for one in replaced:
+            one.unlink()
+        for group, last in _groups(valid):
+            contents = list(timeline.read(group))
+            ends = [max((r.previous_index + len(r.entries) for r in records_in(data)), default=0) for data in contents]
+            if self._closed.is_set() or ends != [*(one.after for one in group[1:]), last]:
+                continue  # one is damaged or missing
+            self._bucket.put(f"{timeline.folder}entries/{group[0].after:016}-{last:016}", b"".join(contents))
+            for one in group:
+                one.unlink()
+
+    def _remove_abandoned_drafts(self, timeline: BucketTimeline) -> None:
+        parts = self._bucket.objects.below(f"{timeline.folder}parts/")  # first, because a backup may be added
+        used = tuple(backup.parts for _, backup in timeline.backups())
+        newest = max((part.modified for part in parts), default=0)
+        for part in parts:
+            if part.modified < newest - _ABANDONED_SECONDS and not part.name.startswith(used):
+                self._bucket.objects.delete(part.name)
+
+
+def _groups(objects: Sequence[Entries]) -> Iterator[tuple[list[Entries], int]]:
+    """Yield small objects that follow each other and will not become more, with their last entry."""
+
+    def is_small(one: Entries) -> bool:
+        return not one.last and one.listed.size < _SMALL_BYTES
+
+    group: list[Entries] = []
+    for one, following in pairwise(objects):
+        if not is_small(one):
+            continue
+        group.append(one)
+        is_full = len(group) >= _MERGE_COUNT or sum(each.listed.size for each in group) >= PART_BYTES
+        if is_full or not is_small(following):
+            if len(group) > 1:
+                yield group, following.after
+            group = []
+
+
+class _Draft(io.RawIOBase):
+    """Each part is an object. Unlike those of a multipart upload, they need no name before the backup is complete."""
+
+    def __init__(self, bucket: Encrypted, folder: str, ended: threading.Event) -> None:
+        self._bucket, self._folder, self._ended = bucket, folder, ended
+        self._name = f"{time.time_ns():016x}{secrets.token_hex(4)}"
+        self._beginning = b""
+        self._rest = bytearray()
+        self._parts = 0
+
+    @contextmanager
+    def writing(self) -> Iterator[BinaryIO]:
+        try:
+            yield cast(BinaryIO, self)
+            if self._rest:
+                self._upload()
+        except BaseException:
+            with suppress(OSError):
+                self.discard()
+            raise
+
+    def write(self, data: ReadableBuffer) -> int:
+        if self._ended.is_set():
+            raise Displaced("this process no longer has the lock of the archive")
+        view = memoryview(data)
+        missing = _BEGINNING_BYTES - len(self._beginning)
+        self._beginning += view[:missing]
+        self._rest += view[missing:]
+        while len(self._rest) >= PART_BYTES:
+            self._upload()
+        return len(view)
+
+    def add(self, index: int) -> None:
+        content = b"%d\n%s" % (self._parts, self._beginning)
+        self._bucket.put(f"{self._folder}backups/{index:016}-{self._name}", content)
+
+    def discard(self) -> None:
+        for part in self._bucket.objects.below(f"{self._folder}parts/{self._name}/"):
+            self._bucket.objects.delete(part.name)
+
+    def _upload(self) -> None:
+        name = f"{self._folder}parts/{self._name}/{self._parts:08}"
+        patiently(partial(self._bucket.put, name, bytes(self._rest[:PART_BYTES])), self._ended)
+        del self._rest[:PART_BYTES]
+        self._parts += 1

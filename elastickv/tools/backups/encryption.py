@@ -1,0 +1,144 @@
+"""Encrypts the objects of a bucket with age (https://age-encryption.org/v1).
+
+`key.age` is an identity file of age, which is encrypted with the password. All other objects are encrypted for this
+identity. Its public key is stored nowhere, so only those who know the password can write an object that it opens. The
+first line of an object's plain text is its name, so none can take the place of another.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import threading
+import time
+from collections import deque
+from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
+from typing import Final, TypeVar
+
+import pyrage
+
+from elastickv.config import UsageError, secret_files
+from elastickv.storage.codec import Corruption
+from elastickv.tools.backups.s3 import CONNECTIONS, Conflict, Listed, Objects
+
+T = TypeVar("T")
+
+KEY: Final = "key.age"
+_PASSWORD: Final = "ELASTICKV_ARCHIVE_PASSWORD"
+_AHEAD_BYTES: Final = 32 << 20
+_PATIENCE_SECONDS: Final = 60.0
+"""A long transfer goes on if the server is back within this time."""
+
+
+def passwords_in(environment: Mapping[str, str]) -> list[str]:
+    """Return the password, and those that the archive may still have. Raises UsageError."""
+    text, file = environment.get(_PASSWORD, "").strip(), environment.get(f"{_PASSWORD}_FILE", "")
+    if bool(text) == bool(file):
+        raise UsageError(f"an archive in object storage is encrypted: set either {_PASSWORD}_FILE or {_PASSWORD}")
+    try:
+        return [text] if text else secret_files.passwords(Path(file))[0]
+    except ValueError as error:
+        raise UsageError(f'invalid value "{file}" for {_PASSWORD}_FILE: {error}') from None
+
+
+def create_key(objects: Objects, password: str) -> None:
+    """If another process does this at the same time, one of both keys stays."""
+    with suppress(Conflict):
+        identity = f"{pyrage.x25519.Identity.generate()}\n".encode()
+        objects.put(KEY, pyrage.passphrase.encrypt(identity, password), "")
+
+
+def change_password(objects: Objects, passwords: Sequence[str]) -> bool:
+    """Return whether the first password did not open the key before."""
+    changed = False
+    while True:
+        data, version = objects.get(KEY)
+        identity, password = _open_key(objects, data, passwords)
+        if password == passwords[0]:
+            return changed
+        changed = True
+        with suppress(Conflict):
+            objects.put(KEY, pyrage.passphrase.encrypt(identity, passwords[0]), version)
+
+
+def _open_key(objects: Objects, data: bytes, passwords: Sequence[str]) -> tuple[bytes, str]:
+    for password in passwords:
+        # age refuses a key that takes much longer than a second. It measures this, so a busy moment can mislead it.
+        for _ in range(5):
+            try:
+                return pyrage.passphrase.decrypt(data, password), password
+            except pyrage.DecryptError as error:
+                reason = str(error).partition("\n")[0]
+            if not reason.startswith("Excessive work"):
+                break
+        else:
+            raise PermissionError(f"this machine is too slow or too busy to open {objects.text}/{KEY}: {reason}")
+        if reason != "Decryption failed":
+            raise PermissionError(f"{objects.text}/{KEY} is damaged: {reason}")
+    raise PermissionError(f"the password does not open the archive {objects.text}")
+
+
+class Encrypted:
+    """The objects of a bucket in plain text. Threads may share this."""
+
+    def __init__(self, objects: Objects, passwords: Sequence[str]) -> None:
+        """Raises FileNotFoundError if there is no key."""
+        self.objects = objects
+        self._key, _ = objects.get(KEY)
+        identity, _ = _open_key(objects, self._key, passwords)
+        self._identity = pyrage.x25519.Identity.from_str(identity.decode().strip())
+        self._recipient = self._identity.to_public()
+        self.fingerprint = hashlib.sha256(str(self._recipient).encode()).hexdigest()[:16]
+
+    def key_has_changed(self) -> bool:
+        """It does with the password. Raises FileNotFoundError if it is gone, because nothing can be restored then."""
+        return self.objects.get(KEY)[0] != self._key
+
+    def get(self, name: str) -> tuple[bytes | None, str]:
+        """Return the content, or None if it is damaged, and the version."""
+        data, version = self.objects.get(name)
+        try:
+            own_name, _, content = pyrage.decrypt(data, [self._identity]).partition(b"\n")
+        except pyrage.DecryptError:
+            return None, version
+        return content if own_name == name.encode() else None, version
+
+    def read(self, name: str) -> bytes:
+        """Raises Corruption."""
+        content, _ = self.get(name)
+        if content is None:
+            raise Corruption(f"{self.objects.text}/{name} is damaged: it cannot be decrypted")
+        return content
+
+    def put(self, name: str, content: bytes, replaces: str | None = None) -> str:
+        """See `Objects.put`."""
+        return self.objects.put(name, pyrage.encrypt(b"%s\n%s" % (name.encode(), content), [self._recipient]), replaces)
+
+    def get_all(self, wanted: Iterable[Listed]) -> Generator[bytes | None, None, None]:
+        """Yield the contents in order, and fetch the next ones meanwhile."""
+        ahead: deque[tuple[Future[tuple[bytes | None, str]], int]] = deque()
+        pool, ended = ThreadPoolExecutor(CONNECTIONS), threading.Event()
+        try:
+            for one in wanted:
+                ahead.append((pool.submit(patiently, partial(self.get, one.name), ended), one.size))
+                while len(ahead) >= CONNECTIONS or sum(size for _, size in ahead) > _AHEAD_BYTES:
+                    yield ahead.popleft()[0].result()[0]
+            while ahead:
+                yield ahead.popleft()[0].result()[0]
+        finally:
+            ended.set()
+            pool.shutdown(wait=False, cancel_futures=True)
+
+
+def patiently(request: Callable[[], T], ended: threading.Event) -> T:
+    """Repeat a request of a long transfer while the server is away, unless the transfer has ended."""
+    end = time.monotonic() + _PATIENCE_SECONDS
+    while True:
+        try:
+            return request()
+        except ConnectionError:
+            if time.monotonic() > end or ended.wait(1):
+                raise

@@ -1,0 +1,55 @@
+---
+- name: Compare the password and the access keys of the archive with the inventory
+  ansible.builtin.include_tasks:
+    file: archive_access.yml
+    apply: {check_mode: true, changed_when: false}
+  vars:
+    _elastickv_archive_access: "{{ _elastickv_archive_files }}"
+
+# site.yml only tries what is new, so that it also works while the bucket is away.
+- name: Try the settings of the archive before they replace the present ones
+  vars:
+    _elastickv_archive_access: /run/{{ elastickv_container_name }}-archive-trial
+  when:
+    - not ansible_check_mode
+    - >-
+      __elastickv_backup_may_remove | default(false) or __elastickv_backup_former_access.before | length > 0
+      or elastickv_backup_archive_path | trim not in __elastickv_backup_archiver.container.Config.Cmd | default([])
+  block:
+    - name: Write the settings for the trial
+      ansible.builtin.include_tasks:
+        file: archive_access.yml
+        apply: {changed_when: false}
+
+    - name: Try to write to the archive
+      ansible.builtin.command:
+        argv: "{{ _elastickv_archive_command + ['--check'] }}"
+      changed_when: false
+  always:
+    - name: Remove the settings for the trial
+      elastickv.cluster.elastickv_files:
+        files: [{path: "{{ _elastickv_archive_access }}", state: absent}]
+      changed_when: false
+
+- name: Use the settings of the archive
+  vars:
+    _elastickv_archive_access: "{{ _elastickv_archive_files }}"
+  block:
+    - name: Write the settings of the archive
+      ansible.builtin.include_tasks: archive_access.yml
+
+    # The machine has both passwords by now, so its archiver can start before and after this.
+    - name: Change the password of the archive
+      ansible.builtin.command:
+        argv: "{{ _elastickv_archive_command + ['--changePassword', '--json'] }}"
+      register: __elastickv_backup_password_change
+      changed_when: __elastickv_backup_password_change.rc == 0 and (__elastickv_backup_password_change.stdout | from_json).changed
+      when:
+        - elastickv_backup_previous_password | default('', true) | string | length > 0
+        - __elastickv_backup_may_remove | default(false)
+        - not ansible_check_mode
+
+- name: Find out when the settings of the archive were written
+  ansible.builtin.find:
+    paths: "{{ _elastickv_archive_files }}"
+  register: __elastickv_backup_access

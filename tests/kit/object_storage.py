@@ -1,0 +1,191 @@
+"""A real server for S3's protocol, SeaweedFS, and a proxy that makes it slow, absent or unwilling."""
+
+from __future__ import annotations
+
+import http.client
+import json
+import os
+import socket
+import subprocess
+import threading
+import time
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager, suppress
+from dataclasses import dataclass
+from functools import cache
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from typing import Any
+
+import botocore.session
+import pyrage
+import pytest
+from botocore.exceptions import BotoCoreError, ClientError
+
+from tests.kit.ports import free_port
+from tests.kit.tools import program
+
+BUCKET = "archives"
+KEYS = {"AWS_ACCESS_KEY_ID": "writer", "AWS_SECRET_ACCESS_KEY": "the-secret-of-the-writer"}
+READ_ONLY_KEYS = {"AWS_ACCESS_KEY_ID": "reader", "AWS_SECRET_ACCESS_KEY": "the-secret-of-the-reader"}
+ISOLATED = {"AWS_EC2_METADATA_DISABLED": "true", "AWS_CONFIG_FILE": "/dev/null", "NO_PROXY": "127.0.0.1"}
+_open_key = cache(pyrage.passphrase.decrypt)
+
+
+@dataclass(frozen=True)
+class Server:
+    port: int
+    tls_port: int
+    """0 without a certificate."""
+    client: Any
+
+    def names(self, prefix: str) -> list[str]:
+        pages = self.client.get_paginator("list_objects_v2").paginate(Bucket=BUCKET, Prefix=prefix)
+        return [one["Key"] for page in pages for one in page.get("Contents", ())]
+
+    def read(self, name: str) -> bytes:
+        return self.client.get_object(Bucket=BUCKET, Key=name)["Body"].read()
+
+    def write(self, name: str, data: bytes) -> None:
+        self.client.put_object(Bucket=BUCKET, Key=name, Body=data)
+
+    def delete(self, name: str) -> None:
+        self.client.delete_object(Bucket=BUCKET, Key=name)
+
+
+def use_password(monkeypatch: pytest.MonkeyPatch, password: str) -> None:
+    """Give this process and its children all that they need for an archive. A key is opened only once, which takes
+    a second."""
+    for name in list(os.environ):
+        if name.startswith(("AWS_", "ELASTICKV_ARCHIVE_PASSWORD")):
+            monkeypatch.delenv(name)
+    for name, value in (KEYS | ISOLATED | {"ELASTICKV_ARCHIVE_PASSWORD": password}).items():
+        monkeypatch.setenv(name, value)
+    monkeypatch.setattr(pyrage.passphrase, "decrypt", _open_key)
+
+
+@contextmanager
+def seaweedfs(directory: Path, certificate_and_key: tuple[Path, Path] | None = None) -> Iterator[Server]:
+    """Run a server on the loopback address, with the bucket BUCKET."""
+    identities = [
+        {
+            "name": keys["AWS_ACCESS_KEY_ID"],
+            "credentials": [{"accessKey": keys["AWS_ACCESS_KEY_ID"], "secretKey": keys["AWS_SECRET_ACCESS_KEY"]}],
+            "actions": actions,
+        }
+        for keys, actions in ((KEYS, ["Admin", "Read", "List", "Write"]), (READ_ONLY_KEYS, ["Read", "List"]))
+    ]
+    (directory / "s3.json").write_text(json.dumps({"identities": identities}))
+    parts = ("master", "volume", "filer", "s3")
+    ports = {name: free_port() for part in parts for name in (f"{part}.port", f"{part}.port.grpc")}
+    flags = {
+        "dir": ".",
+        "ip": "127.0.0.1",
+        "ip.bind": "127.0.0.1",
+        "master.telemetry": "false",
+        "master.peers": "none",
+        "master.volumeSizeLimitMB": 256,
+        "volume.max": 100,
+        "volume.minFreeSpace": "10MiB",
+        "filer.localSocket": "filer.sock",
+        "s3": "true",
+        "s3.config": "s3.json",
+        "s3.localSocket": "s3.sock",
+        "s3.port.iceberg": 0,
+    }
+    if certificate_and_key is not None:
+        ports["s3.port.https"] = free_port()
+        flags |= dict(zip(("s3.cert.file", "s3.key.file"), certificate_and_key, strict=True))
+    command = [
+        program("weed"),
+        "-logtostderr",
+        "server",
+        *(f"-{name}={value}" for name, value in (flags | ports).items()),
+    ]
+    url = f"http://127.0.0.1:{ports['s3.port']}"
+    keys = {name.lower(): value for name, value in KEYS.items()}
+    with (
+        (directory / "log").open("wb") as log,
+        subprocess.Popen(command, cwd=directory, env={"HOME": str(directory)}, stdout=log, stderr=log) as process,
+        closing(botocore.session.Session().create_client("s3", "us-east-1", endpoint_url=url, **keys)) as client,
+    ):
+        try:
+            end = time.monotonic() + 120
+            while not _is_ready(client, ports["s3.port"]):
+                assert process.poll() is None, (directory / "log").read_text()[-3000:]
+                assert time.monotonic() < end, (directory / "log").read_text()[-3000:]
+                time.sleep(0.1)
+            yield Server(ports["s3.port"], ports.get("s3.port.https", 0), client)
+        finally:
+            process.kill()
+            for part in parts:  # no flag moves these
+                Path(f"/tmp/seaweedfs-{part}-grpc-{ports[f'{part}.port.grpc']}.sock").unlink(missing_ok=True)
+
+
+def _is_ready(client: Any, port: int) -> bool:
+    with suppress(OSError, BotoCoreError, ClientError):
+        socket.create_connection(("127.0.0.1", port)).close()
+        with suppress(ClientError):
+            client.create_bucket(Bucket=BUCKET)
+        client.put_object(Bucket=BUCKET, Key="ready", Body=bytes(5000))
+        return True
+    return False
+
+
+class Proxy(ThreadingHTTPServer):
+    """Passes requests to the server, unless `fault` returns something else for their method and path:
+
+    a number      answer with this status
+    "away"        close the connection
+    "lost"        pass the request, and close the connection
+    """
+
+    def __init__(self, server: Server) -> None:
+        super().__init__(("127.0.0.1", 0), _Handler)
+        self.target = server.port
+        self.port = self.server_address[1]
+        self.requests: list[tuple[str, str]] = []
+        self.fault: Callable[[str, str], int | str | None] = lambda method, path: None
+        threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
+
+    def handle_error(self, *_: object) -> None:
+        """A client was killed."""
+
+    def close(self) -> None:
+        self.shutdown()
+        self.server_close()
+
+
+class _Handler(BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+    server: Proxy
+
+    def forward(self) -> None:
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        self.server.requests.append((self.command, self.path))
+        fault = self.server.fault(self.command, self.path)
+        if isinstance(fault, int):
+            code = "AccessDenied" if fault == 403 else "SlowDown"
+            self.answer(fault, [], f"<Error><Code>{code}</Code><Message>of the test</Message></Error>".encode())
+            return
+        self.close_connection = fault in ("away", "lost")
+        if fault == "away":
+            return
+        with closing(http.client.HTTPConnection("127.0.0.1", self.server.target, timeout=60)) as connection:
+            connection.request(self.command, self.path, body, dict(self.headers))
+            response = connection.getresponse()
+            data = response.read()
+        if fault != "lost":
+            self.answer(response.status, response.getheaders(), data)
+
+    do_GET = do_PUT = do_DELETE = forward
+
+    def answer(self, status: int, headers: list[tuple[str, str]], data: bytes) -> None:
+        self.send_response_only(status)
+        for name, value in headers:
+            if name.lower() not in ("content-length", "transfer-encoding", "connection"):
+                self.send_header(name, value)
+        self.send_header("Content-Length", str(len(data)))
+        self.end_headers()
+        self.wfile.write(data)
