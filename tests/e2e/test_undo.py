@@ -27,6 +27,8 @@ from tests.kit.clients import every_type
 
 PROGRAM = [sys.executable, "-m", "elastickv"]
 PASSWORD = "a password"
+RULES = "+@read +@write +@connection +@transaction +time +info +config|get"
+"""What docs/undo.md asks for."""
 FAR_MS = 4_000_000_000_123
 BINARY = b"\0\xff\n*"
 LARGE = [b"element %d" % number for number in range(12_000)]
@@ -171,6 +173,8 @@ def write(world):
     world.dynamodb.put_item(TableName="changed", Item=item("brief", ends={"N": str(ends)}))
     with world.redis(3) as client:
         client.set("app:brief", "old", exat=ends)
+        client.hset("fields", mapping={"brief": 1, "lasting": 1})
+        client.hexpireat("fields", ends, "brief")
         seconds, microseconds = client.time()
     world.until = seconds * 1000 + microseconds // 1000 + 1
     return ends
@@ -272,6 +276,8 @@ def test_present_keys_stay_unless_they_are_to_be_replaced(world):
         assert client.mget(names) == [b"old", b"new", b"new", None, None, b"new"]
         world.undo(*selection, "--replace")
         assert client.mget(names) == [b"old", b"old", None, None, None, b"new"]
+        world.undo("--database", 3, "--match", "fields", "--prefix", "old:")
+        assert client.hgetall("old:fields") == {b"lasting": b"1"}
 
 
 def test_a_pattern_selects_keys_of_all_databases(world):
@@ -288,7 +294,7 @@ def test_a_pattern_selects_keys_of_all_databases(world):
 def test_a_user_copies_keys_of_a_backup_to_another_place(world, capsys):
     world.run("backup", world.path / "backup", *world.member)
     with world.redis(10) as client:
-        client.execute_command("ACL", "SETUSER", "helper", "on", f">{PASSWORD}", "+@all", r"~\[old\]*")
+        client.execute_command("ACL", "SETUSER", "helper", "on", f">{PASSWORD}", *RULES.split(), r"~\[old\]*")
         client.mset({"[old]app:newer": 1, "oapp:a": 1})
         words = ("--database", 4, "--match", "app:*", "--intoDatabase", 10, "--redisUser", "helper", "--replace")
         world.undo(*words, "--prefix", "[old]", source=world.path / "backup")

@@ -26,7 +26,7 @@ _LIMIT: Final = "--raftMaxEntryBytes"
 class KeyWriter:
     """Existing keys are only replaced if `replace` is set. Several threads may use it.
 
-    With `lifetime_ms`, a key without an expiry time expires so long after its last piece was written.
+    With `lifetime_ms`, a key without an expiry time expires so long after the last batch of its pieces began.
     """
 
     def __init__(
@@ -92,7 +92,7 @@ class KeyWriter:
         for key, answer in zip(keys, ask(self._cluster, database, commands, strict=False), strict=True):
             if not isinstance(answer, Exception):
                 continue
-            if not is_too_large(answer):
+            if _LIMIT not in str(answer):
                 raise not_written(key, answer) from answer
             for _ in self._write_pieces(LargeKey.of(key)):  # it is much larger in the cluster than in the file
                 pass
@@ -107,7 +107,7 @@ class KeyWriter:
         renewal = [[b"PEXPIRE", key.name, b"%d" % self._lifetime_ms]] if self._lifetime_ms else []
         try:
             for batch in _batches(pieces):
-                self._execute(key, batch + renewal)
+                self._execute(key, batch[:1] + renewal + batch[1:])  # the first command may create the key
                 yield
             (length,) = self._execute(key, [pieces.length_command])
             if not pieces.elements - pieces.expiring <= length <= pieces.elements:
@@ -148,11 +148,6 @@ def cause_of(error: rdb.BadFormat, most: int) -> str:
     if isinstance(error, rdb.TooLarge):
         return f"an element has more than the {most} bytes that are allowed ({_LIMIT})"
     return f"its value is damaged{f': {error}' if str(error) else ''}"
-
-
-def is_too_large(error: Exception) -> bool:
-    """Report whether a command has failed because its changes do not fit into one log entry."""
-    return _LIMIT in str(error)
 
 
 def not_written(key: Key | LargeKey, cause: object) -> TransferError:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import http.client
-import ssl
 import time
 from collections.abc import Mapping
 from functools import partial
@@ -11,11 +10,12 @@ from typing import Any, Final
 
 import orjson
 
-from elastickv.config import Address, TlsClientSettings
+from elastickv.config import Address, TlsClientSettings, UsageError
 from elastickv.dynamodb_api.model.registry import DYNAMODB
 from elastickv.dynamodb_api.model.signature import sign
 from elastickv.tools.frame import error_text
 from elastickv.tools.migration.errors import TransferError
+from elastickv.tools.migration.source import Tls
 from elastickv.tools.undoing.patience import patiently
 
 _TEMPORARY: Final = ("InternalServerError", "ServiceUnavailable", "ProvisionedThroughputExceededException")
@@ -37,9 +37,11 @@ class DynamoClient:
         self._idle: list[http.client.HTTPConnection] = []
         self._context = None
         if tls.tls_ca_file is not None:
-            self._context = ssl.create_default_context(cafile=tls.tls_ca_file)
-            if tls.tls_cert_file is not None:
-                self._context.load_cert_chain(tls.tls_cert_file, tls.tls_key_file)
+            try:
+                self._context = Tls(tls.tls_ca_file, tls.tls_cert_file, tls.tls_key_file).context()
+            except OSError as error:
+                flags = "--tlsCaFile, --tlsCertFile or --tlsKeyFile"
+                raise UsageError(f"{flags}: a file cannot be used: {error_text(error)}") from None
 
     def close(self) -> None:
         for connection in self._idle:
@@ -54,7 +56,7 @@ class DynamoClient:
                 raise TransferError(f"{error}; check the table and --dynamoCredentialsFile") from None
         except _OF_CONNECTIONS as error:
             advice = "check --dynamoAddress, and with TLS --tlsCaFile and --tlsCertFile"
-            raise TransferError(f"{self._address} cannot be reached: {error_text(error)}; {advice}") from None
+            raise TransferError(f"{self._address} cannot be reached: {error_text(error).strip()}; {advice}") from None
 
     def __call__(self, operation: str, **request: Any) -> Any:
         """The request must be idempotent. Raises TransferError."""

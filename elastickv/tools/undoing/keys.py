@@ -23,14 +23,15 @@ from elastickv.redis_api.values.records import Record, RecordType, has_expired
 from elastickv.tools.migration.databases import ask, counts_in
 from elastickv.tools.migration.errors import TransferError, key_text
 from elastickv.tools.migration.rdb_file import Key, LargeKey
-from elastickv.tools.migration.writing import KeyWriter, is_too_large, not_written
+from elastickv.tools.migration.writing import KeyWriter, not_written
 from elastickv.tools.undoing.past import Past
 from elastickv.tools.undoing.patience import patiently
 from elastickv.tools.undoing.report import Outcome, Report
 
 KEYS_AT_ONCE: Final = 100
-LARGE_BYTES = 32 << 10
-"""Less than for an import, because the writes of other clients wait while RESTORE runs."""
+LARGE_BYTES: Final = 32 << 10
+"""Less than for an import, because the writes of other clients wait while RESTORE runs. Smaller values always fit into
+a log entry."""
 _DRAFT_MS: Final = 3_600_000
 """The draft of a run that was killed expires after this time."""
 _TEMPORARY: Final = ("BUSY ", "outcome unknown", "no such key")
@@ -148,10 +149,9 @@ class _Target:
                 yield key.name, not isinstance(answer, Exception)
             else:
                 failed.append((key, answer))
-        for key, error in failed:
-            if not is_too_large(error):
-                raise not_written(key, error) from error
-            yield key.name, self._write_large(LargeKey.of(key))
+        if failed:
+            key, error = failed[0]
+            raise not_written(key, error) from error
 
     def _write_large(self, key: LargeKey) -> bool:
         """Report whether it was written. Each attempt has its own draft, because requests may arrive late."""

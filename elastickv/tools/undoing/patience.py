@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from typing import TypeVar
+from typing import Final, TypeVar
 
 from elastickv.tools.migration.errors import TransferError
 
 T = TypeVar("T")
 
 PATIENCE_SECONDS = 60.0
-_PAUSE_SECONDS = 0.25
+_PAUSE_SECONDS: Final = 0.25
 
 
 def patiently(work: Callable[[], T], is_temporary: Callable[[Exception], bool]) -> T:

@@ -41,12 +41,12 @@
           + _elastickv_undo_selection + _elastickv_undo_flags.items() | selectattr(1) | map('join', '=') | list }}
         expand_argument_vars: false
       register: __elastickv_undo_result
-      changed_when: __elastickv_undo_result.stdout_lines[-1:] != ['there is nothing to change']
+      changed_when: __elastickv_undo_result.rc != 2 and __elastickv_undo_result.stdout_lines[-1:] != ['there is nothing to change']
       failed_when: false
 
     - name: Show the result
       ansible.builtin.debug:
-        msg: "{{ __elastickv_undo_result.stdout_lines }}"
+        msg: "{{ __elastickv_undo_result.stdout_lines | reject('match', 'working on ') | list }}"
       when: __elastickv_undo_result.stdout | length > 0
 
     - name: Check that it has succeeded
