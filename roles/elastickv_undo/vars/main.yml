@@ -23,8 +23,8 @@ _elastickv_undo_mounts: >-
 
 _elastickv_undo_selection: >-
   {{ {'--database': elastickv_undo_database, '--match': elastickv_undo_match, '--table': elastickv_undo_table,
-  '--intoDatabase': elastickv_undo_into_database, '--prefix': elastickv_undo_prefix, '--intoTable': elastickv_undo_into_table}
-  .items() | rejectattr(1, 'none') | map('join', '=') | list }}
+  '--intoDatabase': elastickv_undo_into_database, '--prefix': elastickv_undo_prefix, '--intoTable': elastickv_undo_into_table}.items()
+  | rejectattr(1, 'none') | map('join', '=') | list }}
 # Empty ones are left out.
 _elastickv_undo_flags:
   --until: "{{ _elastickv_undo_to }}"
