@@ -67,14 +67,15 @@
         __elastickv_client: >-
           redis-cli{{ ' --askpass' if elastickv_redis_password else '' }}{{
           ' --tls --cacert ' ~ (_elastickv_authority ~ '/ca.crt') | quote if _elastickv_tls_mode == 'require' else '' }}
-      ansible.builtin.debug:
-        msg:
+        __elastickv_lines:
           - "Write through one node and read through another:"
           - "  {{ __elastickv_client }} -h {{ _elastickv_chosen[0].address }} -p {{ _elastickv_chosen[0].redis.rpartition(':')[2] }} SET greeting hello"
           - "  {{ __elastickv_client }} -h {{ _elastickv_chosen[-1].address }} -p {{ _elastickv_chosen[-1].redis.rpartition(':')[2] }} GET greeting"
           - "Then stop nodes while clients work:"
           - "  {{ _elastickv_ansible }} elastickv.cluster.drill"
-      when: not _elastickv_scale
+      ansible.builtin.debug:
+        msg: "{{ __elastickv_lines + _elastickv_node | elastickv.cluster.elastickv_console_lines(_elastickv_tls_mode) }}"
+      when: not _elastickv_scale and not ansible_check_mode
       run_once: true
       tags: [report]
 

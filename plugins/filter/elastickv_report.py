@@ -7,7 +7,10 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_flags import extra_flags
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_restore import unfinished_lines
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import bracketed, mapping
+from jinja2 import pass_context
 
 
 def status_lines(
@@ -71,6 +74,26 @@ def verify_problem(
     return ""
 
 
+@pass_context
+def console_lines(variables: Any, node: Mapping[str, Any], tls: str) -> list[str]:
+    """Say how to open the web console of this node, unless it is off."""
+    environment = mapping(variables, "elastickv_node_environment")
+    on = extra_flags(variables).get("console", environment.get("ELASTICKV_CONSOLE", True))
+    listener = variables.get("elastickv_metrics_address") or environment.get(
+        "ELASTICKV_METRICS_ADDRESS", "localhost:9090"
+    )
+    if not listener or str(on).lower() in ("0", "f", "false", "n", "no", "off"):
+        return []
+    host, _, port = str(listener).rpartition(":")
+    if host in ("", "0.0.0.0", "[::]"):
+        host = bracketed(node["address"])
+    lines = ["Open the web console:"]
+    if host in ("localhost", "127.0.0.1", "[::1]") and variables.get("ansible_connection") != "local":
+        lines.append(f"  ssh -L {port}:{host}:{port} {variables.get('ansible_host') or node['host']}")
+        host = "localhost"
+    return [*lines, f"  {'http' if tls == 'off' else 'https'}://{host}:{port}"]
+
+
 def valid_credentials(keys: Sequence[str], has_password: bool, previous: int, excluded: Sequence[str]) -> list[str]:
     """Say which credentials are valid and what to do next. `previous` is the number of previous Redis passwords, and
     `excluded` are the hosts that were not changed."""
@@ -97,6 +120,7 @@ class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {
             "elastickv_container_states": container_states,
+            "elastickv_console_lines": console_lines,
             "elastickv_status_lines": status_lines,
             "elastickv_verify_problem": verify_problem,
             "elastickv_valid_credentials": valid_credentials,

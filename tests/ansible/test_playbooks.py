@@ -170,6 +170,29 @@ def test_the_controller_needs_no_sudo_when_all_hosts_do(tmp_path):
     assert (tmp_path / "authority" / "ca.crt").exists()
 
 
+def test_a_lost_authority_is_named_and_not_created_again(tmp_path):
+    trusted = tmp_path / "config" / "n1" / "tls" / "ca.crt"
+    trusted.parent.mkdir(parents=True)
+    trusted.write_text("the certificate of the lost authority")
+    code, output = run(tmp_path, hosts(tmp_path, 1, n1={"elastickv_tls": True}), "playbooks/certificates.yml")
+    assert code != 0
+    assert f"there is no {tmp_path}/authority/ca.crt" in output
+    assert "-e elastickv_certificates_replace_authority=true" in output
+    assert not (tmp_path / "authority").exists()
+
+
+def test_the_short_output_of_a_dry_run_shows_differences_but_no_secrets(tmp_path):
+    inventory = hosts(tmp_path, 1, n1={"elastickv_redis_password": "planted-password"})
+    options = ["--check", "--diff", "--skip-tags", "docker,image"]
+    callback = "elastickv.cluster.elastickv_progress"
+    code, output = run(tmp_path, inventory, "site.yml", *options, ANSIBLE_STDOUT_CALLBACK=callback)
+    assert code == 0, output
+    assert f"+++ after: {tmp_path}/data/n1 " in output
+    assert output.endswith("checked; would change: n1 ")
+    assert "planted-password" not in output
+    assert "SET greeting" not in output
+
+
 def test_a_proof_needs_a_running_cluster(tmp_path: Path) -> None:
     code, output = run(tmp_path, hosts(tmp_path), "site.yml", "-e", "elastickv_proof=true")
     assert code != 0

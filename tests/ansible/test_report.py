@@ -46,3 +46,19 @@ def test_the_states_of_containers():
     }
     states = {"n1": "running (healthy)", "n2": "there is no container", "n3": "the host cannot be reached"}
     assert report.container_states(nodes_of(4), facts) == states
+
+
+@pytest.mark.parametrize(
+    ("variables", "tls", "lines"),
+    [
+        ({"ansible_host": "db1"}, "require", ["ssh -L 9090:localhost:9090 db1", "https://localhost:9090"]),
+        ({"ansible_connection": "local"}, "off", ["http://localhost:9090"]),
+        ({"elastickv_metrics_address": "0.0.0.0:9100"}, "off", ["http://10.0.0.11:9100"]),
+        ({"elastickv_extra_flags": {"--console": False}}, "off", []),
+        ({"elastickv_node_environment": {"ELASTICKV_METRICS_ADDRESS": ""}}, "off", []),
+    ],
+)
+def test_the_way_to_the_console(variables, tls, lines):
+    found = report.console_lines(variables, {"host": "n1", "address": "10.0.0.11"}, tls)
+    assert [line.strip() for line in found[1:]] == lines
+    assert bool(found) == bool(lines)
