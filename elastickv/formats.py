@@ -40,6 +40,7 @@ FORMATS: Final = {
         "DynamoDB streams have tags, and the number of their last trimmed record. "
         "Forwarded Redis requests have the client's limit for replies, and its NO-EVICT. "
         "New nodes promise one node that it may create the cluster. "
+        "Archives in object storage, and a lock for each cluster in an archive. "
         "Corrections of the cluster time, also in the headers of backups. "
         "Checksums in the state, regular comparisons of the data, and requests to repair a damaged state.",
     ),

@@ -118,11 +118,14 @@ def test_a_closed_pipe_causes_no_traceback() -> None:
         assert process.stderr.read() == b""
 
 
-@pytest.mark.parametrize("command", ["serve --help", "--dryRun", "status --help", "member --help", "leader --help"])
+@pytest.mark.parametrize(
+    "command",
+    ["serve --help", "--dryRun", "status --help", "member --help", "leader --help", "archive --help", "restore --help"],
+)
 def test_help_does_not_import_grpc_and_lmdb(command: str) -> None:
     code = (
         f"import sys; from elastickv import cli; cli.main({command.split()}); "
-        "sys.exit(any(name in sys.modules for name in ('grpc', 'lmdb', 'asyncio', 'redis', 'prometheus_client')))"
+        "sys.exit(any(name in sys.modules for name in 'grpc lmdb asyncio redis prometheus_client botocore'.split()))"
     )
     assert subprocess.run([sys.executable, "-c", code], stdout=subprocess.DEVNULL, timeout=60).returncode == 0
 

@@ -321,6 +321,25 @@ def test_a_backup_is_not_used_if_the_nodes_may_have_been_set_back_when_it_began(
     assert not backup.draft.path.exists()
 
 
+def test_entries_are_not_appended_to_an_incomplete_record(follower, archive, tmp_path, monkeypatch):
+    def full(descriptor):
+        os.write(descriptor, b"a part of a record")
+        raise OSError("the disk is full")
+
+    follower.connect()
+    follower.receive(encode_entries(11, 1, [stamped(12, 2.5), stamped(13, 3.5)]))
+    follower.caught_up(4 * DAY_MS)
+    follower.receive(encode_entries(13, 1, [stamped(14, 4.5)]))
+    with monkeypatch.context() as patch:
+        patch.setattr(os, "fsync", full)
+        with pytest.raises(OSError, match="full"):
+            follower.caught_up(5 * DAY_MS)
+    assert follower.needs_from == 13
+    follower.receive(encode_entries(14, 1, [stamped(15, 5.5)]))
+    follower.caught_up(6 * DAY_MS)
+    assert chosen(tmp_path) == (11, [12, 13, 14, 15])
+
+
 def test_backups_go_on_when_the_others_are_damaged(follower, two_backups):
     for path in two_backups:
         path.write_bytes(bytes(64))

@@ -260,11 +260,11 @@ SEEDS = int(os.environ.get("ELASTICKV_ARCHIVE_SEEDS", "3"))
 @pytest.mark.parametrize("seed", range(SEEDS))
 async def test_every_time_that_is_offered_restores_the_data_of_that_time(seed, tmp_path):
     (tmp_path / "archive").mkdir()
-    await try_random_steps(World(tmp_path, seed), seed, 50)
+    await try_random_steps(World(tmp_path, seed), seed)
 
 
-@pytest.mark.e2e
-@pytest.mark.parametrize("seed", range(max(SEEDS // 3, 1)))
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(SEEDS))
 async def test_the_same_in_a_bucket(seed, tmp_path, monkeypatch):
     use_password(monkeypatch, "password")
     for name, value in {"save_seconds": 0, "note_seconds": 0, "start": lambda _: None}.items():
@@ -273,13 +273,13 @@ async def test_the_same_in_a_bucket(seed, tmp_path, monkeypatch):
     monkeypatch.setattr("botocore.retries.standard.ExponentialBackoff.delay_amount", lambda *_: 0)
     (tmp_path / "server").mkdir()
     with seaweedfs(tmp_path / "server") as server, closing(Proxy(server)) as proxy:
-        await try_random_steps(BucketWorld(tmp_path, seed, server, proxy), seed, 25)
+        await try_random_steps(BucketWorld(tmp_path, seed, server, proxy), seed)
 
 
-async def try_random_steps(world, seed, count):
+async def try_random_steps(world, seed):
     await world.cluster.start()
     try:
-        for step in ["write", *Random(seed).choices(list(STEPS), list(STEPS.values()), k=count)]:
+        for step in ["write", *Random(seed).choices(list(STEPS), list(STEPS.values()), k=50)]:
             await getattr(world, step)()
             world.done[step] += 1
         await world.stop_archiver()

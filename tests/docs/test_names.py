@@ -111,7 +111,7 @@ def test_metrics_and_the_names_of_the_collection_exist(page):
 @each_page
 def test_environment_variables_exist(page):
     known = {flag.environment for each in SUBCOMMANDS for flag in flags(each)}
-    known |= words(r"\bELASTICKV_\w+", "Makefile", ".ci/", "tests/e2e/test_networks.py")
+    known |= words(r"\bELASTICKV_\w+", "Makefile", ".ci/", "tests/e2e/test_networks.py", "elastickv/tools/backups/")
     assert set(re.findall(r"\bELASTICKV_\w*[A-Z]\b", text(page))) - known == set()
 
 

@@ -47,14 +47,19 @@ class Location:
         """Accept the forms of restic, and that of the AWS CLI. Raises UsageError."""
         scheme, slashes, rest = text[3:].partition("//") if re.match(r"(\w+:)?//", text[3:]) else ("", "", text[3:])
         first, *names = [name for name in rest.split("/") if name] or [""]
-        if "@" in first:
+        if re.match(r"[^/]*@|[^/\[]*:(?!\d+/).*@", rest):
             raise UsageError("the location of the archive must not contain keys: set AWS_ACCESS_KEY_ID and so on")
         if slashes and not scheme and ":" not in first and not first.endswith(".amazonaws.com"):
             host, names = "", [first, *names]
         else:
             host = "" if first == "s3.amazonaws.com" else first
         scheme = scheme.lower() or "https:"
-        if scheme not in ("http:", "https:") or not names or not re.fullmatch(r"[\w.-]+", names[0], re.ASCII):
+        if (
+            scheme not in ("http:", "https:")
+            or rest.startswith("/")
+            or not names
+            or not re.fullmatch(r"[\w.-]+", names[0], re.ASCII)
+        ):
             raise UsageError(f'"{text}" is not a location in a bucket: {_FORM}')
         if {".", ".."} & set(names):
             raise UsageError(f'"{text}" must not have . or .. as a part of its path')

@@ -78,6 +78,10 @@ argument_specs:
     short_description: Adapt the timers and the archive to the cluster, without making a backup
     options:
       _elastickv_backup_timers: {type: bool, description: Whether the timers are changed.}
+  archive_access:
+    short_description: Write the password and the access keys of an archive in object storage for a container
+    options:
+      _elastickv_archive_access: {type: path, required: true, description: The directory for the files.}
   restic:
     short_description: Install restic, and write its settings
     options: {}

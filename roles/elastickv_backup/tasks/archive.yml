@@ -17,9 +17,14 @@
   ansible.builtin.include_tasks: archive_bucket.yml
   when: _elastickv_archive_in_bucket
 
-# The container is removed last, because it shows that this is still to be done.
-- name: End the archive
-  when: not elastickv_backup_archive_path and __elastickv_backup_archiver.exists and not ansible_check_mode
+# Otherwise, its reports would count for the next one. The container shows that this is still to be done, so it goes last.
+- name: End the archive that the inventory no longer names
+  vars:
+    __elastickv_backup_running: "{{ __elastickv_backup_archiver.container }}"
+  when:
+    - __elastickv_backup_archiver.exists and __elastickv_backup_may_remove | default(false) and not ansible_check_mode
+    - elastickv_backup_archive_path | trim not in __elastickv_backup_running.Config.Cmd | select('ne', '/archive')
+    - elastickv_backup_archive_path ~ ':/archive:rw' not in __elastickv_backup_running.HostConfig.Binds
   block:
     - name: Stop the container that archives
       community.docker.docker_container:

@@ -3,8 +3,11 @@
 #   --volume DIRECTORY:/run/archive:ro --env-file DIRECTORY/environment
 - name: Check that the archive has a password
   ansible.builtin.assert:
-    that: elastickv_backup_password | default('', true) | string | trim | length > 0
-    fail_msg: An archive in object storage is encrypted. Set elastickv_backup_password.
+    that:
+      - elastickv_backup_password | default('', true) | string | trim | regex_findall('.+') | length == 1
+      # Without quotes, 01234567 would encrypt it with 342391.
+      - elastickv_backup_password is not number
+    fail_msg: An archive in object storage is encrypted. Set elastickv_backup_password to one line of text, in quotes if it looks like a number.
     quiet: true
 
 - name: Read the certificates that restic trusts, and its file with access keys
@@ -78,5 +81,5 @@
         mode: "0400"
       - {path: "{{ _elastickv_archive_access }}/authorities", content: "{{ __elastickv_backup_texts.authorities | default('', true) }}", mode: "0444"}
       - {path: "{{ _elastickv_archive_access }}/environment", content: "{{ __elastickv_backup_texts.environment }}", mode: "0444"}
-  register: __elastickv_backup_former_access
+  register: __elastickv_backup_access_written
   no_log: true

@@ -13,7 +13,7 @@
   when:
     - not ansible_check_mode
     - >-
-      __elastickv_backup_may_remove | default(false) or __elastickv_backup_former_access.before | length > 0
+      __elastickv_backup_may_remove | default(false) or __elastickv_backup_access_written.before | length > 0
       or elastickv_backup_archive_path | trim not in __elastickv_backup_archiver.container.Config.Cmd | default([])
   block:
     - name: Write the settings for the trial
