@@ -82,4 +82,5 @@
       - {path: "{{ _elastickv_archive_access }}/authorities", content: "{{ __elastickv_backup_texts.authorities | default('', true) }}", mode: "0444"}
       - {path: "{{ _elastickv_archive_access }}/environment", content: "{{ __elastickv_backup_texts.environment }}", mode: "0444"}
   register: __elastickv_backup_access_written
+  changed_when: __elastickv_backup_access_written is changed and not __elastickv_backup_only_trying | default(false)
   no_log: true

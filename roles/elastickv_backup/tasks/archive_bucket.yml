@@ -2,8 +2,9 @@
 - name: Compare the password and the access keys of the archive with the inventory
   ansible.builtin.include_tasks:
     file: archive_access.yml
-    apply: {check_mode: true, changed_when: false}
+    apply: {check_mode: true}
   vars:
+    __elastickv_backup_only_trying: true
     _elastickv_archive_access: "{{ _elastickv_archive_files }}"
 
 # site.yml only tries what is new, so that it also works while the bucket is away.
@@ -17,9 +18,9 @@
       or elastickv_backup_archive_path | trim not in __elastickv_backup_archiver.container.Config.Cmd | default([])
   block:
     - name: Write the settings for the trial
-      ansible.builtin.include_tasks:
-        file: archive_access.yml
-        apply: {changed_when: false}
+      ansible.builtin.include_tasks: archive_access.yml
+      vars:
+        __elastickv_backup_only_trying: true
 
     - name: Try to write to the archive
       ansible.builtin.command:
