@@ -12,8 +12,7 @@ from typing import Final
 MOVED: Final = {
     "admin.access_keys": "tools.access_key",
     "admin.command": "tools.frame tools.settings tools.status tools.member tools.leader tools.finalize",
-    "admin.doctor": "tools.doctor",
-    "admin.load": "tools.load",
+    "admin.doctor": "tools.doctor admin.examination",
     "admin.top": "tools.top",
     "backups": "tools.backups",
     "backups.command": "tools.settings tools.backup tools.archive tools.restore tools.verify tools.inspect "
@@ -41,6 +40,7 @@ MOVED: Final = {
     "redis_api.migration.command": "tools.import_ tools.export",
     "redis_api.migration.transfer": "tools.migration.from_file tools.migration.from_server tools.migration.to_file",
     "runtime.digests": "runtime.copies",
+    "tools.load": "admin.load",
 }
 """The new path of each module, or several if it was split. The modules of a package move with it."""
 

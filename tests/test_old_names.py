@@ -60,8 +60,8 @@ def test_a_node_runs_without_a_way_to_load_its_settings_and_members_have_their_s
     [
         ("admin.access_keys", "access_key", "tools.access_key"),
         ("admin.command", "member", "tools.member"),
-        ("admin.doctor", "about_members", "tools.doctor"),
-        ("admin.load", "ask_load", "tools.load"),
+        ("admin.doctor", "about_members", "admin.examination"),
+        ("tools.load", "ask_load", "admin.load"),
         ("admin.top", "top", "tools.top"),
         ("backups.command", "restore", "tools.restore"),
         ("backups.directories", "Contents", "tools.backups.directories"),

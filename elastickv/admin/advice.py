@@ -44,7 +44,7 @@ NEEDS: Final = {
     r"elastickv\.cluster\.site": (_ONE_CLUSTER, _NO_LOSS),  # it starts the missing nodes first
     r"elastickv\.cluster\.(backup|undo)": (_ONE_CLUSTER, _LEADER),
     r"elastickv\.cluster\.recover": (_NO_MAJORITY,),
-    r"finalize|correct-time|archive --forget|systemctl start elastickv-backup-|redis-cli": (_LEADER,),
+    r"finalize|correct-time|archive --forget|systemctl start elastickv-backup-": (_LEADER,),
 }
 """What a command needs, by its beginning after the program. The first pattern that matches counts."""
 

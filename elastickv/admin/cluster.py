@@ -234,7 +234,7 @@ def compare_data(nodes: Mapping[str, str], secret: str = "") -> tuple[dict[str, 
     digests = {node_id: answer for node_id, answer in answers.items() if not isinstance(answer, AdminError)}
     wrong = [f"the data of {node_id} cannot be compared: {error}" for node_id, error in failed.items()]
     if len({answer.digest for answer in digests.values()}) > 1:
-        texts = ", ".join(f"{node_id} {answer.digest} ({answer.keys} keys)" for node_id, answer in digests.items())
+        texts = ", ".join(f"{node_id} {answer.digest} ({answer.keys} records)" for node_id, answer in digests.items())
         wrong.append(f"the nodes have different data at index {index}: {texts}")
     return digests, wrong
 

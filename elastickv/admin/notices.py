@@ -154,6 +154,12 @@ REMEDIES: Final[tuple[tuple[str, str, str, *tuple[tuple[str, str], ...]], ...]] 
         f"{_PLAYBOOK}site -e elastickv_tls_required=false",
     ),
     (
+        r"clients need credentials for ",
+        "Set what is missing in the inventory, even for an API that nobody uses: `elastickv_redis_password`, "
+        "`elastickv_dynamo_credentials` and `elastickv_grpc_tokens`. Give it to the clients, and run this command.",
+        f"{_PLAYBOOK}site",
+    ),
+    (
         r"the cluster secret can be calculated ",
         "Stop all nodes, write the same random text to the file cluster-secret in each data directory, and start them.",
         "openssl rand -hex 32",

@@ -29,7 +29,9 @@ class Figures:
         self.metrics = Metrics(settings.raft.id, str(settings.grpc.address))
         self._register_metrics(parts)
         self.recorder = Recorder(parts.control, self._loads(parts))
-        self.for_consoles = NodeFigures(self.recorder, parts.redis.state, self._console_facts)
+        self.for_consoles = NodeFigures(
+            self.recorder, parts.redis.state, self._console_facts, parts.redis.hub.clients, parts.events
+        )
         self.console = self._make_console(parts) if settings.metrics.console else None
         self.server = MetricsServer(
             self.metrics,

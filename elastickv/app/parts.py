@@ -128,7 +128,8 @@ class Parts:
         self.store.observe(BACKUP_KEY, self._note_backup)
         self._backup_failures: bytes | None = None
         self.store.observe(FAILURES_KEY, self._note_backup_failures)
-        self.store.observe(EVENTS_KEY, EventLog().use)
+        self.events = EventLog()
+        self.store.observe(EVENTS_KEY, self.events.use)
 
     def _open_group(self, settings: GroupSettings, loop: asyncio.AbstractEventLoop, rng: random.Random) -> Group:
         """Create the group with this machine's disk, clock and network. The simulation uses its own instead."""
@@ -169,7 +170,7 @@ class Parts:
         archived_ms = self.replica.archives.restorable_ms(self.data_dir.cluster_id)
         return {
             **self.soundness.facts(),
-            "warnings": self.warnings + self.redis.warnings(),
+            "warnings": self.warnings + self.redis.warnings() + self._open_apis(),
             "certificate_expires": expires,
             "certificate_authority": self.tls.expiring_authority if self.tls is not None else "",
             "backup_verified": self.backup_ms / 1000,
@@ -177,6 +178,12 @@ class Parts:
             "archive_restorable": archived_ms and self.replica.view.corrections.unix_ms(archived_ms) / 1000,
             "atomic_transactions": True,
         }
+
+    def _open_apis(self) -> list[str]:
+        return self.settings.open_apis(
+            redis_password=not self.redis.state.users.default.needs_no_password,
+            access_keys=self.dynamo.context.router.verify is not None,
+        )
 
     def _note_backup(self, value: bytes | None) -> None:
         self.backup_ms = read_u64(value) if value else 0

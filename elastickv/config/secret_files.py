@@ -5,6 +5,7 @@ All functions raise ValueError with the reason. It has the number of the line, b
 
 from __future__ import annotations
 
+import csv
 import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -74,7 +75,7 @@ def tokens(path: Path, roles: Sequence[str]) -> dict[str, str]:
 
 _AWS_LINE: Final = re.compile(r"(?:export\s+)?([\w.-]+)\s*[=:]\s*(.*?)(?:\s+[#;].*)?")
 _AWS_NAMES: Final = ("aws_access_key_id", "aws_secret_access_key", "aws_session_token")
-_AWS_CSV: Final = "access key id,secret access key"
+_COLUMNS: Final = ("accesskeyid", "secretaccesskey", "sessiontoken")
 
 _Numbered = Sequence[tuple[int, str]]
 _Keys = Iterator[tuple[int, str, str, str]]
@@ -85,10 +86,12 @@ def access_keys(path: Path) -> dict[str, tuple[str, str]]:
     """Return the secret and the session token, which may be empty, for the ID of each access key."""
     lines = content_lines(path)
     is_of_aws = any((parts := _AWS_LINE.fullmatch(line)) and parts[1].lower() in _AWS_NAMES for _, line in lines)
-    if lines and lines[0][1].lower() == _AWS_CSV:
-        lines = [(number, line.replace(",", " ")) for number, line in lines[1:]]
+    if delimiter := next((each for _, line in lines for each in ",;\t|" if _header(line.split(each))), ""):
+        keys = _table(read_text(path), delimiter)
+    else:
+        keys = _profiles(lines) if is_of_aws else _plain_keys(lines)
     found: dict[str, tuple[str, str]] = {}
-    for number, key_id, secret, token in _profiles(lines) if is_of_aws else _plain_keys(lines):
+    for number, key_id, secret, token in keys:
         # Several profiles may have the same key.
         if key_id in found and not (is_of_aws and found[key_id] == (secret, token)):
             raise ValueError(f"line {number} names {key_id} again")
@@ -112,6 +115,42 @@ def _plain_keys(lines: _Numbered) -> _Keys:
         if len(words) not in (2, 3) or words[1] == "=" or words[0].endswith(("=", ":", ",")):
             raise ValueError(f"line {number} is not `accessKeyId secretAccessKey [sessionToken]`")
         yield number, words[0], words[1], words[2] if len(words) == 3 else ""
+
+
+def _table(text: str, delimiter: str) -> _Keys:
+    """Read the CSV file of the AWS console, also after a spreadsheet has saved it. Other columns are skipped."""
+    names: list[str] = []
+    for number, row in _rows(text, delimiter):
+        cells = [re.split(r"\s#", cell)[0].strip() for cell in row]
+        if not any(cells) or (not names and cells[0].lower().startswith("sep=")):
+            continue
+        if header := _header(cells):
+            names = [*header, _COLUMNS[2]] if len(header) == 2 else header
+        elif not names:
+            raise ValueError(f"line {number} is above the names of the columns; delete it, or write # before it")
+        elif len(cells) == 1:
+            yield from _plain_keys([(number, row[0])])
+        else:
+            values = dict(zip(names, cells, strict=False))
+            key_id, secret, token = (values.get(name, "") for name in _COLUMNS)
+            if any(cells[len(names) :]) or len(key_id.split()) != 1 or len(secret.split()) != 1:
+                raise ValueError(f"line {number} does not have one word each under Access key ID and Secret access key")
+            yield number, key_id, secret, token
+
+
+def _rows(text: str, delimiter: str) -> Iterator[tuple[int, list[str]]]:
+    lines = ("\n" if line.lstrip().startswith("#") else f"{line.rstrip(' ')}\n" for line in text.split("\n"))
+    rows = csv.reader(lines, delimiter=delimiter, skipinitialspace=True, strict=True)
+    try:
+        yield from ((rows.line_num, row) for row in rows)
+    except csv.Error as error:
+        raise ValueError(f"line {rows.line_num} is not CSV; check the quotes up to there: {error}") from None
+
+
+def _header(cells: Sequence[str]) -> list[str]:
+    """Return the names of the columns, if this row has them."""
+    names = [re.sub(r"[\W_]", "", cell.lower()).removeprefix("aws") for cell in cells]
+    return names if all(name in names for name in _COLUMNS[:2]) else []
 
 
 def _profiles(lines: _Numbered) -> _Keys:

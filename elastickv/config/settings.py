@@ -640,6 +640,19 @@ class Settings:
         sends_secrets = any(secret and address and not address.loopback for address, secret in listeners)
         return self.tls.mode == "off" and (sends_secrets or self.tls.remote_clients)
 
+    def open_apis(self, *, redis_password: bool, access_keys: bool) -> list[str]:
+        """Return a warning if one API needs credentials, and other machines can use another one without any."""
+        apis = (
+            ("Redis", self.redis.address, redis_password),
+            ("DynamoDB", self.dynamo.address, access_keys),
+            ("gRPC", self.grpc.address, self.grpc.tokens_file is not None),
+        )
+        closed = " and ".join(name for name, _, protected in apis if protected)
+        opened = " and ".join(name for name, address, protected in apis if not protected and not address.loopback)
+        if not closed or not opened or (self.tls.mode == "require" and self.tls.auth_clients == "yes"):
+            return []
+        return [f"clients need credentials for {closed}, but whoever reaches the port can use {opened}"]
+
     def _for_members(self, listener: Address, known: Mapping[str, str]) -> str:
         own = self.grpc.address
         if str(own) in known:

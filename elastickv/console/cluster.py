@@ -13,8 +13,10 @@ from typing import Any, Final
 import orjson
 
 from elastickv.admin.client import AdminError, Report, report_of
-from elastickv.admin.cluster import problems, summary, with_lag
-from elastickv.admin.notices import ARCHIVE_SECONDS, BACKUP_SECONDS, CERTIFICATE_SECONDS, notices
+from elastickv.admin.cluster import summary, with_lag
+from elastickv.admin.examination import examine
+from elastickv.admin.load import SECONDS, Figures
+from elastickv.admin.notices import ARCHIVE_SECONDS, BACKUP_SECONDS, CERTIFICATE_SECONDS
 from elastickv.admin.playbooks import PLAIN, Playbooks, read_playbooks
 from elastickv.grpc_api.console_carrier import ConsoleCarrier
 from elastickv.kv.ports import ClusterControl, Leader, Store
@@ -38,16 +40,16 @@ class Cluster:
         self._playbooks = PLAIN
         self._reading: asyncio.Future[Playbooks] | None = None
 
-    async def observe(self, request: pb.ObserveRequest) -> tuple[list[Report], dict[str, orjson.Fragment]]:
+    async def observe(self, request: pb.ObserveRequest) -> tuple[list[Report], dict[str, Figures]]:
         """Ask all members. Return their reports, and the figures of those that have answered by ID."""
         status = self._control.status()
         nodes = {member.id: member.address for member in status.members} | self._members
         own = status.node_id
         nodes.setdefault(own, "")
-        figures: dict[str, orjson.Fragment] = {}
+        figures: dict[str, Figures] = {}
 
         async def ask(node_id: str, address: str) -> Report:
-            timeout = HOT_KEYS_SECONDS if request.hot_keys else ANSWER_SECONDS
+            timeout = HOT_KEYS_SECONDS if request.hot_keys or request.HasField("clients") else ANSWER_SECONDS
             try:
                 if node_id == own:
                     answer = await self._carrier.observed(request)
@@ -55,7 +57,7 @@ class Cluster:
                     answer = await self._carrier.ask(Leader(node_id, address), request, timeout)
             except AdminError as error:
                 return {"id": node_id, "address": address, "reachable": False, "error": str(error)}
-            figures[node_id] = orjson.Fragment(answer.figures)
+            figures[node_id] = orjson.loads(answer.figures)
             report = report_of(answer.status, answer.configuration, answer.stats)
             return {"id": node_id, "address": address, "reachable": True, **report}
 
@@ -65,14 +67,18 @@ class Cluster:
         current = [report for report in reports if report["id"] in (self._members or nodes) or report["id"] == own]
         return current, figures
 
-    async def state(self, seconds: int) -> dict[str, Any]:
-        """Return what the page shows first, with the samples of the last seconds."""
-        (reports, figures), _ = await asyncio.gather(self.observe(pb.ObserveRequest(seconds=seconds)), self._read())
+    async def state(self, seconds: int, *, events: bool = True) -> dict[str, Any]:
+        """Return what the page shows first, with the samples of the last seconds.
+
+        With `events`, the notices name requests such as FLUSHALL, and their clients.
+        """
+        request = pb.ObserveRequest(seconds=max(seconds, SECONDS), events=events)
+        (reports, figures), _ = await asyncio.gather(self.observe(request), self._read())
         now = time.time()
         return {
             "now": round(now * 1000),
             "summary": summary(reports),
-            "notices": notices(reports, problems(reports), now, self._playbooks),
+            "notices": examine(reports, figures, now, self._playbooks),
             "drill_command": self._playbooks.command("drill"),
             "warning_seconds": {
                 "archive": ARCHIVE_SECONDS,

@@ -1,15 +1,16 @@
-"""What the consoles of all members show of this node: its load, its slow log, and the keys that are used most.
+"""What the consoles of all members show of this node: its load, slow log, clients and most used keys.
 
 `Recorder` notes the load every two seconds and keeps it for ten minutes, so that a console which is opened after a
 failure shows what has happened. This needs no other node, and costs some microseconds.
 
-Figures are JSON. The console of another node passes them on to the browser without reading them. Strings that may
-contain any bytes have one character for each byte (Latin-1), and the page decodes them.
+Figures are JSON. Strings that may contain any bytes have one character for each byte (Latin-1), and the page decodes
+them.
 """
 
 from __future__ import annotations
 
 import asyncio
+import heapq
 import time
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -18,11 +19,14 @@ from typing import Any, Final
 import orjson
 
 from elastickv.kv.ports import ClusterControl
+from elastickv.metadata.events import EventLog
 from elastickv.observability.durations import Durations
 from elastickv.observability.memory import memory
 from elastickv.pb import console_pb2 as pb
 from elastickv.redis_api.commands.info import resident_bytes
+from elastickv.redis_api.execution.client_info import full_name
 from elastickv.redis_api.execution.monitor import KeySample
+from elastickv.redis_api.execution.session import Clients, Session
 from elastickv.redis_api.execution.state import ServerState
 
 SAMPLE_SECONDS: Final = 2.0
@@ -30,6 +34,10 @@ SAMPLES: Final = 300
 """Ten minutes."""
 SLOW_ENTRIES: Final = 128
 HOT_KEYS: Final = 50
+CLIENTS: Final = 200
+"""A node lists so many of its clients."""
+_CLIENTS_PER_TURN: Final = 200
+_LONGEST_NAME: Final = 200
 _PARTS: Final = 20
 _PART_SECONDS: Final = 0.05
 _PART_COMMANDS: Final = 100
@@ -91,11 +99,20 @@ class Recorder:
 class NodeFigures:
     """Answers the questions of all consoles about this node."""
 
-    def __init__(self, recorder: Recorder, redis: ServerState, facts: Callable[[], dict[str, Any]]) -> None:
+    def __init__(
+        self,
+        recorder: Recorder,
+        redis: ServerState,
+        facts: Callable[[], dict[str, Any]],
+        clients: Clients,
+        events: EventLog,
+    ) -> None:
         """`facts` are further figures of this node."""
         self._recorder = recorder
         self._redis = redis
         self._facts = facts
+        self._clients = clients
+        self._events = events
 
     async def __call__(self, request: pb.ObserveRequest) -> bytes:
         figures = {
@@ -117,7 +134,22 @@ class NodeFigures:
             ]
         if request.hot_keys:
             figures["hot_keys"] = await self._hot_keys()
+        if request.events:
+            figures["events"] = list(map(list, self._events.recent))
+        if request.HasField("clients"):
+            figures["clients"] = await self._largest_clients(request.clients.encode().lower())
         return orjson.dumps(figures)
+
+    async def _largest_clients(self, text: bytes) -> dict[str, Any]:
+        """Count the clients that match, and describe those with the most memory; of equal ones, the last active."""
+        found = []
+        for number, session in enumerate(list(self._clients.values()), 1):
+            if any(text in each[:_LONGEST_NAME].lower() for each in (session.address, session.name, session.user.name)):
+                found.append((session.link.held_bytes(), session.last_active_at, session.id))
+            if number % _CLIENTS_PER_TURN == 0:
+                await asyncio.sleep(0)
+        largest = [self._clients.get(client_id) for *_, client_id in heapq.nlargest(CLIENTS, found)]
+        return {"count": len(found), "largest": [_client(session) for session in largest if session is not None]}
 
     async def _hot_keys(self) -> dict[str, Any]:
         sample = KeySample()
@@ -132,6 +164,21 @@ class NodeFigures:
             "commands": sample.commands,
             "keys": [[database, _text(key), count] for (database, key), count in sample.keys.most_common(HOT_KEYS)],
         }
+
+
+def _client(session: Session) -> dict[str, Any]:
+    stats = session.link.stats()
+    return {
+        "address": _text(session.address),
+        "name": _text(session.name[:_LONGEST_NAME]),
+        "user": _text(session.user.name[:_LONGEST_NAME]),
+        "age": stats.age_seconds,
+        "idle": stats.idle_seconds,
+        "command": full_name(session, [word[:_LONGEST_NAME] for word in stats.last_command])
+        if stats.last_command
+        else "",
+        "memory": session.link.held_bytes(),
+    }
 
 
 def _memory() -> dict[str, int]:

@@ -85,6 +85,7 @@ class Console:
             "state": self._state,
             "slow-log": self._slow_log,
             "hot-keys": self._hot_keys,
+            "clients": self._clients,
             "redis": self._redis,
             "dynamodb": self._dynamodb,
             "transfer": self._transfer,
@@ -174,7 +175,7 @@ class Console:
         )
 
     async def _state(self, session: Session, parameters: Mapping[str, Any], _: Request) -> object:
-        state = await self._cluster.state(int(parameters["seconds"]))
+        state = await self._cluster.state(int(parameters["seconds"]), events=session.may("slowlog", "get"))
         if not session.may("info"):
             state["figures"] = {}
         state["node"] = self._node_id
@@ -187,6 +188,7 @@ class Console:
                 "info": session.may("info"),
                 "slow_log": session.may("slowlog", "get"),
                 "hot_keys": session.may("monitor"),
+                "clients": session.may("client", "list"),
                 "administer": session.may(ADMINISTRATION),
             },
         }
@@ -200,6 +202,11 @@ class Console:
     async def _hot_keys(self, session: Session, _: Mapping[str, Any], __: Request) -> object:
         _require(session, "monitor")
         reports, figures = await self._cluster.observe(pb.ObserveRequest(hot_keys=True))
+        return {"nodes": reports, "figures": figures}
+
+    async def _clients(self, session: Session, parameters: Mapping[str, Any], _: Request) -> object:
+        _require(session, "client", "list")
+        reports, figures = await self._cluster.observe(pb.ObserveRequest(clients=parameters.get("matching") or ""))
         return {"nodes": reports, "figures": figures}
 
     async def _redis(self, session: Session, parameters: Mapping[str, Any], _: Request) -> object:

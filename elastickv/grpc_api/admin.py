@@ -379,7 +379,9 @@ class RaftAdmin:
     async def digest(self, request: pb.DigestRequest, context: Context) -> pb.DigestResponse:
         limit = time_limit(context, self._limits.join_timeout)
         digest = await self._control.digest(request.index, timeout=limit)
-        return pb.DigestResponse(index=digest.index, digest=digest.value, keys=digest.keys)
+        return pb.DigestResponse(
+            index=digest.index, digest=digest.value, keys=digest.keys, redis_keys=digest.redis_keys
+        )
 
     async def backup(self, request: pb.BackupRequest, context: Context) -> AsyncGenerator[pb.BackupResponse, None]:
         """Stream a backup that contains every write that was acknowledged before this call."""

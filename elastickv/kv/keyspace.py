@@ -34,6 +34,9 @@ AFTER_META: Final = bytes([META[0] + 1])
 BACKUP_KEY: Final = META + b"backup"
 """When the newest verified backup was made, in milliseconds since 1970."""
 
+SIZE_PREFIX: Final = META + b"redis-size"
+"""The record of each Redis database that begins with its number of keys (`redis_api.values.sizes`)."""
+
 USERS_KEY: Final = META + b"redis-users"
 """The Redis users (`redis_api.acl.users`)."""
 

@@ -179,6 +179,9 @@ class Digest:
     value: str
     """xxh3-128 of all keys and values in order, hexadecimal."""
     keys: int
+    """The number of records."""
+    redis_keys: int = 0
+    """The sum of DBSIZE over all databases."""
 
 
 @dataclass(frozen=True, slots=True)

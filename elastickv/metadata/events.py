@@ -1,9 +1,11 @@
 """The requests that people want to undo, such as FLUSHALL. Log entries contain only changed records, so these requests
-also write a record about themselves. Every node logs it, and `elastickv restore --list` finds it in an archive."""
+also write a record about themselves. Every node logs it, `elastickv doctor` names it, and
+`elastickv restore --list` finds it in an archive."""
 
 from __future__ import annotations
 
 import logging
+from collections import deque
 from typing import Final, NamedTuple
 
 import orjson
@@ -38,13 +40,17 @@ def events_in(record: bytes | None) -> list[Event]:
 
 
 class EventLog:
-    """Logs the events that this node applies."""
+    """Logs the events that this node applies, and remembers the last ones."""
 
     def __init__(self) -> None:
         self._known: bytes | None = None
+        self.recent: deque[Event] = deque(maxlen=_MOST_IN_AN_ENTRY)
+        """After a start, these are only those of the record."""
 
     def use(self, record: bytes | None) -> None:
         """The first call has the record with which the node has started."""
+        if record != self._known:
+            self.recent += events_in(record)
         if self._known not in (None, record):
             for event in events_in(record):
                 facts = {"client": event.client, "user": event.user, "unix_ms": event.unix_ms}

@@ -25,7 +25,7 @@ _sym_db = _symbol_database.Default()
 from elastickv.pb import raftadmin_pb2 as elastickv_dot_pb_dot_raftadmin__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1a\x65lastickv/pb/console.proto\x12\x14\x65lastickv.console.v1\x1a\x1c\x65lastickv/pb/raftadmin.proto\"E\n\x0eObserveRequest\x12\x0f\n\x07seconds\x18\x01 \x01(\r\x12\x10\n\x08slow_log\x18\x02 \x01(\x08\x12\x10\n\x08hot_keys\x18\x03 \x01(\x08\"\xa3\x01\n\x0fObserveResponse\x12(\n\x06status\x18\x01 \x01(\x0b\x32\x18.RaftAdminStatusResponse\x12\x36\n\rconfiguration\x18\x02 \x01(\x0b\x32\x1f.RaftAdminConfigurationResponse\x12\x1d\n\x05stats\x18\x03 \x01(\x0b\x32\x0e.StatsResponse\x12\x0f\n\x07\x66igures\x18\x04 \x01(\x0c\"%\n\x13RecordReportRequest\x12\x0e\n\x06report\x18\x01 \x01(\x0c\"\x16\n\x14RecordReportResponse2\xc8\x01\n\x07\x43onsole\x12V\n\x07Observe\x12$.elastickv.console.v1.ObserveRequest\x1a%.elastickv.console.v1.ObserveResponse\x12\x65\n\x0cRecordReport\x12).elastickv.console.v1.RecordReportRequest\x1a*.elastickv.console.v1.RecordReportResponseb\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1a\x65lastickv/pb/console.proto\x12\x14\x65lastickv.console.v1\x1a\x1c\x65lastickv/pb/raftadmin.proto\"w\n\x0eObserveRequest\x12\x0f\n\x07seconds\x18\x01 \x01(\r\x12\x10\n\x08slow_log\x18\x02 \x01(\x08\x12\x10\n\x08hot_keys\x18\x03 \x01(\x08\x12\x0e\n\x06\x65vents\x18\x04 \x01(\x08\x12\x14\n\x07\x63lients\x18\x05 \x01(\tH\x00\x88\x01\x01\x42\n\n\x08_clients\"\xa3\x01\n\x0fObserveResponse\x12(\n\x06status\x18\x01 \x01(\x0b\x32\x18.RaftAdminStatusResponse\x12\x36\n\rconfiguration\x18\x02 \x01(\x0b\x32\x1f.RaftAdminConfigurationResponse\x12\x1d\n\x05stats\x18\x03 \x01(\x0b\x32\x0e.StatsResponse\x12\x0f\n\x07\x66igures\x18\x04 \x01(\x0c\"%\n\x13RecordReportRequest\x12\x0e\n\x06report\x18\x01 \x01(\x0c\"\x16\n\x14RecordReportResponse2\xc8\x01\n\x07\x43onsole\x12V\n\x07Observe\x12$.elastickv.console.v1.ObserveRequest\x1a%.elastickv.console.v1.ObserveResponse\x12\x65\n\x0cRecordReport\x12).elastickv.console.v1.RecordReportRequest\x1a*.elastickv.console.v1.RecordReportResponseb\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -33,13 +33,13 @@ _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'elastickv.pb.console_pb2', 
 if not _descriptor._USE_C_DESCRIPTORS:
   DESCRIPTOR._loaded_options = None
   _globals['_OBSERVEREQUEST']._serialized_start=82
-  _globals['_OBSERVEREQUEST']._serialized_end=151
-  _globals['_OBSERVERESPONSE']._serialized_start=154
-  _globals['_OBSERVERESPONSE']._serialized_end=317
-  _globals['_RECORDREPORTREQUEST']._serialized_start=319
-  _globals['_RECORDREPORTREQUEST']._serialized_end=356
-  _globals['_RECORDREPORTRESPONSE']._serialized_start=358
-  _globals['_RECORDREPORTRESPONSE']._serialized_end=380
-  _globals['_CONSOLE']._serialized_start=383
-  _globals['_CONSOLE']._serialized_end=583
+  _globals['_OBSERVEREQUEST']._serialized_end=201
+  _globals['_OBSERVERESPONSE']._serialized_start=204
+  _globals['_OBSERVERESPONSE']._serialized_end=367
+  _globals['_RECORDREPORTREQUEST']._serialized_start=369
+  _globals['_RECORDREPORTREQUEST']._serialized_end=406
+  _globals['_RECORDREPORTRESPONSE']._serialized_start=408
+  _globals['_RECORDREPORTRESPONSE']._serialized_end=430
+  _globals['_CONSOLE']._serialized_start=433
+  _globals['_CONSOLE']._serialized_end=633
 # @@protoc_insertion_point(module_scope)

@@ -7,14 +7,18 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class ObserveRequest(_message.Message):
-    __slots__ = ("seconds", "slow_log", "hot_keys")
+    __slots__ = ("seconds", "slow_log", "hot_keys", "events", "clients")
     SECONDS_FIELD_NUMBER: _ClassVar[int]
     SLOW_LOG_FIELD_NUMBER: _ClassVar[int]
     HOT_KEYS_FIELD_NUMBER: _ClassVar[int]
+    EVENTS_FIELD_NUMBER: _ClassVar[int]
+    CLIENTS_FIELD_NUMBER: _ClassVar[int]
     seconds: int
     slow_log: bool
     hot_keys: bool
-    def __init__(self, seconds: _Optional[int] = ..., slow_log: _Optional[bool] = ..., hot_keys: _Optional[bool] = ...) -> None: ...
+    events: bool
+    clients: str
+    def __init__(self, seconds: _Optional[int] = ..., slow_log: _Optional[bool] = ..., hot_keys: _Optional[bool] = ..., events: _Optional[bool] = ..., clients: _Optional[str] = ...) -> None: ...
 
 class ObserveResponse(_message.Message):
     __slots__ = ("status", "configuration", "stats", "figures")

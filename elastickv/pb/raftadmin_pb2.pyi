@@ -370,14 +370,16 @@ class DigestRequest(_message.Message):
     def __init__(self, index: _Optional[int] = ...) -> None: ...
 
 class DigestResponse(_message.Message):
-    __slots__ = ("index", "digest", "keys")
+    __slots__ = ("index", "digest", "keys", "redis_keys")
     INDEX_FIELD_NUMBER: _ClassVar[int]
     DIGEST_FIELD_NUMBER: _ClassVar[int]
     KEYS_FIELD_NUMBER: _ClassVar[int]
+    REDIS_KEYS_FIELD_NUMBER: _ClassVar[int]
     index: int
     digest: str
     keys: int
-    def __init__(self, index: _Optional[int] = ..., digest: _Optional[str] = ..., keys: _Optional[int] = ...) -> None: ...
+    redis_keys: int
+    def __init__(self, index: _Optional[int] = ..., digest: _Optional[str] = ..., keys: _Optional[int] = ..., redis_keys: _Optional[int] = ...) -> None: ...
 
 class BackupRequest(_message.Message):
     __slots__ = ()

@@ -8,6 +8,7 @@ from collections.abc import AsyncGenerator, Iterable
 import xxhash
 
 from elastickv.errors import Fault, KvError
+from elastickv.kv.keyspace import AFTER_META, SIZE_PREFIX, read_u64
 from elastickv.kv.ports import Defragmented, Digest
 from elastickv.process.tasks import on_thread
 from elastickv.runtime.backups import backup, entries_after
@@ -71,10 +72,12 @@ async def digest_of(replica: Replica, state: PastState) -> Digest:
 
 def digest_of_pairs(index: int, steps: Iterable[list[tuple[bytes, bytes]]]) -> Digest:
     total = xxhash.xxh3_128()
-    keys = 0
+    keys = redis_keys = 0
     for step in steps:
         keys += len(step)
         for key, value in step:
             total.update(encode_lengths(key, value) + key)
             total.update(value)
-    return Digest(index, total.hexdigest(), keys)
+        if step and step[0][0] < AFTER_META and step[-1][0] >= SIZE_PREFIX:
+            redis_keys += sum(read_u64(value) for key, value in step if key.startswith(SIZE_PREFIX))
+    return Digest(index, total.hexdigest(), keys, redis_keys)

@@ -71,7 +71,7 @@ def _backup(call: Call[BackupSettings]) -> None:
     assert end is not None
     facts = {"node": node, **asdict(header), **asdict(end)}
     at = datetime.fromtimestamp(header.unix_ms / 1000, UTC).isoformat(timespec="seconds")
-    text = f"{end.keys} keys of cluster {header.cluster_id} at index {header.index}, {at}, from {node}: {end.digest}"
+    text = f"{end.keys} records of cluster {header.cluster_id} at index {header.index}, {at}, from {node}: {end.digest}"
     # Standard output may be the backup.
     (replace(call, show=to_stderr) if file == "-" else call).result(facts, text)
 

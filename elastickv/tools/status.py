@@ -44,7 +44,8 @@ class StatusSettings(ProtectedSettings):
         "digest",
         BOOLEAN,
         "false",
-        "compare all keys and values of the nodes, which reads all their data; clients may write meanwhile",
+        "compare all keys and values of the nodes, which reads all their data; clients may write meanwhile. It "
+        "shows the number of stored records, of which a large key has many, and that of Redis keys",
     )
 
 
@@ -104,13 +105,21 @@ def _status(call: Call[StatusSettings]) -> int:
         nodes = {report["id"]: report["address"] for report in own_answers(reports)}
         digests, differences = compare_data(nodes, secret)
         wrong += differences
+        redis_keys = {node_id: each.redis_keys for node_id, each in digests.items() if each.HasField("redis_keys")}
         facts["digests"] = {
-            node_id: {"index": each.index, "digest": each.digest, "keys": each.keys}
+            node_id: {
+                "index": each.index,
+                "digest": each.digest,
+                "keys": each.keys,
+                "redis_keys": redis_keys.get(node_id),
+            }
             for node_id, each in digests.items()
         }
         if digests and not differences:
             each = next(iter(digests.values()))
-            compared = f"{', '.join(digests)} have the same {each.keys} keys at index {each.index}: {each.digest}"
+            compared = f"{', '.join(digests)} have the same {each.keys} records at index {each.index}: {each.digest}"
+            if redis_keys:
+                compared += f"\nthey contain {max(redis_keys.values())} Redis keys: the sum of DBSIZE of all databases"
     found = notices(reports, wrong, time.time(), read_playbooks(settings.secret_dir))
     facts["notices"] = [dataclasses.asdict(each) for each in found]
     if settings.as_json:

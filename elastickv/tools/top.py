@@ -16,18 +16,21 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
-from elastickv.config import duration, flag
+from elastickv.config import STRING, duration, flag
+from elastickv.config.kinds import choice
 from elastickv.observability.logs import one_line
 from elastickv.tools.frame import OK, Action, Call, Tool
 from elastickv.tools.settings import SecretSettings
 
 if TYPE_CHECKING:
     from elastickv.admin.client import Report
+    from elastickv.admin.load import Figures
     from elastickv.admin.playbooks import Playbooks
-    from elastickv.tools.load import Figures
 
 HOT_KEYS_SECONDS: Final = 2.0
 """Nodes need a second to find the keys that are used most."""
+PAGES: Final = {"c": "cluster", "s": "slow", "k": "keys", "l": "clients"}
+"""By the key that shows it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,32 +39,44 @@ class TopSettings(SecretSettings):
 
     timeout: float = flag("timeout", duration(least=0.01, most=3600), "2s", "how long to wait for each node")
     delay: float = flag("delay", duration(least=0.1, most=3600), "2s", "the time between two updates")
+    page: str = flag(
+        "show",
+        choice(*PAGES.values()),
+        "cluster",
+        "the page: the cluster, the slow log, the keys that are used most, or the clients",
+    )
+    matching: str = flag("match", STRING, "", "list only the clients whose address, name or user contains this text")
 
 
 USAGE = """\
 Usage: elastickv top [flags]
 
 Shows the members of a cluster, their load, and the requests of all clients, and updates them until you press q. Other
-keys show the slow log of Redis (s), the Redis keys that are used most (k), and the cluster again (c). If the output is
-not a terminal, everything about the cluster is written once.
+keys show the slow log of Redis (s), the Redis keys that are used most (k), the Redis clients of all nodes (l), and the
+cluster again (c). If the output is not a terminal, the page of --show is written once:
+
+  elastickv top --show clients | less
 
 """
 
-KEYS: Final = "c cluster   s slow log   k most used keys   q quit"
+KEYS: Final = "c cluster   s slow log   k most used keys   l clients   q quit"
 
 
 def _top(call: Call[TopSettings]) -> int:
     from elastickv.admin.client import AdminError
     from elastickv.admin.cluster import ask_members, summary
+    from elastickv.admin.load import ask_load
     from elastickv.admin.playbooks import read_playbooks
-    from elastickv.tools.load import ask_load
 
     settings, show, secret = call.settings, call.show, call.use_credentials()
 
     def look(page: str) -> tuple[list[Report], dict[str, Figures]]:
         reports = ask_members(settings.address_texts, settings.timeout)
-        timeout = settings.timeout + (HOT_KEYS_SECONDS if page == "k" else 0)
-        figures, errors = ask_load(reports, timeout, secret, slow_log=page == "s", hot_keys=page == "k")
+        timeout = settings.timeout + (HOT_KEYS_SECONDS if page == "keys" else 0)
+        clients = settings.matching if page == "clients" else None
+        figures, errors = ask_load(
+            reports, timeout, secret, slow_log=page == "slow", hot_keys=page == "keys", clients=clients
+        )
         if errors and not figures:
             raise AdminError("; ".join(f"{node_id}: {error}" for node_id, error in errors.items()))
         return reports, figures
@@ -72,20 +87,22 @@ def _top(call: Call[TopSettings]) -> int:
     interactive = sys.stdin.isatty() and sys.stdout.isatty() and not settings.as_json
     if not interactive:
         call.warn_unused("with --json or without a terminal", "delay")
+        if settings.page != "clients":
+            call.warn_unused("without --show clients", "match")
+    page = settings.page
     if settings.as_json:
-        reports, figures = look("c")
+        reports, figures = look(page)
         show(json.dumps(summary(reports) | {"figures": figures}, indent=2))
         return OK
-    lines = cluster(*look("c"))  # an error at the beginning ends the program
+    pages = {"cluster": cluster, "slow": _slow_log, "keys": _hot_keys, "clients": _clients}
+    lines = pages[page](*look(page))  # an error at the beginning ends the program
     if not interactive:
         show("\n".join(lines))
         return OK
-    pages = {"c": cluster, "s": _slow_log, "k": _hot_keys}
-    page = "c"
     with _screen() as draw:
         draw([*lines, "", KEYS])
         while (pressed := _key(settings.delay)) != "q":
-            page = pressed if pressed in pages else page
+            page = PAGES.get(pressed, page)
             try:
                 lines = pages[page](*look(page))
             except AdminError as error:
@@ -98,11 +115,14 @@ def _top(call: Call[TopSettings]) -> int:
 
 
 def _cluster(reports: Sequence[Report], figures: Mapping[str, Figures], playbooks: Playbooks) -> list[str]:
-    from elastickv.admin.cluster import columns, problems, summary
-    from elastickv.admin.notices import notice_lines, notices
-    from elastickv.tools.load import busy, requests
+    from elastickv.admin.cluster import columns, summary
+    from elastickv.admin.examination import examine
+    from elastickv.admin.load import busy, requests
+    from elastickv.admin.notices import notice_lines
 
-    nodes = [["NODE", "ROLE", "CPU", "MEMORY", "DATA", "FREE DISK", "REDIS", "DYNAMODB", "LAG", "VERSION"]]
+    nodes = [
+        ["NODE", "ROLE", "CPU", "MEMORY", "DATA", "FREE DISK", "REDIS CLIENTS", "DYNAMODB CLIENTS", "LAG", "VERSION"]
+    ]
     for report in reports:
         if not report["reachable"]:
             nodes.append([report["id"], "no answer", *["-"] * 8])
@@ -120,7 +140,7 @@ def _cluster(reports: Sequence[Report], figures: Mapping[str, Figures], playbook
     for name, each in requests(figures.values()).items():
         times = [_time(each.quantile(fraction)) for fraction in (0.5, 0.99, 0.999)]
         apis.append([name.replace("redis", "Redis").replace("dynamodb", "DynamoDB"), f"{each.per_second:,.0f}", *times])
-    attention = notice_lines(notices(reports, problems(reports), time.time(), playbooks))
+    attention = notice_lines(examine(reports, figures, time.time(), playbooks))
     idle = ["No client has sent a request in the last ten seconds."]
     return [
         summary(reports)["message"],
@@ -132,7 +152,7 @@ def _cluster(reports: Sequence[Report], figures: Mapping[str, Figures], playbook
     ]
 
 
-def _slow_log(_: Sequence[Report], figures: Mapping[str, Figures]) -> list[str]:
+def _slow_log(reports: Sequence[Report], figures: Mapping[str, Figures]) -> list[str]:
     from elastickv.admin.cluster import columns
 
     entries = [(entry, node_id) for node_id, node in figures.items() for entry in node["slow_log"]]
@@ -142,10 +162,10 @@ def _slow_log(_: Sequence[Report], figures: Mapping[str, Figures]) -> list[str]:
         words = " ".join(map(_text, entry["command"]))
         at = time.strftime("%H:%M:%S", time.localtime(entry["at"]))
         rows.append([at, node_id, _time(entry["us"] / 1e6), entry["client"], words])
-    return columns(rows) if entries else ["The slow log is empty."]
+    return _missing(reports, figures, "slow_log") + (columns(rows) if entries else ["The slow log is empty."])
 
 
-def _hot_keys(_: Sequence[Report], figures: Mapping[str, Figures]) -> list[str]:
+def _hot_keys(reports: Sequence[Report], figures: Mapping[str, Figures]) -> list[str]:
     from elastickv.admin.cluster import columns
 
     commands = sum(node["hot_keys"]["commands"] for node in figures.values())
@@ -153,12 +173,38 @@ def _hot_keys(_: Sequence[Report], figures: Mapping[str, Figures]) -> list[str]:
     for node in figures.values():
         for database, key, count in node["hot_keys"]["keys"]:
             keys[database, key] += count
-    rows = [["COMMANDS", "DATABASE", "KEY"]]
+    rows = [["SHARE OF COMMANDS", "DATABASE", "KEY"]]
     rows += [
         [f"{100 * count / commands:.1f} %", str(database), _text(key)]
         for (database, key), count in keys.most_common(50)
     ]
-    return columns(rows) if keys else ["No client has used a key in the last second."]
+    unused = ["No client has used a key in the last second."]
+    return _missing(reports, figures, "hot_keys") + (columns(rows) if keys else unused)
+
+
+def _clients(reports: Sequence[Report], figures: Mapping[str, Figures]) -> list[str]:
+    from elastickv.admin.cluster import columns
+    from elastickv.admin.notices import age_text
+
+    lists = {node_id: node["clients"] for node_id, node in figures.items() if "clients" in node}
+    clients = [(client, node_id) for node_id, each in lists.items() for client in each["largest"]]
+    clients.sort(key=lambda found: (-found[0]["memory"], found[0]["idle"]))
+    rows = [["NODE", "ADDRESS", "USER", "AGE", "IDLE", "MEMORY", "LAST COMMAND", "NAME"]]
+    for client, node_id in clients:
+        address, user, command, name = (_text(client[key]) or "-" for key in ("address", "user", "command", "name"))
+        times = age_text(client["age"]), age_text(client["idle"])
+        rows.append([node_id, address, user, *times, _size(client["memory"]), command, name])
+    total = sum(each["count"] for each in lists.values())
+    title = f"Redis clients: {total:,}"
+    if len(clients) < total:
+        title += f"; these {len(clients):,} have the most memory on their nodes, and --match finds others"
+    return [title, *_missing(reports, figures, "clients"), *(columns(rows) if clients else ())]
+
+
+def _missing(reports: Sequence[Report], figures: Mapping[str, Figures], name: str) -> list[str]:
+    """Name the nodes that have not answered, or are of a release that lacks this figure."""
+    nodes = [report["id"] for report in reports if name not in figures.get(report["id"], ())]
+    return [f"This page lacks {', '.join(nodes)}."] if nodes else []
 
 
 def _text(latin: str) -> str:

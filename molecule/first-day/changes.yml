@@ -92,6 +92,9 @@
       register: molecule_doctor
       changed_when: false
       failed_when: "'elastickv_remove=db-3.example' not in molecule_doctor.stdout"
+      until: molecule_doctor is not failed  # the command needs a leader
+      retries: 10
+      delay: 2
       run_once: true
 
     - name: Change the inventory

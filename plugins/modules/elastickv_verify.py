@@ -25,7 +25,7 @@ options:
   raft: {description: gRPC address of the node., type: str, required: true}
   redis: {description: Redis address of the node., type: str, required: true}
   write_to: {description: Redis address of the node that gets the write., type: str, required: true}
-  key: {description: The key to write., type: str, required: true}
+  key: {description: The key to write. It expires after five minutes., type: str, required: true}
   password: {description: "Redis password. If there is one, clients without it must be refused.", type: str}
 author: The Elastickv authors
 """
@@ -111,7 +111,7 @@ def main() -> None:
     voters = {server["id"]: server["address"] for server in servers if "suffrage" not in server}
     leader = call(module, "Leader").get("address", "")
     if not module.check_mode:
-        expect(module, p["write_to"], ["SET", p["key"], "ok"], "OK", p["password"])
+        expect(module, p["write_to"], ["SET", p["key"], "ok", "EX", "300"], "OK", p["password"])
         expect(module, p["redis"], ["GET", p["key"]], "ok", p["password"])
         if p["password"]:
             expect(module, p["redis"], ["GET", p["key"]], "NOAUTH", None)

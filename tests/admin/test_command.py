@@ -157,15 +157,15 @@ def test_the_data_of_all_nodes_is_compared(
     first, second = two_nodes
     status = ["status", "--digest", "--address", first.address]
     assert cli.main(status) == 0
-    assert capsys.readouterr().out.endswith("\nn1, n2 have the same 5 keys at index 12: c0ffee\n")
+    assert capsys.readouterr().out.endswith("\nn1, n2 have the same 5 records at index 12: c0ffee\n")
     second.node.data = "decaf"
     assert cli.main(status) == 1
-    different = "the nodes have different data at index 12: n1 c0ffee (5 keys), n2 decaf (5 keys)"
+    different = "the nodes have different data at index 12: n1 c0ffee (5 records), n2 decaf (5 records)"
     assert capsys.readouterr().out.endswith(f"\nproblem: {different}\n")
     assert cli.main([*status, "--json"]) == 1
     shown = json.loads(capsys.readouterr().out)
     assert shown["problems"] == [different]
-    assert shown["digests"]["n2"] == {"index": 12, "digest": "decaf", "keys": 5}
+    assert shown["digests"]["n2"] == {"index": 12, "digest": "decaf", "keys": 5, "redis_keys": None}
 
     def commit_more(seconds: float) -> None:
         first.node.status.commit_index += 1

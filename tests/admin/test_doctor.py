@@ -5,10 +5,10 @@ from typing import Any
 import pytest
 
 from elastickv.admin.client import Member
+from elastickv.admin.examination import about_machines, about_members
+from elastickv.admin.load import busy, requests
 from elastickv.admin.playbooks import PLAIN
 from elastickv.tools import top
-from elastickv.tools.doctor import about_machines, about_members
-from elastickv.tools.load import busy, requests
 from tests.kit.fakes.reports import report, silent, three
 
 HEALTHY = {
@@ -90,13 +90,29 @@ def test_the_pages_of_top() -> None:
     reports = three(n1=report("n1", disk_free_bytes=80e9), n2=report("n2", disk_free_bytes=80e9), n3=silent("n3"))
     lines = "\n".join(top._cluster(reports, {"n1": NODE}, PLAIN))
     assert "n1 is the leader in term 3; 2 of 3 nodes answer; 0 more may fail" in lines
-    assert "n1    leader     25 %  85 MB   1.4 GB  80 GB      7      0         0    1.0" in lines
-    assert "n2    follower   -     -       -       80 GB      -      -         0    1.0" in lines
+    assert "n1    leader     25 %  85 MB   1.4 GB  80 GB      7              0                 0    1.0" in lines
+    assert "n2    follower   -     -       -       80 GB      -              -                 0    1.0" in lines
     assert "n3    no answer  -" in lines
     assert "redis reads" not in lines
     assert "Redis reads  100" in lines
     assert "problem: n3 at c:1 does not answer: not reachable" in lines
     # Nothing that a client has sent can control the terminal.
-    (_, slow) = top._slow_log(reports, {"n1": NODE})
+    (missing, _, slow) = top._slow_log(reports, {"n1": NODE})
     assert slow.endswith("n1    12 ms     10.0.0.9:4711  KEYS \\xe4\\x1b[2J")
-    assert top._hot_keys(reports, {"n1": NODE})[1] == "75.0 %    0         often"
+    assert missing == "This page lacks n2, n3."
+    assert top._hot_keys(reports, {"n1": NODE})[2].split() == ["75.0", "%", "0", "often"]
+
+
+def test_the_clients_of_all_nodes() -> None:
+    def node(count: int, **changes: Any) -> dict[str, Any]:
+        client = {"address": "a:7", "name": "", "user": "ann", "age": 600, "idle": 2, "command": "get", "memory": 2000}
+        return {"clients": {"count": count, "largest": [client | changes]}}
+
+    lines = top._clients(three(), {"n1": node(5000), "n2": node(1, memory=9e6, name="\x1b[2J"), "n3": NODE})
+    assert lines == [
+        "Redis clients: 5,001; these 2 have the most memory on their nodes, and --match finds others",
+        "This page lacks n3.",
+        "NODE  ADDRESS  USER  AGE         IDLE  MEMORY  LAST COMMAND  NAME",
+        "n2    a:7      ann   10 minutes  2 s   9 MB    get           \\x1b[2J",
+        "n1    a:7      ann   10 minutes  2 s   2 kB    get           -",
+    ]

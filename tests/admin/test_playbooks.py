@@ -10,9 +10,9 @@ import pytest
 
 from elastickv import cli
 from elastickv.admin.cluster import problems
+from elastickv.admin.examination import about_members
 from elastickv.admin.notices import REMEDIES, notices
 from elastickv.admin.playbooks import PLAIN, read_playbooks
-from elastickv.tools.doctor import about_members
 from tests.admin.conftest import Served
 from tests.kit.fakes.playbooks import FOR_A_DEAD_NODE, PROGRAM, note_playbooks
 from tests.kit.fakes.reports import report, silent, three
@@ -28,7 +28,7 @@ def test_the_three_ways_for_a_dead_node(
 ) -> None:
     note_playbooks(tmp_path)
     monkeypatch.setenv("ELASTICKV_RAFT_DATA_DIR", str(tmp_path))  # as in the image
-    monkeypatch.setattr("elastickv.tools.load.ask_load", lambda *_, **__: ({}, {}))
+    monkeypatch.setattr("elastickv.admin.load.ask_load", lambda *_, **__: ({}, {}))
     first = two_nodes[0]
     first.node.members = [*first.node.members, ("n3", "127.0.0.1:1", "voter")]
     cli.main([tool, "--address", first.address])

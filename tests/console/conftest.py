@@ -26,8 +26,8 @@ class FakeCluster:
     def __init__(self) -> None:
         self.leader = "n1"
 
-    async def state(self, seconds: int) -> dict[str, Any]:
-        return {"notices": [], "figures": {"n1": {"samples": []}}}
+    async def state(self, seconds: int, *, events: bool) -> dict[str, Any]:
+        return {"notices": ["FLUSHALL"] * events, "figures": {"n1": {"samples": []}}}
 
     async def observe(self, request: pb.ObserveRequest) -> tuple[list[Report], dict[str, Any]]:
         return [], {"n1": {"slow_log": []}}

@@ -12,7 +12,7 @@ from elastickv.admin.playbooks import PLAIN, Playbooks
 from elastickv.console import cluster as module
 from elastickv.pb import console_pb2 as pb
 from tests.kit.fakes.playbooks import FOR_A_DEAD_NODE, PROGRAM, note_playbooks
-from tests.kit.fakes.reports import silent, three
+from tests.kit.fakes.reports import report, silent, three
 
 
 class WithDeadNode(module.Cluster):
@@ -31,6 +31,24 @@ async def test_commands_follow_the_file_of_the_playbooks(tmp_path: Path) -> None
     (notice,) = state["notices"]
     assert [way.command for way in (notice, *notice.alternatives)] == FOR_A_DEAD_NODE
     assert state["drill_command"] == f"{PROGRAM} elastickv.cluster.drill"
+
+
+async def test_the_console_has_the_list_of_doctor(tmp_path: Path) -> None:
+    class Slow(WithDeadNode):
+        async def observe(self, request: pb.ObserveRequest) -> Any:
+            node = {
+                "log_sync_p99": 0.459,
+                "round_trip_p99": {},
+                "memory_bytes": 1,
+                "memory_free_bytes": 1,
+                "samples": [],
+            }
+            return three(n2=report("n2", version="1.1")), {"n1": node}
+
+    assert [notice.text for notice in (await Slow(tmp_path).state(0))["notices"]] == [
+        "the nodes run different releases: 1.0, 1.1",
+        "the disk of n1 is slow: 1 % of the writes to its log took more than 459 ms",
+    ]
 
 
 async def test_a_stalled_disk_does_not_stop_the_page(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

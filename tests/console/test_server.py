@@ -64,13 +64,14 @@ async def test_the_permissions_of_the_user_apply(browser: Browser) -> None:
     assert state["user"] == {
         "name": "ann",
         "can_log_out": True,
-        "may": {"info": False, "slow_log": False, "hot_keys": False, "administer": False},
+        "may": {"info": False, "slow_log": False, "hot_keys": False, "clients": False, "administer": False},
     }
-    assert state["figures"] == {}
+    assert (state["figures"], state["notices"]) == ({}, [])
     for name, parameters in (
         ("transfer", {"to": "n2"}),
         ("slow-log", {}),
         ("hot-keys", {}),
+        ("clients", {}),
         ("drill", {"password": ""}),
     ):
         status, answer = await browser.post(name, **parameters)

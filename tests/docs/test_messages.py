@@ -16,6 +16,7 @@ from tests.docs.pages import files, pages, rows, section, text
 PAGE = "docs/problems.md"
 WRITERS = {
     "admin/cluster.py": ("problems", "compare_data", "wait_until_healthy", "upgrade_of"),
+    "admin/examination.py": ("about_members", "about_machines"),
     "admin/notices.py": ("notices", "_comparison", "_repairs", "_space", "_certificates", "_archive", "_backup"),
     "app/readiness.py": ("judge", "_obstacles"),
     "config/load.py": ("_probable_mistakes",),
@@ -26,7 +27,6 @@ WRITERS = {
     "runtime/flushing.py": ("_check_space",),
     "runtime/snapshots.py": ("obstacle",),
     "runtime/stragglers.py": ("check",),
-    "tools/doctor.py": ("about_members", "about_machines"),
 }
 """The functions that write the texts of `status` and `doctor`. Add those that report a new kind of problem."""
 HOLE = re.compile(r"…|\bn[12]\b")

@@ -17,6 +17,7 @@ from pathlib import Path
 import pytest
 import redis
 
+from elastickv import cli
 from elastickv.admin.client import AdminClient
 from elastickv.admin.cluster import ask, problems
 from elastickv.admin.notices import notices
@@ -250,6 +251,10 @@ def test_a_stored_password_without_tls_causes_one_warning(make_cluster: ClusterF
         cluster.wait_until(lambda: warnings() == WITHOUT_TLS, "the status has the warning")
         connection.acl_deluser("shop")
         cluster.wait_until(lambda: warnings() == "", "the warning is gone")
+        assert (
+            cli.main(["access-key", "set", "shop", f"--address={node.address}", f"--raftDataDir={node.data_dir}"]) == 0
+        )
+        assert warnings() == "clients need credentials for DynamoDB, but whoever reaches the port can use Redis"
     node.stop()
     assert node.log_text().count(WITHOUT_TLS) == 1
 

@@ -4,11 +4,16 @@ from __future__ import annotations
 
 import os
 import pty
+import re
 import select
 import subprocess
 import sys
 import time
 
+import pytest
+
+from elastickv import cli
+from elastickv.admin.cluster import ask_members
 from tests.e2e.conftest import ClusterFactory
 from tests.kit.clusters.local_cluster import Node
 
@@ -34,6 +39,58 @@ def test_a_dead_node_is_found(make_cluster: ClusterFactory) -> None:
     assert f"problem: {last.id} at {last.address} does not answer: not reachable" in doctor(first).stdout
 
 
+def test_what_the_tools_say_about_the_data_and_the_clients(
+    make_cluster: ClusterFactory, capsys: pytest.CaptureFixture[str]
+) -> None:
+    cluster = make_cluster(1)
+    (node,) = cluster.nodes
+
+    def run(*words: str) -> str:
+        assert cli.main([*words, "--address", node.address, "--raftDataDir", str(node.data_dir)]) == 0
+        return capsys.readouterr().out
+
+    with node.redis() as client, node.redis(db=3, client_name="careless") as careless:
+        client.config_set("slowlog-log-slower-than", 0)
+        client.set("greeting", "hello")
+        client.hset("large", mapping={f"field {number}": number for number in range(2000)})
+        careless.mset({"a": 1, "b": 2})
+        assert "they contain 4 Redis keys" in run("status", "--digest")
+        careless.flushdb()
+        client.swapdb(5, 6)
+        assert "they contain 2 Redis keys" in run("status", "--digest")
+        assert re.search(
+            r"warning: FLUSHDB 3 was executed .* by 127\S+ as default\n.*only an earlier backup", run("doctor")
+        )
+        assert "FLUSHDB" not in run("status"), "everybody may ask for the status"
+        assert re.search(r"clients: 1\n.*\nn1 .* flushdb +careless", run("top", "--show=clients", "--match=care"))
+        assert "SET greeting hello" in run("top", "--show=slow")
+    node.restart()
+    cluster.wait_until_ready()
+    assert "send `SWAPDB 5 6` again" in run("doctor")
+
+
+def test_machines_that_return_after_a_recovery(
+    make_cluster: ClusterFactory, capsys: pytest.CaptureFixture[str]
+) -> None:
+    def examine(node: Node) -> tuple[int, str]:
+        code = cli.main(["doctor", "--address", node.address, "--raftDataDir", str(node.data_dir)])
+        return code, capsys.readouterr().out
+
+    cluster = make_cluster(3)
+    first, *lost = cluster.nodes
+    (former,) = {report["cluster_id"] for report in ask_members([first.address], 30)}
+    cluster.kill()
+    assert cli.main(["recover", former, "--raftDataDir", str(first.data_dir), "--address", first.address]) == 0
+    for node in cluster.nodes:
+        node.start()
+    command = "elastickv.cluster.scale -e elastickv_replace=n2,n3\n"
+    cluster.wait_until(lambda: command in examine(first)[1], "doctor notices both machines")
+    code, text = examine(first)
+    assert (code, f"warning: nodes of another cluster, {former}, try" in text) == (0, True)
+    code, text = examine(lost[0])
+    assert (code, "problem: more than one cluster" in text) == (1, True)
+
+
 def test_the_keys_of_top(make_cluster: ClusterFactory) -> None:
     (node,) = make_cluster(1).nodes
     with node.redis() as client:
@@ -54,6 +111,8 @@ def test_the_keys_of_top(make_cluster: ClusterFactory) -> None:
     read_until("n1 is the leader")
     os.write(terminal, b"s")
     read_until("SET greeting hello")
+    os.write(terminal, b"l")
+    read_until("Redis clients: ")
     os.write(terminal, b"c")
     read_until("FREE DISK")
     os.write(terminal, b"q")

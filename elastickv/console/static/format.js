@@ -70,4 +70,4 @@ export function age(seconds) {
 
 export const clock = (unixSeconds) => new Date(unixSeconds * 1000).toLocaleTimeString("en-GB");
 export const moment = (unixSeconds) =>
-  new Date(unixSeconds * 1000).toLocaleString("en-GB", {dateStyle: "medium", timeStyle: "short"});
+  new Date(unixSeconds * 1000).toLocaleString("en-GB", {dateStyle: "medium", timeStyle: "medium"});

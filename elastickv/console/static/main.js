@@ -7,11 +7,12 @@ import * as overview from "./overview.js";
 import * as redis from "./redis.js";
 import * as dynamodb from "./dynamodb.js";
 import * as slowLog from "./slow_log.js";
+import * as clients from "./clients.js";
 import * as reports from "./reports.js";
 import {dialog} from "./parts.js";
 
 const PAUSE = 2000;     // milliseconds
-const PAGES = {"": overview, redis, dynamodb, "slow-log": slowLog, reports};
+const PAGES = {"": overview, redis, dynamodb, "slow-log": slowLog, clients, reports};
 
 /** What all pages share. */
 const app = {
@@ -118,7 +119,8 @@ function frame() {
         ${link("", overview, html`Cluster${badge}`)}
         ${link("redis", redis, html`Redis<span class="extra"> keys</span>`)}
         ${link("dynamodb", dynamodb, "DynamoDB")}
-        ${state.user.may.slow_log ? link("slow-log", slowLog, "Slow log") : nothing}
+        ${state.user.may.slow_log ? link("slow-log", slowLog, html`Slow<span class="extra"> log</span>`) : nothing}
+        ${state.user.may.clients ? link("clients", clients, "Clients") : nothing}
         ${link("reports", reports, "Reports")}
       </nav>
       <div class="who">

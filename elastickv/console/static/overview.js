@@ -56,6 +56,7 @@ function tiles(state) {
   const {summary, warning_seconds: limits} = state;
   const answering = summary.nodes.filter(({reachable}) => reachable);
   const now = state.now / 1000;
+  const failed = answering.some((node) => Object.keys(node.backup_failures ?? {}).length);
   const backup = Math.max(...answering.map((node) => node.backup_verified ?? -1));
   const archives = answering.map((node) => node.archive_restorable ?? null).filter((value) => value !== null);
   const archive = Math.max(...archives);
@@ -75,7 +76,8 @@ function tiles(state) {
       summary.can_lose ? `${summary.can_lose} more may fail` : "none may fail", summary.silent.length ? "problem" : "")}
     ${sizes.length ? tile("Data per node", size(Math.max(...sizes)), "") : nothing}
     ${tile("Copies agreed", agreed > 0 ? ago(agreed) : "not yet", unchecked ? "records lack checksums" : "", warning(doubtful))}
-    ${tile("Verified backup", ago(backup), "", warning(backup > 0 && now - backup >= limits.backup))}
+    ${tile("Verified backup", ago(backup), failed ? "the last attempt failed" : "",
+      warning(failed || (backup > 0 && now - backup >= limits.backup)))}
     ${archives.length ? tile("Archive", ago(archive), "newest restore point", warning(now - archive >= limits.archive)) : nothing}
     ${tile("Certificates", !Number.isFinite(expires) ? "no TLS" : expires > now ? `${short(expires - now)} left` : "expired", "",
       warning(expires - now < limits.certificate))}
@@ -93,7 +95,8 @@ function members(app) {
       ? html`<a href=${figures.console} title="Open the console of this node">${node.id}</a>` : node.id}</span>
       <small class="soft">${node.address}</small>`;
     if (!node.reachable) return [name, html`<span class="role silent">no answer</span>`, ...Array(6).fill("–"), nothing];
-    const role = suffrages[node.id] === "voter" ? node.state : suffrages[node.id] ?? "not a member";
+    const suffrage = node.other_cluster ? "of another cluster" : suffrages[node.id] ?? "not a member";
+    const role = suffrage === "voter" ? node.state : suffrage;
     const used = cpu(node.id);
     return [
       name,

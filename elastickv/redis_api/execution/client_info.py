@@ -69,7 +69,7 @@ def describe(session: Session, argv: list[bytes] | None = None, *, all_fields: b
         "omem": stats.output_bytes,
         "tot-mem": session.link.held_bytes() + pending,
         "events": "r",
-        "cmd": _full_name(session, words) if words else "NULL",
+        "cmd": full_name(session, words) if words else "NULL",
         "user": session.user.name.decode("latin-1"),
         "redir": -1 if mode is None else mode.redirect,
         "resp": session.call.protocol,
@@ -83,8 +83,8 @@ def describe(session: Session, argv: list[bytes] | None = None, *, all_fields: b
     return " ".join(shown).encode("latin-1") + b"\n"
 
 
-def _full_name(session: Session, words: Sequence[bytes]) -> str:
+def full_name(session: Session, words: Sequence[bytes]) -> str:
     name = words[0].decode("latin-1").lower()
     if len(words) > 1 and (full := f"{name}|{words[1].decode('latin-1').lower()}") in session.state.commands:
         return full
-    return name
+    return "exec" if name == "elastickv.exec" else name  # a follower forwards a transaction as one command

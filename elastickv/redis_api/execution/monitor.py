@@ -67,6 +67,8 @@ class KeySample:
         monitors[self] = None
 
     def see(self, session: Session, route: Route, argv: Sequence[bytes]) -> None:
+        if not session.measured:  # the console itself
+            return
         keys = route.command.keys_of(argv)[:_SAMPLED_KEYS]
         if keys:
             self.commands += 1

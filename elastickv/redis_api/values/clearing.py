@@ -16,6 +16,7 @@ from elastickv.kv.keyspace import (
     FIELD_EXPIRY,
     META,
     REDIS,
+    SIZE_PREFIX,
     expiry_key,
     field_expiry_key,
     prefix_end,
@@ -36,7 +37,7 @@ from elastickv.redis_api.values.records import (
     key_of,
     summary_of,
 )
-from elastickv.redis_api.values.sizes import SIZE_PREFIX, pack_sizes, read_sizes
+from elastickv.redis_api.values.sizes import pack_sizes, read_sizes
 from elastickv.thresholds import THRESHOLDS
 
 if TYPE_CHECKING:

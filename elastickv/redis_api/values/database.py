@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Final, Protocol, TypeVar
 from xxhash import xxh3_64_digest
 
 from elastickv.kv.batch import Unwritten
-from elastickv.kv.keyspace import LONG_KEY, expiry_key, read_u64, redis_prefix, u32, u64
+from elastickv.kv.keyspace import LONG_KEY, SIZE_PREFIX, expiry_key, read_u64, redis_prefix, u32, u64
 from elastickv.redis_api.codecs.arguments import INT64_MAX, INT64_MIN, integer
 from elastickv.redis_api.codecs.errors import OVERFLOW
 from elastickv.redis_api.values import events, string_chunks
@@ -39,7 +39,7 @@ from elastickv.redis_api.values.records import (
     key_of,
     parse,
 )
-from elastickv.redis_api.values.sizes import SIZE_PREFIX, read_sizes
+from elastickv.redis_api.values.sizes import read_sizes
 from elastickv.redis_api.values.string_chunks import Chunks
 from elastickv.thresholds import THRESHOLDS
 

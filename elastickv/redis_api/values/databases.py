@@ -15,7 +15,7 @@ import random
 from collections.abc import Callable, Iterable
 from typing import Final
 
-from elastickv.kv.keyspace import META, read_u32, read_u64, u32, u64
+from elastickv.kv.keyspace import META, SIZE_PREFIX, read_u32, read_u64, u32, u64
 from elastickv.kv.view import View
 from elastickv.redis_api.values.clearing import Clearing
 from elastickv.redis_api.values.collections import EncodingLimits
@@ -23,7 +23,7 @@ from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.decoded import DecodedCache
 from elastickv.redis_api.values.eviction import Eviction
 from elastickv.redis_api.values.reservoirs import Reservoirs
-from elastickv.redis_api.values.sizes import SIZE_PREFIX, pack_sizes
+from elastickv.redis_api.values.sizes import pack_sizes
 from elastickv.redis_api.values.tree_cache import TreeCache
 
 FIRST_FREE_GENERATION: Final = 1 << 16

@@ -16,7 +16,7 @@ from random import Random
 from struct import Struct
 from typing import Final
 
-from elastickv.kv.keyspace import prefix_end, read_u32
+from elastickv.kv.keyspace import SIZE_PREFIX, prefix_end, read_u32
 from elastickv.kv.view import View
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.codecs.crc64 import crc64
@@ -28,7 +28,7 @@ from elastickv.redis_api.values.key_scans import records
 from elastickv.redis_api.values.lists import List
 from elastickv.redis_api.values.records import Record, RecordType, summary_of
 from elastickv.redis_api.values.score_keys import member_of, score_of
-from elastickv.redis_api.values.sizes import SIZE_PREFIX, read_sizes
+from elastickv.redis_api.values.sizes import read_sizes
 from elastickv.redis_api.values.streams import Stream
 from elastickv.thresholds import THRESHOLDS
 

@@ -8,9 +8,8 @@ from __future__ import annotations
 from struct import Struct
 from typing import Final
 
-from elastickv.kv.keyspace import META, u64
+from elastickv.kv.keyspace import u64
 
-SIZE_PREFIX: Final = META + b"redis-size"
 SIZE: Final = Struct(">QQ")
 
 

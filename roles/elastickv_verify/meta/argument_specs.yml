@@ -23,4 +23,4 @@ argument_specs:
       elastickv_verify_key:
         type: str
         default: elastickv:health
-        description: Key that is written and read.
+        description: Key that is written and read. It expires after five minutes.

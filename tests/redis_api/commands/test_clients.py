@@ -121,3 +121,13 @@ def test_a_pipelined_transaction_waits_for_the_end_of_a_pause(client: DirectClie
     client.ask("CLIENT", "PAUSE", 60_000, "WRITE")
     assert b"*1" not in DirectClient(node).send("MULTI", "SET a 1", "EXEC")
     assert client.ask("EXISTS", "a") == b":0\r\n"
+
+
+async def test_a_follower_shows_the_last_command_that_it_has_forwarded(cluster: RedisCluster) -> None:
+    async with cluster.client("n2") as client, cluster.client("n2") as other:
+        await other.ask("SET a 1", "+OK")
+        assert b" cmd=set " in await bulk_reply(client, "CLIENT LIST")
+        await other.ask("MULTI", "+OK")
+        await other.ask("INCR a", "+QUEUED")
+        await other.ask("EXEC", "*1 :2")
+        assert b" cmd=exec " in await bulk_reply(client, "CLIENT LIST")

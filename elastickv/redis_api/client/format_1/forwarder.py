@@ -246,6 +246,7 @@ class Format1Forwarder(Forwarder):
             feed(session, executed_commands(commands))
         state.stats.forwarded += len(commands)
         session.commands += len(commands)
+        session.last_command = commands[-1]
         self._waiting_since = 0.0
         upstream.send(data, commands, 0 if may_wait else session.arrived_at, writes=writes)
         self.hub.wait(self.owner)

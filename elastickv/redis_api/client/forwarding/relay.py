@@ -160,11 +160,12 @@ class RelayForwarder(Forwarder):
         return self.rules.waiting_seconds(self._commands[0]) - waited
 
     def _show(self, commands: list[Words]) -> None:
-        state = self.hub.state
-        state.stats.forwarded += len(commands)
-        self.session.commands += len(commands)
+        state, session, count = self.hub.state, self.session, len(commands)
+        state.stats.forwarded += count
+        session.commands += count
+        session.last_command = commands[-1]
         if state.monitors:
-            feed(self.session, executed_commands(commands))
+            feed(session, executed_commands(commands))
 
     def unblock(self, how: bytes) -> None:
         if not self._unblock:

@@ -1,6 +1,6 @@
-"""The load of the nodes and of their machines, for `elastickv top` and `elastickv doctor`.
+"""The load of the nodes and of their machines, for `elastickv top`, `elastickv doctor` and the console.
 
-The nodes give the same figures to the web console. `elastickv/console/figures.py` describes them.
+`elastickv/console/figures.py` describes these figures.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from elastickv.admin.client import AdminClient, AdminError, Report
+from elastickv.admin.cluster import own_answers
 from elastickv.observability.durations import BUCKETS, quantile
 from elastickv.pb import console_pb2 as pb
 
@@ -22,10 +23,19 @@ Figures = Mapping[str, Any]
 
 
 def ask_load(
-    reports: Sequence[Report], timeout: float, secret: str, *, slow_log: bool = False, hot_keys: bool = False
+    reports: Sequence[Report],
+    timeout: float,
+    secret: str,
+    *,
+    slow_log: bool = False,
+    hot_keys: bool = False,
+    clients: str | None = None,
 ) -> tuple[dict[str, Figures], dict[str, str]]:
-    """Ask the nodes that have answered for their figures. Return these, and the errors, by the ID of the node."""
-    request = pb.ObserveRequest(seconds=SECONDS, slow_log=slow_log, hot_keys=hot_keys)
+    """Ask the nodes that have answered for their figures. Return these, and the errors, by the ID of the node.
+
+    With `clients`, they list the clients that match this text.
+    """
+    request = pb.ObserveRequest(seconds=SECONDS, slow_log=slow_log, hot_keys=hot_keys, events=True, clients=clients)
     figures: dict[str, Figures] = {}
     errors: dict[str, str] = {}
 
@@ -36,7 +46,7 @@ def ask_load(
         except AdminError as error:
             errors[report["id"]] = str(error)
 
-    answers = [report for report in reports if report["reachable"]]
+    answers = own_answers(reports)
     with ThreadPoolExecutor(max(len(answers), 1)) as pool:
         list(pool.map(ask, answers))
     return dict(sorted(figures.items())), errors
@@ -44,7 +54,7 @@ def ask_load(
 
 def busy(node: Figures) -> float:
     """Return how much of a processor core the node uses, such as 0.5."""
-    samples = node["samples"]
+    samples = [sample for sample in node["samples"] if sample[0] > node["samples"][-1][0] - 1000 * SECONDS]
     return sum(sample[4] for sample in samples[1:]) / _seconds(samples) if len(samples) > 1 else 0.0
 
 

@@ -1,0 +1,82 @@
+"""The one list of what needs attention that `doctor`, `top` and the console show.
+
+`status` shows only its first part, `notices`, because the figures of the nodes need the cluster secret.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final
+
+from elastickv.admin.advice import WARNING, Notice, workable
+from elastickv.admin.client import Report
+from elastickv.admin.cluster import own_answers, problems, summary
+from elastickv.admin.load import Figures, busy
+from elastickv.admin.mistakes import mistakes
+from elastickv.admin.notices import notices
+from elastickv.admin.playbooks import Playbooks
+from elastickv.config import parse_address
+
+SLOW_DISK_SECONDS: Final = 0.1
+"""Warn when 1 % of the writes to the log take longer."""
+SLOW_NETWORK_SECONDS: Final = 0.1
+"""Warn when 1 % of the heartbeats are answered later."""
+BUSY_CORE: Final = 0.8
+"""Warn when a node uses more of a processor core. It cannot use much more than one."""
+FREE_MEMORY: Final = 0.1
+
+
+def examine(
+    reports: Sequence[Report], figures: Mapping[str, Figures], now: float, playbooks: Playbooks
+) -> list[Notice]:
+    """Return all notices, the problems first. `figures` are those of the nodes by ID, and `now` is Unix time."""
+    own = {report["id"]: figures[report["id"]] for report in own_answers(reports) if figures.get(report["id"])}
+    more = [*mistakes(reports, own.values(), now, playbooks), *about_members(reports, playbooks), *about_machines(own)]
+    return notices(reports, problems(reports), now, playbooks) + workable(more, reports, playbooks)
+
+
+def about_members(reports: Sequence[Report], playbooks: Playbooks) -> Iterator[Notice]:
+    """Yield what is wrong with the choice of the members."""
+    add = playbooks.command("scale")
+    voters = [member for member in summary(reports)["members"] if member["suffrage"] == "voter"]
+    if 0 < len(voters) < 3:
+        text = "the cluster does not tolerate the loss of any node"
+        yield Notice(WARNING, text, "Add machines to the inventory, until there are three or five.", add)
+    elif voters and len(voters) % 2 == 0:
+        text = f"{len(voters)} nodes tolerate the loss of no more nodes than {len(voters) - 1}"
+        yield Notice(WARNING, text, "Add another machine to the inventory, or remove a node.", add)
+    addresses = [parse_address(member["address"]) for member in voters]
+    for host, count in Counter(address.host for address in addresses if not address.loopback).items():
+        if count > 1:
+            yield Notice(WARNING, f"{count} nodes run on the same machine: {host}", "They fail together.")
+    versions = {report["version"] for report in own_answers(reports)}
+    if len(versions) > 1:
+        text = f"the nodes run different releases: {', '.join(sorted(versions))}"
+        yield Notice(WARNING, text, "Finish the upgrade.", playbooks.command("site"))
+
+
+def about_machines(figures: Mapping[str, Mapping[str, Any]]) -> Iterator[Notice]:
+    """Yield what is wrong with the machines, from the figures of each node by ID."""
+    for node_id, node in figures.items():
+        if (seconds := node["log_sync_p99"]) > SLOW_DISK_SECONDS:
+            yield Notice(
+                WARNING,
+                f"the disk of {node_id} is slow: 1 % of the writes to its log took more than {1000 * seconds:.0f} ms",
+                "Every write waits for the disks of a majority. Use local SSDs, and no other programs on this disk.",
+            )
+        for member, seconds in node["round_trip_p99"].items():
+            if seconds > SLOW_NETWORK_SECONDS:
+                text = f"{member} answered 1 % of the heartbeats after more than {1000 * seconds:.0f} ms"
+                yield Notice(WARNING, text, "Its network is slow, or its machine is busy with something else.")
+        total, free = node["memory_bytes"], node["memory_free_bytes"]
+        if free < FREE_MEMORY * total:
+            where = "container" if node.get("memory_limited") else "machine"
+            text = f"the {where} of {node_id} has only {free / 1e6:,.0f} MB of free memory"
+            yield Notice(WARNING, text, "Find out what uses it, or add memory. Otherwise Linux may end the node.")
+        if (used := busy(node)) > BUSY_CORE:
+            yield Notice(
+                WARNING,
+                f"{node_id} uses {100 * used:.0f} % of a processor core, and cannot use much more",
+                "Distribute the clients over all nodes, because each of them answers reads.",
+            )

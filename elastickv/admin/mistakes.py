@@ -1,0 +1,77 @@
+"""Notices about recent requests that people want to undo, such as FLUSHALL (`metadata/events.py`)."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from datetime import UTC, datetime, timedelta
+from typing import Final
+
+from elastickv.admin.advice import WARNING, Notice
+from elastickv.admin.client import Report
+from elastickv.admin.load import Figures
+from elastickv.admin.notices import ARCHIVE_SECONDS, age_text, archived_until
+from elastickv.admin.playbooks import Playbooks
+from elastickv.observability.logs import one_line
+
+RECENT_SECONDS: Final = 86400
+MOST: Final = 5
+
+_Event = tuple[int, str, str, str]
+"""The fields of `metadata.events.Event`."""
+
+
+def mistakes(reports: Sequence[Report], nodes: Iterable[Figures], now: float, playbooks: Playbooks) -> Iterator[Notice]:
+    """Yield the newest events, the oldest first. They are only warnings, because most are intended."""
+    known: dict[_Event, None] = {}
+    for node in nodes:
+        known |= dict.fromkeys(map(tuple, node.get("events", ())))
+    events: list[_Event] = []
+    for event in sorted(known, key=lambda event: event[0]):
+        if events and _swapped(event) and _swapped(event) == _swapped(events[-1]):
+            events.pop()  # it has been undone
+        else:
+            events.append(event)
+    events = [event for event in events if now - event[0] / 1000 < RECENT_SECONDS]
+    if len(events) > MOST:
+        text = f"more than {MOST} requests such as FLUSHALL were executed within a day"
+        yield Notice(WARNING, text, "The newest ones follow. The logs of the nodes have all of them.")
+    for unix_ms, what, client, user in events[-MOST:]:
+        text = f"{what} was executed {age_text(now - unix_ms / 1000)} ago, at {_time(unix_ms)}, by {client}"
+        yield Notice(
+            WARNING, one_line(text + (user and f" as {user}")), *_undoing(unix_ms, what, reports, now, playbooks)
+        )
+
+
+def _undoing(unix_ms: int, what: str, reports: Sequence[Report], now: float, playbooks: Playbooks) -> tuple[str, str]:
+    """Return the remedy and its command."""
+    name, _, operand = what.partition(" ")
+    if name == "SWAPDB":
+        return f"If that was a mistake, send `{what}` again. What was written since then changes places, too.", ""
+    archived = archived_until(reports)
+    if not archived:
+        return (
+            "If that was a mistake, only an earlier backup has the data, without the writes that followed it, because "
+            "no archive can restore anything. docs/undo.md says how to take them from a backup."
+        ), ""
+    remedy, until_ms = (
+        "If that was a mistake, this brings the data back from the archive, while clients go on.",
+        unix_ms - 1,
+    )
+    if archived * 1000 < until_ms and now - archived >= ARCHIVE_SECONDS:
+        until_ms = int(archived * 1000)
+        remedy += f" It is behind, and lacks the last {age_text(unix_ms / 1000 - archived)} before the request."
+    selection = {"FLUSHALL": "match=*", "FLUSHDB": f"database={operand}", "DeleteTable": f"table={operand}"}.get(name)
+    if selection is None or not re.fullmatch(r"[\w.-]*", operand):  # of a later release
+        return "", ""
+    return remedy, playbooks.command("undo", f"-e elastickv_undo_to={_time(until_ms)} -e elastickv_undo_{selection}")
+
+
+def _swapped(event: _Event) -> list[str]:
+    name, *databases = event[1].split()
+    return sorted(databases) if name == "SWAPDB" else []
+
+
+def _time(unix_ms: int) -> str:
+    time = datetime.fromtimestamp(0, UTC) + timedelta(milliseconds=unix_ms)
+    return time.isoformat(timespec="milliseconds").replace("+00:00", "Z")
