@@ -13,6 +13,11 @@
   roles:
     - role: elastickv.cluster.elastickv
   tasks:
+    - name: Check the secrets
+      ansible.builtin.import_role:
+        name: elastickv.cluster.elastickv
+        tasks_from: secrets
+
     - name: Run the tasks on one machine after the other
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv_node

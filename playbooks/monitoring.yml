@@ -8,6 +8,11 @@
   hosts: elastickv
   gather_facts: false
   tasks:
+    - name: Check the secrets
+      ansible.builtin.import_role:
+        name: elastickv.cluster.elastickv
+        tasks_from: secrets
+
     - name: Check that there is a host for Prometheus
       ansible.builtin.assert:
         that: groups['elastickv_monitoring'] | default([]) | length > 0
@@ -21,6 +26,11 @@
   hosts: elastickv_monitoring
   become: true
   gather_facts: false
+  pre_tasks:
+    - name: Check the secrets
+      ansible.builtin.import_role:
+        name: elastickv.cluster.elastickv
+        tasks_from: secrets
   roles:
     - role: elastickv.cluster.elastickv_monitoring
 

@@ -8,5 +8,10 @@
   hosts: elastickv
   gather_facts: false
   any_errors_fatal: true
+  pre_tasks:
+    - name: Check the secrets
+      ansible.builtin.import_role:
+        name: elastickv.cluster.elastickv
+        tasks_from: secrets
   roles:
     - role: elastickv.cluster.elastickv_undo

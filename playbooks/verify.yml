@@ -7,6 +7,11 @@
   gather_facts: false
   any_errors_fatal: true
   tasks:
+    - name: Check the secrets
+      ansible.builtin.import_role:
+        name: elastickv.cluster.elastickv
+        tasks_from: secrets
+
     - name: Check that the cluster is healthy
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv

@@ -38,6 +38,30 @@
       become: false
       run_once: true
 
+    - name: Check that another password is refused
+      ansible.builtin.command:
+        argv: "{{ molecule_run + ['-e', 'elastickv_backup_password=mistyped', molecule_backup] }}"
+      register: molecule_refused
+      changed_when: false
+      failed_when: molecule_refused.rc == 0 or 'does not open the repository' not in molecule_refused.stdout
+      delegate_to: localhost
+      become: false
+      run_once: true
+
+    - name: Check that every machine still opens the repository
+      ansible.builtin.command:
+        argv: "{{ _elastickv_restic + ['cat', 'config', '--no-lock'] }}"
+      changed_when: false
+
+    - name: Change the password, and change it back
+      vars:
+        molecule_password: "it's \"new\" \\n $HOME %h ä`"
+      ansible.builtin.include_tasks: tasks/backup_password.yml
+      loop:
+        - {elastickv_backup_password: "{{ molecule_password }}", elastickv_backup_previous_password: "{{ elastickv_backup_password }}"}
+        - {elastickv_backup_password: "{{ elastickv_backup_password }}", elastickv_backup_previous_password: "{{ molecule_password }}"}
+      loop_control: {loop_var: molecule_passwords}
+
     - name: Make a backup while clients use the cluster
       ansible.builtin.include_tasks: ../shared/tasks/change.yml
       vars:

@@ -11,7 +11,11 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import DEFAULTS, quorum, topology
-from ansible_collections.elastickv.cluster.plugins.filter.elastickv_variables import old_ways, value_problems
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_variables import (
+    old_ways,
+    secret_warnings,
+    value_problems,
+)
 
 Node = Mapping[str, Any]
 
@@ -54,7 +58,8 @@ def static_problems(
 def static_warnings(hosts: Sequence[str], hostvars: Mapping[str, Any] | None = None) -> list[str]:
     """Return what works, but is not advisable."""
     old = {text for host in hosts if hostvars for text in old_ways(hostvars[host]).values()}
-    return [*_tolerance(len(hosts)), *sorted(old)]
+    secrets = {text for host in hosts if hostvars for text in secret_warnings(hostvars[host])}
+    return [*_tolerance(len(hosts)), *sorted(old), *sorted(secrets)]
 
 
 def _tolerance(count: int) -> list[str]:

@@ -47,6 +47,16 @@ GRPC_ROLES = ("read", "write", "admin")
 _NOT_A_KEY_ID = re.compile(r"#|.*[=:,]$|aws_(access_key_id|secret_access_key|session_token)\b", re.IGNORECASE)
 """The node would read such a line as a comment, as a line of ~/.aws/credentials, or not at all."""
 
+_SECRETS = (
+    *("redis_previous_passwords", "dynamo_credentials", "grpc_tokens", "metrics_token"),
+    *("backup_password", "backup_previous_password", "backup_repository"),
+)
+_WITH_SECRETS = ("backup_environment", "node_environment", "monitoring_receiver")
+_NAME_OF_A_SECRET = re.compile("(pass|password|secret|token|credentials|key|key_id|url)$", re.IGNORECASE)
+"""Which entries of _WITH_SECRETS are secrets. The others may well be numbers."""
+_TRIMMED = ("dynamo_credentials", "grpc_tokens", "metrics_token", "backup_environment")
+"""The roles remove a line end from these."""
+
 _NO_TOKEN = "elastickv_metrics_address {} is not on loopback, so the node needs elastickv_metrics_token; set it"
 
 
@@ -77,7 +87,7 @@ def value_problems(own: Any, host: str, used: Iterable[str], specs: Mapping[str,
     texts: list[str] = []
     for name in sorted(str(name) for name in used if str(name).startswith("elastickv_")):
         texts += _wrong_type(own, name, specs[name]) if name in specs else [_unknown(name, specs)]
-    texts += [*_networks(own), *_flags(own), *_secrets(own), *_keys_and_tokens(own)]
+    texts += [*_networks(own), *_flags(own), *secret_problems(own)]
     listener = str(own.get("elastickv_metrics_address") or "")
     has_token = own.get("elastickv_metrics_token") or any("token" in name.lower() for name in old_ways(own))
     if listener and ":" not in listener:
@@ -146,6 +156,58 @@ def _flags(own: Any) -> Iterator[str]:
             yield f"elastickv_extra_flags contains {name}, which the roles set themselves; remove it"
 
 
+@pass_context
+def secret_findings(variables: Any, _host: str) -> dict[str, list[str]]:
+    """Return the `problems` and the `warnings` of all secrets of the present host."""
+    return {"problems": secret_problems(variables), "warnings": secret_warnings(variables)}
+
+
+def secret_problems(own: Any) -> list[str]:
+    return [*_secrets(own), *_keys_and_tokens(own)]
+
+
+def secret_warnings(own: Any) -> list[str]:
+    """Find secrets that may not be what their owner has typed. Earlier releases accepted them, so they still work."""
+    found = []
+    for name in (*_SECRETS, *_WITH_SECRETS):
+        whole = own.get(f"elastickv_{name}")
+        if name == "grpc_tokens" and isinstance(whole, Mapping):
+            whole = list(whole)
+        for key, value in _entries(whole) if whole is not None else ():
+            if name in _SECRETS or _NAME_OF_A_SECRET.search(key):
+                why = flaw(value.strip() if name in _TRIMMED and hasattr(value, "strip") else value)
+                place = f"{key} in " if name in _WITH_SECRETS else "" if is_one(whole) else "an entry of "
+                found += [f"{place}elastickv_{name} {why}"] if why else []
+    return list(dict.fromkeys(found))
+
+
+def _entries(value: Any, key: str = "") -> Iterator[tuple[str, Any]]:
+    """Yield every number and text in nested mappings and lists, with the name of its entry."""
+    if isinstance(value, Mapping):
+        for name, inner in value.items():
+            yield from _entries(inner, str(name))
+    elif is_one(value):
+        yield key, value
+    else:
+        for inner in value:
+            yield from _entries(inner, key)
+
+
+def flaw(secret: Any) -> str:
+    """Say why a secret may not be what its owner has typed, and what to do; empty if there is no such sign."""
+    if secret is None:
+        return "has no value; give it one, or remove its line"
+    if not hasattr(secret, "strip"):
+        return "is read as a number, a boolean or a list, which may change it; put it in quotes"
+    if str(secret).isspace():
+        return "is empty, apart from spaces and line breaks; correct it"
+    if str(secret).endswith(("\r", "\n")):
+        return "ends with a line break, as after `echo … | ansible-vault`; use `printf %s` instead of `echo`"
+    if str(secret) and not _is_line(str(secret)):
+        return "has a line break, or begins or ends with a space; correct it"
+    return ""
+
+
 def _secrets(own: Any) -> Iterator[str]:
     """Find secrets that others could see, or that the node would read differently."""
     for name, variable in (
@@ -154,8 +216,8 @@ def _secrets(own: Any) -> Iterator[str]:
     ):
         if name in mapping(own, "elastickv_node_environment") and name not in old_ways(own):
             yield f"elastickv_node_environment contains {name}, which `docker inspect` shows; use {variable} instead"
-    if isinstance(password := own.get("elastickv_redis_password", ""), int | float) or not is_one(password):
-        yield "elastickv_redis_password is read as a number, a boolean or a list, which may change it; put it in quotes"
+    if why := flaw(own.get("elastickv_redis_password", "")):
+        yield f"elastickv_redis_password {why}"
     previous = own.get("elastickv_redis_previous_passwords") or []
     if is_one(previous) and ("," in str(previous) or str(previous).startswith("[")):
         yield (
@@ -163,10 +225,10 @@ def _secrets(own: Any) -> Iterator[str]:
             """-e '{"elastickv_redis_previous_passwords": ["one", "two"]}'"""
         )
     missing = (previous and not passwords(own)) or (not is_one(previous) and None in previous)
-    if missing or not all(map(_is_line, passwords(own))):
+    if missing or not all(map(_is_line, passwords(own)[1:])):
         yield (
-            "elastickv_redis_password or one of elastickv_redis_previous_passwords is empty, has a line break, or "
-            "begins or ends with a space; correct it"
+            "elastickv_redis_password is empty, or one of elastickv_redis_previous_passwords is empty, has a line "
+            "break, or begins or ends with a space; correct it"
         )
     if (token := own.get("elastickv_metrics_token")) and not _is_line(str(token).strip()):
         yield "elastickv_metrics_token has only spaces, or has a line break; correct it"
@@ -212,5 +274,6 @@ class FilterModule:
         return {
             "elastickv_known": known_options,
             "elastickv_variable_problems": variable_problems,
+            "elastickv_secret_findings": secret_findings,
             "elastickv_grouped": grouped,
         }

@@ -70,7 +70,7 @@ def test_unusual_secrets_that_the_node_can_read_are_accepted():
         "elastickv_dynamo_credentials": {"shop": "#secret\n", "a=b": "=="},
         "elastickv_grpc_tokens": {f"{role}#=": role for role in ROLES},
     }
-    assert problems(variables) == []
+    assert problems(variables) == checks.secret_warnings(variables) == []
 
 
 @pytest.mark.parametrize(
@@ -88,6 +88,8 @@ def test_unusual_secrets_that_the_node_can_read_are_accepted():
         ("redis_previous_passwords", ["planted", None], "is empty"),
         ("redis_previous_passwords", "planted,planted", "write a list"),
         ("redis_password", "\n", "is empty"),
+        ("redis_password", None, "has no value"),
+        ("redis_password", "planted\n", "use `printf %s`"),
         ("redis_password", 0o123, "put it in quotes"),
     ],
 )
@@ -96,6 +98,31 @@ def test_a_secret_that_would_be_misread_is_refused_and_not_shown(name, value, ca
     assert f"elastickv_{name}" in problem
     assert cause in problem
     assert "planted" not in problem
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "cause"),
+    [
+        ("backup_password", "planted\n", "ends with a line break"),
+        ("backup_password", 0o1234567, "put it in quotes"),
+        ("backup_previous_password", True, "put it in quotes"),
+        ("backup_repository", "rest:https://me:planted@backups.example/\n", "ends with a line break"),
+        ("backup_environment", {"AWS_SECRET_ACCESS_KEY": 0o1234567, "GOMAXPROCS": 2}, "AWS_SECRET_ACCESS_KEY in"),
+        ("backup_environment", {"AWS_ACCESS_KEY_ID": None, "B2_ACCOUNT_KEY": "planted\n"}, "has no value"),
+        ("redis_previous_passwords", ["planted", 0o1234567], "put it in quotes"),
+        ("dynamo_credentials", {"planted": 0o1234567}, "put it in quotes"),
+        ("grpc_tokens", {0o1234567: "read"}, "put it in quotes"),
+        ("metrics_token", 0o1234567, "put it in quotes"),
+        ("metrics_token", False, "put it in quotes"),
+        ("monitoring_receiver", {"email_configs": [{"auth_password": "planted\n", "require_tls": True}]}, "line break"),
+    ],
+)
+def test_a_doubtful_secret_that_earlier_releases_accepted_gets_a_warning(name, value, cause):
+    variables = {"elastickv_redis_password": "planted", f"elastickv_{name}": value}
+    [warning] = checks.secret_warnings(variables)
+    assert (f"elastickv_{name} " in warning, cause in warning) == (True, True)
+    assert ("planted" in warning, "342391" in warning, problems(variables)) == (False, False, [])
+    assert warning in filters("elastickv_inventory").static_warnings(["n1"], {"n1": variables})
 
 
 def test_former_secrets_are_read_with_and_without_tabs():

@@ -7,11 +7,13 @@ import shutil
 import subprocess
 import sys
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 from tests.e2e.conftest import ClusterFactory
 from tests.kit.clusters.local_cluster import LocalCluster
+from tests.kit.restic import create_repository
 
 PROGRAM = Path(__file__).resolve().parents[2] / "roles/elastickv_backup/files/elastickv_backup.py"
 DOCKER = """#!{python}
@@ -70,7 +72,7 @@ class Machine:
 @pytest.fixture
 def machine(tmp_path: Path, make_cluster: ClusterFactory) -> Machine:
     machine = Machine(tmp_path, make_cluster(1))
-    machine.run("restic", "init")
+    create_repository(tmp_path / "repository", "secret")
     return machine
 
 
@@ -89,10 +91,20 @@ def test_backups_are_made_and_verified_once(machine: Machine) -> None:
     assert machine.snapshots() == [["elastickv"], ["elastickv", "verified"]]
 
 
-def test_a_failed_backup_is_not_in_the_repository(machine: Machine) -> None:
-    machine.environment["NODE"] = "127.0.0.1:1"
+def test_a_failed_backup_is_reported_and_not_in_the_repository(machine: Machine) -> None:
+    def failures() -> dict[str, Any]:
+        status = machine.run(sys.executable, "-m", "elastickv", "status", "--json", "--address", machine.address)
+        return dict(json.loads(status)["nodes"][0]["backup_failures"])
+
+    machine.environment["RESTIC_PASSWORD"] = "wrong"
+    machine.task("create", code=1)
+    assert "wrong password" in failures()["create"]["reason"]
+    machine.environment |= {"RESTIC_PASSWORD": "secret", "NODE": "127.0.0.1:1"}
     assert "docker exec elastickv /app … failed with exit code 1" in machine.task("create", code=1)
     assert machine.snapshots() == []
+    machine.environment["NODE"] = machine.address
+    machine.task("create")
+    assert failures() == {}
 
 
 def test_only_one_machine_makes_a_backup(machine: Machine, tmp_path: Path) -> None:

@@ -160,6 +160,10 @@ argument_specs:
       _elastickv_restic_file:
         type: path
         description: File with the settings of restic.
+  secrets:
+    short_description: Check the secrets of the inventory
+    description: For the playbooks that use a secret and do not run the role elastickv_preflight.
+    options: {}
   gather:
     short_description: Gather the facts of the host
     description: "Sets C(_elastickv_host) to the result of the module elastickv_host. A role that changes these facts gathers them again."

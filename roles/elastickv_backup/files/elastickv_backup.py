@@ -10,7 +10,8 @@ A restore or a recovery creates a cluster with a new ID, and machines of the for
 has numbered records of which cluster is in charge, and only that one makes and removes backups. The playbooks write
 them with `take-charge`; a timer never does. `list` prints the clusters and the backups as JSON, and writes nothing.
 
-The settings of restic, such as RESTIC_REPOSITORY, are in the environment.
+The settings of restic, such as RESTIC_REPOSITORY, are in the environment. The cluster learns whether a backup or a
+verification has failed, and shows it in its status.
 """
 
 from __future__ import annotations
@@ -18,11 +19,17 @@ from __future__ import annotations
 import argparse
 import contextlib
 import json
+import os
 import re
+import shlex
+import socket
 import subprocess
 import sys
+import tempfile
 import time
+from collections.abc import Callable
 from datetime import datetime
+from functools import partial
 from typing import Any, NamedTuple
 
 HOST, TAG, VERIFIED, FILE = "elastickv", "elastickv", "verified", "elastickv.backup"
@@ -48,11 +55,29 @@ class Charge(NamedTuple):
         return f"charge={self.number},cluster={self.cluster_id}"
 
 
+def environment() -> dict[str, str]:
+    """Return the settings as they are now. The password may have changed since systemd started this program."""
+    if not (path := os.environ.get("ELASTICKV_BACKUP_SETTINGS")):
+        return dict(os.environ)
+    with open(path, encoding="utf-8", newline="") as file:
+        return {**os.environ, **dict(word.split("=", 1) for word in shlex.split(file.read(), comments=True))}
+
+
+def logged(stderr: bytes) -> str:
+    """Pass on what restic has said, without the secrets that URLs may contain. Return the cause of its failure."""
+    text = re.sub(r"(?<=://)\S*(?=@)|(?<=\?)\S+=\S+", "***", stderr.decode(errors="replace"))
+    sys.stderr.write(text)
+    lines = [line for line in text.splitlines() if line.strip()]
+    causes = [line for line in lines if line.startswith("Fatal")] or lines
+    return f": {causes[0]}" if causes else ""
+
+
 def restic(*words: str, text: str = "") -> str:
-    done = subprocess.run(["restic", *words], check=False, input=text, stdout=subprocess.PIPE, text=True)
+    done = subprocess.run(["restic", *words], check=False, input=text.encode(), capture_output=True, env=environment())
+    cause = logged(done.stderr)
     if done.returncode:
-        raise Failed(f"restic {words[0]} failed with exit code {done.returncode}")
-    return done.stdout
+        raise Failed(f"restic {words[0]} failed with exit code {done.returncode}{cause}")
+    return done.stdout.decode()
 
 
 def charge_of(snapshot: dict[str, Any]) -> Charge:
@@ -149,9 +174,21 @@ def made_at(snapshot: dict[str, Any]) -> float:
 
 
 def pipe(source: list[str], target: list[str]) -> None:
-    """Send the output of one command to another. If the first one fails, the other must not believe that it has all."""
-    writer = subprocess.Popen(target, stdin=subprocess.PIPE, bufsize=0)
-    reader = subprocess.Popen(source, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE)
+    """Send the output of one command to another, of which one is restic."""
+    with tempfile.TemporaryFile() as said:
+        failed = _pipe(source, target, {"stderr": said, "env": environment()})
+        said.seek(0)
+        cause = logged(said.read())
+    if failed:
+        command, code = failed
+        raise Failed(f"{' '.join(command[:4])} … failed with exit code {code}{cause if command[0] == 'restic' else ''}")
+
+
+def _pipe(source: list[str], target: list[str], of_restic: dict[str, Any]) -> tuple[list[str], int] | None:
+    """Return the command that has failed. If the first one fails, the other must not believe that it has all."""
+    reads, writes = (of_restic, {}) if source[0] == "restic" else ({}, of_restic)
+    writer = subprocess.Popen(target, stdin=subprocess.PIPE, bufsize=0, **writes)
+    reader = subprocess.Popen(source, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, **reads)
     assert writer.stdin is not None
     assert reader.stdout is not None
     try:
@@ -164,13 +201,30 @@ def pipe(source: list[str], target: list[str]) -> None:
         if reader.wait():
             writer.kill()
             writer.wait()
-            raise Failed(f"{' '.join(source[:4])} … failed with exit code {reader.returncode}")
+            return source, reader.returncode
     finally:
         reader.stdout.close()
         writer.stdin.close()
     reader.wait()
-    if writer.wait():
-        raise Failed(f"{' '.join(target[:4])} … failed with exit code {writer.returncode}")
+    return (target, writer.returncode) if writer.wait() else None
+
+
+def reported(task: Callable[[argparse.Namespace], str], settings: argparse.Namespace) -> str:
+    """Do the task, and tell the cluster how it has ended."""
+    outcome = f"--failed={socket.gethostname()}: an unexpected error"
+    try:
+        restic("unlock", "--quiet")  # removes only the locks of processes that have ended
+        text = task(settings)
+        outcome = "--succeeded"
+    except (Failed, OSError) as error:
+        outcome = f"--failed={socket.gethostname()}: {error}"
+        raise
+    finally:
+        # This fails without a leader, and with the image of an earlier release. The alert for old backups remains.
+        command = ["docker", "exec", settings.container, "/app", "backup", outcome, f"--task={task.__name__}"]
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            subprocess.run(command, check=False, stdin=subprocess.DEVNULL, capture_output=True, timeout=60)
+    return text
 
 
 def create(settings: argparse.Namespace) -> str:
@@ -212,7 +266,7 @@ def verify(settings: argparse.Namespace) -> str:
         contents = Contents()
         own = contents.own(cluster_id)
         if contents.backups and not own:  # the cluster has taken charge after the time for backups
-            return f"{create(settings)}; {verify(settings)}"
+            return f"{reported(create, settings)}; {verify(settings)}"
     if not own:
         raise Failed("there is no backup")
     last = own[-1]
@@ -241,7 +295,7 @@ def verify(settings: argparse.Namespace) -> str:
 def first(settings: argparse.Namespace) -> str:
     if any(VERIFIED in one["tags"] for one in Contents().own(own_cluster(settings))):
         return "there is a verified backup"
-    return f"{create(settings)}; {verify(settings)}"
+    return f"{reported(create, settings)}; {reported(verify, settings)}"
 
 
 def take_charge(settings: argparse.Namespace) -> str:
@@ -272,7 +326,12 @@ def listing() -> dict[str, Any]:
     return {"clusters": [one.cluster_id for one in contents.charges], "backups": backups, "latest": latest}
 
 
-TASKS = {"create": create, "verify": verify, "first": first, "take-charge": take_charge}
+TASKS: dict[str, Callable[[argparse.Namespace], str]] = {
+    "create": partial(reported, create),
+    "verify": partial(reported, verify),
+    "first": first,
+    "take-charge": take_charge,
+}
 
 
 def main() -> int:
@@ -292,9 +351,8 @@ def main() -> int:
         if settings.task == "list":
             sys.stdout.write(json.dumps(listing()) + "\n")
             return 0
-        restic("unlock", "--quiet")  # removes only the locks of processes that have ended
         text = TASKS[settings.task](settings)
-    except Failed as error:
+    except (Failed, OSError) as error:
         sys.stderr.write(f"elastickv-backup: {error}\n")
         return 1
     sys.stdout.write(f"elastickv-backup: {text}\n")

@@ -23,7 +23,7 @@ argument_specs:
       elastickv_backup_previous_password:
         type: str
         default: ""
-        description: The password before a change of C(elastickv_backup_password). docs/backups.md says when it can be removed.
+        description: The password before a change of C(elastickv_backup_password). Remove it when playbooks/backup.yml has succeeded for all machines.
       elastickv_backup_environment:
         type: dict
         default: {}

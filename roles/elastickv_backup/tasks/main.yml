@@ -1,8 +1,32 @@
 ---
+- name: Check the secrets
+  ansible.builtin.import_role:
+    name: elastickv.cluster.elastickv
+    tasks_from: secrets
+
+- name: Gather the facts of the host
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv
+    tasks_from: gather
+  when: not _elastickv_gathered
+
+- name: Refuse the cluster of a rehearsal
+  ansible.builtin.fail:
+    msg: Nothing was changed. This cluster comes from a rehearsal, and must not take charge of the repository or the archive of the live one
+  run_once: true
+  when: _elastickv_facts | elastickv.cluster.elastickv_is_rehearsal
+
 - name: Set up backups and the archive
   ansible.builtin.include_tasks: update.yml
   vars:
     __elastickv_backup_may_remove: true
+    _elastickv_gathered: true
+
+- name: Say what takes long
+  ansible.builtin.debug:
+    msg: The timers are set up. Unless the cluster has a verified backup, one is now made and restored, which can take many minutes.
+  run_once: true
+  when: not ansible_check_mode
 
 - name: Make and verify the first backup
   ansible.builtin.command:

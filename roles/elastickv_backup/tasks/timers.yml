@@ -1,6 +1,42 @@
 ---
 - name: Install restic
-  ansible.builtin.import_tasks: restic.yml
+  ansible.builtin.import_tasks: install.yml
+
+- name: Try the settings on every machine, before any machine loses those that work
+  any_errors_fatal: true
+  vars:
+    __elastickv_backup_hosts: "{{ _elastickv_nodes | map(attribute='host') | list }}"
+    __elastickv_backup_machines: >-
+      {{ dict(__elastickv_backup_hosts | zip(__elastickv_backup_hosts | map('extract', hostvars)
+      | map(attribute='__elastickv_backup_tried', default={}))) }}
+  block:
+    - name: Try the settings of restic
+      elastickv.cluster.elastickv_restic:
+        step: try
+        settings: "{{ _elastickv_backup_settings }}"
+        optional: true
+      register: __elastickv_backup_tried
+
+    - name: Create the repository, or add the new password to it
+      elastickv.cluster.elastickv_restic:
+        step: prepare
+        settings: "{{ _elastickv_backup_settings }}"
+        machines: "{{ __elastickv_backup_machines }}"
+      register: __elastickv_backup_prepared
+      # A machine that has mounted the directory, if there is one.
+      delegate_to: >-
+        {{ __elastickv_backup_machines | dict2items | selectattr('value.disk', 'defined') | sort(attribute='value.disk')
+        | map(attribute='key') | first | default(inventory_hostname) }}
+      run_once: true
+
+    - name: Try the new repository or the new password
+      elastickv.cluster.elastickv_restic:
+        step: try
+        settings: "{{ _elastickv_backup_settings }}"
+      when: not ansible_check_mode and not __elastickv_backup_tried.ready
+
+- name: Write the program and the settings of restic
+  ansible.builtin.import_tasks: settings.yml
 
 - name: Write the units
   elastickv.cluster.elastickv_files:
@@ -14,32 +50,6 @@
         content: "{{ lookup('ansible.builtin.template', 'timer.j2', template_vars={'job': 'create'}) }}"
       - path: "{{ _elastickv_backup_units }}-verify.timer"
         content: "{{ lookup('ansible.builtin.template', 'timer.j2', template_vars={'job': 'verify'}) }}"
-
-- name: Check whether the machine can read the repository
-  ansible.builtin.command:
-    argv: "{{ _elastickv_restic + ['cat', 'config', '--no-lock'] }}"
-  register: __elastickv_backup_checked
-  changed_when: false
-  failed_when: false
-
-- name: Create the repository
-  vars:
-    __elastickv_backup_answers: "{{ ansible_play_hosts | map('extract', hostvars) | map(attribute='__elastickv_backup_checked', default={}) | list }}"
-  ansible.builtin.command:
-    argv: "{{ _elastickv_restic + ['init'] }}"
-  changed_when: true
-  run_once: true
-  when:
-    - not ansible_check_mode
-    - 0 not in __elastickv_backup_answers | map(attribute='rc', default=1)
-    # Before restic 0.17, every error has the exit code 1.
-    - __elastickv_backup_checked.rc == 10 or 'Is there a repository at the following location' in __elastickv_backup_checked.stderr
-
-- name: Check that every machine can read the repository
-  ansible.builtin.command:
-    argv: "{{ _elastickv_restic + ['cat', 'config', '--no-lock'] }}"
-  changed_when: false
-  when: not ansible_check_mode and __elastickv_backup_checked.rc != 0
 
 - name: Record in the repository that this cluster is in charge of it
   ansible.builtin.command:
@@ -57,3 +67,10 @@
     daemon_reload: "{{ item == 'create' }}"
   loop: [create, verify]
   when: not ansible_check_mode
+
+- name: Remove the previous password from the repository, when all machines have the new one
+  elastickv.cluster.elastickv_restic:
+    step: retire
+    settings: "{{ _elastickv_backup_settings }}"
+  run_once: true
+  when: not ansible_check_mode and groups['elastickv'] | difference(ansible_play_hosts) | length == 0

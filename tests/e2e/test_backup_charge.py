@@ -1,0 +1,107 @@
+"""Several clusters use one repository, one after the other. restic is real; `docker` stands for any cluster."""
+
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.kit.restic import create_repository
+
+PROGRAM = Path(__file__).resolve().parents[2] / "roles/elastickv_backup/files/elastickv_backup.py"
+DOCKER = """#!/bin/sh
+case "$1 $3 $5" in
+    "exec cat "*) echo "{\\"cluster_id\\": \\"$CLUSTER\\"}" ;;
+    "exec /app -") echo "data of $CLUSTER" ;;
+    exec*) echo "$CLUSTER $5 $6" >>reports; exit 2 ;; # as an earlier release, which does not know these flags
+    inspect*) echo sha256:1 ;;
+    run*) grep -q "data of $CLUSTER" ;;
+esac
+"""
+
+
+class Machines:
+    def __init__(self, root: Path) -> None:
+        self.root = root
+        (root / "docker").write_text(DOCKER)
+        (root / "docker").chmod(0o755)
+        create_repository(root / "repository", "secret")
+        self.environment = {
+            "PATH": f"{root}:{os.environ['PATH']}",
+            "RESTIC_REPOSITORY": str(root / "repository"),
+            "RESTIC_PASSWORD": "secret",
+            "RESTIC_CACHE_DIR": str(root / "cache"),
+        }
+
+    def run(self, *words: str, cluster: str = "", code: int = 0) -> str:
+        environment = self.environment | {"CLUSTER": cluster}
+        done = subprocess.run(words, env=environment, cwd=self.root, input="x", capture_output=True, text=True)
+        assert done.returncode == code, done.stderr
+        return done.stderr if code else done.stdout
+
+    def task(self, cluster: str, *words: str, code: int = 0) -> str:
+        return self.run(sys.executable, str(PROGRAM), *words, cluster=cluster, code=code)
+
+    def back_up_as_earlier_releases(self, *options: str) -> None:
+        words = ("--host", "elastickv", "--tag", "elastickv", "--stdin", "--stdin-filename", "elastickv.backup")
+        self.run("restic", "backup", *words, *options)
+
+    def listed(self) -> tuple[str, list[tuple[str, bool]], str]:
+        """Return the clusters, the cluster of each backup and whether it counts, and the cluster of the latest."""
+        found = json.loads(self.task("", "list"))
+        backups = [(one["cluster_id"], one["counts"]) for one in found["backups"]]
+        return "".join(found["clusters"]), backups, found["latest"] and found["latest"]["cluster_id"]
+
+    def files(self) -> set[Path]:
+        return set((self.root / "repository").rglob("*"))
+
+
+@pytest.fixture
+def machines(tmp_path: Path) -> Machines:
+    return Machines(tmp_path)
+
+
+def test_only_the_cluster_in_charge_makes_backups(machines):
+    assert machines.listed() == ("", [], None)
+    assert "has taken charge" in machines.task("A", "take-charge")
+    assert "is in charge already" in machines.task("A", "take-charge")
+    machines.task("A", "first")
+    machines.task("B", "take-charge")
+    before = machines.files()
+    for task in ("create", "verify"):
+        assert "belongs to the cluster A, but the cluster B is in charge" in machines.task("A", task, code=1)
+    assert (machines.listed(), machines.files()) == (("AB", [("A", True)], "A"), before)
+    assert "verified the backup" in machines.task("B", "verify")
+    machines.task("A", "take-charge")
+    assert "made the backup" in machines.task("A", "first")
+    assert machines.listed() == ("ABA", [("A", True), ("B", True), ("A", True)], "A")
+
+
+def test_returned_machines_of_an_earlier_release_displace_nothing(machines):
+    machines.back_up_as_earlier_releases()
+    machines.task("B", "take-charge")
+    machines.back_up_as_earlier_releases("--time", "2099-01-01 00:00:00")
+    assert machines.task("B", "create", "--keep=--keep-last=1").startswith("elastickv-backup: made the backup")
+    assert machines.listed() == ("B", [("", True), ("", False), ("B", True)], "B")
+    machines.task("B", "verify")
+    machines.task("B", "create")
+    assert len(machines.listed()[1]) == 4, "without a rule, all are kept"
+    machines.task("B", "create", "--keep=--keep-last=2")
+    assert machines.listed() == ("B", [("", False), ("B", True), ("B", True)], "B")
+
+
+def test_a_failure_is_reported_without_the_password_in_a_url(machines):
+    machines.environment["RESTIC_REPOSITORY"] = "rest:http://me:planted@127.0.0.1:port/"
+    assert "planted" not in machines.task("A", "create", code=1)
+    report = (machines.root / "reports").read_text()
+    assert "restic unlock failed with exit code 1: Fatal: " in report
+    assert ("//***@" in report, report.endswith(" --task=create\n")) == (True, True)
+
+
+def test_a_task_that_has_waited_uses_the_password_of_now(machines):
+    (machines.root / "backup.env").write_text('# Ansible managed\nRESTIC_PASSWORD="secret"\n')
+    machines.environment |= {"RESTIC_PASSWORD": "previous", "ELASTICKV_BACKUP_SETTINGS": "backup.env"}
+    machines.task("A", "first")
+    assert (machines.root / "reports").read_text() == "A --succeeded --task=create\nA --succeeded --task=verify\n"
