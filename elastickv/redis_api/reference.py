@@ -1,4 +1,4 @@
-"""Generates the table of commands in docs/redis.md from their declarations."""
+"""Generates the table of commands in docs/redis-commands.md from their declarations."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def table() -> str:
     for group in sorted(set(groups.values())):
         names = sorted(name for name in groups if groups[name] == group)
         shown = [COMMANDS[name] for name in names if name in present]
-        parts.append(f"### {group} ({len(shown)} of {len(names)})")
+        parts.append(f"## {group} ({len(shown)} of {len(names)})")
         if shown:
             parts.append("\n".join(["| command | since | what it does |", "|---|---|---|", *map(_row, shown)]))
         refused = [name.upper() for name in names if name in COMMANDS and name not in present]

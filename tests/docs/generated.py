@@ -24,7 +24,7 @@ PAGES = {
     "flags.md": config.markdown(),
     "metrics.md": metrics.markdown(),
     "commands.md": commands.page([(name, each.summary, each.load()) for name, each in SUBCOMMANDS.items()]),
-    "redis.md": with_table("redis.md", redis.table()),
+    "redis-commands.md": with_table("redis-commands.md", redis.table()),
     "dynamodb.md": with_table("dynamodb.md", dynamodb.table(OPERATIONS)),
 }
 

@@ -11,7 +11,7 @@ PAGE = Path(__file__).resolve().parents[2] / "docs" / "redis.md"
 
 
 def test_every_refusal_is_on_the_page() -> None:
-    text = PAGE.read_text(encoding="utf-8").partition("## Commands")[0]
+    text = PAGE.read_text(encoding="utf-8")
     refused = [name for name, command in COMMANDS.items() if not supported(command)]
     assert refused
     assert [name for name in refused if name.upper() not in text] == []

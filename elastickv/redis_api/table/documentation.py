@@ -1,4 +1,4 @@
-"""The documentation of each command, for COMMAND DOCS, HELP and docs/redis.md.
+"""The documentation of each command, for COMMAND DOCS, HELP and docs/redis-commands.md.
 
 `docs/*.toml` has one file for each group of commands, with the fields of COMMAND DOCS. Arguments may omit two of them:
 `display_text` defaults to the name, and `key_spec_index` to 0.
