@@ -114,7 +114,7 @@ alerts: $(READY) ## test the alert rules for Prometheus
 	@out=$$(promtool test rules monitoring/alerts_test.yml 2>&1) || { echo "$$out"; exit 1; }
 
 .PHONY: unit
-unit: $(READY) ## run the tests that start no processes, on all cores
+unit: $(READY) ## run the tests that need no cluster of processes, on all cores
 	@pytest -q -n $$(($$(nproc) + 1)) # one more, because many tests wait
 
 # `make test` runs the tests of the APIs only with compiled modules, except one that needs Python source.

@@ -16,7 +16,6 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parent.parent
 SOURCE = "elastickv/__init__.py"
 COPIES = [
-    "README.md",
     "docs/guide.md",
     "docs/install.md",
     "galaxy.yml",

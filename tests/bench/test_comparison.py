@@ -72,7 +72,7 @@ def test_a_run_replaces_the_tables_and_the_chart_and_nothing_else(tmp_path):
         shutil.copy(REPOSITORY / name, tmp_path / name)
     report.write_pages(complete(), tmp_path)
     for name, line in (
-        (report.PAGE, "| GET `-P 16` | 50 | 3 | 12,300 | 2.0 | 40 | 49,400 | 0.50 | 10 | 0.25 | 4.0 | |"),
+        (report.PAGE, "| GET `-P 16` | 50 | 3 | 12,300 | 2.0 | 40 | 0.25 | 4.0 | |"),
         (report.README, "| Jobs of BullMQ | 0.25 times | 4.0 times |"),
     ):
         old, new = ((project / name).read_text(encoding="utf-8") for project in (REPOSITORY, tmp_path))

@@ -1,4 +1,4 @@
-"""Runs the commands of the README and of docs/grpc.md, word for word, with a real node."""
+"""Runs the commands of the README, docs/install.md and docs/grpc.md, word for word, with a real node."""
 
 import base64
 import json
@@ -16,7 +16,10 @@ from tests.kit.tools import program
 
 HOST = f"127.{192 + os.getpid() % 8}.{os.getpid() // 8 % 256}.1"
 """The node gets this address instead of localhost, where another Redis may run."""
-INSTALL, RUN, MAKE = blocks("README.md")
+INSTALL, RUN, *_ = blocks("docs/install.md")
+MAKE, *EXAMPLES = blocks("README.md")
+CLIENTS = re.sub(r"127\.0\.0\.1\d", HOST, "".join(EXAMPLES))
+"""One node stands for all nodes of `make cluster`."""
 
 
 @pytest.fixture
@@ -26,9 +29,10 @@ def shell(tmp_path):
     programs.mkdir()
     (programs / "redis-cli").write_text(f'#!/bin/sh\nexec {program("redis-cli")} -h {HOST} "$@"\n')
     (programs / "redis-cli").chmod(0o755)
-    environment = {name: value for name, value in os.environ.items() if not name.startswith("ELASTICKV_")}
+    environment = {name: value for name, value in os.environ.items() if not name.startswith(("ELASTICKV_", "AWS_"))}
     environment |= {
         "HOME": str(tmp_path),
+        "AWS_EC2_METADATA_DISABLED": "true",
         "PATH": os.pathsep.join((str(programs), str(Path(sys.executable).parent), os.environ["PATH"])),
         "PYTHONPATH": str(PROJECT),
         "ELASTICKV_ADDRESS": f"{HOST}:50051",
@@ -58,7 +62,7 @@ def shell(tmp_path):
 
 
 def check_first_steps(output, directory):
-    assert "PONG\nOK\nhello\n" in output
+    assert "PONG\n" in output
     assert "n1 is the leader" in output
     described = set(re.findall(r"^\| `([^`/]+)/?` ", text("docs/data-directory.md"), re.MULTILINE))
     assert {"identity.json", "log"} <= {path.name for path in (directory / "data").iterdir()} <= described
@@ -66,7 +70,10 @@ def check_first_steps(output, directory):
 
 @pytest.mark.e2e
 def test_a_node_starts_and_is_written_and_read(shell, tmp_path):
-    check_first_steps(shell(RUN), tmp_path)
+    output = shell(f"{RUN}{CLIENTS}aws dynamodb scan --endpoint-url http://{HOST}:8000 --table-name notes")
+    check_first_steps(output, tmp_path)
+    assert "\nOK\nhello\n" in output
+    assert '"S": "greeting"' in output
 
 
 @pytest.mark.slow

@@ -2,7 +2,7 @@
 
 While a job that may write is suspended, other DynamoDB writes wait. Reads, the other APIs and Raft continue.
 
-Decision: docs/decisions/0083-costly-dynamodb-requests.md
+Decision: docs/decisions/0036-jobs.md
 """
 
 from __future__ import annotations

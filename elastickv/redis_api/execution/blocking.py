@@ -12,7 +12,7 @@ only if the key holds the type that it waits for. XREADGROUP is also run when th
 (`Block.again_ms`), and for changes to them (`ServerState.wake`).
 
 An element that is pushed to a missing list while BLPOP or BRPOP waits for it leaves the data as they were. `hand_over`
-then passes it on without a log entry (docs/decisions/0111).
+then passes it on without a log entry (docs/decisions/0041).
 
 When this node stops being the leader, the commands of its blocked clients go to the next one.
 """

@@ -1,7 +1,7 @@
 """Sidekiq: five threads add jobs one by one, and one process with ten threads does them. One job in 20 is scheduled.
 
 Half of the jobs are added before the workers start, and so wait in the queue. The others are added while the workers
-wait, which costs a leader less (docs/decisions/0111).
+wait, which costs a leader less (docs/decisions/0041).
 
 It needs Debian's package ruby-sidekiq, which `make setup` does not install, because no test uses it.
 """

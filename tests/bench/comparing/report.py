@@ -100,6 +100,12 @@ def figures(results: Results, rows: Sequence[Row]) -> Table:
 _DIGITS = ((rate, 3), (latency, 2), (cpu, 2))
 
 
+def without_reference(table: Table) -> Table:
+    """Leave out the reference's own figures, for which the page has only the ratios."""
+    first = table[0].index("reference: per second")
+    return [line[:first] + line[first + len(_DIGITS) :] for line in table]
+
+
 def goals(results: Results) -> Table:
     found = [[text, number(results.ratio(figure, ours, other), 3)] for text, figure, ours, other in GOALS]
     return [line for line in found if line[1]]
@@ -134,7 +140,7 @@ def write_pages(results: Results, project: Path) -> None:
     ]
     (project / CHART).write_text(chart(f"Rate beside {VALKEY} with appendfsync always", bars), encoding="utf-8")
     for name, text in (
-        (PAGE, f"{describe_run(results)}\n\n{markdown(figures(results, ROWS))}"),
+        (PAGE, f"{describe_run(results)}\n\n{markdown(without_reference(figures(results, ROWS)))}"),
         (README, markdown(headlines(results))),
     ):
         page = (project / name).read_text(encoding="utf-8")

@@ -100,7 +100,7 @@ class Run:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=growth.__doc__)
+    parser = argparse.ArgumentParser(description=growth.__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", nargs="+", metavar="PATTERN", help="commands, or regular expressions for titles")
     parser.add_argument("--part", default="1/1", help="for example 2/3: the second third of the cases")
     parser.add_argument("--scale", type=float, default=1, help="multiplies n")

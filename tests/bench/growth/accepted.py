@@ -1,4 +1,4 @@
-"""The marks that cases are known to miss, always or in some runs. docs/performance.md gives the reasons."""
+"""The marks that cases are known to miss, always or in some runs. docs/performance.md lists them, too."""
 
 import re
 
@@ -15,8 +15,10 @@ ACCEPTED = {
         r"COPY string new|BITOP NOT new string",
         r"(KEYS \*a.*|SCAN .* MATCH none|MEMORY USAGE (set|hash) SAMPLES 0|SINTERCARD 2 set other-set)",
         r"EVAL with struct",
+        # Users are one record, which is synced and audited. Valkey does neither.
         r".*ACL (SETUSER|DELUSER) [^=]*",
         r"PFCOUNT hll other-hll hll .*",
+        # The first two write to the log, INFO looks at each client, and Valkey sends its invalidations later.
         r"many: .* => (EVAL return\(-.*|XREADGROUP .*|INFO clients|CONFIG SET tracking-table-max-keys 1)",
         r"many: (.* => )?([SZ](INTER|UNION|DIFF)\w*|[LZ]MPOP|PFCOUNT|PFMERGE|BITOP|GEOSEARCHSTORE) .*",
         r"many: (HSETEX|COMMAND INFO) .*",

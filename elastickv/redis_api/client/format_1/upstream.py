@@ -1,6 +1,6 @@
 """A follower's connection to the leader's Redis server, for the commands of one client in a cluster of format 1.
 
-Replies are counted and passed on as the bytes in which they came. `format_1_forwarder` decides what to send, and
+Replies are counted and passed on as the bytes in which they came. `forwarder` decides what to send, and
 handles errors. The nodes use internal commands and one error:
 
 - `ELASTICKV.SESSION node db protocol name modes user origin refusal secret` gives the upstream session the
