@@ -9,7 +9,7 @@
     chdir: "{{ molecule_controller }}"
   environment:
     ANSIBLE_STDOUT_CALLBACK: elastickv.cluster.elastickv_progress
-    ANSIBLE_CALLBACKS_ENABLED: ""
+    ANSIBLE_CALLBACKS_ENABLED: elastickv.cluster.elastickv_progress  # instead of the times of all tasks
     ANSIBLE_LOG_PATH: "{{ molecule_build }}/ansible.log"
     ANSIBLE_NOCOLOR: "1"
     ANSIBLE_FORCE_COLOR: "0"

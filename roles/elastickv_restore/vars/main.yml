@@ -11,9 +11,9 @@ _elastickv_restore_run:
 # With -e elastickv_restore_to="2026-12-17 14:05:00", Ansible ends the value at the space and puts the rest into _raw_params.
 _elastickv_restore_to: "{{ (elastickv_restore_to ~ ' ' ~ _raw_params | default('')) | trim if elastickv_restore_to else '' }}"
 _elastickv_restore_archive: >-
-  {{ elastickv_restore_archive
-  or (elastickv_backup_archive_path | default('') if elastickv_restore_to or _elastickv_restore_playbook == 'recover' else '') }}
-_elastickv_restore_in_bucket: "{{ _elastickv_restore_archive is match('s3:') }}"
+  {{ elastickv_restore_archive | trim
+  or (elastickv_backup_archive_path | default('') | trim if elastickv_restore_to or _elastickv_restore_playbook == 'recover' else '') }}
+_elastickv_restore_in_bucket: "{{ _elastickv_restore_archive is match('s3:', ignorecase=true) }}"
 # Unlike --volume, --mount does not create a directory that is missing.
 _elastickv_restore_from_archive: >-
   {{ ['--network=host', '--volume=' ~ _elastickv_restore_settings ~ ':/run/archive:ro', '--env-file=' ~ _elastickv_restore_settings ~ '/environment',
