@@ -40,3 +40,9 @@
         host: "{{ molecule_net }}.2"
         port: 8443
         timeout: 120
+
+    - name: Create the bucket
+      ansible.builtin.command:
+        argv: [docker, exec, --interactive, "{{ molecule_prefix }}-storage", /weed, shell, "-master=127.0.0.1:9333"]
+        stdin: s3.bucket.create -name elastickv
+      changed_when: true

@@ -27,7 +27,7 @@ def status_lines(
     lines = list(status) or ["No node runs on a host that can be reached", f"cluster {_on_disk(hosts)}"]
     fine = ("running", "running (healthy)", "running (starting)")
     lines += [f"{node_id}: {state}" for node_id, state in containers.items() if state not in fine]
-    return lines + unfinished_lines(facts or {})
+    return [*lines, *unfinished_lines(facts or {})]
 
 
 def container_states(nodes: Sequence[Mapping[str, Any]], facts: Mapping[str, Any]) -> dict[str, str]:
