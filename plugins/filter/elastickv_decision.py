@@ -100,7 +100,7 @@ def _not_taken_back(
                 f"ansible-playbook elastickv.cluster.scale -e elastickv_replace={','.join(returned)}"
             )
         elif not node["reachable"]:
-            refusals.append(f"{node['host']}: cannot be reached or was excluded, so its node cannot be stopped")
+            refusals.append(f"{_missing(node)}, so its node cannot be stopped; {_remedy(node)}")
     leaders = [node["live"] for node in evidence if node.get("live", {}).get("state") == "leader"]
     if returned and not refusals and all(leader["cluster_id"] != cluster_id for leader in leaders):
         refusals.append(

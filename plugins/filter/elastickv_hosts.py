@@ -66,8 +66,14 @@ def host_problems(
 
 
 def peer_problems(facts: Mapping[str, Any]) -> list[str]:
+    # An interrupted run cannot take back rules that separate the members.
+    own_rules = (
+        ". If the rules of an earlier run are the cause, correct the inventory and load them again: "
+        "ansible-playbook elastickv.cluster.site --tags firewall --skip-tags preflight"
+    )
     return [
         f"{host}: cannot reach {peer} ({state}); check the routes and firewalls between them"
+        + (own_rules if seen.get("files", {}).get("firewall") else "")
         for host, seen in facts.items()
         for peer, state in seen["peers"].items()
         if state not in ("open", "refused", "unresolved")

@@ -39,6 +39,7 @@ def test_a_good_host() -> None:
         ({"ports": {"redis": {"state": "taken", "by": "redis-server"}}}, "10.0.0.11:6379", "elastickv_redis_port"),
         ({"ports": {"raft": {"state": "not_local"}}}, "10.0.0.11", "configure the address on the host"),
         ({"peers": {"n2": "no answer within 2 s"}}, "cannot reach n2", "firewalls"),
+        ({"peers": {"n2": "no answer"}, "files": {"firewall": "table"}}, "cannot reach n2", "--tags firewall"),
         ({"disk": {"free_bytes": 1 << 20, "measured_at": "/"}}, "1 MiB are free", "free some space"),
         ({"disk": GOOD["disk"] | {"fsync_ms": 250.0}}, "250 ms", "faster disk"),
         ({"disk": GOOD["disk"] | {"unwritable": "Read-only file system"}}, "Read-only", "writable"),

@@ -12,6 +12,14 @@
   ansible.builtin.include_tasks: replace.yml
   when: _elastickv_members_replaced | length > 0
 
+- name: Note in the marker that the node is replaced
+  ansible.builtin.include_role:
+    name: elastickv.cluster.elastickv_node
+    tasks_from: mark
+  vars:
+    _elastickv_node_cluster_id: "{{ _elastickv_decision.cluster_id }}"
+  when: inventory_hostname in _elastickv_members_hosts and inventory_hostname in elastickv_replace | elastickv.cluster.elastickv_names
+
 - name: Start the nodes
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv_node

@@ -23,11 +23,3 @@
     name: elastickv.cluster.elastickv_data_directory
     tasks_from: set_aside
   when: _elastickv_node in _elastickv_members_replaced
-
-- name: Note in the marker that the node is replaced
-  ansible.builtin.include_role:
-    name: elastickv.cluster.elastickv_node
-    tasks_from: mark
-  vars:
-    _elastickv_node_cluster_id: "{{ _elastickv_decision.cluster_id }}"
-  when: _elastickv_node in _elastickv_members_replaced

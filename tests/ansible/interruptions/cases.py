@@ -59,6 +59,16 @@ def empty_disk(site: Site) -> list[str]:
     return ["-e", f"elastickv_replace={host}"]
 
 
+def other_cluster(site: Site) -> list[str]:
+    """A machine that is no member has the data and the marker of another cluster."""
+    host, cluster_id = site.hosts[-1], site.cluster_id()
+    docker("stop", site.container(host))
+    site.program(site.members[0], "member", "remove", host)
+    for file in (site.data_path(host) / "identity.json", site.config_path(host) / "cluster.json"):
+        file.write_text(file.read_text().replace(cluster_id, cluster_id[::-1]))
+    return ["-e", f"elastickv_replace={host}"]
+
+
 def rename(site: Site) -> list[str]:
     site.names = [f"{site.unique('name')}.example"]
     return []
@@ -105,13 +115,14 @@ CASES = {
         Case("certificates", rename, 3),
         Case("rotate", rotate, 2),
         Case("scale", remove, 3),
-        Case("scale", add, 10),
+        Case("scale", add, 9),
         Case("site", setting, 8),
-        Case("scale", empty_disk, 7),
+        Case("scale", empty_disk, 5),
         Case("restore", restore, 12),
-        Case("scale", swap, 12),
+        Case("scale", swap, 11),
         Case("certificates", lost_authority, 7),
-        Case("scale", new_machine, 12),
+        Case("scale", new_machine, 10),
+        Case("scale", other_cluster, 6),
         Case("recover", recover, 16),
     )
 }
