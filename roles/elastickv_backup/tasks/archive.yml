@@ -6,7 +6,7 @@
     owner: "{{ elastickv_user_id }}"
     group: "{{ elastickv_user_id }}"
     mode: "0700"
-  when: elastickv_backup_archive_path | length > 0 and not _elastickv_archive_in_bucket
+  when: elastickv_backup_archive_path | length > 0 and not _elastickv_backup_archive_in_bucket
 
 - name: Look at the container that archives
   community.docker.docker_container_info:
@@ -15,7 +15,7 @@
 
 - name: Give the machine access to the bucket
   ansible.builtin.include_tasks: archive_bucket.yml
-  when: _elastickv_archive_in_bucket
+  when: _elastickv_backup_archive_in_bucket
 
 # Otherwise, its reports would count for the next one. The container shows that this is still to be done, so it goes last.
 - name: End the archive that the inventory no longer names
@@ -41,8 +41,8 @@
   vars:
     __elastickv_backup_tls: "{{ _elastickv_tls_mode != 'off' }}"
     __elastickv_backup_place: >-
-      {{ _elastickv_archive_files ~ ':/run/archive:ro' if _elastickv_archive_in_bucket else elastickv_backup_archive_path ~ ':/archive' }}
-    __elastickv_backup_written: "{{ __elastickv_backup_access.files | map(attribute='mtime') | list if _elastickv_archive_in_bucket else [] }}"
+      {{ _elastickv_backup_archive_files ~ ':/run/archive:ro' if _elastickv_backup_archive_in_bucket else elastickv_backup_archive_path ~ ':/archive' }}
+    __elastickv_backup_written: "{{ __elastickv_backup_access.files | map(attribute='mtime') | list if _elastickv_backup_archive_in_bucket else [] }}"
   community.docker.docker_container:
     name: "{{ elastickv_container_name }}-archive"
     image: "{{ elastickv_image }}"
@@ -61,12 +61,12 @@
       {{ [__elastickv_backup_place, elastickv_data_path ~ ':/var/lib/elastickv:ro']
       + ([_elastickv_tls_path ~ ':/run/tls:ro'] if __elastickv_backup_tls else []) }}
     env: "{{ _elastickv_node | elastickv.cluster.elastickv_tls_environment if __elastickv_backup_tls else {} }}"
-    env_file: "{{ _elastickv_archive_files ~ '/environment' if __elastickv_backup_written else omit }}"
+    env_file: "{{ _elastickv_backup_archive_files ~ '/environment' if __elastickv_backup_written else omit }}"
     # It reads its password and keys when it starts, so it is replaced if they are newer.
     labels: "{{ {'org.elastickv.access': __elastickv_backup_written | max | string} if __elastickv_backup_written else omit }}"
     command:
       - archive
-      - "{{ elastickv_backup_archive_path | trim if _elastickv_archive_in_bucket else '/archive' }}"
+      - "{{ elastickv_backup_archive_path | trim if _elastickv_backup_archive_in_bucket else '/archive' }}"
       - --address
       - "{{ _elastickv_addresses.values() | join(',') }}"
       - --keep
@@ -76,5 +76,5 @@
 
 - name: Remove the password and the access keys of a former archive
   elastickv.cluster.elastickv_files:
-    files: [{path: "{{ _elastickv_archive_files }}", state: absent}]
-  when: not _elastickv_archive_in_bucket
+    files: [{path: "{{ _elastickv_backup_archive_files }}", state: absent}]
+  when: not _elastickv_backup_archive_in_bucket

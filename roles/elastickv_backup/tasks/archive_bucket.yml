@@ -5,7 +5,7 @@
     apply: {check_mode: true}
   vars:
     __elastickv_backup_only_trying: true
-    _elastickv_archive_access: "{{ _elastickv_archive_files }}"
+    _elastickv_archive_access: "{{ _elastickv_backup_archive_files }}"
 
 # site.yml only tries what is new, so that it also works while the bucket is away.
 - name: Try the settings of the archive before they replace the present ones
@@ -24,7 +24,7 @@
 
     - name: Try to write to the archive
       ansible.builtin.command:
-        argv: "{{ _elastickv_archive_command + ['--check'] }}"
+        argv: "{{ _elastickv_backup_archive_command + ['--check'] }}"
       changed_when: false
   always:
     - name: Remove the settings for the trial
@@ -34,7 +34,7 @@
 
 - name: Use the settings of the archive
   vars:
-    _elastickv_archive_access: "{{ _elastickv_archive_files }}"
+    _elastickv_archive_access: "{{ _elastickv_backup_archive_files }}"
   block:
     - name: Write the settings of the archive
       ansible.builtin.include_tasks: archive_access.yml
@@ -42,7 +42,7 @@
     # The machine has both passwords by now, so its archiver can start before and after this.
     - name: Change the password of the archive
       ansible.builtin.command:
-        argv: "{{ _elastickv_archive_command + ['--changePassword', '--json'] }}"
+        argv: "{{ _elastickv_backup_archive_command + ['--changePassword', '--json'] }}"
       register: __elastickv_backup_password_change
       changed_when: __elastickv_backup_password_change.rc == 0 and (__elastickv_backup_password_change.stdout | from_json).changed
       when:
@@ -52,5 +52,5 @@
 
 - name: Find out when the settings of the archive were written
   ansible.builtin.find:
-    paths: "{{ _elastickv_archive_files }}"
+    paths: "{{ _elastickv_backup_archive_files }}"
   register: __elastickv_backup_access
