@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 from elastickv.config import ADVERTISED_ADDRESS, BOOLEAN, OPTIONAL_PATH, STRING, Address, UsageError, flag, secret_files
 from elastickv.config.kinds import OPTIONAL_TIME, integer, optional
+from elastickv.tools.backups import locations
 from elastickv.tools.frame import Action, Call, Failure, Tool
 from elastickv.tools.settings import RedisClientSettings
 
@@ -73,7 +74,7 @@ class UndoSettings(RedisClientSettings):
     )
 
 
-USAGE = """\
+USAGE = f"""\
 Usage: elastickv undo SOURCE [--until TIME] --database NUMBER [--match PATTERN] [flags]
        elastickv undo SOURCE [--until TIME] --match PATTERN [flags]
        elastickv undo SOURCE [--until TIME] --table NAME [flags]
@@ -85,6 +86,7 @@ Keys and items that are missing come back, and those that exist stay as they are
 what it was: later changes of it are lost, and so are keys and items that were added to it. Try --dryRun first.
 After an interruption, run the same command again.
 
+{locations.HELP}
 """
 
 
