@@ -1,8 +1,9 @@
 ---
 # Brings keys, a database or a table of an earlier time back into the running cluster. --check is a dry run. See docs/undo.md:
 #   ansible-playbook elastickv.cluster.undo -e 'elastickv_undo_to="2026-12-17 14:05:00"' -e elastickv_undo_database=3
-- name: Check the inventory
-  ansible.builtin.import_playbook: parts/group.yml
+- name: Start the proof
+  ansible.builtin.import_playbook: proof_start.yml
+  vars: {elastickv_proof_title: Undoing of a mistake}
 
 - name: Undo a mistake
   hosts: elastickv
@@ -15,3 +16,6 @@
         tasks_from: secrets
   roles:
     - role: elastickv.cluster.elastickv_undo
+
+- name: Finish the proof
+  ansible.builtin.import_playbook: proof_finish.yml
