@@ -21,11 +21,17 @@
     elastickv/2: molecule/shared/inventory/group_vars/elastickv.yml
     elastickv/3: molecule/disaster/inventory/group_vars/elastickv.yml
 
+- name: Write the further variables
+  ansible.builtin.copy:
+    content: "{{ molecule_variables | to_nice_yaml }}"
+    dest: "{{ molecule_controller }}/inventory/group_vars/elastickv/4.yml"
+    mode: "0644"
+  when: molecule_variables is defined
+
 - name: Write the hosts
   ansible.builtin.copy:
     content: |
       elastickv:
-        vars: {{ molecule_variables | default({}) | to_json }}
         hosts:
       {% for host in molecule_machines %}
           {{ host }}: {ansible_host: {{ hostvars[host].ansible_host }}}

@@ -19,6 +19,12 @@
     msg: "The node does not start: {{ __elastickv_restore_started.why }}. Remove the cause, and run the same command again"
   when: __elastickv_restore_started.why is defined
 
+- name: Tell a rehearsed cluster that it has no archive
+  ansible.builtin.command:
+    argv: [docker, exec, "{{ elastickv_container_name }}", /app, archive, --forget]
+  changed_when: true
+  when: elastickv_restore_rehearsal | bool
+
 - name: Write the marker with the ID of the new cluster
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv_node
