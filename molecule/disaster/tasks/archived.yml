@@ -14,3 +14,5 @@
   retries: 60
   delay: 2
   changed_when: false
+  # A node may be down.
+  failed_when: molecule_status.rc not in [0, 1]
