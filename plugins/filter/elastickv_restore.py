@@ -53,12 +53,19 @@ def _in_force(facts: Facts) -> list[Record]:
     return [record for record in _records(facts).values() if record["cluster_id"] in clusters]
 
 
+def _rehearsed(facts: Facts) -> set[str]:
+    """Return the clusters that are only copies. A rehearsal replaces no others."""
+    records = [record for record in _records(facts).values() if record["request"].get("rehearsal")]
+    return {cluster for record in records for cluster in (record["cluster_id"], *record["replaced"])}
+
+
 def unfinished(facts: Facts) -> Record:
     """Return the record of a run that did not finish; empty when there is none."""
     clusters = _clusters(facts)
+    with_container = {cluster for host, cluster in clusters.items() if facts[host]["container"]}
     for host, record in _records(facts).items():
-        # Until the containers are removed, the former cluster may go on, and its data may get newer than the record's.
-        untouched = facts[host]["container"] and clusters.get(host) in record["replaced"]
+        # Until all containers are removed, the former cluster may go on, and its data may get newer than the record's.
+        untouched = clusters.get(host) != record["cluster_id"] and with_container & set(record["replaced"])
         overtaken = set(clusters.values()) - {record["cluster_id"], *record["former"]}
         if record["host"] == host and not (record["finished"] or untouched or overtaken):
             return record
@@ -66,12 +73,19 @@ def unfinished(facts: Facts) -> Record:
 
 
 def former_clusters(facts: Facts) -> set[str]:
-    return {cluster for record in _in_force(facts) for cluster in record["former"]}
+    """Return the clusters that give way to any other. A rehearsed copy takes the place of none."""
+    real = [record for record in _in_force(facts) if not record["request"].get("rehearsal")]
+    return {cluster for record in real for cluster in record["former"]} | _rehearsed(facts)
 
 
 def is_rehearsal(facts: Facts) -> bool:
     """Report whether the hosts have a rehearsed copy of another cluster, whose backups they must not touch."""
-    return any(record["request"].get("rehearsal") for record in _in_force(facts))
+    return not _rehearsed(facts).isdisjoint(_clusters(facts).values())
+
+
+def inherited(facts: Facts, cluster_id: str) -> Record:
+    """Return the record for a machine that joins the cluster later; empty when the cluster has none."""
+    return next((record | {"finished": True} for record in _in_force(facts) if record["cluster_id"] == cluster_id), {})
 
 
 def _command(request: Mapping[str, Any]) -> str:
@@ -102,10 +116,10 @@ def check(facts: Facts, request: Mapping[str, Any], status: Mapping[str, Any], e
             f"These hosts cannot be reached: {', '.join(silent)}. If they are lost for ever, exclude them: "
             f"--limit 'elastickv:!{':!'.join(silent)}'"
         )
-    if request["playbook"] == "restore" and (running := [one for one in excluded if one in status["answering"]]):
+    if running := [one for one in excluded if one in status["answering"]]:
         problems.append(
             f"These excluded nodes still answer: {', '.join(running)}. They could continue the old cluster beside the "
-            "new one. Omit --limit, or first stop the whole cluster: ansible-playbook elastickv.cluster.stop"
+            "new one. Do not exclude them, or first stop the whole cluster: ansible-playbook elastickv.cluster.stop"
         )
     if not continued and (refusal := _refusal(facts, request, status)):
         problems += [*unfinished_lines(facts), refusal]
@@ -115,9 +129,7 @@ def check(facts: Facts, request: Mapping[str, Any], status: Mapping[str, Any], e
 def _refusal(facts: Facts, request: Mapping[str, Any], status: Mapping[str, Any]) -> str:
     clusters = _clusters(facts)
     if request["rehearsal"]:
-        records = [record for record in _records(facts).values() if record["request"].get("rehearsal")]
-        rehearsed = {cluster for record in records for cluster in (record["cluster_id"], *record["replaced"])}
-        if used := [host for host, cluster in clusters.items() if cluster not in rehearsed]:
+        if used := [host for host, cluster in clusters.items() if cluster not in _rehearsed(facts)]:
             return (
                 f"A rehearsal needs spare machines, but {', '.join(used)} have the data of a real cluster. Name an "
                 "inventory with other machines after -i"
@@ -167,7 +179,7 @@ def record_of(
     }
 
 
-def report(record: Mapping[str, Any], excluded: Sequence[str], config_path: str) -> list[str]:
+def report(record: Mapping[str, Any], excluded: Sequence[str], config_path: str, own_backups: bool = True) -> list[str]:
     minutes, seconds = divmod(round(time.time() - record["began"]), 60)
     reached = f", as it was at {time_text(record['unix_ms'])}" if record["unix_ms"] else ""
     lines = [
@@ -182,6 +194,11 @@ def report(record: Mapping[str, Any], excluded: Sequence[str], config_path: str)
             "elastickv.cluster.cleanup -e elastickv_cleanup_data=true "
             f"-e elastickv_cleanup_cluster_id={record['cluster_id']}",
         ]
+    if not own_backups:
+        lines.append(
+            "The settings for backups that were given with -e may be those of another cluster, so new machines make no "
+            "backups yet. To set them up from the inventory: ansible-playbook elastickv.cluster.site"
+        )
     if excluded:
         lines += [
             f"Not in the new cluster: {', '.join(excluded)}. Keep these machines off, because with their old data they "
@@ -202,6 +219,7 @@ def report(record: Mapping[str, Any], excluded: Sequence[str], config_path: str)
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {
+            "elastickv_inherited_record": inherited,
             "elastickv_is_rehearsal": is_rehearsal,
             "elastickv_own_cluster": own_cluster,
             "elastickv_restore_check": check,

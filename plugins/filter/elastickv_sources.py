@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import json
 import math
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
@@ -32,6 +32,8 @@ class Source:
     last_term: int = 0
     last_index: int = 0
     snapshot: str = ""
+    damage: str = ""
+    """Why later data of an archive cannot be read."""
 
     @property
     def name(self) -> str:
@@ -46,7 +48,7 @@ class Source:
         ends = [time_text(self.unix_ms)] if self.unix_ms else []
         if self.kind != BACKUP:
             ends.append(f"log entry {self.last_index} of term {self.last_term}")
-        return f"cluster {self.cluster_id or 'unknown'} up to {', '.join(ends)}"
+        return f"cluster {self.cluster_id or 'unknown'} up to {', '.join(ends)}{self.damage and '; ' + self.damage}"
 
 
 @dataclass
@@ -97,7 +99,8 @@ class _Found:
         self.archived = list(dict.fromkeys(one["cluster_id"] for one, _ in sorted(ranges, key=_first_ms)))
         for cluster in self.archived:
             one, host = max((pair for pair in ranges if pair[0]["cluster_id"] == cluster), key=_last_ms)
-            self.rows.append(Source(ARCHIVE, host, cluster, one["last_ms"], one["last_term"], one["last_index"]))
+            end = (one["last_ms"], one["last_term"], one["last_index"])
+            self.rows.append(Source(ARCHIVE, host, cluster, *end, damage=one["damage"]))
 
     def add_backups(self, host: str, result: Result) -> None:
         if result["rc"] != 0:
@@ -139,25 +142,32 @@ def _newest(sources: Sequence[Source], clusters: Sequence[str]) -> Source:
     return next((one for one in suitable if one.kind == BACKUP and one.unix_ms > reached), best)
 
 
-def _refusal(found: _Found, best: Source, present: Sequence[str], named: str) -> str:
+def _refusal(found: _Found, best: Source, former: Collection[str], named: str) -> str:
     intact = [one for one in found.sources(NODE) if one.cluster_id == best.cluster_id]
     if intact and len(intact) > found.members[_newest(intact, ()).host] // 2 > 0:
         return "Most nodes have their data, so nothing is lost. Start them: ansible-playbook elastickv.cluster.start"
     if named:
         usable = ", ".join(dict.fromkeys(one.name for one in found.sources())) or "none"
         return "" if best.kind else f"elastickv_restore_source is {named}, but the usable sources are: {usable}"
-    choose = "To choose the data yourself, add -e elastickv_restore_source=<a host, archive or backup>"
+    choose = "To choose the data yourself, add -e elastickv_restore_source=<a host, archive, backup or a cluster ID>"
+    if any(one.damage and one.cluster_id == best.cluster_id for one in found.sources(ARCHIVE)):
+        return f"The end of the archive is damaged, and it may have had the newest data. {choose}"
     if found.unknown:
         hosts = [one for one in found.unknown if one not in (ARCHIVE, BACKUP)]
         places = ", ".join(one if one in hosts else f"the {one}" for one in found.unknown)
-        limit = f"; or exclude these hosts with --limit, too: 'elastickv:!{':!'.join(hosts)}'" if hosts else ""
+        limit = (
+            f"; or stop these nodes, and exclude them with --limit: 'elastickv:!{':!'.join(hosts)}'" if hosts else ""
+        )
         return (
             f"The data {'on' if hosts else 'in'} {places} cannot be inspected, and it may be the newest. Correct the "
             f"error above, and run the same command again. {choose}{limit}"
         )
-    if len(present) > 1:
+    if len(present := [cluster for cluster in found.on_nodes if cluster not in former]) > 1:
         where = "; ".join(f"{cluster} on {', '.join(found.on_nodes[cluster])}" for cluster in present)
         return f"The hosts have data of more than one cluster: {where}. {choose}"
+    others = [one for one in found.sources() if one.cluster_id not in ("", best.cluster_id, *former)]
+    if later := [one.cluster_id for one in others if one.unix_ms > best.unix_ms]:
+        return f"Cluster {later[0]} has later data than {best.cluster_id}, which seems to be the present one. {choose}"
     return "" if best.kind else "No host has usable data, and there is no archive and no backup (docs/disasters.md)"
 
 
@@ -192,9 +202,9 @@ def sources(
     former = former_clusters(facts) | (set(found.in_charge) - set(found.in_charge[-1:]))
     present = [cluster for cluster in found.on_nodes if cluster not in former]
     named = (request or {}).get("source", "")
-    candidates = [one for one in found.sources() if named in ("", one.name)]
+    candidates = [one for one in found.sources() if named in ("", one.name, one.cluster_id)]
     best = _newest(candidates, [*found.on_nodes, *found.archived, *found.in_charge, *present])
-    refusal = _refusal(found, best, present, named)
+    refusal = _refusal(found, best, former, named)
     if refusal:
         best = Source()
     elif request and not request["rehearsal"]:

@@ -101,6 +101,12 @@ def test_a_restore_that_is_over_is_not_continued(facts):
     assert "would be replaced" in found["problems"][0]
 
 
+def test_prepared_data_on_a_new_machine_do_not_replace_a_cluster_that_has_returned():
+    again = record(playbook="recover")
+    facts = hosts(host("", again), host("old", again, running=True))
+    assert "A majority" in check(facts, SILENCE | {"leader": "n2"}, playbook="recover")["problems"][0]
+
+
 def test_the_former_cluster_goes_on_if_no_container_was_removed():
     facts = hosts(host("old", record(), running=True), host("old", record(), running=True))
     assert check(facts) == {"record": {}, "problems": []}
@@ -121,6 +127,29 @@ def test_a_rehearsal_only_replaces_the_data_of_a_rehearsal():
     for real in (host("old"), host("old", rehearsed), host("new", record(finished=True))):
         assert "n1 have the data of a real cluster" in check(hosts(real), rehearsal=True)["problems"][0]
         assert not restore.is_rehearsal(hosts(real))
+
+
+def test_a_rehearsed_copy_stays_one():
+    first = record(replaced="", finished=True, rehearsal=True)
+    second = record("newer", replaced="new", rehearsal=True)
+    assert restore.is_rehearsal(hosts(host("new", second, running=True)))
+    added = host("new", restore.inherited(hosts(host("new", first | {"finished": False})), "new"))
+    assert restore.is_rehearsal(hosts(added))
+    assert not restore.unfinished(hosts(added))
+
+
+def test_a_spare_machine_joins_the_live_cluster_and_not_the_other_way_round():
+    copy = host("new", record(replaced="", finished=True, rehearsal=True), running=True)
+    facts = hosts(host("old", running=True), copy)
+    assert decide(facts, leader="old")["refusals"][0].startswith("n2: belongs to a former cluster")
+    assert decide(facts, "n2", leader="old")["take_back"] == ["n2"]
+    assert not decide(facts, "n1")["proceed"]
+
+
+def test_no_playbook_leaves_excluded_nodes_running():
+    for playbook in ("restore", "recover"):
+        found = restore.check(hosts(host()), REQUEST | {"playbook": playbook}, SILENCE | {"answering": ["n3"]}, ["n3"])
+        assert "These excluded nodes still answer: n3" in found["problems"][0]
 
 
 def test_the_report_names_the_directory_and_the_time():

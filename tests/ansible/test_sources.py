@@ -87,8 +87,9 @@ EMPTY = {"inspected": {"skipped": True}, "checked": {"data": {"state": "absent"}
 BROKEN = {"rc": 1, "stdout": "", "stderr": "connection refused"}
 
 
-def span(term, index, unix_ms, cluster="c", first_ms=1):
-    return {"cluster_id": cluster, "first_ms": first_ms, "last_ms": unix_ms, "last_term": term, "last_index": index}
+def span(term, index, unix_ms, cluster="c", first_ms=1, damage=""):
+    end = {"last_ms": unix_ms, "last_term": term, "last_index": index, "damage": damage}
+    return {"cluster_id": cluster, "first_ms": first_ms, **end}
 
 
 def archive(*ranges):
@@ -147,6 +148,22 @@ def test_a_former_cluster_does_not_count_although_it_went_on_for_longer():
     assert (found["kind"], found["cluster_id"]) == ("archive", "c")
     assert found["table"][0].endswith("(a former cluster)")
     assert found["refusal"].endswith("-e elastickv_restore_cluster_id=c,old")
+
+
+def test_a_cluster_that_has_never_taken_charge_is_not_passed_over():
+    first = EMPTY | archive(span(2, 9, NOON), span(3, 20, NOON + 9000, "by hand", NOON)) | repository(5)
+    assert "Cluster by hand has later data than c" in compare(first)["refusal"]
+    found = compare(first, source="by hand", cluster_id="")
+    assert (found["kind"], found["cluster_id"]) == ("archive", "by hand")
+
+
+def test_an_archive_whose_end_is_damaged_must_be_chosen():
+    first = host(2, 5) | archive(span(2, 9, NOON, damage="it lacks the log entries 10 to 10"))
+    assert "The end of the archive is damaged" in compare(first)["refusal"]
+    found = compare(first, source="archive")
+    assert (found["refusal"], found["unix_ms"], bool(found["damage"])) == ("", NOON, True)
+    before_a_backup = span(2, 3, 50, damage="it lacks the log entries 4 to 4")
+    assert compare(EMPTY | archive(before_a_backup, span(2, 9, NOON, first_ms=60)))["refusal"] == ""
 
 
 def test_a_cluster_without_any_data_leaves_those_of_the_one_before():

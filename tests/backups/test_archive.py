@@ -196,6 +196,10 @@ def test_damaged_entries_cost_only_the_times_until_the_next_backup(archive, two_
     assert chosen(tmp_path, DAY_MS) == (10, [])
     with pytest.raises(Corruption, match=r"lacks the log entries 11 to 11\nThese times can be restored"):
         chosen(tmp_path, DAY_MS + 1)
+    lines = []
+    assert restore([str(tmp_path), "--list"], {}, lines.append) == 0
+    assert lines[0].splitlines()[1].startswith("  it ends because of damage: ")
+    assert lines[0].count("damage: ") == 1
 
 
 def test_an_event_is_listed_with_the_time_that_undoes_it(two_backups, tmp_path):

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from math import inf
@@ -38,6 +37,8 @@ class Span:
     """Those of the last log entry."""
     events: list[Event] = field(default_factory=list)
     """The data of one millisecond before `unix_ms` do not contain the event."""
+    damage: str = ""
+    """Why the span ends, if later entries cannot be read."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,7 +77,7 @@ def _spans_of(archive: Timeline) -> Iterator[Span]:
         first_ms = shown(header.steady_ms)
         span = Span(header.cluster_id, archive.location, first_ms, first_ms, header.index, header.term)
         reached = header.index + 1
-        with suppress(Corruption):
+        try:
             for entries in archive.entries_after(header.index):
                 span.last_index, span.last_term = entries[-1].index, entries[-1].term
                 reached = span.last_index + 1
@@ -86,6 +87,8 @@ def _spans_of(archive: Timeline) -> Iterator[Span]:
                 span.last_ms = max(span.last_ms, shown(milliseconds(newest)) - 1)
             span.last_ms = max(span.last_ms, shown(status.unix_ms))
             reached = 1 << 63
+        except Corruption as error:
+            span.damage = str(error)
         yield span
 
 

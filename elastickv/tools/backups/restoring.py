@@ -86,6 +86,8 @@ def overview(location: str) -> Result:
             who = _printable(event.client + (f" as {event.user}" if event.user else ""))
             lines.append(f"  {time_text(event.unix_ms)}  {event.what} from {who}")
             lines.append(f"    to undo it, restore {time_text(max(event.unix_ms - 1, span.first_ms))}")
+        if span.damage:
+            lines.append(f"  it ends because of damage: {span.damage}")
     found = [asdict(span) | {"events": [event._asdict() for event in span.events]} for span in spans]
     return {"ranges": found}, "\n".join(lines)
 

@@ -15,6 +15,13 @@
   ansible.builtin.include_tasks: take_back.yml
   when: not ansible_check_mode and inventory_hostname in _elastickv_decision.take_back
 
+- name: Let the new machines know whether the cluster is a rehearsed copy, and whose place it has taken
+  vars:
+    __elastickv_members_record: "{{ _elastickv_facts | elastickv.cluster.elastickv_inherited_record(_elastickv_decision.cluster_id) }}"
+  elastickv.cluster.elastickv_files:
+    files: [{path: "{{ _elastickv_restore_record_file }}", content: "{{ __elastickv_members_record | to_nice_json(indent=2) }}\n"}]
+  when: inventory_hostname in _elastickv_members_hosts and not _elastickv_restore_step and __elastickv_members_record | length > 0
+
 - name: Add or replace the nodes
   ansible.builtin.include_tasks: add.yml
   when: not ansible_check_mode and _elastickv_members_hosts | length > 0

@@ -36,7 +36,7 @@ argument_specs:
       elastickv_restore_source:
         type: str
         default: ""
-        description: For playbooks/recover.yml, the data to use instead of the newest. A host, C(archive) or C(backup).
+        description: For playbooks/recover.yml, the data to use instead of the newest. A host, C(archive), C(backup), or the ID of a cluster.
       elastickv_restore_rehearsal:
         type: bool
         default: false

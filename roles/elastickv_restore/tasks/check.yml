@@ -17,10 +17,13 @@
 - name: Find out what was given on the command line
   vars:
     elastickv_backup_repository: not given  # noqa: var-naming[no-role-prefix]
+    elastickv_backup_password: not given  # noqa: var-naming[no-role-prefix]
     elastickv_restore_to: not given
   ansible.builtin.set_fact:
-    # It may be the repository of another cluster, which the timers of this one must not use.
-    _elastickv_restore_own_repository: "{{ elastickv_backup_repository == 'not given' }}"
+    # They may be those of another cluster, which the timers and the archive of this one must not use.
+    _elastickv_restore_own_repository: >-
+      {{ _elastickv_restore_playbook == 'recover' or (elastickv_backup_repository == 'not given'
+      and (elastickv_backup_password == 'not given' or elastickv_restore_archive | trim is not match('s3:', ignorecase=true))) }}
     _elastickv_restore_time_given: "{{ elastickv_restore_to != 'not given' }}"
 
 - name: Look for an interrupted run, and for reasons to refuse

@@ -72,6 +72,7 @@
       backup: "{{ __elastickv_restore_backup + ['--raftId=' ~ elastickv_id] }}"
       archive: >-
         {{ _elastickv_restore_from_archive + ['--raftId=' ~ elastickv_id] + (['--until', _elastickv_restore_to] if elastickv_restore_to else [])
+        + (['--until', _elastickv_restore_chosen.unix_ms | string] if _elastickv_restore_chosen.damage | default('') else [])
         + (['--cluster', _elastickv_restore_chosen.cluster_id] if _elastickv_restore_chosen.cluster_id else []) }}
   ansible.builtin.command:
     argv: >-

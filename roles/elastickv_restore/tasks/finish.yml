@@ -2,7 +2,8 @@
 - name: Say what was restored, and what remains to be done
   ansible.builtin.debug:
     msg: >-
-      {{ _elastickv_restore_record | elastickv.cluster.elastickv_restore_report(_elastickv_excluded, elastickv_config_path)
+      {{ _elastickv_restore_record | elastickv.cluster.elastickv_restore_report(_elastickv_excluded, elastickv_config_path,
+      _elastickv_restore_own_repository)
       | map('replace', ': ansible-playbook ', ': ' ~ _elastickv_ansible ~ ' ') | list }}
   when: not ansible_check_mode
   run_once: true
@@ -13,4 +14,4 @@
     files:
       - path: "{{ _elastickv_restore_record_file }}"
         content: "{{ _elastickv_restore_record | combine({'finished': true}) | to_nice_json(indent=2) }}\n"
-  when: not ansible_check_mode and inventory_hostname == _elastickv_restore_record.host
+  when: not ansible_check_mode
