@@ -43,7 +43,7 @@
         argv: "{{ molecule_run + ['-e', 'elastickv_backup_password=mistyped', molecule_backup] }}"
       register: molecule_refused
       changed_when: false
-      failed_when: molecule_refused.rc == 0 or 'does not open the repository' not in molecule_refused.stdout
+      failed_when: molecule_refused.rc == 0 or 'does not open the repository' not in molecule_refused.stdout ~ molecule_refused.stderr
       delegate_to: localhost
       become: false
       run_once: true
