@@ -4,6 +4,7 @@
 - name: Change the password
   ansible.builtin.command:
     argv: "{{ molecule_run + ['-e', molecule_passwords | to_json, molecule_backup] }}"
+    expand_argument_vars: false
   changed_when: true
   delegate_to: localhost
   become: false
