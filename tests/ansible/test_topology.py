@@ -98,9 +98,9 @@ BAD = {
         "n3", "`docker inspect` shows",
         "use elastickv_metrics_token"),
     "only previous passwords": (
-        {"n3": {"elastickv_redis_previous_passwords": ["x"]}}, "n3", "elastickv_redis_password or one", "correct it"),
+        {"n3": {"elastickv_redis_previous_passwords": ["x"]}}, "n3", "elastickv_redis_password is empty", "correct it"),
     "a password of two lines": (
-        {"n3": {"elastickv_redis_password": "x\ny"}}, "n3", "elastickv_redis_password or one", "correct it"),
+        {"n3": {"elastickv_redis_password": "x\ny"}}, "n3", "elastickv_redis_password has a line", "correct it"),
     "a secret access key with a space": (
         {"n3": {"elastickv_dynamo_credentials": {"x": "y z"}}}, "n3", "elastickv_dynamo_credentials", "correct it"),
     "containers of one name on one machine": (
