@@ -77,7 +77,7 @@ def read(store: redis.Redis, dynamodb: Any) -> dict[str, str]:
 
 def digest(store: redis.Redis) -> str:
     total = hashlib.sha256()
-    keys = sorted(store.scan_iter(count=1000))
+    keys = sorted(set(store.scan_iter(count=1000)) - {b"elastickv:health"})  # each playbook gives it a new deadline
     for key in keys:
         total.update(repr((key, store.dump(key), store.pexpiretime(key))).encode())
     return f"{len(keys)} keys {total.hexdigest()}"
