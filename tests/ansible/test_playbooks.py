@@ -267,7 +267,7 @@ def judged(tmp_path: Path, *words: str) -> str:
 
 def test_the_data_of_another_cluster(tmp_path: Path, identities: Path) -> None:
     rewrite(identities / "n2" / "identity.json", cluster_id="d" * 32)
-    judged(tmp_path, "CONFLICT", f"{'d' * 32} at n2 (data)", "move the data director")
+    judged(tmp_path, "CONFLICT", f"{'d' * 32} at n2 (data)", "elastickv_replace=<hosts>")
 
 
 def test_the_data_of_another_node(tmp_path: Path, identities: Path) -> None:

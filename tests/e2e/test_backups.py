@@ -119,7 +119,7 @@ def test_a_deleted_database_is_restored_to_the_second_before(make_cluster: Clust
     try:
         wait_until(lambda: list(tmp_path.glob("archive/*/*.backup")))
         archiving = subprocess.Popen(command, stderr=subprocess.PIPE)
-        waits_for_lock = re.compile(rf"-> FLOCK +ADVISORY +WRITE {archiving.pid} ")
+        waits_for_lock = re.compile(rf"FLOCK +ADVISORY +READ {archiving.pid} ")  # the one that all archivers share
         wait_until(lambda: waits_for_lock.search(Path("/proc/locks").read_text(encoding="utf-8")))
         failing.kill()
         write(*clients(first.redis_address, first.dynamo_address))

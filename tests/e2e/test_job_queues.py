@@ -160,6 +160,7 @@ def test_rq(make_cluster: ClusterFactory, tmp_path: Path, logs: list[Callable[[]
             taken |= producer.taken
         missing = wait_for(cluster, taken, 15)
     assert len(taken) == 120
+    missing -= ran(cluster.wait_for_leader())  # the workers have gone on until they were stopped
     with cluster.wait_for_leader().redis() as client:
         queue = rq.Queue("queue", connection=client)
         known = {
