@@ -20,7 +20,7 @@
     src: "{{ item.value }}"
   loop: "{{ __elastickv_backup_paths | dict2items | selectattr('value') }}"
   register: __elastickv_backup_read
-  failed_when: false
+  failed_when: false  # the next task names the files that are missing
   no_log: true
 
 - name: Check that these files exist

@@ -13,7 +13,7 @@
     tasks_from: observe
   when: not _elastickv_gathered
 
-# Only -e overrides the variables of a task.
+# Only -e overrides the variables of a task. Two of these belong to another role, so they lack the prefix of this one.
 - name: Find out what was given on the command line
   vars:
     elastickv_backup_repository: not given  # noqa: var-naming[no-role-prefix]

@@ -4,7 +4,7 @@
     argv: "{{ _elastickv_restore_run + _elastickv_restore_from_archive + ['--list', '--json'] }}"
   register: __elastickv_restore_archived
   changed_when: false
-  failed_when: false
+  failed_when: false  # the comparison below shows the error, and decides
   # With a directory, each machine may have an archive of its own.
   when: _elastickv_restore_archive | length > 0 and (inventory_hostname == ansible_play_hosts_all | first or not _elastickv_restore_in_bucket)
 
@@ -20,7 +20,7 @@
     argv: "{{ _elastickv_restore_run + ['--network=none', elastickv_image, 'inspect', '--json'] }}"
   register: __elastickv_restore_inspected
   changed_when: false
-  failed_when: false
+  failed_when: false  # the comparison below shows the error, and decides
   when: not elastickv_restore_rehearsal | bool and _elastickv_host.data.state not in ['absent', 'empty']
 
 - name: Compare the nodes, the archive and the backups
