@@ -21,7 +21,7 @@ from statistics import median
 
 from tests.bench.comparing import loads
 from tests.bench.comparing.measuring import Meter
-from tests.bench.comparing.rows import ROWS
+from tests.bench.comparing.rows import NEAR_ROWS
 from tests.bench.comparing.servers import running_cluster
 from tests.bench.compiled_nodes import nodes_of
 from tests.kit.clusters.local_cluster import REPOSITORY
@@ -30,7 +30,7 @@ FOLLOWER = " at a follower"
 LOADS = {
     load.name: load
     for load in (
-        *(row.load for row in ROWS if row.load not in (loads.SINGLE_SET, loads.SINGLE_GET)),
+        *(row.load for row in NEAR_ROWS if row.load not in (loads.SINGLE_SET, loads.SINGLE_GET)),
         *(loads.command(name, pipeline=n) for name in ("INCR", "LPUSH", "HSET", "ZADD", "XADD") for n in (1, 16)),
         loads.operation("Query"),
     )

@@ -1,9 +1,9 @@
-"""Compares clusters with Valkey and dynalite, and writes the results into docs/performance.md and README.md.
+"""Compares clusters with Valkey, dynalite and etcd, and writes the results into docs/performance.md and README.md.
 
-    python -m tests.bench.comparison [--rounds 5] [--short] [--only "SET, 1 client" "BullMQ job"] [--build DIRECTORY]
+    python -m tests.bench.comparison [--rounds 3] [--short] [--only "SET, lasting" "100 ms"] [--build DIRECTORY]
 
-`make bench` runs this. The pages do not change with --short, --only or --keep-pages, after a failure, and on a busy
-machine. The exit code is 1 if a measurement has failed.
+`make bench` runs this. Rows with a distance between the nodes need root. The pages do not change with --short, --only,
+--seconds or --keep-pages, after a failure, and on a busy machine. The exit code is 1 if a measurement has failed.
 """
 
 from __future__ import annotations
@@ -21,27 +21,39 @@ from pathlib import Path
 from tests.bench.comparing import report
 from tests.bench.comparing.measuring import Meter, own_cpu_seconds
 from tests.bench.comparing.results import Results
-from tests.bench.comparing.rows import DYNALITE, REDIS, ROWS, VALKEY, Row
-from tests.bench.comparing.servers import Server, running_cluster, running_dynamodb_reference, running_redis
+from tests.bench.comparing.rows import DISTANT_ROWS, DYNALITE, ETCD, NEAR_ROWS, ROWS, VALKEY, Row, Stage
+from tests.bench.comparing.servers import (
+    Server,
+    running_cluster,
+    running_dynamodb_reference,
+    running_etcd,
+    running_valkey,
+)
 from tests.bench.compiled_nodes import BUILD, compile_nodes, nodes_of
 from tests.kit.clusters.local_cluster import REPOSITORY
-from tests.kit.references import redis_server
 
 PLAIN, SECURED = "the cluster", "the secured cluster"
-Start = Callable[[str, int, Path], AbstractContextManager[Server]]
-"""Starts the server with this name in a directory. A cluster gets this number of nodes."""
+Start = Callable[[str, Stage, Path], AbstractContextManager[Server]]
+"""Starts the server with this name in a directory."""
 
 
 def starter(executable: list[str], environment: dict[str, str]) -> Start:
-    def start(name: str, nodes: int, directory: Path) -> AbstractContextManager[Server]:
+    def start(name: str, stage: Stage, directory: Path) -> AbstractContextManager[Server]:
         if name == DYNALITE:
             return running_dynamodb_reference()
-        if kind := {VALKEY: redis_server.Server.VALKEY, REDIS: redis_server.Server.REDIS_7_0}.get(name):
-            return running_redis(directory, kind)
-        # Several runs may share the machine.
-        base = f"127.73.{os.getpid() % 256}.{21 if name == SECURED else 11}"
+        if name == VALKEY:
+            return running_valkey(directory)
+        if name == ETCD:
+            return running_etcd(directory, stage.nodes, stage.round_trip_ms)
         return running_cluster(
-            directory, secured=name == SECURED, nodes=nodes, base=base, executable=executable, environment=environment
+            directory,
+            secured=name == SECURED,
+            lasting=stage.lasting,
+            round_trip_ms=stage.round_trip_ms,
+            nodes=stage.nodes,
+            base=f"127.73.{os.getpid() % 256}.{21 if name == SECURED else 11}",  # several runs may share the machine
+            executable=executable,
+            environment=environment,
         )
 
     return start
@@ -56,13 +68,13 @@ def noting_failure(results: Results, what: str) -> Iterator[None]:
         print(f"FAILED {results.failures[-1]}", flush=True)
 
 
-def measure_stage(rows: Sequence[Row], start: Start, seconds: float, results: Results, file: Path) -> None:
-    """Each round measures all rows, each one next to its references."""
+def measure_stage(rows: Sequence[Row], start: Start, results: Results, file: Path) -> None:
+    """Each round measures all rows, each one next to its reference."""
     wanted: dict[str, tuple[str, Row]] = {}
     for row in rows:
-        wanted[row.series()] = SECURED if row.load.secured else PLAIN, row
-        for reference in filter(None, (row.reference, REDIS if row.beside_redis else None)):
-            wanted.setdefault(row.series(reference), (reference, row))
+        wanted[row.name] = SECURED if row.load.secured else PLAIN, row
+        if row.reference:
+            wanted.setdefault(row.reference_series, (row.reference, row))
     print(f"{time.strftime('%X')} Preparing {len(rows)} rows with {rows[0].nodes} nodes", flush=True)
     with ExitStack() as stack:
         servers: dict[str, Server] = {}
@@ -70,12 +82,18 @@ def measure_stage(rows: Sequence[Row], start: Start, seconds: float, results: Re
             with noting_failure(results, f"the start of {name}"):
                 # /tmp may be in memory, where a sync costs nothing.
                 directory = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=BUILD)))
-                servers[name] = stack.enter_context(start(name, rows[0].nodes, directory))
+                servers[name] = stack.enter_context(start(name, rows[0].stage, directory))
         meters: dict[str, Meter] = {}
         for series, (name, row) in wanted.items():
             if name in servers:
                 with noting_failure(results, series):
-                    meters[series] = Meter(servers[name], row.load, seconds, at_follower=row.at_follower)
+                    meters[series] = Meter(
+                        servers[name],
+                        row.load,
+                        results.seconds or row.seconds,
+                        at_follower=row.at_follower,
+                        lasting=row.lasting,
+                    )
         for number in range(results.rounds):
             print(
                 f"{time.strftime('%X')} Round {number + 1} of {results.rounds}: {len(meters)} measurements", flush=True
@@ -92,11 +110,11 @@ def cpu_seconds_of_others() -> float:
     return (user + nice + system + steal) / os.sysconf("SC_CLK_TCK") - own_cpu_seconds()
 
 
-def measure(rows: Sequence[Row], start: Start, seconds: float, results: Results, file: Path) -> None:
+def measure(rows: Sequence[Row], start: Start, results: Results, file: Path) -> None:
     BUILD.mkdir(parents=True, exist_ok=True)
     began, others = time.monotonic(), cpu_seconds_of_others()
     for stage in dict.fromkeys(row.stage for row in rows):
-        measure_stage([row for row in rows if row.stage == stage], start, seconds, results, file)
+        measure_stage([row for row in rows if row.stage == stage], start, results, file)
     taken = time.monotonic() - began
     results.others_percent = 100 * (cpu_seconds_of_others() - others) / taken / results.cores
     results.save(file)
@@ -117,8 +135,8 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         description=__doc__, epilog=f"rows:\n{names}", formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--seconds", type=float, default=1.0, help="duration of a measurement; twice for applications")
+    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--seconds", type=float, help="duration of each measurement, instead of that of its row")
     parser.add_argument("--short", action="store_true", help="one short round, to see whether everything works")
     parser.add_argument("--only", nargs="+", default=[], metavar="ROW", help="names of rows, or some of their parts")
     parser.add_argument("--build", type=Path, help="take the package elastickv from this directory; compile nothing")
@@ -131,7 +149,7 @@ def parse_arguments() -> argparse.Namespace:
             parser.error(f"no row is called {choice!r}; --help lists them")
     if arguments.build and not (arguments.build / "elastickv" / "__main__.py").exists():
         parser.error(f"{arguments.build} does not contain the package elastickv")
-    if arguments.rounds < 1 or arguments.seconds <= 0:
+    if arguments.rounds < 1 or (arguments.seconds is not None and arguments.seconds <= 0):
         parser.error("--rounds and --seconds must be positive")
     return arguments
 
@@ -148,16 +166,22 @@ def main() -> int:
         print("The modules are not compiled, so the nodes are slower than in the container image.")
     rounds, seconds = (1, 0.1) if arguments.short else (arguments.rounds, arguments.seconds)
     rows = [row for row in ROWS if not arguments.only or any(map(row.matches, arguments.only))]
-    results = Results(version, os.cpu_count() or 1, rounds)
-    measure(rows, starter(executable, environment), seconds, results, arguments.results)
-    print(report.describe_run(results), report.aligned(report.figures(results, rows)), sep="\n\n", end="\n\n")
-    print(report.aligned(report.goals(results)), end="\n\n")
+    results = Results(version, os.cpu_count() or 1, rounds, seconds)
+    measure(rows, starter(executable, environment), results, arguments.results)
+    print(report.describe_run(results), end="\n\n")
+    for table in (
+        report.figures(results, [row for row in rows if row in NEAR_ROWS]),
+        report.round_trips(results, [row for row in rows if row in DISTANT_ROWS]),
+        report.goals(results),
+    ):
+        if table[1:]:
+            print(report.aligned(table), end="\n\n")
     if results.failures:
         print("These measurements failed:", *(failure.partition("\n")[0] for failure in results.failures), sep="\n  ")
         return 1
     if (results.others_percent or 0) > report.BUSY_PERCENT:
         print("The machine was busy, so these results mislead. --publish writes them into the pages all the same.")
-    elif not (arguments.short or arguments.only or arguments.keep_pages):
+    elif not (seconds or arguments.only or arguments.keep_pages):
         return publish(results)
     return 0
 

@@ -5,30 +5,30 @@ import time
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 from xml.etree import ElementTree
 
 import pytest
 
 from tests.bench import comparison
-from tests.bench.comparing import loads, report
-from tests.bench.comparing.loads import Endpoint, Load
+from tests.bench.comparing import distance, loads, measuring, report
+from tests.bench.comparing.loads import Endpoint, Latency, Load
 from tests.bench.comparing.measuring import Cost, Meter, Sample
 from tests.bench.comparing.results import Results, rate
-from tests.bench.comparing.rows import REDIS, ROWS, VALKEY, Row
-from tests.bench.comparing.servers import Server, Target, running_redis
+from tests.bench.comparing.rows import DISTANT_ROWS, ROWS, VALKEY, Row
+from tests.bench.comparing.servers import Server, Target, running_valkey
 from tests.kit.clusters.local_cluster import REPOSITORY
-from tests.kit.references import redis_server
 
 VERSION = "elastickv 1.2.3 (Python 3.11.2, compiled)"
-OURS, THEIRS = Sample(12_345, 2.04, (40.0, 9.0), 0.3), Sample(49_380, 0.5, (10.0,), 0.5)
+OURS, THEIRS = Sample(12_345, 2.04, 9.0, (40.0, 9.0), 0.3), Sample(49_380, 0.5, 3.0, (10.0,), 0.5)
 
 
 def complete() -> Results:
     results = Results(VERSION, cores=4, rounds=3, others_percent=2)
     for row in ROWS:
-        results.samples[row.series()] = {0: OURS}
-        for reference in filter(None, (row.reference, REDIS if row.beside_redis else None)):
-            results.samples[row.series(reference)] = {0: THEIRS}
+        results.samples[row.name] = {0: OURS}
+        if row.reference:
+            results.samples[row.reference_series] = {0: THEIRS}
     return results
 
 
@@ -40,23 +40,50 @@ def test_a_ratio_is_the_median_of_the_ratios_of_the_rounds_that_both_have():
 
 
 def test_a_sample_leaves_out_the_start_of_the_client():
-    start = Cost(50, 9.0, seconds=1.5, client_cpu=1.25, server_cpu=(0.25, 0.0))
-    whole = Cost(1050, 2.0, seconds=3.5, client_cpu=2.25, server_cpu=(0.75, 0.125))
-    assert whole.beyond(start) == Sample(500, 2.0, (500, 125), 0.5)
+    start = Cost(50, Latency(9.0, 9.5), seconds=1.5, client_cpu=1.25, server_cpu=(0.25, 0.0))
+    whole = Cost(1050, Latency(2.0, 4.0), seconds=3.5, client_cpu=2.25, server_cpu=(0.75, 0.125))
+    twice = Cost(1100, Latency(2.0, 4.0), seconds=5.0, client_cpu=3.5, server_cpu=(1.0, 0.125), runs=2)
+    assert whole.beyond(start) == twice.beyond(start) == Sample(500, 2.0, 4.0, (500, 125), 0.5)
+
+
+def test_a_lasting_sample_takes_its_time_also_if_the_server_has_become_faster(monkeypatch):
+    now, per_second = 0.0, 1000
+
+    def send(requests):
+        nonlocal now
+        now += 0.5 + requests / per_second
+        return Latency(requests, requests)
+
+    monkeypatch.setattr(measuring, "time", SimpleNamespace(perf_counter=lambda: now))
+    server = Server(lambda *_: Target(Endpoint(("127.0.0.1", 0)), [0]))
+    meter = Meter(server, Load("load", 1, 1, lambda _: send), 20, lasting=True)
+    began, per_second = now, 1500
+    sample = meter.sample()
+    assert 21 <= now - began < 24
+    assert (sample.per_second, sample.p99_ms) == (pytest.approx(1500, rel=0.001), 21_000)
 
 
 def test_a_row_has_both_servers_and_says_where_the_client_is_the_limit():
     results, row = complete(), Row(loads.SET, at_follower=True)
-    line = ["SET", "50", "5, follower", "12,300", "2.0", "40", "49,400", "0.50", "10", "0.25", "4.0", ""]
-    assert report.figures(results, [row])[1] == line
-    results.samples[row.series(VALKEY)] = {0: replace(THEIRS, client_cores=0.95)}
+    line = ["SET", "50", "5, follower", "1", "12,300", "2.0", "9.0", "40", "49,400", "0.50", "3.0", "10"]
+    assert report.figures(results, [row])[1] == [*line, "0.25", "3.0", "4.0", ""]
+    results.samples[row.reference_series] = {0: replace(THEIRS, client_cores=0.95)}
     assert report.limit(results, row) == "Valkey"
-    results.samples[row.series()] = {0: replace(OURS, client_cores=0.9)}
+    results.samples[row.name] = {0: replace(OURS, client_cores=0.9)}
     assert report.limit(results, row) == "both"
 
 
 def test_a_complete_run_has_the_figure_of_each_goal():
-    assert [figure for _, figure in report.goals(complete())] == ["4.00"] * 2 + ["1.00"] * 2 + ["4.08"] + ["0.250"] * 4
+    assert [figure for _, figure in report.goals(complete())[1:]] == ["0.250", "3.00"] * 2 + ["4.00"] * 2 + ["1.00"] * 2
+
+
+def test_a_row_with_a_distance_counts_round_trips_beside_etcd_if_that_has_the_load():
+    results = complete()
+    results.samples[DISTANT_ROWS[-1].name] = {0: replace(OURS, median_ms=215, p99_ms=230)}
+    assert report.round_trips(results, [DISTANT_ROWS[0], DISTANT_ROWS[-1]])[1:] == [
+        ["Write", "10", "the leader", "2", "1.02", "2.04", "9.00", "0.250", "0.500", "3.00"],
+        ["20 pipelined transactions", "1", "a follower", "100", "2.15", "215", "230", "", "", ""],
+    ]
 
 
 def test_the_sentence_above_the_table_names_what_makes_the_figures_worse():
@@ -72,8 +99,8 @@ def test_a_run_replaces_the_tables_and_the_chart_and_nothing_else(tmp_path):
         shutil.copy(REPOSITORY / name, tmp_path / name)
     report.write_pages(complete(), tmp_path)
     for name, line in (
-        (report.PAGE, "| GET `-P 16` | 50 | 3 | 12,300 | 2.0 | 40 | 0.25 | 4.0 | |"),
-        (report.README, "| Jobs of BullMQ | 0.25 times | 4.0 times |"),
+        (report.PAGE, "| SET `-P 16` | 50 | 3 | 20 | 12,300 | 2.0 | 9.0 | 40 | 0.25 | 3.0 | 4.0 | |"),
+        (report.README, "| Jobs of BullMQ | 5 | 20 | 0.25 | 3.0 | 4.0 |"),
     ):
         old, new = ((project / name).read_text(encoding="utf-8") for project in (REPOSITORY, tmp_path))
         assert new.split(report.BEGIN)[0] == old.split(report.BEGIN)[0]
@@ -88,27 +115,27 @@ def test_a_failing_row_loses_no_other_one_and_keeps_the_run_from_the_pages(tmp_p
         raise RuntimeError("refused")
 
     @contextmanager
-    def start(_name, _nodes, _directory):
+    def start(_name, _stage, _directory):
         yield Server(lambda *_: Target(Endpoint(("127.0.0.1", 0)), [0]))
 
     monkeypatch.setattr(comparison, "BUILD", tmp_path)
     broken = Row(Load("broken", 1, 1, lambda _: refuse))
     working = Row(Load("working", 1, 1, lambda _: lambda requests: time.sleep(requests / 10_000)))
     file = tmp_path / "results.json"
-    comparison.measure([broken, working], start, 0.01, Results(VERSION, 2, rounds=2), file)
+    comparison.measure([broken, working], start, Results(VERSION, 2, rounds=2, seconds=0.01), file)
     results = Results.load(file)
     assert {series: set(rounds) for series, rounds in results.samples.items()} == {
-        working.series(): {0, 1},
-        working.series(VALKEY): {0, 1},
+        working.name: {0, 1},
+        working.reference_series: {0, 1},
     }
     assert results.failures[0] == "broken, 1 client, 5 nodes, leader: RuntimeError: refused"
-    assert report.figures(results, [broken])[1][3] == "failed"
+    assert report.figures(results, [broken])[1][4] == "failed"
     assert comparison.publish(results) == 1
 
 
 @pytest.fixture(scope="module")
 def valkey(tmp_path_factory):
-    with running_redis(Path(tmp_path_factory.mktemp("valkey")), redis_server.Server.VALKEY) as server:
+    with running_valkey(Path(tmp_path_factory.mktemp("valkey"))) as server:
         yield server
 
 
@@ -118,6 +145,14 @@ def test_each_setbit_of_the_benchmark_changes_the_bitmap(valkey):
         info = client.info("everything")
     assert info["rdb_changes_since_last_save"] == info["cmdstat_setbit"]["calls"] + 1
     assert sample.per_second > 0
+
+
+def test_the_clients_of_distant_nodes_check_each_reply(valkey):
+    endpoint = valkey.target(distance.reads(1), False).endpoint
+    with pytest.raises(RuntimeError, match=r"\$-1"):
+        distance.reads(1).client(endpoint)(10)
+    for load in (distance.writes(1), distance.reads(1), distance.transactions(1)):
+        assert Meter(valkey, load, 0.01).sample().p99_ms > 0
 
 
 def test_the_secured_clients_are_a_restricted_user(valkey):

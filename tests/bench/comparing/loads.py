@@ -15,6 +15,7 @@ from functools import lru_cache, partial
 from itertools import cycle, islice
 from pathlib import Path
 from statistics import median
+from typing import NamedTuple
 
 import redis
 
@@ -34,15 +35,25 @@ class Endpoint:
     address: tuple[str, int]
     authority: Path | None = None
     """With the certificate of an authority, the clients use TLS and credentials."""
+    etcd: bool = False
 
     def redis(self) -> redis.Redis:
         tls = {"ssl": True, "ssl_ca_certs": str(self.authority)} if self.authority else {}
         return redis.Redis(*self.address, socket_timeout=60, **tls)
 
 
-Client = Callable[[int], float | None]
-"""Sends this many requests, or does this many jobs. Returns the median latency in ms if it knows it, and raises if one
-of them fails."""
+class Latency(NamedTuple):
+    median_ms: float | None = None
+    p99_ms: float | None = None
+
+    @classmethod
+    def of(cls, seconds: Sequence[float]) -> Latency:
+        return cls(median(seconds) * 1000, sorted(seconds)[len(seconds) * 99 // 100] * 1000)
+
+
+Client = Callable[[int], Latency | None]
+"""Sends this many requests, or does this many jobs. Returns the latency if it knows it, and raises if one of them
+fails."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,6 +68,10 @@ class Load:
     """Writes the data that the load needs. It is called once for each server, also if several loads have it."""
     secured: bool = False
     dynamodb: bool = False
+    round_trip_ms: int = 0
+    """Between the nodes."""
+    etcd: bool = False
+    """Whether the client can use etcd, too."""
 
 
 # ---- redis-benchmark ------------------------------------------------------------------------------------------------
@@ -70,16 +85,16 @@ def _write_keys(endpoint: Endpoint) -> None:
         client.execute_command("ACL", "SETUSER", USER, "on", f">{PASSWORD}", *RULES)
 
 
-def _redis_benchmark(options: Sequence[str], endpoint: Endpoint, requests: int) -> float:
+def _redis_benchmark(options: Sequence[str], endpoint: Endpoint, requests: int) -> Latency:
     host, port = endpoint.address
     command = [program("redis-benchmark"), "-h", host, "-p", str(port), "-n", str(requests), "--csv"]
     if endpoint.authority:
         command += ["--tls", "--cacert", str(endpoint.authority), "--user", USER, "-a", PASSWORD]
-    done = subprocess.run([*command, *options], capture_output=True, text=True, timeout=120)
+    done = subprocess.run([*command, *options], capture_output=True, text=True, timeout=600)
     if done.returncode:
         raise RuntimeError(f"redis-benchmark failed: {done.stderr[-500:]}")
     (row,) = csv.DictReader(done.stdout.splitlines())
-    return float(row["p50_latency_ms"])
+    return Latency(float(row["p50_latency_ms"]), float(row["p99_latency_ms"]))
 
 
 def command(name: str, clients: int = CLIENTS, *, pipeline: int = 1, secured: bool = False, keys: int = KEYS) -> Load:
@@ -105,7 +120,7 @@ def _write_bitmap(size: int, endpoint: Endpoint) -> None:
         client.set(f"bitmap:{size}", random.randbytes(size).translate(bytes(range(128)) * 2))
 
 
-def _flip_bits(size: int, endpoint: Endpoint, requests: int) -> float:
+def _flip_bits(size: int, endpoint: Endpoint, requests: int) -> Latency:
     """Set random bits and clear them again, because a SETBIT that changes nothing need not write."""
     latencies: list[float] = []
     with socket.create_connection(endpoint.address, timeout=60) as connection, connection.makefile("rb") as replies:
@@ -119,7 +134,7 @@ def _flip_bits(size: int, endpoint: Endpoint, requests: int) -> float:
                     if (reply := replies.readline()) != expected:
                         raise RuntimeError(f"SETBIT answered {reply!r} instead of {expected!r}")
                     latencies.append(time.perf_counter() - began)
-    return median(latencies) * 1000
+    return Latency.of(latencies)
 
 
 def _bitmap(name: str, size: int) -> Load:
@@ -153,7 +168,7 @@ def operation(name: str, *, secured: bool = False) -> Load:
         tls = ssl.create_default_context(cafile=endpoint.authority) if endpoint.authority else None
         # The handshakes may cost as much as thousands of requests, and vary too much to be subtracted.
         send = dynamodb_load.connect(endpoint.address, CLIENTS, tls)
-        return lambda requests: median(send(islice(cycle(signed), requests))) * 1000
+        return lambda requests: Latency.of(send(islice(cycle(signed), requests)))
 
     title = name + " with TLS and signatures" * secured
     return Load(title, CLIENTS, CLIENTS, client, _write_items, secured=secured, dynamodb=True)

@@ -6,7 +6,7 @@ import resource
 import time
 from dataclasses import dataclass
 
-from tests.bench.comparing.loads import Load
+from tests.bench.comparing.loads import Latency, Load
 from tests.bench.comparing.servers import Server, cpu_seconds
 
 
@@ -14,6 +14,7 @@ from tests.bench.comparing.servers import Server, cpu_seconds
 class Sample:
     per_second: float
     median_ms: float | None
+    p99_ms: float | None
     cpu_us: tuple[float, ...]
     """The CPU time of each process of the server per request, in the order of `Target.pids`."""
     client_cores: float
@@ -22,19 +23,23 @@ class Sample:
 
 @dataclass(frozen=True, slots=True)
 class Cost:
-    """Of one run of a client. The times are in seconds."""
+    """Of runs of a client that follow each other. The times are in seconds."""
 
     requests: int
-    median_ms: float | None
+    latency: Latency
+    """Of the longest run."""
     seconds: float
     client_cpu: float
     server_cpu: tuple[float, ...]
+    runs: int = 1
 
     def beyond(self, start: Cost) -> Sample:
         """Leave out what a run with very few requests costs: the start of the client, and its handshakes."""
-        requests, seconds = self.requests - start.requests, self.seconds - start.seconds
-        cpu = tuple((mine - its) / requests * 1e6 for mine, its in zip(self.server_cpu, start.server_cpu, strict=True))
-        return Sample(requests / seconds, self.median_ms, cpu, (self.client_cpu - start.client_cpu) / seconds)
+        runs = self.runs
+        requests, seconds = self.requests - runs * start.requests, self.seconds - runs * start.seconds
+        pairs = zip(self.server_cpu, start.server_cpu, strict=True)
+        cpu = tuple((mine - runs * its) / requests * 1e6 for mine, its in pairs)
+        return Sample(requests / seconds, *self.latency, cpu, (self.client_cpu - runs * start.client_cpu) / seconds)
 
 
 def own_cpu_seconds() -> float:
@@ -43,36 +48,49 @@ def own_cpu_seconds() -> float:
 
 
 class Meter:
-    def __init__(self, server: Server, load: Load, seconds: float, *, at_follower: bool = False) -> None:
-        """Prepare the server, and find out how many requests it answers in about this time."""
+    def __init__(
+        self, server: Server, load: Load, seconds: float, *, at_follower: bool = False, lasting: bool = False
+    ) -> None:
+        """Prepare the server, and find out how many requests it answers in about this time. With `lasting`, no sample
+        takes less."""
         self._server, self._load, self._at_follower = server, load, at_follower
-        self._seconds = seconds if load.clients else 2 * seconds  # applications need time to warm up
+        self._seconds, self._at_least = seconds, seconds * lasting
         server.prepare(load)
         self._start = min((self._run(load.unit) for _ in range(2)), key=lambda cost: cost.seconds)
-        self._requests = 8 * load.unit
-        self._long_enough(settle=False)
+        self._shortest = max(min(seconds / 5, 1), self._start.seconds / 3)
+        """A shorter run says too little beside the start of the client."""
+        self._requests = (3 if load.round_trip_ms else 8) * load.unit
+        self._long_enough(counts=False)
         server.target(load, at_follower).settle()
 
     def sample(self) -> Sample:
-        return self._long_enough(settle=True)
+        return self._long_enough(counts=True)
 
-    def _long_enough(self, *, settle: bool) -> Sample:
-        least = max(self._seconds / 5, self._start.seconds / 3)
-        while (cost := self._run(self._requests, settle=settle)).seconds - self._start.seconds < least:
+    def _long_enough(self, *, counts: bool) -> Sample:
+        while (cost := self._run(self._requests, counts=counts)).seconds - self._start.seconds < self._shortest:
             self._requests *= 4
         sample = cost.beyond(self._start)
-        unit = self._load.unit
-        self._requests = unit * max(2, round(sample.per_second * max(self._seconds, 2 * least) / unit))
+        self._requests = self._requests_for(sample.per_second, max(self._seconds, 1.05 * self._at_least))
         return sample
 
-    def _run(self, requests: int, *, settle: bool = False) -> Cost:
+    def _requests_for(self, per_second: float, seconds: float) -> int:
+        unit = self._load.unit
+        return unit * max(2, round(per_second * max(seconds, 2 * self._shortest) / unit))
+
+    def _run(self, requests: int, *, counts: bool = False) -> Cost:
         target = self._server.target(self._load, self._at_follower)
         client = self._load.client(target.endpoint)
         before = [cpu_seconds(pid) for pid in target.pids]
         own, began = own_cpu_seconds(), time.perf_counter()
-        median_ms = client(requests)
-        seconds, own = time.perf_counter() - began, own_cpu_seconds() - own
-        if settle:
+        runs = [(requests, client(requests))]
+        seconds = time.perf_counter() - began
+        while counts and self._at_least and (missing := self._at_least + len(runs) * self._start.seconds - seconds) > 0:
+            more = self._requests_for(requests / seconds, 1.1 * missing)
+            runs.append((more, client(more)))
+            requests, seconds = requests + more, time.perf_counter() - began
+        own = own_cpu_seconds() - own
+        if counts:
             target.settle()
         cpu = tuple(cpu_seconds(pid) - earlier for pid, earlier in zip(target.pids, before, strict=True))
-        return Cost(requests, median_ms, seconds, own, cpu)
+        latency = max(runs, key=lambda run: run[0])[1] or Latency()
+        return Cost(requests, latency, seconds, own, cpu, len(runs))

@@ -9,11 +9,21 @@ from pathlib import Path
 
 from tests.bench.comparing import loads
 from tests.bench.comparing.chart import chart
-from tests.bench.comparing.results import Results, cpu, latency, rate
-from tests.bench.comparing.rows import REDIS, ROWS, VALKEY, Row
+from tests.bench.comparing.results import Results, cpu, latency, p99, rate
+from tests.bench.comparing.rows import (
+    DISTANT_ROWS,
+    ETCD,
+    LASTING_BULLMQ,
+    LASTING_PIPELINED_SET,
+    LASTING_SET,
+    NEAR_ROWS,
+    VALKEY,
+    Row,
+)
 
 PAGE, README, CHART = "docs/performance.md", "README.md", "docs/images/performance.svg"
 BEGIN, END = "<!-- results: begin, written by `make bench` -->\n", "<!-- results: end -->\n"
+APART = "With a distance between three nodes:"
 BUSY_PERCENT = 10
 """If other programs use more of the CPU, the results mislead."""
 BUSY_CLIENT_CORES = 0.85
@@ -22,34 +32,32 @@ BUSY_CLIENT_CORES = 0.85
 Table = list[list[str]]
 
 
-def _beside_redis(load: loads.Load, nodes: int) -> tuple[str, str]:
-    return Row(load, nodes).series(), Row(load, nodes).series(REDIS)
-
-
 GOALS = (
     *(
-        (f"leader's CPU for a {row.load.name}, times that of {VALKEY}", cpu, row.series(), row.series(VALKEY))
-        for row in (Row(loads.BULLMQ), Row(loads.SIDEKIQ))
+        (f"{text}, times that of {VALKEY}", figure, row.name, row.reference_series)
+        for text, figure, row in (
+            ("lasting SET: rate", rate, LASTING_SET),
+            ("lasting SET: p99", p99, LASTING_SET),
+            ("lasting SET -P 16: rate", rate, LASTING_PIPELINED_SET),
+            ("lasting SET -P 16: p99", p99, LASTING_PIPELINED_SET),
+            ("leader's CPU for a BullMQ job", cpu, LASTING_BULLMQ),
+            ("leader's CPU for a Sidekiq job", cpu, Row(loads.SIDEKIQ)),
+        )
     ),
     ("SETBIT on 12 MB, rate beside SETBIT on 1 KB", rate, Row(loads.LARGE_BITMAP).name, Row(loads.SMALL_BITMAP).name),
     (
         "leader's CPU for a signed PutItem over TLS, times a plain one",
         *(cpu, Row(loads.SECURED_PUT_ITEM).name, Row(loads.PUT_ITEM).name),
     ),
-    (f"1 client, 5 nodes: time of a SET, times that of {REDIS}", latency, *_beside_redis(loads.SINGLE_SET, 5)),
-    *(
-        (f"50 clients, 3 nodes: {load.name}, rate beside {REDIS}", rate, *_beside_redis(load, 3))
-        for load in (loads.SET, loads.GET, loads.PIPELINED_SET, loads.PIPELINED_GET)
-    ),
 )
 """The figures by which changes of the speed are judged: a text, and the ratio of a figure in two series."""
 
 HEADLINES = (
+    ("SET, 50 clients", LASTING_SET),
+    ("The same with -P 16", LASTING_PIPELINED_SET),
+    ("Jobs of BullMQ", LASTING_BULLMQ),
     ("SET, one client", Row(loads.SINGLE_SET)),
-    ("SET, 50 clients", Row(loads.SET)),
     ("GET, 50 clients", Row(loads.GET)),
-    ("Jobs of BullMQ", Row(loads.BULLMQ)),
-    ("Jobs of Sidekiq", Row(loads.SIDEKIQ)),
 )
 
 
@@ -73,7 +81,7 @@ def describe_run(results: Results) -> str:
 
 def limit(results: Results, row: Row) -> str:
     """Say for which of the two servers the client was the limit."""
-    series = {"Elastickv": row.series()} | ({row.reference: row.series(row.reference)} if row.reference else {})
+    series = {"Elastickv": row.name} | ({row.reference: row.reference_series} if row.reference else {})
     cores = {name: results.median(lambda sample: sample.client_cores, one) or 0 for name, one in series.items()}
     limited = [name.partition(" ")[0] for name in series if cores[name] >= BUSY_CLIENT_CORES]
     return "both" if len(limited) == 2 else "".join(limited)
@@ -82,22 +90,36 @@ def limit(results: Results, row: Row) -> str:
 def figures(results: Results, rows: Sequence[Row]) -> Table:
     table = [
         [
-            *("", "clients", "nodes", "per second", "ms", "CPU µs"),
-            *("reference: per second", "ms", "CPU µs", "ratio of rates", "of CPU", "client limits"),
+            *("", "clients", "nodes", "seconds", "per second", "ms", "p99", "CPU µs"),
+            *("reference: per second", "ms", "p99", "CPU µs", "ratio of rates", "of p99", "of CPU", "client limits"),
         ]
     ]
     for row in rows:
-        ours, theirs = row.series(), row.series(row.reference) if row.reference else ""
+        ours, theirs = row.name, row.reference_series
         cells = [row.load.name, str(row.load.clients or ""), f"{row.nodes}{', follower' * row.at_follower}"]
+        cells.append(f"{results.seconds or row.seconds:g}")
         for series in (ours, theirs):
             found = [number(results.median(figure, series), digits) for figure, digits in _DIGITS]
             cells += [found[0] or ("failed" if series else ""), *found[1:]]
-        ratios = [number(results.ratio(figure, ours, theirs)) for figure in (rate, cpu)]
+        ratios = [number(results.ratio(figure, ours, theirs)) for figure in (rate, p99, cpu)]
         table.append([*cells, *ratios, limit(results, row)])
     return table
 
 
-_DIGITS = ((rate, 3), (latency, 2), (cpu, 2))
+_DIGITS = ((rate, 3), (latency, 2), (p99, 2), (cpu, 2))
+
+
+def round_trips(results: Results, rows: Sequence[Row]) -> Table:
+    table = [["", "clients", "at", "round trip, ms", "round trips", "ms", "p99", f"{ETCD}: round trips", "ms", "p99"]]
+    for row in rows:
+        distance = row.load.round_trip_ms
+        cells = [row.load.name, str(row.load.clients), "a follower" if row.at_follower else "the leader", str(distance)]
+        for series in (row.name, row.reference_series):
+            ms = results.median(latency, series)
+            trips = number(ms / distance, 3) if ms else "failed" if series else ""
+            cells += [trips, number(ms, 3), number(results.median(p99, series), 3)]
+        table.append(cells)
+    return table
 
 
 def without_reference(table: Table) -> Table:
@@ -108,15 +130,15 @@ def without_reference(table: Table) -> Table:
 
 def goals(results: Results) -> Table:
     found = [[text, number(results.ratio(figure, ours, other), 3)] for text, figure, ours, other in GOALS]
-    return [line for line in found if line[1]]
+    return [["", "ratio"], *(line for line in found if line[1])]
 
 
 def headlines(results: Results) -> Table:
-    table = [[f"five nodes beside one {VALKEY} that syncs each write", "rate", "CPU time of the leader"]]
+    table = [[f"times one {VALKEY} that syncs each write", "nodes", "seconds", "rate", "p99", "CPU time of the leader"]]
     for text, row in HEADLINES:
-        ratios = [number(results.ratio(figure, row.series(), row.series(VALKEY))) for figure in (rate, cpu)]
+        ratios = [number(results.ratio(figure, row.name, row.reference_series)) for figure in (rate, p99, cpu)]
         note = " (the client is the limit)" if limit(results, row) else ""
-        table.append([text, f"{ratios[0]} times{note}", f"{ratios[1]} times"])
+        table.append([text, str(row.nodes), f"{results.seconds or row.seconds:g}", ratios[0] + note, *ratios[1:]])
     return table
 
 
@@ -132,15 +154,16 @@ def markdown(table: Table) -> str:
 
 
 def write_pages(results: Results, project: Path) -> None:
-    """Write the table, its chart and the ratios of the README."""
+    """Write the tables, the chart and the ratios of the README."""
     bars = [
         (row.name.replace(", leader", ""), ratio, bool(limit(results, row)))
-        for row in ROWS
-        if row.reference == VALKEY and (ratio := results.ratio(rate, row.series(), row.series(VALKEY)))
+        for row in NEAR_ROWS
+        if row.reference == VALKEY and (ratio := results.ratio(rate, row.name, row.reference_series))
     ]
     (project / CHART).write_text(chart(f"Rate beside {VALKEY} with appendfsync always", bars), encoding="utf-8")
+    tables = without_reference(figures(results, NEAR_ROWS)), round_trips(results, DISTANT_ROWS)
     for name, text in (
-        (PAGE, f"{describe_run(results)}\n\n{markdown(without_reference(figures(results, ROWS)))}"),
+        (PAGE, "\n\n".join([describe_run(results), markdown(tables[0]), APART, markdown(tables[1])])),
         (README, markdown(headlines(results))),
     ):
         page = (project / name).read_text(encoding="utf-8")

@@ -21,6 +21,10 @@ def latency(sample: Sample) -> float | None:
     return sample.median_ms
 
 
+def p99(sample: Sample) -> float | None:
+    return sample.p99_ms
+
+
 def cpu(sample: Sample) -> float:
     """Of the leader, or of the reference."""
     return sample.cpu_us[0]
@@ -32,6 +36,8 @@ class Results:
     """The output of `elastickv version`."""
     cores: int
     rounds: int
+    seconds: float | None = None
+    """The duration of each measurement, if it was not that of its row."""
     others_percent: float | None = None
     """The part of the machine's CPU time that other programs used. It is known at the end of the run."""
     samples: dict[str, dict[int, Sample]] = field(default_factory=dict)

@@ -5,23 +5,25 @@ from __future__ import annotations
 import ctypes
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
+from images import conda_forge
 from tests.bench import dynamodb_load
 from tests.bench.comparing.loads import Endpoint, Load
 from tests.kit.certificates import Authority
-from tests.kit.clusters.local_cluster import LocalCluster, Node
+from tests.kit.clusters.local_cluster import LocalCluster, Node, Ports
+from tests.kit.clusters.routed_network import RoutedNetwork, routed_base
 from tests.kit.ports import free_port
 from tests.kit.references import redis_server
 from tests.kit.references.dynalite_server import running_dynalite
 
 FLUSH_SECONDS = 1.5
-"""Nodes write their changes to the state after this time instead of five seconds. A measurement waits for that, so that
-it is charged with the CPU time, and the next one is not disturbed."""
+"""For short measurements, nodes write their changes to the state after this time instead of five seconds. Each
+measurement waits for that, so that it is charged with the CPU time, and the next one is not disturbed."""
 
 
 def cpu_seconds(pid: int) -> float:
@@ -71,11 +73,32 @@ def _wait_for_flush(cluster: LocalCluster, node: Node) -> str:
 
 
 @contextmanager
+def _running(cluster: LocalCluster, round_trip_ms: int) -> Iterator[None]:
+    with ExitStack() as stack:
+        network = stack.enter_context(RoutedNetwork(cluster)) if round_trip_ms else None
+        stack.enter_context(cluster).wait_until_ready()
+        if network:
+            network.delay(round_trip_ms / 2000)
+        yield
+
+
+@contextmanager
 def running_cluster(
-    directory: Path, *, secured: bool = False, flags: Sequence[str] = (), **options: Any
+    directory: Path,
+    *,
+    secured: bool = False,
+    lasting: bool = False,
+    round_trip_ms: int = 0,
+    flags: Sequence[str] = (),
+    **options: Any,
 ) -> Iterator[Server]:
-    """`options` are those of LocalCluster. A secured cluster has TLS between its nodes, too, and checks signatures."""
-    cluster = LocalCluster(directory, extra_flags=[f"--storageFlushInterval={FLUSH_SECONDS}s", *flags], **options)
+    """`options` are those of LocalCluster. A secured cluster has TLS between its nodes, too, and checks signatures.
+    A distance between the nodes needs root."""
+    if not lasting:
+        flags = [f"--storageFlushInterval={FLUSH_SECONDS}s", *flags]
+    if round_trip_ms:
+        options["base"] = routed_base()
+    cluster = LocalCluster(directory, extra_flags=flags, **options)
     authority = None
     if secured:
         issuer = Authority(directory)
@@ -95,13 +118,45 @@ def running_cluster(
         address = nodes[at_follower].ip, cluster.ports.dynamo if load.dynamodb else cluster.ports.redis
         return Target(Endpoint(address, authority), [node.pid for node in nodes], settle)
 
-    with cluster:
-        cluster.wait_until_ready()
+    with _running(cluster, round_trip_ms):
+        yield Server(target)
+
+
+class EtcdMember(Node):
+    def flags(self) -> list[str]:
+        peers, clients = f"http://{self.address}", f"http://{self.metrics_address}"
+        return [
+            *("--name", self.id, "--data-dir", str(self.data_dir), "--logger", "zap"),
+            *("--listen-peer-urls", peers, "--initial-advertise-peer-urls", peers),
+            *("--listen-client-urls", clients, "--advertise-client-urls", clients),
+            *("--initial-cluster", self._cluster.members.replace("=", "=http://")),
+        ]
+
+    def ready(self) -> bool:
+        return self.running and self.http("/health")[0] == 200
+
+    def leads(self) -> bool:
+        return self.metric("etcd_server_is_leader") == 1
+
+
+@contextmanager
+def running_etcd(directory: Path, nodes: int, round_trip_ms: int) -> Iterator[Server]:
+    """With its default settings, with which it syncs each write."""
+    ports, executable = Ports(grpc=2380, metrics=2379), [str(conda_forge.program("etcd"))]
+    cluster = LocalCluster(directory, nodes=nodes, base=routed_base(), ports=ports, executable=executable)
+    cluster.nodes = [EtcdMember(cluster, number, node.ip) for number, node in enumerate(cluster.nodes, 1)]
+
+    def target(_load: Load, at_follower: bool) -> Target:
+        cluster.wait_until(lambda: any(node.leads() for node in cluster.nodes), "a leader of etcd")
+        members = sorted(cluster.nodes, key=lambda node: not node.leads())
+        return Target(Endpoint((members[at_follower].ip, ports.metrics), etcd=True), [node.pid for node in members])
+
+    with _running(cluster, round_trip_ms):
         yield Server(target)
 
 
 @contextmanager
-def running_redis(directory: Path, kind: redis_server.Server) -> Iterator[Server]:
+def running_valkey(directory: Path) -> Iterator[Server]:
     """A server that syncs each write. It does not rewrite its log, which would disturb other measurements."""
     authority = Authority(directory)
     certificate, key = authority.issue("reference", "127.0.0.1")
@@ -111,7 +166,7 @@ def running_redis(directory: Path, kind: redis_server.Server) -> Iterator[Server
         *("--dir", str(directory), "--tls-port", str(tls_port), "--tls-auth-clients", "no"),
         *("--tls-cert-file", str(certificate), "--tls-key-file", str(key)),
     ]
-    with redis_server.running_redis_server(*options, server=kind) as reference:
+    with redis_server.running_redis_server(*options, server=redis_server.Server.VALKEY) as reference:
         plain = Endpoint((reference.host, reference.port))
         secured = Endpoint((reference.host, tls_port), authority.certificate)
         with plain.redis() as client:
