@@ -14,14 +14,17 @@ KINDS = (
     ("dynamodb_without_reading", "grpc_without_reading", "grpc_scans", "pipeline_without_reading"),
     ("scripts", "grpc_large_requests", "whole_list"),
 )
+ALONE = {"Redis": "queue_in_multi", "DynamoDB": "dynamodb_unfinished", "gRPC": "grpc_without_reading"}
+"""In a mix, only the largest clients are shed, and those of one API may never be among them."""
 
 
 def read_at_once(node):
-    """A client that reads its responses may ask for more than the budget."""
+    """A client that reads its responses may ask for more than the budget, however slowly it reads each twenty."""
     request = rawkv_pb2.RawGetRequest(key=b"raw0").SerializeToString()
     with grpc.insecure_channel(node.address, [("grpc.use_local_subchannel_pool", 1)]) as channel:
         get = channel.unary_unary("/RawKV/RawGet", None, len)
-        assert all(call.result() > 1 << 20 for call in [get.future(request, timeout=60) for _ in range(200)])
+        for _ in range(10):
+            assert all(call.result() > 1 << 20 for call in [get.future(request, timeout=60) for _ in range(20)])
 
 
 def test_nodes_with_512_mb_survive(make_cluster):
@@ -32,11 +35,12 @@ def test_nodes_with_512_mb_survive(make_cluster):
             for kinds in KINDS:
                 node = cluster.followers()[0]  # so both nodes must hold the requests
                 run.attack(*[(kind, node) for kind in kinds])
-            logs = "".join(node.log_text() for node in cluster.nodes)
+            for api, kind in ALONE.items():
+                if f'"{api} client ' not in node.log_text():
+                    run.attack((kind, node))
+                assert f'"{api} client ' in node.log_text()
             assert node.metric("elastickv_clients_memory_limit_bytes") == 128 << 20
             assert node.metric("elastickv_clients_shed_total") > 0
     except NoCgroup as error:
         pytest.skip(str(error))
     assert run.errors == []
-    for api in ("Redis", "DynamoDB", "gRPC"):
-        assert f'"{api} client ' in logs

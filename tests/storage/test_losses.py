@@ -187,8 +187,9 @@ async def test_a_member_that_lost_its_log_is_refused_until_it_is_replaced(
 
 
 async def test_the_leader_detects_a_member_with_an_old_copy_of_its_disk(tmp_path: Path) -> None:
-    """The log and the state match each other, so only the later acknowledgements of the node show the loss."""
-    async with cluster(tmp_path, 3) as nodes:
+    """The log and the state match each other, so only the later acknowledgements of the node show the loss. Only
+    the leader that has received them can notice it, so a busy machine must cause no election."""
+    async with cluster(tmp_path, 3, election_timeout=3) as nodes:
         await start_with_data(nodes)
         while (leader := await nodes.leader()) is nodes.running["n2"]:
             await leader.control.transfer_leadership()
@@ -196,7 +197,8 @@ async def test_the_leader_detects_a_member_with_an_old_copy_of_its_disk(tmp_path
         shutil.copytree(tmp_path / "n2", tmp_path / "copy")
         await nodes.start("n2")
         await nodes.put(b"acknowledged", b"v")
-        await nodes.converged()
+        core, index = leader.group.replica.node, leader.group.replica.machine.index
+        await eventually(lambda: core.status().progress["n2"].match >= index)
         await nodes.stop("n2")
         nodes.wipe("n2")
         (tmp_path / "copy").rename(tmp_path / "n2")
