@@ -56,12 +56,17 @@ class Thresholds:
     forwarded_commands: int = _threshold(2048, least=1)
     forwarded_bytes: int = _threshold(1 << 20, least=1)
     """Further commands of a follower's client stay in its backlog."""
-    forwarded_reply_bytes: int = _threshold(64 << 10, least=0)
-    """The leader executes no further command of such a request, because the replies may become part of the log."""
+    forwarded_reply_bytes: int = _threshold(1 << 20, least=0)
+    """The leader executes no further command of such a request, because the client may not read the replies."""
+    logged_read_bytes: int = _threshold(64 << 10, least=0)
+    """A larger reply to a forwarded read ends its request, so that it need not become part of the log."""
     spare_sessions: int = _threshold(256, least=0)
     """Sessions that the leader keeps for forwarded requests."""
     gather_writes: int = _threshold(256, least=0)
     """After an entry with so many writes, the next batch does not wait for clients (`Executor.committed`)."""
+    spacing_ns: int = _threshold(2_000_000, least=100_000)
+    """The least time between entries, or questions for reads, that are in flight together. With a round trip of less
+    than twice as much, each waits for the one before (`kv.spacing`)."""
     untracked_keys: int = _threshold(1000, least=1)
     """So many keys are invalidated in one turn after `tracking-table-max-keys` was lowered."""
     tracked_at_once: int = _threshold(1 << 16, least=3)

@@ -2,7 +2,8 @@
 
 The writes of all requests that arrive in one turn of the event loop form one batch, which becomes one log entry at the
 end of the turn (group commit). `window` entries may be in flight at once; meanwhile the next batch grows, so that the
-leader replicates few large entries instead of many small ones. A batch with many changes is proposed at once.
+leader replicates few large entries instead of many small ones. More may be in flight if the majority is far away
+(`kv.spacing`). A batch with many changes is proposed at once.
 
 A large batch is encoded in several turns. Meanwhile it is *sealed*: it is in flight for the view, but not in the log
 yet, and later batches wait behind it. If it cannot be proposed, it is dropped together with them, as a forming one is.
@@ -42,7 +43,9 @@ from elastickv.kv.replicator import Lease as Lease  # noqa: PLC0414  # released 
 from elastickv.kv.replicator import ReadRound as ReadRound  # noqa: PLC0414
 from elastickv.kv.replicator import Replicator as Replicator  # noqa: PLC0414
 from elastickv.kv.replicator import Waiter as Waiter  # noqa: PLC0414
+from elastickv.kv.spacing import Distance, Spacing
 from elastickv.kv.view import SHARED, View
+from elastickv.marks import reached
 from elastickv.thresholds import THRESHOLDS
 
 SLOW_BYTES_PER_SECOND = 4 << 20
@@ -110,6 +113,9 @@ class Executor:
         self.hooks = Hooks()
         self.refusal: KvError | None = None
         """The error of all writes while the log cannot be written to disk. Reads still work."""
+        self.distance = Distance()
+        """To the nearest majority. The group measures it."""
+        self._spacing = Spacing(self.distance, later, self.seal)
         self._replicator = replicator
         self._clock = clock
         self._monotonic = clock.monotonic
@@ -236,7 +242,7 @@ class Executor:
         self.seal()
 
     def seal(self) -> None:
-        """Propose the forming batch, unless it is small and `window` entries are in flight."""
+        """Propose the forming batch, unless it is small and must wait for the entries in flight."""
         view = self.view
         batch = view.forming
         if not batch or not self.serving:
@@ -246,7 +252,9 @@ class Executor:
             and len(batch.puts) < self._full_batch_writes
             and batch.size_bytes < self._full_batch_bytes
         ):
-            return
+            if not (self._logged and self._spacing.allows(self._monotonic() - self._logged[0].proposed_at)):
+                return
+            reached("an entry follows those in flight to a distant majority")
         if self._replicator.proposals_paused():
             return
         try:
@@ -276,6 +284,7 @@ class Executor:
         else:
             self._log(batch, encode(batch, batch.timestamp, () if batch.receipts is None else batch.receipts.values()))
         view.inflight.append(batch)
+        self._spacing.pause()
         self._fresh_batch()
         self.check_load()
 
@@ -383,16 +392,17 @@ class Executor:
         # Clients that receive their replies now are likely to send their next requests at once, and one entry with all
         # of these costs less than two. So the next batch waits until most of the clients have sent a request: as long
         # as some do so every millisecond and more than an eighth is missing, but for 8 ms at most. It does not wait
-        # after a large entry: it is faster to replicate the next one while the new requests are executed.
-        small = len(batch.puts) < THRESHOLDS.gather_writes
+        # after a large entry: it is faster to replicate the next one while the new requests are executed. Nor does it
+        # if the majority is far away, because late clients then get an entry of their own.
+        gathers = len(batch.puts) < THRESHOLDS.gather_writes and not self.distance.far
         clients = len(batch.waiters) + batch.further_clients
-        self._expected = clients if small else 0
+        self._expected = clients if gathers else 0
         self._few = clients // GATHER_SHARE
         self._gather_number += 1
         for waiter in batch.waiters:
             waiter.release(batch)
         batch.waiters.clear()
-        if not small:
+        if not gathers:
             self.seal()
         elif clients > 1 or self.view.forming:  # otherwise the next request is proposed at once, without a timer
             self._gather(self._gather_number, clients, GATHER_ROUNDS)

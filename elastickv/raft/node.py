@@ -156,6 +156,13 @@ class RawNode:
         follower.ask_for_read_index(core, context)
         return True
 
+    def open_read_round(self) -> bool:
+        """Start a round for the reads that wait for the end of an earlier one. Return whether there are any."""
+        waiting = self._core.reads.has_waiting
+        if waiting:
+            replication.open_read_round(self._core)
+        return waiting
+
     def commit_for(self, follower: NodeId) -> int:
         """Return the commit index of this leader, and send it to the follower if that may not know it yet."""
         replication.send_commit(self._core, follower)

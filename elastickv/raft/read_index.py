@@ -63,6 +63,10 @@ class ReadIndexQueue:
         self._waiting.append(PendingRead(requester, context, commit))
 
     @property
+    def has_waiting(self) -> bool:
+        return bool(self._waiting)
+
+    @property
     def wants_round(self) -> bool:
         """Whether reads are waiting and no round is in progress."""
         return bool(self._waiting) and not self._rounds

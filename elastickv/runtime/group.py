@@ -289,7 +289,7 @@ class Group:
                 return
             if message.kind is not Kind.HEARTBEAT:
                 if message.kind is Kind.HEARTBEAT_REPLY:
-                    self.round_trips.answered(message, now)
+                    self._measure(message, now)
                 replica.clock.note_member_clock(message.sender, message.unix_ms)
             elif message.term >= replica.node.term:
                 replica.clock.follow_leader_clock(message.term, message.unix_ms)
@@ -298,8 +298,15 @@ class Group:
             if self.executor.serving and now < replica.node.lease.granted:
                 self.rounds.answer(message)
                 return
+            self.rounds.open_soon()
         replica.node.step(message)
         self.schedule_processing()
+
+    def _measure(self, reply: Message, now: float) -> None:
+        replica = self.replica
+        self.round_trips.answered(reply, now)
+        if seconds := self.round_trips.to_majority(replica.settings.node_id, replica.peers.voters, replica.answers):
+            self.executor.distance.observe(seconds, now)
 
     def unreachable(self, node_id: NodeId) -> None:
         if not self.replica.stopping:

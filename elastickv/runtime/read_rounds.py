@@ -11,6 +11,8 @@ from collections.abc import Callable
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.executor import Executor, ReadRound
+from elastickv.kv.spacing import Spacing
+from elastickv.marks import reached
 from elastickv.raft.types import Kind, Message, Role
 from elastickv.runtime.replica import Replica
 
@@ -35,6 +37,7 @@ class ReadRounds:
         self._number = replica.rng.getrandbits(62)
         self._started: dict[bytes, Ticket] = {}
         self._unapplied: list[tuple[int, Ticket, int]] = []
+        self._spacing = Spacing(executor.distance, replica.loop.call_later, self._open)
 
     def start(self, ticket: Ticket) -> bool:
         """Start a round. Return False when there is no leader.
@@ -46,6 +49,7 @@ class ReadRounds:
         node = self._replica.node
         if node.role is Role.LEADER:
             node.read_index(context)
+            self.open_soon()
             self._process_soon()
         elif node.leader:
             self._post(Message(Kind.READ_INDEX, node.leader, self._replica.settings.node_id, context=context))
@@ -53,6 +57,15 @@ class ReadRounds:
             return False
         self._started[context] = ticket
         return True
+
+    def open_soon(self) -> None:
+        """The core has got a read. If the majority is far away, it does not wait for the end of the present round."""
+        self._spacing.pause()
+
+    def _open(self) -> None:
+        if not self._replica.stopping and self._replica.node.open_read_round():
+            reached("a round of reads follows those in flight to a distant majority")
+            self._process_soon()
 
     def answer(self, request: Message) -> None:
         """Answer a follower's request for a read index at once, because this leader has a lease.

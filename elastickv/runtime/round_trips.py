@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Collection
+
 from elastickv.observability.durations import Durations
 from elastickv.raft.types import Message, NodeId
 
@@ -9,6 +11,7 @@ from elastickv.raft.types import Message, NodeId
 class RoundTrips:
     def __init__(self) -> None:
         self.durations: dict[NodeId, Durations] = {}
+        self._latest: dict[NodeId, float] = {}
         self._waiting: dict[NodeId, tuple[int, int, float]] = {}
         """The term and the round of the heartbeat whose answer is awaited, and the time when it was sent. Heartbeats
         that are sent meanwhile are not measured."""
@@ -22,4 +25,13 @@ class RoundTrips:
             return
         del self._waiting[reply.sender]
         if (reply.term, reply.round) == waiting[:2]:  # else the answer was lost
-            self.durations.setdefault(reply.sender, Durations()).observe(int((now - waiting[2]) * 1e9))
+            seconds = self._latest[reply.sender] = now - waiting[2]
+            self.durations.setdefault(reply.sender, Durations()).observe(int(seconds * 1e9))
+
+    def to_majority(self, own: NodeId, voters: Collection[NodeId], answers: Callable[[NodeId], bool]) -> float:
+        """Return the latest round trip to the nearest majority; 0 if none answers."""
+        latest = self._latest
+        known = sorted(
+            [0.0 if one == own else latest[one] for one in voters if one == own or (one in latest and answers(one))]
+        )
+        return known[len(voters) // 2] if len(known) > len(voters) // 2 else 0.0

@@ -686,3 +686,37 @@ def test_reserved_timestamps_need_no_entry_and_no_later_leader_repeats_them() ->
     leader.executor.begin(term=5)
     assert take() > entry.timestamp
     assert view.dependency is view.forming
+
+
+def distant_leader() -> Leader:
+    leader = Leader()
+    leader.executor.distance.observe(0.1, leader.clock.monotonic())
+    return leader
+
+
+def test_entries_follow_each_other_to_a_distant_majority() -> None:
+    leader = distant_leader()
+    first = leader.write(b"a")
+    leader.end_turns()
+    second, third = leader.write(b"b"), leader.write(b"c")
+    leader.end_turns()
+    assert len(leader.log.entries) == 1
+    leader.pass_time()
+    assert len(leader.log.entries) == 2
+    leader.commit(1)
+    assert (first.results, second.results) == (["released"], [])
+    leader.commit(2)
+    assert second.results == third.results == ["released"]
+
+
+def test_no_entry_follows_one_that_is_overdue() -> None:
+    """If the majority is lost, further writes are refused, and their outcome is not unknown."""
+    leader = distant_leader()
+    first = leader.write(b"a")
+    leader.end_turns()
+    leader.pass_time()
+    leader.wait(0.5)
+    second = leader.write(b"b")
+    leader.end_turns()
+    leader.wait(6)
+    assert (first.results, second.results) == (["OUTCOME_UNKNOWN"], ["NO_QUORUM"])

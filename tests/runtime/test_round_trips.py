@@ -38,3 +38,14 @@ def test_a_new_term_counts_its_rounds_from_the_beginning() -> None:
     trips.sent(heartbeat(3, term=2), 101)
     trips.answered(reply(3, term=2), 102)
     assert trips.durations["n2"].ns == 1_000_000_000
+
+
+def test_the_nearest_majority_consists_of_voters_that_answer() -> None:
+    trips = RoundTrips()
+    for node, seconds in {"n2": 1, "n3": 2, "n4": 60, "n5": 70, "learner": 0.5}.items():
+        trips.sent(Message(Kind.HEARTBEAT, node, "n1", 1), 0)
+        trips.answered(Message(Kind.HEARTBEAT_REPLY, "n1", node, 1), seconds)
+    voters = {"n1", "n2", "n3", "n4", "n5"}
+    assert trips.to_majority("n1", voters, lambda node: True) == 2
+    assert trips.to_majority("n1", voters, lambda node: node != "n2") == 60
+    assert trips.to_majority("n1", voters, lambda node: node == "n2") == 0
