@@ -27,7 +27,7 @@ from elastickv.kv.ports import Leader, Store
 from elastickv.marks import reached
 from elastickv.pb import relay_pb2 as pb
 from elastickv.relay import frames
-from elastickv.relay.frames import Arriving, Link
+from elastickv.relay.frames import Arriving, Link, size_of
 from elastickv.transport.packets import STREAM_ERRORS, PacketStream
 
 log = logging.getLogger(__name__)
@@ -275,7 +275,8 @@ class RelayClient:
                     self.recovered += 1
                 self._answer(request, head, parts)
             elif kind == frames.INTERIM:
-                request.interim = head, parts
+                if request.interim is None or size_of(parts) >= size_of(request.interim[1]):  # else it is an older one
+                    request.interim = head, parts
             elif kind == frames.EXECUTED:
                 reached("a reply is too large for its receipt")
                 request.executed = True

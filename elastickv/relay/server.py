@@ -13,6 +13,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import deque
+from collections.abc import Callable
 from typing import Final, Protocol
 
 from elastickv.clock import Clock
@@ -133,6 +134,7 @@ class Incoming:
         self.id = request_id
         self.head = head
         self.body = body
+        self.rest: Callable[[], None] | None = None
         self._begun = False
         """A part of it may have taken effect, of which only the log can tell the follower."""
 
@@ -191,6 +193,12 @@ class Incoming:
             ticket.wait(reply)
         if reply.size > THRESHOLDS.relay_piece_bytes and kind == frames.ANSWER:
             self.follower.count(reply)
+
+    def continue_later(self, rest: Callable[[], None]) -> None:
+        """Call `rest` after the requests that wait, unless the stream ends before."""
+        self.rest = rest
+        self.follower.server.queue.append(self)
+        self.follower.server.work_soon()
 
     def refuse(self, fault: Exception) -> None:
         """Report that the request has failed. If the log knows better, end the stream, so that the follower asks it."""
@@ -337,6 +345,11 @@ class RelayServer:
         if not self._scheduled:
             self._work()
 
+    def work_soon(self) -> None:
+        if not self._scheduled:
+            self._scheduled = True
+            self._loop.call_soon(self._work)
+
     def _work(self) -> None:
         """Execute requests in the order of their arrival. Each client has few of them, so none can delay the others."""
         self._scheduled = False
@@ -346,8 +359,7 @@ class RelayServer:
         while queue:
             now = self._clock.stopwatch_ns()
             if clock_due and now > turn_end:
-                self._scheduled = True
-                self._loop.call_soon(self._work)
+                self.work_soon()
                 return
             if now > clock_due:
                 clock_due = now + CLOCK_NS
@@ -359,7 +371,10 @@ class RelayServer:
     def _execute(self, incoming: Incoming) -> None:
         try:
             service = self.services[incoming.kind & ~frames.KIND_BITS]
-            if incoming.kind & frames.KIND_BITS == frames.SIGNAL:
+            if incoming.rest is not None:
+                rest, incoming.rest = incoming.rest, None
+                rest()
+            elif incoming.kind & frames.KIND_BITS == frames.SIGNAL:
                 service.signal(incoming.head)
             else:
                 service.execute(incoming)

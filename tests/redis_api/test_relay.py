@@ -479,3 +479,111 @@ async def test_a_node_that_has_long_had_no_leader_does_not_wait_for_one(cluster,
     await eventually(lambda: relay_of(cluster)._link is None)
     for command in ("SET a 1", "GET a", "BLPOP k 0"):
         assert str(await peer.call(*command.split())).startswith("CLUSTERDOWN no leader")
+
+
+def increments(count):
+    """Transactions, and their replies."""
+    commands = ["MULTI", "INCR a", "GET b", "EXEC"] * count
+    return commands, b"".join(b"+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:%d\r\n$-1\r\n" % (n + 1) for n in range(count))
+
+
+@pytest.mark.parametrize(("version", "requests"), [(2, 20), (3, 1)])
+async def test_pipelined_transactions_share_a_request_if_the_leader_knows_how(cluster, peer, version, requests):
+    for node in cluster.nodes.values():
+        node.store.view.format_version = version
+    before = relay_of(cluster)._last_id
+    commands, replies = increments(20)
+    peer.send(*commands)
+    await peer.expect_only(replies)
+    assert relay_of(cluster)._last_id - before == requests
+    assert cluster.nodes["n2"].server.router.stats["multi"].calls == 20
+
+
+@pytest.mark.parametrize("limit", ["forwarded_commands", "forwarded_bytes", "forwarded_reply_bytes"])
+@pytest.mark.parametrize("value", [1, 7, 60, 100])
+async def test_pipelined_transactions_may_be_cut_anywhere(cluster, peer, monkeypatch, limit, value):
+    monkeypatch.setattr(THRESHOLDS, limit, value)
+    async with cluster.client("n2") as client:
+        commands, replies = increments(30)
+        client.send(*commands)
+        await client.expect_only(replies)
+
+
+@pytest.mark.parametrize("committed", [True, False])
+async def test_pipelined_transactions_take_effect_once_when_the_leader_dies(cluster, peer, committed):
+    commands, replies = increments(5)
+    if committed:
+        await die_after_commit(cluster, await logged(cluster, peer, *commands))
+    else:
+        cluster.link("silence", "n2", "n1", seconds=0)
+        peer.send(*commands)
+        await eventually(lambda: relay_of(cluster)._sent)
+        cluster.lead("n3")
+    await peer.expect_only(replies)
+    await peer.ask("GET a", "$1 5")
+
+
+@pytest.mark.parametrize(
+    "commands",
+    [
+        "MULTI,INCR,INCR a,EXEC",
+        "MULTI,NOSUCH,EXEC",
+        "MULTI,MULTI,INCR a,EXEC",
+        "MULTI,INCR a,DISCARD,EXEC",
+        "MULTI,EXEC",
+        "MULTI,SELECT 1,INCR a,EXEC,INCR a,SELECT 0",
+        "MULTI,PING,INCR a,EXEC",
+        "MULTI,LPUSH a x,BLPOP none 0,EXEC",
+        "WATCH a,INCR a,MULTI,INCR a,EXEC,MULTI,INCR a,EXEC,WATCH a,MULTI,INCR a,EXEC",
+        "MULTI,INCR a,EXEC,WATCH a,INCR a,MULTI,INCR a,EXEC",
+        "MULTI,INCR a,EXEC,BLPOP none 0.01,MULTI,INCR a,EXEC",
+        "CLIENT REPLY SKIP,MULTI,INCR a,EXEC",
+        "ELASTICKV.QUEUED 3",
+    ],
+)
+async def test_transactions_within_a_pipeline_are_answered_as_by_the_leader(cluster, commands):
+    answers = []
+    for node in ("n1", "n2"):
+        async with cluster.client(node) as client:
+            client.send("FLUSHALL", "SET a 0", *commands.split(","), "GET a", "QUIT")
+            answers.append(await asyncio.wait_for(client.reader.read(), 10))
+    assert answers[0] == answers[1]
+
+
+async def test_a_long_pipeline_is_one_request_of_several_turns(cluster, peer, monkeypatch):
+    monkeypatch.setattr(THRESHOLDS, "slice_ns", 0)
+    before = relay_of(cluster)._last_id
+    peer.send(*["INCR a"] * 10)
+    await peer.expect_only(b"".join(b":%d\r\n" % (n + 1) for n in range(10)))
+    assert relay_of(cluster)._last_id - before == 1
+
+
+async def test_a_pipeline_that_loses_its_stream_between_turns_takes_effect_once(cluster, peer, monkeypatch):
+    monkeypatch.setattr(THRESHOLDS, "slice_ns", 0)
+    leader = cluster.nodes["n1"]
+    executed = []
+
+    def on_executed(session, argv):
+        executed.append(argv)
+        if len(executed) == 4:
+            asyncio.get_running_loop().call_soon(leader.relay.server.close_all)
+
+    leader.server.state.on_executed = on_executed
+    peer.send(*["INCR a"] * 10)
+    await peer.expect_only(b"".join(b":%d\r\n" % (n + 1) for n in range(10)))
+    assert (len(executed), relay_of(cluster).streams) == (10, 2)
+
+
+async def test_an_interim_answer_that_comes_late_does_not_replace_a_later_one(cluster, peer):
+    """Both come over the stream and in the log."""
+    cluster.link("silence", "n2", "n1", seconds=0)
+    peer.send("INCR a", "INCR a", "INCR b")
+    relay = relay_of(cluster)
+    await eventually(lambda: relay._sent)
+    arrived = frames.Frames()
+    arrived.add(frames.INTERIM, relay._last_id, b"2", b":1\r\n:2\r\n")
+    arrived.add(frames.INTERIM, relay._last_id, b"1", b":1\r\n")
+    relay._take(arrived, None)
+    cluster.lead("n3")
+    await peer.expect_only(b":1\r\n:2\r\n:1\r\n")
+    await peer.ask("GET a", "$-1")

@@ -20,6 +20,7 @@ from elastickv.redis_api.client.forwarding.relay import (
     TRACKING,
     WATCHING,
 )
+from elastickv.redis_api.client.forwarding.transactions import QUEUED_COMMAND, queued_replies
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.pauses import admit
 from elastickv.redis_api.client.pending import bytes_of
@@ -131,7 +132,10 @@ class RemoteClient(Requester):
         self._hub = hub
         self._parts: list[bytes] = []
         self._count = 0
-        """The replies so far, and their number."""
+        self._size = 0
+        """The replies so far, their number and their size."""
+        self._interim_size = 0
+        """The size of all interim answers. Each has all replies before it, so they count against the same limit."""
         self._continues = False
         """They are not the answer yet."""
         self._recorded = False
@@ -184,13 +188,20 @@ class RemoteClient(Requester):
             self.state.view.now_ms = self.state.clock.wall_ms()
             self._run()
 
+    def _continue(self) -> None:
+        if self.backlog:  # else the client has ended
+            self._run()
+
     def _run(self) -> None:
-        """Execute commands for one turn. The follower sends the others again."""
+        """Execute commands for one turn. The follower sends those again that the answer does not cover."""
         hub, state, backlog = self._hub, self.state, self.backlog
-        size = 0
         most = min(THRESHOLDS.forwarded_reply_bytes, state.view.most_bytes // 4)
         turn_end = state.stopwatch_ns() + THRESHOLDS.slice_ns if len(backlog) > 1 else 0
+        self.used_store = self._count > 0  # the answer has the replies of earlier turns, too
         while backlog:
+            if backlog[0][0] == QUEUED_COMMAND:
+                self._add(queued_replies(int(backlog.popleft()[1])))
+                continue
             admitted = admit(hub, self, backlog[0]) if state.some_wait else True
             if admitted is False:
                 break
@@ -203,28 +214,52 @@ class RemoteClient(Requester):
                 backlog.clear()
                 self.wait(reply)
                 return
-            size += self._take(argv, reply, most)
-            if backlog:
-                self.blocking.serve()
-                if size > most or state.view.batch_is_large or state.stopwatch_ns() > turn_end:
-                    reached("the leader executes only a part of a forwarded pipeline")
-                    break
+            goes_on = self._take(argv, reply, most)
+            if not backlog:
+                break
+            self.blocking.serve()
+            if not goes_on or self._size + self._interim_size > most:
+                reached("the leader executes only a part of a forwarded pipeline")
+                break
+            if state.view.batch_is_large or state.stopwatch_ns() > turn_end:
+                self._end_turn()
+                return
         if self._count:
             self.blocking.conclude(self)
 
-    def _take(self, argv: Words, reply: object, most: int) -> int:
-        """Add a reply, and return its size."""
+    def _end_turn(self) -> None:
+        reached("the leader continues a forwarded pipeline in a further turn")
+        self._conclude_so_far()
+        assert self.incoming is not None
+        self.incoming.continue_later(self._continue)
+        self.state.budget.note(self._size)
+
+    def _conclude_so_far(self) -> None:
+        """Give the follower an interim answer."""
+        self._continues = True
+        self.blocking.conclude(self)
+        self._continues = False
+        self._interim_size += self._size
+
+    def _take(self, argv: Words, reply: object, most: int) -> bool:
+        """Add a reply. Return False if it must be the last one."""
         part = encode(reply, self.session.call.protocol)
         if len(part) >= self.state.large_replies.least:
             log_reply(self.session, argv, len(part))
-        if self._count and len(part) > most and (route := self._hub.router.get(argv)) and route.readonly:
+        large = len(part) > min(most, THRESHOLDS.logged_read_bytes)
+        route = self._hub.router.get(argv) if large else None
+        large_read = route is not None and route.readonly
+        if large_read and self._count:
             reached("a large reply stays out of the log")  # if it is lost, the command can be repeated
-            self._continues = True
-            self.blocking.conclude(self)
-            self._continues, self.used_store = False, True
+            self._conclude_so_far()
+            self.used_store = True
+        self._add(part)
+        return not large_read
+
+    def _add(self, part: bytes) -> None:
         self._parts.append(part)
         self._count += 1
-        return len(part)
+        self._size += len(part)
 
     # concluding
 
@@ -251,6 +286,7 @@ class RemoteClient(Requester):
         if kind == INTERIM:
             return
         self.incoming, self._parts, self._count, self._unblock = None, [], 0, b""
+        self._size = self._interim_size = 0
         self.session.call.argv = []
         self.session.waiting_in = None
         if self.backlog:
@@ -324,7 +360,7 @@ class RemoteClient(Requester):
             self.end()
 
     def held_bytes(self) -> int:
-        return 0 if self._ended else _OWN_BYTES + self.session.held_bytes() + bytes_of(self.backlog)
+        return 0 if self._ended else _OWN_BYTES + self.session.held_bytes() + bytes_of(self.backlog) + self._size
 
     def is_protected(self) -> bool:
         return self.session.no_evict

@@ -13,7 +13,7 @@ from mypy_extensions import mypyc_attr
 
 from elastickv.errors import KvError
 from elastickv.redis_api.client.forwarding.rules import ForwardingRules
-from elastickv.redis_api.client.forwarding.transactions import Packed
+from elastickv.redis_api.client.forwarding.transactions import Packed, Queued, queued_replies, take_transaction
 from elastickv.redis_api.client.general_loop import GeneralLoop
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
@@ -112,7 +112,9 @@ class Forwarder:
     def raw_input(self, run: list[Words]) -> bytes:
         """Return the bytes in which exactly these commands came; b"" if there are none."""
         raw, self.raw = self.raw, None
-        return raw[0] if raw is not None and len(raw[1]) == len(run) and raw[1][0] is run[0] else b""
+        if raw is None or len(raw[1]) != len(run):
+            return b""
+        return raw[0] if raw[1][0] is run[0] and raw[1][-1] is run[-1] else b""
 
     def take_alone(self) -> Words:
         """Remove the first command of the backlog, whose reply cannot simply be passed on. EXEC becomes its
@@ -124,7 +126,7 @@ class Forwarder:
         if self.drop_replies:
             session.skipping = False
             session.update_mode()
-        return Packed(session) if argv[0].lower() == b"exec" else argv
+        return take_transaction(session) if argv[0].lower() == b"exec" else argv
 
     def to_repeat(self, argv: Words) -> Entry:
         """Return the entry of the backlog for a command that was sent, but not executed."""
@@ -158,6 +160,8 @@ class Forwarder:
 
     def error_reply(self, argv: Words, error: RedisError) -> Answered:
         """Return the marker that answers an unanswered command with an error."""
+        if type(argv) is Queued:
+            return Answered(queued_replies(int(argv[1])))
         self.hub.state.stats.error(error.text)
         return Answered(b"" if self.drop_replies else encode(error), wrote=not self.rules.only_reads(argv))
 
@@ -183,6 +187,11 @@ class Forwarder:
 
 
 def executed_commands(commands: list[Words]) -> list[Words]:
-    """Return the commands of a transaction instead of it."""
-    first = commands[0]
-    return first.queue if type(first) is Packed else commands
+    """Return the commands of transactions instead of them."""
+    executed: list[Words] = []
+    for argv in commands:
+        if type(argv) is Packed:
+            executed += argv.queue
+        elif type(argv) is not Queued:
+            executed.append(argv)
+    return executed

@@ -22,7 +22,7 @@ from typing import Final
 from elastickv.errors import Fault, KvError
 from elastickv.redis_api.client.forwarding.forwarder import LEADER_SILENT, Forwarder, executed_commands
 from elastickv.redis_api.client.forwarding.rules import ForwardingRules, watches
-from elastickv.redis_api.client.forwarding.transactions import Packed, answered
+from elastickv.redis_api.client.forwarding.transactions import Packed, Queued, answered
 from elastickv.redis_api.client.general_loop import GeneralLoop
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
@@ -32,6 +32,7 @@ from elastickv.redis_api.codecs.errors import UNBLOCKED, from_fault
 from elastickv.redis_api.codecs.pieces import Pieces
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, encode
 from elastickv.redis_api.codecs.resp import INT_MAX, Parser, Words, encode_command
+from elastickv.redis_api.execution.dispatch import finish
 from elastickv.redis_api.execution.footprint import of_commands
 from elastickv.redis_api.execution.monitor import feed
 from elastickv.relay.client import Request
@@ -48,6 +49,8 @@ NO_EVICT: Final = 8
 LIMIT_SHIFT: Final = 8
 """From format 3 on, the modes have NO_EVICT, and in their higher bits the client's limit for replies."""
 LIMITS_FORMAT_VERSION: Final = 3
+QUEUED_FORMAT_VERSION: Final = 3
+"""Leaders of earlier formats do not know ELASTICKV.QUEUED."""
 
 FEWEST_COMMANDS: Final = 16
 OVER_OUTPUT_LIMIT: Final = "the reply exceeds client-output-buffer-limit"
@@ -97,16 +100,9 @@ class RelayForwarder(Forwarder):
         if self.unanswered:
             return False
         session, request, rules = self.session, self._request, self.rules
-        self.drop_replies = False
-        commands, request.write, self._plain = rules.take_run(self.backlog, self._most if session.ordinary else 0)
         watching = session.remote_watch
-        if commands:
-            body = self.raw_input(commands) or self._encode(commands)
-        else:
-            argv = self.take_alone()
-            commands, request.write, self._plain = [argv], not rules.only_reads(argv), False
-            watching = argv.depends_on_watch if type(argv) is Packed else watching
-            body = encode_command(argv)
+        commands = self._take_commands()
+        body = self.raw_input(commands) or self._encode(commands)
         self._commands = commands
         self._arrived_at = session.arrived_at
         request.patient = not self._plain and rules.blocks(commands[0])
@@ -135,16 +131,46 @@ class RelayForwarder(Forwarder):
         self._relay.submit(request, REDIS, head, body)
         return True
 
+    def _take_commands(self) -> list[Words]:
+        """Remove the commands of the next request from the backlog."""
+        session, request, rules = self.session, self._request, self.rules
+        self.drop_replies = False
+        transactions = self.hub.state.view.format_version >= QUEUED_FORMAT_VERSION
+        commands, request.write, self._plain = rules.take_run(
+            self.backlog, self._most if session.ordinary else 0, transactions=transactions
+        )
+        if commands:
+            return commands
+        argv = self.take_alone()
+        if type(argv) is Packed and not argv.needs_this_node and session.ordinary and not self.drop_replies:
+            commands, request.write, _ = rules.take_run(
+                self.backlog, self._most - 1, follows=True, transactions=transactions
+            )
+        request.write, self._plain = request.write or not rules.only_reads(argv), False
+        return [argv, *commands]
+
     def _encode(self, commands: list[Words]) -> bytes:
         """Encode the commands. Those beyond `forwarded_bytes` return to the backlog."""
         parts: list[bytes] = []
         size = 0
-        while len(parts) < len(commands) and size < THRESHOLDS.forwarded_bytes:
-            parts.append(encode_command(commands[len(parts)]))
+        for argv in commands:
+            parts.append(encode_command(argv))
             size += len(parts[-1])
-        while len(commands) > len(parts):
-            self.backlog.appendleft(commands.pop())
+            if size >= THRESHOLDS.forwarded_bytes and type(argv) is not Queued:
+                break
+        self._put_back(commands, len(parts))
         return b"".join(parts)
+
+    def _put_back(self, commands: list[Words], kept: int) -> None:
+        """Move all but the first `kept` commands to the backlog. They have not been executed."""
+        while len(commands) > kept:
+            argv = commands.pop()
+            before = commands[-1] if len(commands) > kept else None
+            if type(before) is Queued:
+                commands.pop()
+                self.backlog.extendleft(reversed(before.original))
+            else:
+                self.backlog.appendleft(self.to_repeat(argv))
 
     def _begin_waiting(self, argv: Words) -> int:
         """Note that a blocking command is sent. Return for how many milliseconds it has waited at former leaders."""
@@ -161,6 +187,11 @@ class RelayForwarder(Forwarder):
 
     def _show(self, commands: list[Words]) -> None:
         state, session, count = self.hub.state, self.session, len(commands)
+        if not self._plain:
+            for argv in commands:
+                if type(argv) is Queued:
+                    finish(session, self.hub.router.find(argv.original[0]), argv.original[0], 0)
+                    count -= 1
         state.stats.forwarded += count
         session.commands += count
         session.last_command = commands[-1]
@@ -201,8 +232,7 @@ class RelayForwarder(Forwarder):
             self._most = min(
                 max(FEWEST_COMMANDS, 2 * (done if done < len(commands) else self._most)), THRESHOLDS.forwarded_commands
             )
-            while len(commands) > done:
-                self.backlog.appendleft(commands.pop())
+            self._put_back(commands, done)
         if not self._request.patient:
             self._show(commands)
             self.output.count_replies(done, self.hub.state.stopwatch_ns() - self._arrived_at, self._request.write)
@@ -219,7 +249,7 @@ class RelayForwarder(Forwarder):
             return
         if watches(commands):
             self.session.remote_watch = self._has_watched = True
-        if type(first) is Packed and (first.postponed or first.selects):
+        if type(first) is Packed and first.needs_this_node:
             parts = [answered(self.session, first, b"".join(parts))]
         if self.drop_replies:
             parts = []
@@ -253,7 +283,8 @@ class RelayForwarder(Forwarder):
             reply = encode(UNBLOCKED if how == b"ERROR" else NULL_ARRAY, session.call.protocol)
             self._continue_with([Answered(b"" if self.drop_replies else reply, wrote=True)])
         else:
-            self._continue_with([self.to_repeat(argv) for argv in commands])
+            self._put_back(commands, 0)
+            self.owner.advance()
 
     def failed(self, error: KvError) -> None:
         commands, self._commands = self._commands, []

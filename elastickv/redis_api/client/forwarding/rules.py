@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 from collections import deque
+from itertools import islice
 from math import inf
 
-from elastickv.redis_api.client.forwarding.transactions import Packed
+from elastickv.marks import reached
+from elastickv.redis_api.client.forwarding.transactions import Packed, Queued
 from elastickv.redis_api.client.pending import Entry
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.dispatch import Router
 from elastickv.redis_api.execution.session import Session
 from elastickv.redis_api.table.registry import Flag
+from elastickv.thresholds import THRESHOLDS
 
 
 def watches(commands: list[Words]) -> bool:
@@ -56,35 +59,74 @@ class ForwardingRules:
             return False
         return not route.is_local(argv) and session.call.denial(route.command, argv) is None
 
-    def take_run(self, backlog: deque[Entry], most: int) -> tuple[list[Words], bool, bool]:
+    def take_run(
+        self, backlog: deque[Entry], most: int, *, follows: bool = False, transactions: bool = False
+    ) -> tuple[list[Words], bool, bool]:
         """Remove the commands from the head of the backlog that can be sent together; a blocking one is sent alone.
-        Return them, whether one of them must not be repeated, and whether all are commands for the hot loop."""
+        Return them, whether one of them must not be repeated, and whether all are commands for the hot loop.
+
+        If the run `follows` another command of the same request, it may be empty."""
         run: list[Words] = []
         call = self._session.call
         plain = self._router.plain
         writes, all_plain = False, True
         if self._session.state.some_wait:
-            most = min(most, 1)  # each command must be admitted
+            most = min(most, 0 if follows else 1)  # each command must be admitted
         while backlog and len(run) < most:
             argv = backlog[0]
             if not isinstance(argv, list):
                 break
             route = plain.get(argv[0])
-            if route is None or route.local or not route.accepts(len(argv)) or call.denial(route.command, argv):
-                if (run and not self.is_for_leader(argv)) or self.awaits_copy(argv):
+            if (
+                route is not None
+                and not route.local
+                and route.accepts(len(argv))
+                and not call.denial(route.command, argv)
+            ):
+                writes = writes or not route.readonly
+            elif (follows or run) and not self.is_for_leader(argv):
+                whole = self._take_transaction(backlog, most - len(run)) if transactions else []
+                if not whole:
                     break
-                if self.blocks(argv):
-                    if run:
-                        break
-                    backlog.popleft()
-                    return [argv], not self.only_reads(argv), False
+                run += whole
+                writes, all_plain = writes or not self.only_reads(whole[1]), False
+                continue
+            elif self.awaits_copy(argv) or ((follows or run) and self.blocks(argv)):
+                break
+            else:
+                most = 0 if self.blocks(argv) else most
+                transactions = transactions and not watches([argv])
                 writes = writes or not self.only_reads(argv)
                 all_plain = all_plain and route is not None
-            else:
-                writes = writes or not route.readonly
             run.append(argv)
             backlog.popleft()
         return run, writes, all_plain
+
+    def _take_transaction(self, backlog: deque[Entry], most: int) -> list[Words]:
+        """If the backlog begins with MULTI, commands for the leader that would be queued, and EXEC, remove these and
+        return what is sent for them. Other transactions are queued by this node when their turn has come."""
+        session = self._session
+        if session.has_watched or session.remote_watch or self._router.growth_refused or session.state.monitors:
+            return []
+        original: list[Words] = []
+        for argv in islice(backlog, most):
+            if not isinstance(argv, list) or len(argv) > THRESHOLDS.many_arguments:
+                break
+            route = self._router.get(argv)
+            if route is None or not route.accepts(len(argv)) or session.call.denial(route.command, argv):
+                break
+            original.append(argv)
+            if route.name == "exec" and len(original) > 2:
+                reached("a transaction is forwarded with the commands before it")
+                for _ in original:
+                    backlog.popleft()
+                return [Queued(original), Packed(self._router, original[1:-1])]
+            if len(original) == 1:
+                if route.name != "multi":
+                    break
+            elif route.local or route.immediate or route.internal or Flag.NO_MULTI in route.command.flags:
+                break
+        return []
 
     def blocks(self, argv: Words) -> bool:
         """Whether this is a blocking command, including WAIT."""
@@ -103,6 +145,8 @@ class ForwardingRules:
         """Whether the command may be sent again when its reply was lost."""
         if type(argv) is Packed:
             return all(self.only_reads(one) for one in argv.queue)
+        if type(argv) is Queued:
+            return True
         route = self._router.get(argv)
         return route is not None and (route.readonly or route.is_local(argv) or Flag.REPEATABLE in route.command.flags)
 

@@ -2,36 +2,41 @@
 
 Commands that only this node can answer, for example CLIENT GETNAME, are not sent; their replies are inserted into the
 reply of the leader.
+
+A transaction that follows other forwarded commands in a pipeline need not wait for their replies. It goes with them,
+and `ELASTICKV.QUEUED number` before it makes the leader add the replies to MULTI and to so many queued commands.
 """
 
 from __future__ import annotations
+
+from typing import Final
 
 from mypy_extensions import mypyc_attr
 
 from elastickv.redis_api.codecs.replies import reply_end
 from elastickv.redis_api.codecs.resp import Words
+from elastickv.redis_api.execution.route import Routes
 from elastickv.redis_api.execution.session import Session
 from elastickv.redis_api.execution.transaction import Incomplete
+
+QUEUED_COMMAND: Final = b"ELASTICKV.QUEUED"
 
 
 @mypyc_attr(native_class=False)
 class Packed(Words):
-    """The command ELASTICKV.EXEC. It takes the transaction out of the session."""
+    """The command ELASTICKV.EXEC."""
 
-    def __init__(self, session: Session) -> None:
+    def __init__(self, routes: Routes, queue: list[Words], *, depends_on_watch: bool = False) -> None:
         super().__init__((b"ELASTICKV.EXEC",))
-        assert session.queue is not None
-        self.queue: list[Words] = session.queue
-        self.depends_on_watch = session.remote_watch
+        self.queue = queue
+        self.depends_on_watch = depends_on_watch
         """If it is sent to another node than the one that watches the keys, it answers nil."""
         self.postponed: set[int] = set()
         self.selects: set[int] = set()
         """Positions in the queue."""
-        session.remote_watch = False
-        session.end_transaction()
         words: Words = []
-        for place, argv in enumerate(self.queue):
-            route = session.state.routes.get(argv)
+        for place, argv in enumerate(queue):
+            route = routes.get(argv)
             if route is not None and route.name == "select":
                 self.selects.add(place)
             elif route is not None and route.is_local(argv):
@@ -40,6 +45,34 @@ class Packed(Words):
             words.append(b"%d" % len(argv))
             words += argv
         self.extend(words)
+
+    @property
+    def needs_this_node(self) -> bool:
+        """Whether the reply of the leader must go through `answered`."""
+        return bool(self.postponed or self.selects)
+
+
+@mypyc_attr(native_class=False)
+class Queued(Words):
+    """The command ELASTICKV.QUEUED."""
+
+    def __init__(self, original: list[Words]) -> None:
+        super().__init__((QUEUED_COMMAND, b"%d" % (len(original) - 2)))
+        self.original = original
+        """The commands from MULTI to EXEC."""
+
+
+def queued_replies(commands: int) -> bytes:
+    return b"+OK\r\n" + b"+QUEUED\r\n" * commands
+
+
+def take_transaction(session: Session) -> Packed:
+    """Take the open transaction out of the session."""
+    assert session.queue is not None
+    packed = Packed(session.state.routes, session.queue, depends_on_watch=session.remote_watch)
+    session.remote_watch = False
+    session.end_transaction()
+    return packed
 
 
 def answered(session: Session, transaction: Packed, data: bytes) -> bytes:

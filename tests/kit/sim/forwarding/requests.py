@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
+from itertools import chain, islice
 from random import Random
 from typing import TYPE_CHECKING, Any
 
@@ -38,6 +39,7 @@ KINDS = (
     "pipeline",
     "transaction",
     "split_transaction",
+    "transactions",
     "watch",
     "script",
     "large_reply",
@@ -122,6 +124,25 @@ class Caller:
 
     async def split_transaction(self) -> None:
         await self.transaction(split=True)
+
+    async def transactions(self) -> None:
+        """Transactions and single writes of one pipeline take effect in its order."""
+        ledger = self._ledger
+        length = ledger.longest
+        tokens = {ledger.token("push"): self._rng.random() < 0.7 for _ in range(self._rng.randint(2, 5))}
+        requests = [
+            ["MULTI", "LLEN log", f"RPUSH log {token}", "EXEC"] if whole else [f"RPUSH log {token}"]
+            for token, whole in tokens.items()
+        ]
+        replies = iter(await self.redis.ask(*chain(*requests)))
+        for token, commands in zip(tokens, requests, strict=True):
+            *queued, reply = islice(replies, len(commands))
+            if queued and normal(reply):
+                expect(queued == ["OK", "QUEUED", "QUEUED"], f"the commands of {token} were answered with {queued}")
+                expect(reply[1] == reply[0] + 1, f"the transaction of {token} got {reply}")
+                reply = reply[1]
+            ledger.pushed(token, reply, length)
+            length = reply if normal(reply) else length
 
     async def watch(self) -> None:
         watched, seen = await self.redis.ask("WATCH guarded", "GET guarded")
