@@ -82,6 +82,7 @@ async def closed_after(cluster, name, data):
     clients = cluster.nodes[name].server.hub.clients
     async with cluster.client(name) as client:
         number = await client.call("CLIENT", "ID")
+        client.writer.transport.pause_reading()
         client.writer.write(data)
         await eventually(lambda: number not in clients)
         client.abort()
