@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Collection, Sequence
+from contextlib import suppress
 from typing import Any, Literal, TypedDict
 
 from elastickv.admin.client import AdminClient, AdminError, Member, NoAnswer, Report
@@ -16,6 +17,7 @@ from elastickv.admin.cluster import (
     ask,
     ask_members,
     has_moved,
+    leader_of,
     quorum_of,
     stuck_members,
     summary,
@@ -29,6 +31,9 @@ QUERY_SECONDS = 5.0
 """How long a node may take to answer a query."""
 ELECTION_SECONDS = 15.0
 """How long to wait for a leader before a change fails."""
+MAX_LAG = 1000
+"""How many entries a node may lag behind to become the leader."""
+_LOSES_VOTE = ("RemoveServer", "DemoteVoter")
 
 
 class MemberChange(TypedDict):
@@ -85,6 +90,12 @@ def change_member(
     if wanted != "absent":
         after = {"id": member_id, "address": address, "suffrage": wanted}
     for step in steps if not dry_run else ():
+        if step in _LOSES_VOTE and member_id == facts["leader"]:
+            # Otherwise it only steps down after the change, and clients wait for the election timeout.
+            with suppress(AdminError):
+                transfer_leadership(
+                    addresses, away_from=member_id, max_lag=MAX_LAG, timeout=min(timeout, QUERY_SECONDS), secret=secret
+                )
         request = getattr(pb, f"{step}Request")(
             id=member_id, **({"address": address} if step.startswith("Add") else {})
         )
@@ -117,7 +128,7 @@ def plan(member: Member | None, wanted: Wanted, address: str) -> list[str]:
 
 def why_not(member_id: str, steps: Sequence[str], members: Sequence[Member], answering: Collection[str]) -> str:
     """Return why the change must be refused; empty when it is safe."""
-    if not steps or steps[0] not in ("RemoveServer", "DemoteVoter"):
+    if not steps or steps[0] not in _LOSES_VOTE:
         return ""
     left = [member for member in members if member["suffrage"] == "voter" and member["id"] != member_id]
     if not left:
@@ -169,11 +180,15 @@ def transfer_leadership(
 
 
 def choose(reports: Sequence[Report], away_from: str) -> str:
-    """Return the most up-to-date voter that answers, other than `away_from`; empty when there is none."""
+    """Return a voter that answers, other than `away_from`: the one that the leader proposes, or else the most
+    up-to-date one. Empty when there is none."""
+    leader = leader_of(reports)
+    proposed = leader.get("successor") if leader else ""
     voters = {member["id"] for member in summary(reports)["members"] if member["suffrage"] == "voter"}
     candidates = [
         report for report in reports if report["reachable"] and report["id"] in voters and report["id"] != away_from
     ]
+    candidates = [report for report in candidates if report["id"] == proposed] or candidates
     return max(candidates, key=lambda report: (report["last_log_index"], report["id"]), default={"id": ""})["id"]
 
 

@@ -35,7 +35,8 @@ class Member(TypedDict):
 
 
 class Report(Facts, total=False):
-    """The status of one node. A node that is not reachable has only `id`, `address`, `reachable` and `error`."""
+    """The status of one node. A node that is not reachable has only `id`, `address`, `reachable` and `error`, and
+    what the others know of it: `zone`, `leader_zones`, `lag` and `lag_seconds`."""
 
     id: str
     address: str
@@ -51,6 +52,8 @@ class Report(Facts, total=False):
     applied_index: int
     lag: int | None
     """How many committed entries the node has not applied yet. None when there is no leader."""
+    lag_seconds: float | None
+    """See `Lag.seconds`. None when there is no leader, or it runs an earlier release."""
     last_log_index: int
     last_snapshot_index: int
     pending_entries: int

@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from elastickv.admin.client import LATE, AdminClient, AdminError, Member, NoAnswer, Report
+from elastickv.admin.zones import preference_of, zones_of
 from elastickv.pb import raftadmin_pb2 as pb
 
 POLL_SECONDS = 0.3
@@ -82,11 +83,22 @@ def with_lag(reports: list[Report], cluster_id: str = "") -> list[Report]:
     """Add what follows from all reports together. They are about this cluster, by default the first of `clusters`."""
     cluster_id = cluster_id or next(iter(clusters(reports)), "")
     for report in reports:
+        report["lag"] = report["lag_seconds"] = None
         if report["reachable"]:
-            report["other_cluster"], report["lag"] = report["cluster_id"] not in ("", cluster_id), None
+            report["other_cluster"] = report["cluster_id"] not in ("", cluster_id)
+    answers = own_answers(reports)
     if leader := leader_of(reports):
-        for report in own_answers(reports):
+        for report in reports:
+            if (lag := leader.get("member_lags", {}).get(report["id"])) and not report.get("other_cluster"):
+                report["lag"], report["lag_seconds"] = lag["entries"], lag["seconds"]
+        for report in answers:
             report["lag"] = max(leader["commit_index"] - report["applied_index"], 0)
+    newest = max(answers, key=lambda report: report["applied_index"], default=None)
+    places = newest.get("member_zones", {}) if newest else {}
+    for report in reports:
+        if not report["reachable"]:
+            place = places.get(report["id"], {"zone": "", "leader_zones": []})
+            report["zone"], report["leader_zones"] = place["zone"], place["leader_zones"]
     return reports
 
 
@@ -189,6 +201,8 @@ def summary(reports: Sequence[Report]) -> dict[str, Any]:
         "members": members,
         "quorum": quorum_of(members) if members else 0,
         "can_lose": can_lose,
+        "zones": zones_of(reports, members, intact, quorum_of(members)),
+        "leader_preference": preference_of(leader),
         "answering": answering,
         "intact": intact,
         "silent": [report["id"] for report in reports if not report["reachable"]],
@@ -244,12 +258,13 @@ def problems(  # noqa: C901
     expected: Mapping[str, str] | None = None,
     *,
     absent: Collection[str] = (),
+    learners: Collection[str] = (),
     commit: int = 0,
 ) -> list[str]:
     """Return why the cluster is not healthy; empty when it is.
 
-    If nodes are `expected` (address by ID), they must be the voters. The nodes in `absent` are not checked. Every other
-    node must have applied the log up to the index `commit`.
+    If nodes are `expected` (address by ID), they must be the members, and vote unless they are among the `learners`.
+    The nodes in `absent` are not checked. Every other node must have applied the log up to the index `commit`.
     """
     found: list[str] = []
     facts = summary(reports)
@@ -292,7 +307,9 @@ def problems(  # noqa: C901
         member = members.get(node_id)
         if member is None:
             found.append(f"{node_id} is not a member")
-        elif member["suffrage"] != "voter":
+        elif member["suffrage"] == "voter" and node_id in learners:
+            found.append(f"{node_id} is a voter, not a learner")
+        elif member["suffrage"] != "voter" and node_id not in learners:
             found.append(f"{node_id} does not vote: it is a {member['suffrage']}")
         elif member["address"] != expected[node_id]:
             found.append(f"{node_id} is a member with the address {member['address']}, not {expected[node_id]}")
@@ -306,6 +323,7 @@ def wait_until_healthy(
     expected: Mapping[str, str] | None = None,
     *,
     absent: Collection[str] = (),
+    learners: Collection[str] = (),
     wait: float,
     stable: float,
 ) -> tuple[list[Report], list[str]]:
@@ -329,10 +347,10 @@ def wait_until_healthy(
         leader = leader_of(reports)
         if leader and not commit:
             commit = leader["commit_index"]
-        wrong = problems(reports, expected, absent=absent, commit=commit)
+        wrong = problems(reports, expected, absent=absent, learners=learners, commit=commit)
         members = {member["id"] for member in facts["members"]}
         of_members = [report for report in reports if report["id"] in members or not members]
-        temporary = problems(of_members, expected, absent=absent, commit=commit)
+        temporary = problems(of_members, expected, absent=absent, learners=learners, commit=commit)
         now = time.monotonic()
         if temporary or (facts["leader"], facts["term"]) != leadership:
             healthy_since, leadership = now, (facts["leader"], facts["term"])
@@ -358,12 +376,17 @@ def table(facts: Mapping[str, Any]) -> list[str]:
         elif node["reachable"]:
             suffrage = suffrages.get(node["id"], "not a member")
             lag = "-" if node["lag"] is None else node["lag"]
+            if suffrage == "learner" and node.get("lag_seconds") is not None:
+                lag = f"{lag} ({node['lag_seconds']:.1f} s)"
             row += [node["state"] if suffrage == "voter" else suffrage, node["term"], node["applied_index"], lag]
             remark = node["problem"] or ("cannot catch up" if node["id"] in stuck else "")
             remark = remark or ("not ready" if node.get("not_ready") else "")
             rows.append([*map(str, row), node["version"], remark])
         else:
             rows.append([*row, "-", "-", "-", "-", "-", node["error"]])
+    if facts["zones"]:
+        for row, zone in zip(rows, ["ZONE", *(node.get("zone") or "-" for node in facts["nodes"])], strict=True):
+            row.insert(2, zone)
     return [*columns(rows), facts["message"]]
 
 

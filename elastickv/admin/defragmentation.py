@@ -7,12 +7,11 @@ import time
 from collections.abc import Iterator, Sequence
 from typing import TypedDict
 
-from elastickv.admin.changes import ELECTION_SECONDS, QUERY_SECONDS, transfer_leadership, with_leader
+from elastickv.admin.changes import ELECTION_SECONDS, MAX_LAG, QUERY_SECONDS, transfer_leadership, with_leader
 from elastickv.admin.client import AdminClient, AdminError, Report
 from elastickv.admin.cluster import POLL_SECONDS, ask_members, problems, summary
 from elastickv.pb import raftadmin_pb2 as pb
 
-_MAX_LAG = 1000
 _LACK_OF_SPACE = re.compile(r"\S+ (reports: disk full: |cannot catch up: the leader \S+ has no space)")
 """Problems that a defragmentation may solve."""
 
@@ -74,7 +73,7 @@ def defragment(
 def _hand_over(addresses: Sequence[str], node_id: str, secret: str) -> None:
     """Keep the copy away from the leader's disk, if there is another voter."""
     if summary(_healthy(addresses, wait=ELECTION_SECONDS))["quorum"] > 1:
-        transfer_leadership(addresses, away_from=node_id, max_lag=_MAX_LAG, timeout=ELECTION_SECONDS, secret=secret)
+        transfer_leadership(addresses, away_from=node_id, max_lag=MAX_LAG, timeout=ELECTION_SECONDS, secret=secret)
 
 
 def _healthy(addresses: Sequence[str], wait: float) -> list[Report]:

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from elastickv.admin.advice import WARNING, Notice, workable
@@ -16,6 +16,7 @@ from elastickv.admin.load import Figures, busy
 from elastickv.admin.mistakes import mistakes
 from elastickv.admin.notices import notices
 from elastickv.admin.playbooks import Playbooks
+from elastickv.admin.zones import Zone
 from elastickv.config import parse_address
 
 SLOW_DISK_SECONDS: Final = 0.1
@@ -32,7 +33,9 @@ def examine(
 ) -> list[Notice]:
     """Return all notices, the problems first. `figures` are those of the nodes by ID, and `now` is Unix time."""
     own = {report["id"]: figures[report["id"]] for report in own_answers(reports) if figures.get(report["id"])}
-    more = [*mistakes(reports, own.values(), now, playbooks), *about_members(reports, playbooks), *about_machines(own)]
+    learners = [member["id"] for member in summary(reports)["members"] if member["suffrage"] != "voter"]
+    more = [*mistakes(reports, own.values(), now, playbooks), *about_members(reports, playbooks)]
+    more += [*about_zones(reports), *about_machines(own, learners)]
     return notices(reports, problems(reports), now, playbooks) + workable(more, reports, playbooks)
 
 
@@ -56,8 +59,36 @@ def about_members(reports: Sequence[Report], playbooks: Playbooks) -> Iterator[N
         yield Notice(WARNING, text, "Finish the upgrade.", playbooks.command("site"))
 
 
-def about_machines(figures: Mapping[str, Mapping[str, Any]]) -> Iterator[Notice]:
-    """Yield what is wrong with the machines, from the figures of each node by ID."""
+def about_zones(reports: Sequence[Report]) -> Iterator[Notice]:
+    """Yield what is wrong with the zones. That all voters are in one zone is a choice, and needs no warning."""
+    facts = summary(reports)
+    zones: list[Zone] = facts["zones"]
+    placed = {node for zone in zones for node in zone["voters"] + zone["learners"]}
+    voting = [zone for zone in zones if zone["voters"]]
+    if zones and (lacking := [member["id"] for member in facts["members"] if member["id"] not in placed]):
+        yield Notice(WARNING, f"the zone of {', '.join(lacking)} is not known", "Start every node with --zone.")
+    elif len(voting) > 1:
+        for zone in voting:
+            if not zone["survives_loss_when_healthy"]:
+                text = f"the cluster does not survive the loss of zone {zone['name']}, which has too many of the voters"
+                yield Notice(WARNING, text, "Spread the voters over three zones, with less than half of them in each.")
+    members = {member["id"] for member in facts["members"]}
+    lists: dict[tuple[str, ...], list[str]] = {}
+    for report in own_answers(reports):
+        if report["id"] in members:
+            lists.setdefault(tuple(report.get("leader_zones", ())), []).append(report["id"])
+    if len(lists) > 1:
+        each = "; ".join(f"{','.join(names) or 'none'} on {', '.join(nodes)}" for names, nodes in lists.items())
+        remedy = "Give all nodes the same list. The leadership only returns between nodes that agree."
+        yield Notice(WARNING, f"the nodes have different --leaderZones: {each}", remedy)
+    known = [zone["name"] for zone in zones]
+    for name in sorted({name for names in lists for name in names} - set(known)):
+        remedy = f"Correct the name. The zones of the members are: {', '.join(known) or 'none'}."
+        yield Notice(WARNING, f"--leaderZones names the zone {name}, in which there is no member", remedy)
+
+
+def about_machines(figures: Mapping[str, Mapping[str, Any]], learners: Collection[str] = ()) -> Iterator[Notice]:
+    """Yield what is wrong with the machines, from the figures of each node by ID. Learners may be far away."""
     for node_id, node in figures.items():
         if (seconds := node["log_sync_p99"]) > SLOW_DISK_SECONDS:
             yield Notice(
@@ -66,7 +97,7 @@ def about_machines(figures: Mapping[str, Mapping[str, Any]]) -> Iterator[Notice]
                 "Every write waits for the disks of a majority. Use local SSDs, and no other programs on this disk.",
             )
         for member, seconds in node["round_trip_p99"].items():
-            if seconds > SLOW_NETWORK_SECONDS:
+            if seconds > SLOW_NETWORK_SECONDS and member not in learners:
                 text = f"{member} answered 1 % of the heartbeats after more than {1000 * seconds:.0f} ms"
                 yield Notice(WARNING, text, "Its network is slow, or its machine is busy with something else.")
         total, free = node["memory_bytes"], node["memory_free_bytes"]

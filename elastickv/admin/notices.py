@@ -33,6 +33,8 @@ REPAIRS: Final = 3
 """Ask for a new disk when a node has needed so many repairs in 30 days."""
 LAG_ENTRIES: Final = 10_000
 """Warn when a node has not applied more entries than this."""
+LAG_SECONDS: Final = 30
+"""Or when it lacks an entry that is older than this."""
 
 
 _UNITS: Final = ((2 * 86400, 86400, "days"), (7200, 3600, "hours"), (120, 60, "minutes"))
@@ -224,8 +226,10 @@ def notices(
     found += _space(answers)
     found += _certificates(answers, now, playbooks)
     for report in answers if leader else ():
-        if (report["lag"] or 0) > LAG_ENTRIES and report["id"] not in stuck_members(reports):
+        seconds = report.get("lag_seconds") or 0
+        if ((report["lag"] or 0) > LAG_ENTRIES or seconds > LAG_SECONDS) and report["id"] not in stuck_members(reports):
             text = f"{report['id']} has not applied the last {report['lag']:,} entries of the log yet"
+            text += f", and is {age_text(seconds)} behind" if seconds > LAG_SECONDS else ""
             found.append(Notice(WARNING, text, "It catches up by itself, unless its disk or network is too slow."))
     upgrade = upgrade_of(reports)
     if upgrade:

@@ -78,6 +78,7 @@ class Parts:
         self.readiness = Readiness(
             self.control, self.transport, self.relay.client, self._message_obstacles, raft.election_timeout
         )
+        self.readiness.on_judged = self.group.standing.set_ready
         self.grpc = GrpcServer(
             settings.grpc,
             self.store,
@@ -201,6 +202,8 @@ def _group_settings(settings: Settings, shares: Shares) -> GroupSettings:
         group_id=settings.grpc.group_id,
         redis_address=settings.redis_for_members,
         dynamo_address=settings.dynamo_for_members,
+        zone=raft.zone,
+        leader_zones=raft.leader_zones,
         heartbeat_interval=raft.heartbeat_interval,
         election_timeout=raft.election_timeout,
         request_timeout=settings.node.request_timeout,

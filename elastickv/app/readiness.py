@@ -41,6 +41,8 @@ class Readiness:
         self._ticks = 0
         """Since there was no obstacle, or another leader."""
         self._timer: asyncio.TimerHandle | None = None
+        self.on_judged: Callable[[bool], None] = lambda ready: None
+        """Called at each tick, and when the node stops."""
 
     def start(self) -> None:
         self._timer = asyncio.get_running_loop().call_later(self._election_timeout / TICKS, self.start)
@@ -48,11 +50,12 @@ class Readiness:
 
     def tick(self) -> None:
         self._ticks += 1
-        self.judge()
+        self.on_judged(self.judge().ok)
 
     def stop(self) -> None:
         """The node is not ready from now on."""
         self._stopping = True
+        self.on_judged(False)
         if self._timer is not None:
             self._timer.cancel()
 
@@ -90,6 +93,6 @@ class Readiness:
             return [f'this node has no working link with the leader "{leader}"'], [leader]
         if relay.usable and not relay.works:
             return [f'this node cannot forward requests to the leader "{leader}"'], [leader]
-        if missed := network.missed_members(leader):
+        if missed := network.missed_members(leader, [member.id for member in status.members if not member.voter]):
             return [f"messages that are published here do not reach {', '.join(missed)}"], missed
         return self._message_obstacles(), [leader]

@@ -102,6 +102,26 @@ def _name(text: str) -> str:
 NAMES = list_of("name", _name)
 
 
+def _zone(text: str) -> str:
+    if text and not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._:-]{0,63}", text):
+        raise ValueError(
+            "a zone has 1 to 64 characters, letters, digits and . _ : -, and begins with a letter or a digit"
+        )
+    return text
+
+
+def _zones(text: str) -> tuple[str, ...]:
+    zones = tuple(filter(None, map(_zone, _items(text.removeprefix("[").removesuffix("]")))))
+    for zone in zones:
+        if zones.count(zone) > 1:
+            raise ValueError(f'"{zone}" is listed twice')
+    return zones
+
+
+ZONE = _typed("zone", _zone)
+ZONES = _typed("zone,...", _zones, Shape.LIST)
+
+
 def _path(text: str) -> Path:
     """Do what a shell does with quotes, and with ~ or a variable at the beginning, unless there is such a file."""
     if "\0" not in text and not os.path.lexists(text):

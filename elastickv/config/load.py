@@ -72,6 +72,8 @@ def load(texts: Mapping[str, str], environment: Mapping[str, str], *, read_secre
         warnings += _add_file(written, path, merged)
     if group := merged.value("raftGroups"):
         written.setdefault("address", dataclasses.replace(written["raftGroups"], text=str(group.address)))
+    if merged.value("zone"):
+        written.setdefault("redisAvailabilityZone", dataclasses.replace(written["zone"], text=merged.value("zone")))
     sections: dict[str, Any] = {name: _build(section, merged) for name, section in SECTIONS.items()}
     accepted = _secrets(merged, sections["redis"].require_pass, "redisRequirePass", read_secrets)
     token = _secrets(merged, sections["metrics"].token, "metricsToken", read_secrets)[0]
@@ -317,6 +319,8 @@ def _probable_mistakes(settings: Settings) -> Iterator[str]:
     raft = settings.raft
     if raft.bootstrap_members and not raft.bootstrap:
         yield "--raftBootstrapMembers is used only together with --raftBootstrap; this node waits to be contacted"
+    if raft.leader_zones and not raft.zone:
+        yield "--leaderZones is set, but --zone is not, so this node counts as outside of these zones"
     if settings.redis_for_members == "" and (raft.bootstrap_members or not raft.bootstrap):
         yield (
             f"the other members cannot reach the Redis listener at {settings.redis.address}: Sentinel and Cluster "

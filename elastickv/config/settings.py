@@ -27,6 +27,8 @@ from elastickv.config.kinds import (
     PATH,
     STRING,
     TRUE_WORDS,
+    ZONE,
+    ZONES,
     Address,
     Member,
     OutputLimits,
@@ -81,6 +83,20 @@ class RaftSettings:
         "",
         "the same for DynamoDB; only used in format 1. When the other members cannot reach the leader's DynamoDB "
         "listener, they forward requests to its Raft address",
+    )
+    zone: str = flag(
+        "zone",
+        ZONE,
+        "",
+        "name of the machines that can fail together with this one, such as an availability zone or a site. "
+        "`elastickv status` then says whether the cluster survives the loss of each zone",
+    )
+    leader_zones: tuple[str, ...] = flag(
+        "leaderZones",
+        ZONES,
+        "",
+        "the zones that should have the leader, the most preferred first; the same on all nodes. The leadership "
+        "returns to a voter there when it has been fit for 10 times --electionTimeout",
     )
     heartbeat_interval: float = flag(
         "heartbeatInterval",
@@ -325,7 +341,8 @@ class RedisSettings:
         "redisAvailabilityZone",
         STRING,
         "",
-        "zone of this node in INFO and HELLO, for clients that prefer to read in their own zone",
+        "zone of this node in INFO and HELLO, for clients that prefer to read in their own zone. Without this flag: "
+        "--zone",
     )
 
 

@@ -9,7 +9,7 @@ Decision: docs/decisions/0013-peer-transport.md
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import Protocol
@@ -71,9 +71,10 @@ class Network(Protocol):
     def faults(self) -> list[LinkFault]:
         """What is wrong between this node and the members. One direction can fail while `hears` is true."""
 
-    def missed_members(self, leader: str) -> list[str]:
+    def missed_members(self, leader: str, learners: Collection[str] = ()) -> list[str]:
         """Return the followers that this one does not reach, although the leader does. Of two such followers, only the
-        one that reaches fewer members gets the other as a result, so that the clients have nodes to go to."""
+        one that reaches fewer members gets the other as a result, so that the clients have nodes to go to. A voter
+        never gets a learner."""
 
     def watch(self, changed: Callable[[], None]) -> None:
         """Call `changed` soon after a link has opened, ended, fallen silent or recovered."""

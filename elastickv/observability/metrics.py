@@ -160,6 +160,12 @@ RAFT_MEMBER_MATCH_INDEX = _gauge(
     "group",
     "member_id",
 )
+RAFT_MEMBER_LAG = _gauge(
+    "elastickv_raft_member_lag_seconds",
+    "Age of the oldest committed entry that the member lacks; at most the age of the leadership (leader only).",
+    "group",
+    "member_id",
+)
 RAFT_MEMBER_LAST_CONTACT = _gauge(
     "elastickv_raft_member_last_contact_seconds",
     "Time since the last message from the member; -1 when there was none.",

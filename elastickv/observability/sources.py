@@ -60,6 +60,8 @@ class ClusterPoints:
                 yield m.RAFT_MEMBER_STUCK(1, group, member.id)
             if member.refused:
                 yield m.RAFT_MEMBER_REFUSED(1, group, member.id, member.refused)
+        for member_id, lag in status.facts.get("member_lags", {}).items():
+            yield m.RAFT_MEMBER_LAG(lag["seconds"], group, member_id)
         yield m.RAFT_TERM(status.term, group)
         yield m.RAFT_COMMIT_INDEX(status.commit_index, group)
         yield m.RAFT_APPLIED_INDEX(status.applied_index, group)

@@ -8,7 +8,7 @@ from typing import Final, TypedDict
 _STUCK: Final = "cannot_catch_up."
 _JSON: Final = (
     "not_ready", "link_faults", "heard_members", "disputed_digests", "repairs", "agreeing_clocks", "backup_failures",
-    "strangers",
+    "strangers", "leader_zones", "member_zones", "member_lags",
 )  # fmt: skip
 BACKUP_TASKS: Final = ("create", "verify")
 
@@ -31,6 +31,18 @@ class Stranger(TypedDict):
     cluster_id: str
 
 
+class Place(TypedDict):
+    zone: str
+    leader_zones: list[str]
+
+
+class Lag(TypedDict):
+    entries: int
+    """How many committed entries a member has not acknowledged."""
+    seconds: float
+    """How long ago the first of them was committed, but at most for how long the leader has been the leader."""
+
+
 class Facts(TypedDict, total=False):
     """What a node reports about itself besides the state of Raft."""
 
@@ -38,6 +50,17 @@ class Facts(TypedDict, total=False):
     """About the settings of the node."""
     cannot_catch_up: dict[str, str]
     """On the leader: the reason for each member that cannot catch up."""
+    zone: str
+    leader_zones: list[str]
+    """--zone and --leaderZones."""
+    member_zones: dict[str, Place]
+    """What the leader has last recorded of each member that has one of them."""
+    leader_zone_obstacle: str
+    """On the leader: why the leadership does not go to a voter in a better zone."""
+    successor: str
+    """On the leader: the voter to which it would hand over now."""
+    member_lags: dict[str, Lag]
+    """On the leader."""
     strangers: list[Stranger]
     """The nodes of other clusters that try to connect, as they describe themselves."""
     time_error_seconds: float
@@ -174,6 +197,12 @@ def from_stats(stats: Mapping[str, str]) -> Facts:
     return {
         "warnings": stats.get("warnings", "").splitlines(),
         "cannot_catch_up": {key.removeprefix(_STUCK): stats[key] for key in sorted(stats) if key.startswith(_STUCK)},
+        "zone": stats.get("zone", ""),
+        "leader_zones": json.loads(stats.get("leader_zones", "[]")),
+        "member_zones": json.loads(stats.get("member_zones", "{}")),
+        "leader_zone_obstacle": stats.get("leader_zone_obstacle", ""),
+        "successor": stats.get("successor", ""),
+        "member_lags": json.loads(stats.get("member_lags", "{}")),
         "strangers": json.loads(stats.get("strangers", "[]")),
         "time_error_seconds": float(stats.get("time_error_seconds", "0")),
         "agreeing_clocks": json.loads(stats.get("agreeing_clocks", "[]")),

@@ -7,7 +7,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class Hello(_message.Message):
-    __slots__ = ("cluster_id", "node_id", "instance", "address", "version", "fresh", "callee", "configuration_index", "redis_address", "dynamo_address", "oldest_format", "newest_format", "format_version", "promised_to")
+    __slots__ = ("cluster_id", "node_id", "instance", "address", "version", "fresh", "callee", "configuration_index", "redis_address", "dynamo_address", "oldest_format", "newest_format", "format_version", "promised_to", "zone", "leader_zones")
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     NODE_ID_FIELD_NUMBER: _ClassVar[int]
     INSTANCE_FIELD_NUMBER: _ClassVar[int]
@@ -22,6 +22,8 @@ class Hello(_message.Message):
     NEWEST_FORMAT_FIELD_NUMBER: _ClassVar[int]
     FORMAT_VERSION_FIELD_NUMBER: _ClassVar[int]
     PROMISED_TO_FIELD_NUMBER: _ClassVar[int]
+    ZONE_FIELD_NUMBER: _ClassVar[int]
+    LEADER_ZONES_FIELD_NUMBER: _ClassVar[int]
     cluster_id: str
     node_id: str
     instance: str
@@ -36,7 +38,9 @@ class Hello(_message.Message):
     newest_format: int
     format_version: int
     promised_to: str
-    def __init__(self, cluster_id: _Optional[str] = ..., node_id: _Optional[str] = ..., instance: _Optional[str] = ..., address: _Optional[str] = ..., version: _Optional[str] = ..., fresh: _Optional[bool] = ..., callee: _Optional[str] = ..., configuration_index: _Optional[int] = ..., redis_address: _Optional[str] = ..., dynamo_address: _Optional[str] = ..., oldest_format: _Optional[int] = ..., newest_format: _Optional[int] = ..., format_version: _Optional[int] = ..., promised_to: _Optional[str] = ...) -> None: ...
+    zone: str
+    leader_zones: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, cluster_id: _Optional[str] = ..., node_id: _Optional[str] = ..., instance: _Optional[str] = ..., address: _Optional[str] = ..., version: _Optional[str] = ..., fresh: _Optional[bool] = ..., callee: _Optional[str] = ..., configuration_index: _Optional[int] = ..., redis_address: _Optional[str] = ..., dynamo_address: _Optional[str] = ..., oldest_format: _Optional[int] = ..., newest_format: _Optional[int] = ..., format_version: _Optional[int] = ..., promised_to: _Optional[str] = ..., zone: _Optional[str] = ..., leader_zones: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class Refusal(_message.Message):
     __slots__ = ("code", "reason", "configuration_index")
@@ -69,7 +73,7 @@ class Packet(_message.Message):
     def __init__(self, data_bytes: _Optional[int] = ..., hello: _Optional[_Union[Hello, _Mapping]] = ..., refusal: _Optional[_Union[Refusal, _Mapping]] = ..., messages: _Optional[_Iterable[_Union[Message, _Mapping]]] = ..., data: _Optional[bytes] = ..., nonce: _Optional[bytes] = ..., proof: _Optional[bytes] = ..., secret: _Optional[bytes] = ...) -> None: ...
 
 class Message(_message.Message):
-    __slots__ = ("kind", "term", "log_term", "index", "commit", "reject", "reject_hint", "context", "round", "snapshot", "entry_terms", "entry_kinds", "entry_sizes", "unix_ms")
+    __slots__ = ("kind", "term", "log_term", "index", "commit", "reject", "reject_hint", "context", "round", "snapshot", "entry_terms", "entry_kinds", "entry_sizes", "unix_ms", "standing")
     KIND_FIELD_NUMBER: _ClassVar[int]
     TERM_FIELD_NUMBER: _ClassVar[int]
     LOG_TERM_FIELD_NUMBER: _ClassVar[int]
@@ -84,6 +88,7 @@ class Message(_message.Message):
     ENTRY_KINDS_FIELD_NUMBER: _ClassVar[int]
     ENTRY_SIZES_FIELD_NUMBER: _ClassVar[int]
     UNIX_MS_FIELD_NUMBER: _ClassVar[int]
+    STANDING_FIELD_NUMBER: _ClassVar[int]
     kind: int
     term: int
     log_term: int
@@ -98,7 +103,8 @@ class Message(_message.Message):
     entry_kinds: _containers.RepeatedScalarFieldContainer[int]
     entry_sizes: _containers.RepeatedScalarFieldContainer[int]
     unix_ms: int
-    def __init__(self, kind: _Optional[int] = ..., term: _Optional[int] = ..., log_term: _Optional[int] = ..., index: _Optional[int] = ..., commit: _Optional[int] = ..., reject: _Optional[bool] = ..., reject_hint: _Optional[int] = ..., context: _Optional[bytes] = ..., round: _Optional[int] = ..., snapshot: _Optional[_Union[SnapshotMeta, _Mapping]] = ..., entry_terms: _Optional[_Iterable[int]] = ..., entry_kinds: _Optional[_Iterable[int]] = ..., entry_sizes: _Optional[_Iterable[int]] = ..., unix_ms: _Optional[int] = ...) -> None: ...
+    standing: bytes
+    def __init__(self, kind: _Optional[int] = ..., term: _Optional[int] = ..., log_term: _Optional[int] = ..., index: _Optional[int] = ..., commit: _Optional[int] = ..., reject: _Optional[bool] = ..., reject_hint: _Optional[int] = ..., context: _Optional[bytes] = ..., round: _Optional[int] = ..., snapshot: _Optional[_Union[SnapshotMeta, _Mapping]] = ..., entry_terms: _Optional[_Iterable[int]] = ..., entry_kinds: _Optional[_Iterable[int]] = ..., entry_sizes: _Optional[_Iterable[int]] = ..., unix_ms: _Optional[int] = ..., standing: _Optional[bytes] = ...) -> None: ...
 
 class Member(_message.Message):
     __slots__ = ("id", "address", "instance", "redis_address", "dynamo_address")
@@ -205,16 +211,20 @@ class SnapshotEnd(_message.Message):
     def __init__(self, ok: _Optional[bool] = ..., code: _Optional[str] = ..., reason: _Optional[str] = ..., retry: _Optional[bool] = ...) -> None: ...
 
 class Ping(_message.Message):
-    __slots__ = ("deaf", "missed", "padding", "tick_ms")
+    __slots__ = ("deaf", "missed", "padding", "tick_ms", "sent_us", "echo_us")
     DEAF_FIELD_NUMBER: _ClassVar[int]
     MISSED_FIELD_NUMBER: _ClassVar[int]
     PADDING_FIELD_NUMBER: _ClassVar[int]
     TICK_MS_FIELD_NUMBER: _ClassVar[int]
+    SENT_US_FIELD_NUMBER: _ClassVar[int]
+    ECHO_US_FIELD_NUMBER: _ClassVar[int]
     deaf: bool
     missed: _containers.RepeatedCompositeFieldContainer[Missed]
     padding: bytes
     tick_ms: int
-    def __init__(self, deaf: _Optional[bool] = ..., missed: _Optional[_Iterable[_Union[Missed, _Mapping]]] = ..., padding: _Optional[bytes] = ..., tick_ms: _Optional[int] = ...) -> None: ...
+    sent_us: int
+    echo_us: int
+    def __init__(self, deaf: _Optional[bool] = ..., missed: _Optional[_Iterable[_Union[Missed, _Mapping]]] = ..., padding: _Optional[bytes] = ..., tick_ms: _Optional[int] = ..., sent_us: _Optional[int] = ..., echo_us: _Optional[int] = ...) -> None: ...
 
 class Missed(_message.Message):
     __slots__ = ("node_id", "members")

@@ -28,7 +28,8 @@ class Copies(Operations):
         return await self._bounded("the snapshot", group.snapshots.save(), 60.0 if timeout is None else timeout)
 
     async def defragment(self, *, min_percent: int = 0, dry_run: bool = False) -> Defragmented:
-        return await defragment(self._replica, self._group.flushing, min_percent, dry_run=dry_run)
+        with self._group.standing.occupied():
+            return await defragment(self._replica, self._group.flushing, min_percent, dry_run=dry_run)
 
     async def digest(self, index: int = 0, *, timeout: float | None = None) -> Digest:
         group, replica = self._group, self._replica

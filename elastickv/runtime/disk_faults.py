@@ -27,11 +27,17 @@ _STATE_FACTOR: Final = 6
 
 class DiskFaults:
     def __init__(
-        self, replica: Replica, writer: LogWriter, flushing: Flushing, process_soon: Callable[[], None]
+        self,
+        replica: Replica,
+        writer: LogWriter,
+        flushing: Flushing,
+        successor: Callable[[], str],
+        process_soon: Callable[[], None],
     ) -> None:
         self._replica = replica
         self._writer = writer
         self._flushing = flushing
+        self._successor = successor
         self._process_soon = process_soon
         self._limit = max(replica.settings.request_timeout, replica.settings.election_timeout)
         """A small write to the log that takes longer than this has stalled."""
@@ -76,13 +82,13 @@ class DiskFaults:
         return f"disk stalled: a write to {directory} has not ended within {limit:g} s"
 
     def _yield_leadership(self, now: float) -> None:
-        """Transfer the leadership to the most up-to-date voter.
+        """Transfer the leadership to another voter.
 
-        This node does not know the state of the other disk. If that has the same fault, the new leader transfers the
-        leadership again. So each node waits for a while before it does this once more.
+        If all disks have the same fault, the new leader transfers the leadership again. So each node waits for a while
+        before it does this once more.
         """
         replica = self._replica
-        target = replica.successor()
+        target = self._successor()
         # Without its log this node cannot vote. If the others commit nothing without it, they cannot elect a leader
         # either, and the transfer would only end the reads.
         if not target or (self._log_stalled and replica.node.commit <= replica.node.durable_index):

@@ -44,6 +44,7 @@ from elastickv.runtime.disk_faults import DiskFaults
 from elastickv.runtime.elections import ElectionLog
 from elastickv.runtime.flushing import Flushing
 from elastickv.runtime.healing import Healing
+from elastickv.runtime.lags import Lags
 from elastickv.runtime.leaderless import Leaderless
 from elastickv.runtime.making_room import make_room
 from elastickv.runtime.membership import Membership
@@ -52,8 +53,11 @@ from elastickv.runtime.read_rounds import ReadRounds
 from elastickv.runtime.replica import Replica
 from elastickv.runtime.round_trips import RoundTrips
 from elastickv.runtime.snapshots import Snapshots
+from elastickv.runtime.standing import OwnStanding
 from elastickv.runtime.stragglers import Stragglers
+from elastickv.runtime.succession import Succession
 from elastickv.runtime.waiting import Waiting
+from elastickv.runtime.zones import Zones
 from elastickv.storage.codec import decode_conf_change
 from elastickv.storage.log_writer import LogWriter
 from elastickv.storage.threads import SYSTEM_THREADS, Threads
@@ -61,7 +65,7 @@ from elastickv.transport.base import WRONG_CLUSTER, Hello, PeerTransport, Refusa
 
 _log = logging.getLogger(__name__)
 
-_WITH_OWN_CLOCK: Final = frozenset((Kind.VOTE_REPLY, Kind.PRE_VOTE_REPLY, Kind.HEARTBEAT_REPLY))
+_WITH_OWN_CLOCK: Final = frozenset((Kind.VOTE_REPLY, Kind.PRE_VOTE_REPLY))
 _MEMTABLES: Final = 8
 """When changes of this many times `memtable_bytes` wait for the disk, further writes must wait, too."""
 _CHECK_SECONDS: Final = 0.5
@@ -106,9 +110,14 @@ class Group:
         )
         self.flushing = Flushing(replica, self.executor, self.writer, threads)
         self.snapshots = Snapshots(replica, self.flushing, transport, self.process_ready, self._snapshot_installed)
-        self.disk_faults = DiskFaults(replica, self.writer, self.flushing, self.schedule_processing)
-        self._healing = Healing(replica, self.executor, self.schedule_processing)
-        self.checks: list[Callable[[], None]] = []
+        self.lags = Lags(replica)
+        self.succession = Succession(replica, self.lags, self.schedule_processing)
+        successor = self.succession.successor
+        self.disk_faults = DiskFaults(replica, self.writer, self.flushing, successor, self.schedule_processing)
+        self._healing = Healing(replica, self.executor, successor, self.schedule_processing)
+        self.standing = OwnStanding(replica, transport, self.disk_faults)
+        self.zones = Zones(replica, self.executor)
+        self.checks: list[Callable[[], None]] = [self.standing.update, self.zones.check]
         """Called about twice a second."""
         self.stragglers = Stragglers(replica, self.snapshots)
         self._acknowledged = Acknowledged(replica, self.executor)
@@ -228,11 +237,13 @@ class Group:
         self.snapshots.tick(now)
         self._acknowledged.tick(now)
         self._elections.tick()
+        self.lags.tick(now)
         if now - self._checked_at >= _CHECK_SECONDS:
             self._checked_at = now
             self.executor.check_deadlines()
             self.rounds.expire()
             self.stragglers.check(now)
+            self.succession.check(now, may_transfer=self.executor.serving and not self.standing.tasks)
             if self.executor.serving:
                 replica.clock.follow_majority(replica.peers.voters)
             replica.clock.check()
@@ -290,6 +301,8 @@ class Group:
             if message.kind is not Kind.HEARTBEAT:
                 if message.kind is Kind.HEARTBEAT_REPLY:
                     self._measure(message, now)
+                    if message.standing and message.term == replica.node.term:
+                        self.succession.heard(message.sender, message.standing)
                 replica.clock.note_member_clock(message.sender, message.unix_ms)
             elif message.term >= replica.node.term:
                 replica.clock.follow_leader_clock(message.term, message.unix_ms)
@@ -311,6 +324,7 @@ class Group:
     def unreachable(self, node_id: NodeId) -> None:
         if not self.replica.stopping:
             self.replica.node.report_unreachable(node_id)
+            self.succession.lost(node_id)
 
     def disconnected(self, node_id: NodeId) -> None:
         if not self.replica.stopping:
@@ -422,6 +436,8 @@ class Group:
         if kind is Kind.HEARTBEAT or kind is Kind.READ_INDEX_REPLY:
             if self.executor.serving:  # before that, this leader may not know the cluster time
                 message = replace(message, unix_ms=self.replica.clock.steady_ms())
+        elif kind is Kind.HEARTBEAT_REPLY:
+            message = replace(message, unix_ms=self.replica.clock.machine_ms(), standing=self.standing.encoded)
         elif kind in _WITH_OWN_CLOCK:
             message = replace(message, unix_ms=self.replica.clock.machine_ms())
         self.transport.post(message)
@@ -504,6 +520,7 @@ class Group:
             self.executor.end()
         if known[:2] != former[:2]:
             self.rounds.fail(Fault.NOT_LEADER)  # the former leader may not answer any more
+        self.succession.role_changed()
         self.replica.notify()
 
     @property

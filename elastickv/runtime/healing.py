@@ -22,9 +22,12 @@ _log = logging.getLogger(__name__)
 
 
 class Healing:
-    def __init__(self, replica: Replica, executor: Executor, process_soon: Callable[[], None]) -> None:
+    def __init__(
+        self, replica: Replica, executor: Executor, successor: Callable[[], str], process_soon: Callable[[], None]
+    ) -> None:
         self._replica = replica
         self._executor = executor
+        self._successor = successor
         self._process_soon = process_soon
         self._thread = threading.get_ident()
         self._handed_over_term = 0
@@ -52,7 +55,7 @@ class Healing:
         replica, node = self._replica, self._replica.node
         if not replica.damage or node.role is not Role.LEADER or node.transferring:
             return
-        if self._handed_over_term != node.term and (target := replica.successor()):
+        if self._handed_over_term != node.term and (target := self._successor()):
             reached("a leader hands over because its state is damaged")
             _log.warning("the state is damaged: transferring the leadership", extra={"member": target})
             self._handed_over_term = node.term

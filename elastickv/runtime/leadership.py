@@ -84,11 +84,10 @@ class Leadership(Operations):
                 else:
                     return target
             raise KvError(Fault.CONFLICT, "no candidate can become the leader: " + "; ".join(reasons))
-        progress = replica.node.status().progress
         suitable = [one for one in replica.peers.voters if one != own and not self._unsuitable(one, max_lag)]
         if not suitable:
             raise KvError(Fault.CONFLICT, "no other voter can become the leader")
-        return max(suitable, key=lambda one: (progress[one].match, one))
+        return self._group.succession.best(suitable)
 
     async def _transfer(self, target: str) -> None:
         group, replica = self._group, self._replica
@@ -96,6 +95,7 @@ class Leadership(Operations):
             replica.node.transfer_leadership(target)
         except ValueError as error:
             raise KvError(Fault.BAD_REQUEST, str(error)) from error
+        group.standing.hold()
         group.process_ready()
         changed = asyncio.Event()
         stop = self.watch(changed.set)

@@ -19,7 +19,7 @@ from elastickv.runtime.status import upgrade_of
 from elastickv.storage.codec import encode_conf_change
 
 _CAUGHT_UP_ENTRIES = 64
-"""A learner has caught up when its log lags at most this far behind the leader's."""
+"""A learner has caught up when its log lags at most this far behind the leader's, or only for a moment."""
 
 
 class MemberChanges(Operations):
@@ -86,12 +86,13 @@ class MemberChanges(Operations):
                 raise KvError(Fault.CONFLICT, f"address {address} belongs to member {member.id}")
 
     async def add_voter(self, node_id: str, address: str, previous_index: int, *, timeout: float | None = None) -> int:
-        return await self._bounded(
-            f"adding voter {node_id}",
-            self._add_voter(node_id, address, previous_index),
-            timeout,
-            lambda: self._obstacle(node_id),
-        )
+        with self._group.standing.occupied():
+            return await self._bounded(
+                f"adding voter {node_id}",
+                self._add_voter(node_id, address, previous_index),
+                timeout,
+                lambda: self._obstacle(node_id),
+            )
 
     async def _add_voter(self, node_id: str, address: str, previous_index: int) -> int:
         replica = self._replica
@@ -124,8 +125,9 @@ class MemberChanges(Operations):
         if member is None:
             raise KvError(Fault.CONFLICT, f"{node_id} was removed while it caught up")
         match = replica.node.status().progress[node_id].match
+        near = match >= replica.node.last_index - _CAUGHT_UP_ENTRIES or self._group.lags.is_recent(match)
         # The configuration must contain the instance ID of a voter before it votes.
-        return bool(member.instance) and match >= max(added_at, replica.node.last_index - _CAUGHT_UP_ENTRIES)
+        return bool(member.instance) and match >= added_at and near
 
     def _obstacle(self, node_id: str) -> str:
         """Return why a new member does not catch up; empty when no reason is known."""

@@ -262,19 +262,14 @@ class Replica:
             formats=self.settings.formats,
             format_version=max(self.conf_state.format_version, self.settings.formats.oldest),
             promised_to=self.data_dir.promised_to if self.fresh else "",
+            zone=self.settings.zone,
+            leader_zones=self.settings.leader_zones,
         )
 
     def answers(self, node_id: NodeId) -> bool:
         """Report whether this node has received a message from the member within the last election timeout."""
         heard_at = self.peers.last_message_at.get(node_id, -inf)
         return self.clock.monotonic() - heard_at <= self.settings.election_timeout
-
-    def successor(self) -> NodeId:
-        """On the leader, return the most up-to-date other voter that answers; empty when there is none."""
-        voters = self.peers.voters - {self.settings.node_id, *self.node.lost_peers}
-        progress = self.node.status().progress
-        answering = [one for one in progress if one in voters and self.answers(one)]
-        return max(answering, key=lambda one: (progress[one].match, one), default="")
 
     def applied_mark(self) -> Applied:
         return Applied(

@@ -84,6 +84,15 @@ class GroupSettings:
     """A lease is shorter than `lease_window` by this share, because clocks run at different speeds."""
     minority_delay: float = 0.003
     """Entries that follow each other faster than this go to a majority first (`pacing`)."""
+    zone: str = ""
+    leader_zones: tuple[str, ...] = ()
+    """The zones that should lead, the most preferred first."""
+    stable_timeouts: float = 10.0
+    """For how many election timeouts a voter in a preferred zone must be fit before it gets the leadership."""
+
+    @property
+    def stable_seconds(self) -> float:
+        return self.stable_timeouts * self.election_timeout
 
     @property
     def tick_interval(self) -> float:

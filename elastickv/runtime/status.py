@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from elastickv.observability.status import ClusterStatus, Facts, MemberStatus
+from elastickv.observability.status import ClusterStatus, Facts, Lag, MemberStatus
 from elastickv.raft.types import Role
 from elastickv.runtime.group import Group
 from elastickv.runtime.upgrades import Upgrade, next_upgrade
@@ -96,6 +96,12 @@ def status_of(group: Group, own: Facts) -> ClusterStatus:
             "agreeing_clocks": agreeing,
             "timestamp_lead_ms": replica.view.corrections.lead_ms,
             "cannot_catch_up": dict(stuck),
+            "zone": replica.settings.zone,
+            "leader_zones": list(replica.settings.leader_zones),
+            "member_zones": group.zones.recorded,
+            "leader_zone_obstacle": group.succession.obstacle,
+            "successor": group.succession.successor() if is_leader else "",
+            "member_lags": {one: _lag(group, one, progress.match) for one, progress in status.progress.items()},
             "strangers": replica.peers.strangers.recent(now),
             "disk_free_bytes": free,
             "disk_bytes": total,
@@ -103,6 +109,12 @@ def status_of(group: Group, own: Facts) -> ClusterStatus:
             "reclaimable_bytes": group.flushing.reclaimable_bytes,
         },
     )
+
+
+def _lag(group: Group, member: str, match: int) -> Lag:
+    node = group.replica.node
+    index = match or node.acknowledged.get(member, 0)  # it may not have answered this leader yet
+    return {"entries": max(node.commit - index, 0), "seconds": round(group.lags.seconds(index), 3)}
 
 
 def _problem(group: Group) -> str:

@@ -36,15 +36,18 @@ def _doctor(call: Call[DoctorSettings]) -> int:
     from elastickv.admin.notices import notice_lines
     from elastickv.admin.playbooks import read_playbooks
     from elastickv.admin.soundness import soundness, soundness_lines
+    from elastickv.admin.zones import zone_lines
 
     settings, secret = call.settings, call.use_credentials()
     reports = ask_members(settings.address_texts, settings.timeout)
     figures, errors = ask_load(reports, settings.timeout, secret)
     found = examine(reports, figures, time.time(), read_playbooks(settings.secret_dir))
-    lines = [summary(reports)["message"], *soundness_lines(reports, time.time()), *notice_lines(found)]
+    facts = summary(reports)
+    lines = [facts["message"], *zone_lines(facts), *soundness_lines(reports, time.time()), *notice_lines(found)]
     lines += [f"the machine of {node_id} was not examined: {error}" for node_id, error in errors.items()]
     text = "\n".join(lines if found or errors else [*lines, "Nothing needs attention."])
-    call.result({"notices": list(map(dataclasses.asdict, found)), "not_examined": errors, **soundness(reports)}, text)
+    result = {"notices": list(map(dataclasses.asdict, found)), "not_examined": errors, "zones": facts["zones"]}
+    call.result(result | soundness(reports), text)
     return FAILED if any(each.level == PROBLEM for each in found) else OK
 
 

@@ -15,7 +15,11 @@ class LeaderSettings(ChangeSettings):
 
     to: str = flag("to", NODE_ID, "", "transfer the leadership to this node")
     away_from: str = flag(
-        "from", NODE_ID, "", "if this node is the leader, transfer the leadership to the most up-to-date voter"
+        "from",
+        NODE_ID,
+        "",
+        "if this node is the leader, transfer the leadership to a voter that has caught up: in the most preferred "
+        "zone, and there the nearest to a majority",
     )
     max_lag: int = flag(
         "maxLag", integer(least=0, most=10**9), "1000", "how many log entries the new leader may lag behind"
@@ -27,6 +31,8 @@ USAGE = """\
 Usage: elastickv leader [flags]                      show the leader
        elastickv leader --to ID [flags]              transfer the leadership to a node
        elastickv leader --from ID [flags]            transfer the leadership away from a node, before you stop it
+
+With --leaderZones, the leadership returns to a preferred zone after a minute, or after a restart of the former leader.
 
 """
 

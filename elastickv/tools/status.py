@@ -28,6 +28,7 @@ class StatusSettings(ProtectedSettings):
         "",
         "the expected nodes, which are queried instead of --address; each difference to the voters is a problem",
     )
+    learners: tuple[str, ...] = flag("learners", NODE_IDS, "", "those of --nodes that are expected to be learners")
     absent: tuple[str, ...] = flag(
         "absent", NODE_IDS, "", "nodes that are not checked, because they are dead or were stopped on purpose"
     )
@@ -73,10 +74,13 @@ def _status(call: Call[StatusSettings]) -> int:
     from elastickv.admin.notices import age_text, archived_until, notice_lines, notices
     from elastickv.admin.playbooks import read_playbooks
     from elastickv.admin.soundness import soundness, soundness_lines
+    from elastickv.admin.zones import zone_lines
 
     settings, show = call.settings, call.show
     if "address" in call.given and settings.nodes:
         raise UsageError("--address and --nodes cannot be used together: the expected nodes are queried")
+    if unknown := sorted(set(settings.learners) - {member.id for member in settings.nodes}):
+        raise UsageError(f"--learners names {', '.join(unknown)}, but --nodes does not")
     if "wait" not in call.given:
         call.warn_unused("without --wait", "stable")
     secret = call.use_credentials()
@@ -89,11 +93,16 @@ def _status(call: Call[StatusSettings]) -> int:
 
     if settings.wait:
         reports, wrong = wait_until_healthy(
-            look, expected, absent=settings.absent, wait=settings.wait, stable=settings.stable
+            look,
+            expected,
+            absent=settings.absent,
+            learners=settings.learners,
+            wait=settings.wait,
+            stable=settings.stable,
         )
     else:
         reports = look()
-        wrong = problems(reports, expected, absent=settings.absent)
+        wrong = problems(reports, expected, absent=settings.absent, learners=settings.learners)
     compared = ""
     facts = summary(reports) | {
         "problems": wrong,
@@ -131,7 +140,7 @@ def _status(call: Call[StatusSettings]) -> int:
         others = [each for each in found if each.text != facts["upgrade"]]
         until = archived_until(reports)
         archive = f"archive: restorable until {age_text(time.time() - until)} ago" if until else ""
-        lines = [*table(facts), formats, cluster, *soundness_lines(reports, time.time())]
+        lines = [*table(facts), *zone_lines(facts), formats, cluster, *soundness_lines(reports, time.time())]
         lines += [archive, _reclaimable(reports), compared, *notice_lines(others)]
         show("\n".join(filter(None, lines)))
     return FAILED if wrong else OK

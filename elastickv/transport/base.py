@@ -43,6 +43,8 @@ class Hello:
     """The format version of the cluster, in the newest configuration that the node has applied."""
     promised_to: NodeId = ""
     """Only of a fresh node: who has its promise for creating the cluster (`runtime.bootstrap`)."""
+    zone: str = ""
+    leader_zones: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -180,6 +182,10 @@ class PeerTransport(Protocol):
 
     def connected(self, node_id: NodeId) -> bool:
         """Report whether there is a stream with the node that is not silent."""
+        ...
+
+    def round_trip(self, node_id: NodeId) -> float:
+        """Return the seconds that were last measured on the links with the node; infinite if there were none."""
         ...
 
     async def probe(self, address: str, timeout: float, founder: Hello | None = None) -> Hello | None:

@@ -14,6 +14,7 @@ from typing import Final
 
 from elastickv.pb.peer_pb2 import Ping
 from elastickv.transport.base import Hello
+from elastickv.transport.echo import Echo
 from elastickv.transport.packets import PacketStream
 
 FORMAT_VERSION: Final = 3
@@ -46,6 +47,7 @@ class Link:
         self.ping = Ping()
         """The last one that has arrived."""
         self.on_recovered: Callable[[], None] = _nothing
+        self.echo: Echo | None = None
         self._pinged = False
         self._tick_seconds = tick_seconds
         self._on_packet: Callable[[bytes], None] | None = None
@@ -79,6 +81,8 @@ class Link:
         is_ping = packet[:1] == _PING
         if is_ping:
             self.ping, self._pinged = Ping.FromString(packet[1:]), True
+            if self.echo is not None:
+                self.echo.received(self.ping)
         if self.quiet_ticks or self.unheard_ticks:
             was_silent = self.silent
             self.quiet_ticks = 0
@@ -101,7 +105,8 @@ class Link:
             self.unheard_ticks -= 1  # the ping that takes it back may wait behind a large packet
         stream.heard = self._pinged = False
         if stream.is_writable:  # otherwise bytes are on their way
-            stream.send(_PING + ping + (_DEAF if self.quiet_ticks >= LATE_TICKS else b""))
+            times = b"" if self.echo is None else self.echo.ping()
+            stream.send(_PING + ping + times + (_DEAF if self.quiet_ticks >= LATE_TICKS else b""))
 
 
 def _nothing() -> None:

@@ -11,8 +11,10 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Mapping
+from collections import deque
+from collections.abc import Callable, Collection, Mapping
 from functools import partial
+from math import inf
 from random import Random
 from typing import Final, Protocol
 
@@ -23,6 +25,7 @@ from elastickv.process.tasks import cancel
 from elastickv.raft.types import Member, NodeId
 from elastickv.transport.base import Hello, Inbox
 from elastickv.transport.dialing import CHANNELS, MESSAGES, Backoff, Dialer, Unreachable, explain, try_large_packets
+from elastickv.transport.echo import SAMPLES, Echo
 from elastickv.transport.link import FORMAT_VERSION, TICKS, Link
 from elastickv.transport.packets import STREAM_ERRORS, PacketStream
 from elastickv.transport.settings import TransportSettings
@@ -60,6 +63,7 @@ class _Pair:
         self.pausing = False
         self.failure: Unreachable | None = None
         """Why the last attempt has failed."""
+        self.round_trips: deque[float] = deque(maxlen=SAMPLES)
 
     @property
     def works(self) -> bool:
@@ -206,6 +210,8 @@ class Links:
     def _add(self, pair: _Pair, stream: PacketStream, peer: Hello, *, opened_by_us: bool) -> None:
         link = Link(stream, peer, opened_by_us, 0.0 if self.is_older(peer.node_id) else self._tick_seconds)
         link.on_recovered = partial(self._review, pair)
+        if pair.purpose == MESSAGES:
+            link.echo = Echo(self._loop.time, pair.round_trips)
         replaced = [older for older in pair.links if older.opened_by_us == opened_by_us]
         pair.links.append(link)
         stream.closed.add_done_callback(lambda _: self._close(pair, link))
@@ -310,6 +316,9 @@ class Links:
     def hears(self, node_id: NodeId) -> bool:
         return self.works(node_id, MESSAGES if self.is_older(node_id) else CHANNELS)
 
+    def round_trip(self, node_id: NodeId) -> float:
+        return min(self._pairs_with(node_id)[MESSAGES].round_trips, default=inf)
+
     def faults(self) -> list[LinkFault]:
         found = []
         for node_id in self._members:
@@ -325,7 +334,7 @@ class Links:
             return Unreachable(Cause.NO_ANSWER, f"no answer from {self._members[node_id].address}")
         return failure
 
-    def missed_members(self, leader: NodeId) -> list[NodeId]:
+    def missed_members(self, leader: NodeId, learners: Collection[NodeId]) -> list[NodeId]:
         own_id, missed = self._own.node_id, self._reported_by(leader)
         own = missed.get(own_id, [])
         return [
@@ -333,5 +342,5 @@ class Links:
             for other in own
             if own_id in missed.get(other, ())
             and not self.hears(other)
-            and (len(own), own_id) > (len(missed[other]), other)
+            and (own_id in learners, len(own), own_id) > (other in learners, len(missed[other]), other)
         ]

@@ -17,9 +17,10 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Collection, Mapping
 from dataclasses import dataclass
 from functools import partial
+from math import inf
 from pathlib import Path
 from random import Random
 
@@ -157,8 +158,8 @@ class TcpTransport:
     def faults(self) -> list[LinkFault]:
         return self._running.links.faults() if self._running is not None else []
 
-    def missed_members(self, leader: str) -> list[str]:
-        return self._running.links.missed_members(leader) if self._running is not None else []
+    def missed_members(self, leader: str, learners: Collection[str] = ()) -> list[str]:
+        return self._running.links.missed_members(leader, learners) if self._running is not None else []
 
     def watch(self, changed: Callable[[], None]) -> None:
         self._watchers.append(changed)
@@ -231,6 +232,9 @@ class TcpTransport:
 
     def connected(self, node_id: NodeId) -> bool:
         return self._running is not None and self._running.links.works(node_id, MESSAGES)
+
+    def round_trip(self, node_id: NodeId) -> float:
+        return self._running.links.round_trip(node_id) if self._running is not None else inf
 
     @property
     def dropped(self) -> int:

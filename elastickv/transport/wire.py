@@ -180,6 +180,7 @@ def read_messages(packet: bytes, sender: NodeId, to: NodeId) -> list[Message] | 
                 message.context,
                 message.round,
                 message.unix_ms,
+                message.standing if kind is Kind.HEARTBEAT_REPLY else b"",
             )
         )
     if position != len(packet):
@@ -207,6 +208,7 @@ def _message_to_pb(message: Message, target: peer_pb2.Message, pieces: list[byte
         target.context = message.context
     if message.unix_ms:
         target.unix_ms = message.unix_ms
+        target.standing = message.standing  # only messages with a time have one
     if message.snapshot is not None:
         _snapshot_meta_to_pb(message.snapshot, target.snapshot)
     entries = message.entries
@@ -317,6 +319,8 @@ def hello_to_pb(hello: Hello, callee: NodeId = "") -> peer_pb2.Hello:
         newest_format=hello.formats.newest,
         format_version=hello.format_version,
         promised_to=hello.promised_to,
+        zone=hello.zone,
+        leader_zones=hello.leader_zones,
     )
 
 
@@ -336,6 +340,8 @@ def hello_from_pb(hello: peer_pb2.Hello) -> Hello:
         FormatRange(hello.oldest_format or 1, hello.newest_format or 1),
         hello.format_version or 1,
         hello.promised_to,
+        hello.zone,
+        tuple(hello.leader_zones),
     )
 
 

@@ -44,6 +44,7 @@ from elastickv.raft.types import (
 )
 from elastickv.relay import frames
 from elastickv.runtime import comparisons, copies, making_room
+from elastickv.runtime.standing import Standing
 from elastickv.storage import backup_file, checksums, codec, data_dir, log_segment, snapshot_file
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.engine import Applied
@@ -155,6 +156,18 @@ def _damage_records(applied: bytes) -> Iterator[tuple[str, Encoded]]:
     yield f"record {comparisons.BEGIN_KEY!r}", Encoded(u64(1000), read_u64, 1000)
 
 
+def _zone_records() -> Iterator[tuple[str, Encoded]]:
+    hello = Hello(
+        "c", "n1", "i", "host:1", "0.3.0", False, formats=FormatRange(1, 3), zone="a", leader_zones=("a", "b")
+    )
+    yield "hello with zones", Encoded(wire.write_probe_answer(hello), wire.read_probe_answer, hello)
+    standing = Standing(fit=True, holds=False, majority_seconds=0.25)
+    yield "standing", Encoded(standing.encode(), Standing.decode, standing)
+    reply = Message(Kind.HEARTBEAT_REPLY, "n2", "n1", 3, unix_ms=9, standing=standing.encode())
+    packet = wire.write_messages([reply])
+    yield "reply with a standing", Encoded(packet, lambda data: wire.read_messages(data, "n1", "n2"), [reply])
+
+
 def _records(version: int) -> Iterator[tuple[str, Encoded]]:
     member = Member("n1", "host:1", "instance", "host:2", "host:3")
     state = ConfState(("n1",), ("n2",), ("n3",), ("n4",), True, (member,), version)
@@ -181,6 +194,7 @@ def _records(version: int) -> Iterator[tuple[str, Encoded]]:
     yield "applied mark", Encoded(codec.encode_applied(applied), codec.decode_applied, applied)
     if version >= checksums.FORMAT_VERSION:
         yield from _damage_records(codec.encode_applied(applied))
+        yield from _zone_records()
     part = snapshot_file.SnapshotPart("data.mdb", 4096, "c0ffee")
     snapshot = snapshot_file.Snapshot(Path("/s"), meta, 5, "cluster", (part,))
     yield (

@@ -229,6 +229,7 @@ async def test_of_followers_that_miss_each_other_only_the_worst_gives_way(world)
     await until(lambda: len(links_of(nodes[0])) == 12 and [len(faults(node)) for node in nodes] == [0, 2, 1, 1])
     await tick(*nodes, times=2)
     assert [node.transport.missed_members("n1") for node in nodes[1:]] == [["n3", "n4"], [], []]
+    assert [node.transport.missed_members("n1", ["n3", "n4"]) for node in nodes[1:]] == [[], ["n2"], ["n2"]]
 
 
 async def test_the_last_answer_of_dns_is_kept(world, monkeypatch):

@@ -45,6 +45,7 @@ class Peers:
         self._members: dict[str, str] = {}
         """The Redis addresses of the other members, by ID."""
         self._voters: list[str] = []
+        self._learners: list[str] = []
         self._term = 0
         self._leader_id = ""
         self._timer: asyncio.TimerHandle | None = None
@@ -81,6 +82,7 @@ class Peers:
         self._members = {member.id: state.redis_address(member) for member in status.members}
         self._members.pop(self._id, "")
         self._voters = [member.id for member in status.members if member.voter]
+        self._learners = [member.id for member in status.members if not member.voter]
         self._term = status.term
         self._review()
 
@@ -182,7 +184,7 @@ class Peers:
     def _missed(self, leader: Leader | None) -> list[str]:
         if leader is None:
             return ["this node has no leader"]
-        members = [] if self._state.store.serving else self._network.missed_members(leader.id)
+        members = [] if self._state.store.serving else self._network.missed_members(leader.id, self._learners)
         return self._broken(leader) + [f"{self._id} and {node} cannot reach each other" for node in members]
 
     # subscribers

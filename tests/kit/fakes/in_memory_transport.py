@@ -299,6 +299,10 @@ class InMemoryTransport:
             self.network.close_link(link, informed=(link.other(self),))
         self.network.forget(self)
 
+    def round_trip(self, node_id: NodeId) -> float:
+        """All nodes are equally far from each other."""
+        return 0.0
+
     def connected(self, node_id: NodeId) -> bool:
         return self._link_to(node_id) is not None
 

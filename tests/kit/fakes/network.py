@@ -56,7 +56,7 @@ class FakeNetwork:
     def faults(self):
         return self.link_faults
 
-    def missed_members(self, leader):
+    def missed_members(self, leader, learners=()):
         return self.missed
 
     def connect(self, other):

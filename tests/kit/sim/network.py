@@ -170,7 +170,7 @@ class SimTransport(InMemoryTransport):
     def faults(self) -> list[object]:
         return []
 
-    def missed_members(self, leader: NodeId) -> list[NodeId]:
+    def missed_members(self, leader: NodeId, learners: object = ()) -> list[NodeId]:
         return []
 
     async def start(self, inbox: Inbox) -> None:

@@ -1,0 +1,160 @@
+"""Chooses the next leader, and returns the leadership to the preferred zones (docs/decisions/0120-zones.md).
+
+Elections know nothing of zones. Afterwards, the leader transfers the leadership to a voter in a better zone, when that
+has been fit for a while. It does so only if both have the same `--leaderZones`. So each such transfer leads further up
+in one list, and nodes that disagree cannot pass the leadership around.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections import Counter
+from collections.abc import Callable, Collection, Sequence
+from math import inf
+from typing import Final
+
+from elastickv.marks import reached
+from elastickv.raft.types import NodeId, Role
+from elastickv.runtime.lags import Lags
+from elastickv.runtime.replica import Replica
+from elastickv.runtime.standing import Standing
+
+_log = logging.getLogger(__name__)
+
+_SHORT: Final = 30
+"""A leadership that ends within this many times `GroupSettings.stable_seconds` is a setback."""
+_MOST_DOUBLINGS: Final = 6
+_NEAR_FACTOR: Final = 1.25
+_NEAR_SECONDS: Final = 0.002
+"""Round trips that differ by less are equally good."""
+
+
+def rank(zone: str, leader_zones: Sequence[str]) -> int:
+    """Return 0 for the most preferred zone. All that are not listed have the same rank."""
+    return leader_zones.index(zone) if zone in leader_zones else len(leader_zones)
+
+
+class Succession:
+    def __init__(self, replica: Replica, lags: Lags, process_soon: Callable[[], None]) -> None:
+        self._replica = replica
+        self._lags = lags
+        self._process_soon = process_soon
+        self.obstacle = ""
+        """Why this leader does not transfer the leadership to a voter in a better zone; empty if there is none."""
+        self._standings: dict[NodeId, Standing] = {}
+        """Those of this term. Earlier releases send none."""
+        self._fit_since: dict[NodeId, float] = {}
+        self._configuration = 0
+        self._setbacks: Counter[NodeId] = Counter()
+        """How often in a row each member has not got the leadership, or soon lost it. All nodes count, because any of
+        them may be the next leader."""
+        self._leader, self._leader_since = "", 0.0
+        self._target = ""
+        """Of the transfer whose result is not known yet."""
+
+    # what the members say
+
+    def heard(self, member: NodeId, encoded: bytes) -> None:
+        standing = self._standings[member] = Standing.decode(encoded)
+        if not standing.fit:
+            self._fit_since.pop(member, None)
+
+    def lost(self, member: NodeId) -> None:
+        """Note that a connection with the member has broken. It may have been restarted."""
+        self._standings.pop(member, None)
+        self._fit_since.pop(member, None)
+
+    def role_changed(self) -> None:
+        self._standings.clear()
+        self._fit_since.clear()
+        self.obstacle = ""
+        leader, now = self._replica.node.leader, self._replica.clock.monotonic()
+        if leader and leader != self._leader:
+            short = now - self._leader_since < _SHORT * self._replica.settings.stable_seconds
+            self._setbacks[self._leader] = self._setbacks[self._leader] + 1 if short else 0
+            self._leader, self._leader_since = leader, now
+
+    # choosing
+
+    def successor(self) -> NodeId:
+        """On the leader, return the best of the other voters that answer; empty when there is none."""
+        replica = self._replica
+        voters = replica.peers.voters - {replica.settings.node_id, *replica.node.lost_peers}
+        return self.best([one for one in voters if replica.answers(one)])
+
+    def best(self, voters: Collection[NodeId]) -> NodeId:
+        """Choose one that has caught up and is fit: in the best zone, and there the nearest to a majority."""
+        progress, standings = self._replica.node.status().progress, self._standings
+        left = [one for one in voters if one in progress]
+        if recent := [one for one in left if self._lags.is_recent(progress[one].match)]:
+            left = [one for one in recent if one not in standings or standings[one].fit] or recent
+            best = min(map(self._rank, left))
+            left = [one for one in left if self._rank(one) == best]
+            seconds = {one: standings[one].majority_seconds for one in left if one in standings}
+            near = min(seconds.values(), default=inf) * _NEAR_FACTOR + _NEAR_SECONDS
+            left = [one for one in left if seconds.get(one, 0.0) <= near]
+        return max(left, key=lambda one: (progress[one].match, one), default="")
+
+    def _rank(self, member: NodeId) -> int:
+        hello = self._replica.peers.identities.get(member)
+        return rank(hello.zone if hello is not None else "", self._replica.settings.leader_zones)
+
+    # returning to the preferred zones
+
+    def check(self, now: float, *, may_transfer: bool) -> None:
+        """Called about twice a second."""
+        replica, node, settings = self._replica, self._replica.node, self._replica.settings
+        if self._target and node.leader and not node.transferring:
+            self._note_result()
+        own = rank(settings.zone, settings.leader_zones)
+        if not own or node.role is not Role.LEADER:
+            return
+        status = node.status()
+        if status.pending_config or status.conf_state.voters_outgoing or replica.conf_index != self._configuration:
+            # Further changes of the members are likely, and a transfer would make them fail.
+            self._configuration = replica.conf_index
+            self._fit_since.clear()
+        better = sorted(one for one in replica.peers.voters - {settings.node_id} if self._rank(one) < own)
+        obstacles = {one: self._obstacle(one, status.progress[one].match, now) for one in better}
+        self.obstacle = "; ".join(f"{one} {obstacle}" for one, obstacle in obstacles.items() if obstacle)
+        target = self.best([one for one in better if not obstacles[one]])
+        if not target or not may_transfer or node.transferring:
+            return
+        if any(standing.holds and replica.answers(one) for one, standing in self._standings.items()):
+            reached("the leadership stays where an operator has put it")
+            self.obstacle = "the leadership was transferred on request a moment ago"
+            return
+        reached("the leadership returns to a preferred zone")
+        zone = replica.peers.identities[target].zone
+        _log.info("transferring the leadership to the preferred zone %s", zone, extra={"member": target})
+        self._target = target
+        node.transfer_leadership(target)
+        self._process_soon()
+
+    def _note_result(self) -> None:
+        target, self._target = self._target, ""
+        if self._replica.node.leader != target:
+            reached("the leadership fails to return to a preferred zone")
+            _log.warning("%s in a preferred zone did not become the leader", target)
+            self._setbacks[target] += 1
+            self._fit_since.pop(target, None)
+
+    def _obstacle(self, voter: NodeId, match: int, now: float) -> str:
+        """Return why the leadership does not go to this voter now, and note since when it is fit."""
+        replica, standing = self._replica, self._standings.get(voter)
+        since = self._fit_since.pop(voter, now)
+        if not replica.answers(voter) or voter in replica.node.lost_peers:
+            return "does not answer"
+        if replica.peers.identities[voter].leader_zones != replica.settings.leader_zones:
+            reached("the leadership stays because nodes prefer different zones")
+            return "has other --leaderZones"
+        if standing is None or not standing.fit:
+            return "is not ready to lead"
+        self._fit_since[voter] = since
+        doublings = min(max(self._setbacks[voter] - 1, 0), _MOST_DOUBLINGS)
+        wait = replica.settings.stable_seconds * (1 << doublings)
+        if now - since < wait:
+            if doublings:
+                reached("a node that has often lost the leadership waits longer for it")
+            return f"has been fit for {now - since:.0f} s, and gets the leadership after {wait:g} s"
+        return "" if self._lags.is_recent(match) else "has not caught up"

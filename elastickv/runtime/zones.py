@@ -1,0 +1,50 @@
+"""Replicates the zones of the members, so that those of members that are down stay known.
+
+Each node announces its `--zone` and `--leaderZones` when it connects, and the leader writes them to the state. A
+cluster without zones has no such record, and earlier releases ignore it.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+import orjson
+
+from elastickv.kv.executor import Executor
+from elastickv.kv.keyspace import META
+from elastickv.observability.status import Place
+from elastickv.raft.types import NodeId
+from elastickv.runtime.replica import Replica
+
+KEY: Final = META + b"zones"
+"""The key of a JSON object: a `Place` by node ID."""
+
+
+class Zones:
+    def __init__(self, replica: Replica, executor: Executor) -> None:
+        self._replica = replica
+        self._executor = executor
+        self.recorded: dict[NodeId, Place] = {}
+        replica.machine.observe(KEY, self._use)
+
+    def _use(self, record: bytes | None) -> None:
+        self.recorded = orjson.loads(record or b"{}")
+
+    def check(self) -> None:
+        """On the leader, record what has changed."""
+        replica, executor = self._replica, self._executor
+        if not executor.serving or executor.refusal is not None or replica.damage:
+            return
+        # What a silent member has once told this node may be older than the record.
+        heard = {node_id: hello for node_id, hello in replica.peers.identities.items() if replica.answers(node_id)}
+        heard[replica.settings.node_id] = replica.hello()
+        places: dict[NodeId, Place] = {}
+        for node_id in replica.peers.members:
+            hello = heard.get(node_id)
+            if hello is None and node_id in self.recorded:
+                places[node_id] = self.recorded[node_id]
+            elif hello is not None and (hello.zone or hello.leader_zones):
+                places[node_id] = {"zone": hello.zone, "leader_zones": list(hello.leader_zones)}
+        if places != self.recorded:
+            replica.view.put(KEY, orjson.dumps(places))
+            executor.settle()
