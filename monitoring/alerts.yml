@@ -91,11 +91,23 @@ groups:
             and on (instance, member_id) elastickv_raft_member_stuck == 1
           )
           and on (instance, member_id) elastickv_raft_member_last_contact_seconds >= 0 < 10
+          unless on (instance, member_id) elastickv_raft_member_present{suffrage="learner"}
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.member_id }} is {{ $value }} log entries behind"
           runbook: docs/runbooks.md#elastickvfollowerlags
+
+      # Also for one that does not answer: a recovery from it would lose the writes of this time.
+      - alert: ElastickvLearnerLags
+        expr: >-
+          elastickv_raft_member_lag_seconds > 30
+          and on (instance, member_id) elastickv_raft_member_present{suffrage="learner"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The learner {{ $labels.member_id }} is {{ $value | humanizeDuration }} behind"
+          runbook: docs/runbooks.md#elastickvlearnerlags
 
       - alert: ElastickvComparisonOverdue
         expr: max by (cluster) (elastickv_storage_comparison_overdue) == 1
@@ -163,8 +175,11 @@ groups:
           summary: "{{ $labels.node_id }} needs {{ $value | humanizeDuration }} to write to its log (99th percentile)"
           runbook: docs/runbooks.md#elastickvslowlogsync
 
+      # No write waits for a learner, so it may be far away.
       - alert: ElastickvSlowNetwork
-        expr: histogram_quantile(0.99, rate(elastickv_raft_member_round_trip_seconds_bucket[5m])) > 0.15
+        expr: >-
+          histogram_quantile(0.99, rate(elastickv_raft_member_round_trip_seconds_bucket[5m])) > 0.15
+          unless on (instance, member_id) elastickv_raft_member_present{suffrage="learner"}
         for: 10m
         labels: {severity: warning}
         annotations:

@@ -300,3 +300,21 @@ tests:
         exp_samples:
           - {labels: '{alertname="ElastickvQuorumAtRisk"}', value: 1}
           - {labels: '{alertname="ElastickvFollowerLags", member_id="n3"}', value: 1}
+
+  - name: A learner may be far away, but not long behind
+    interval: 1m
+    input_series:
+      - {series: 'elastickv_raft_commit_index{instance="a"}', values: 10000x20}
+      - {series: 'elastickv_raft_member_present{instance="a", member_id="n4", suffrage="learner"}', values: 1x20}
+      - {series: 'elastickv_raft_member_last_contact_seconds{instance="a", member_id="n4"}', values: 0.1x20}
+      - {series: 'elastickv_raft_member_match_index{instance="a", member_id="n4"}', values: 1000x20}
+      - {series: 'elastickv_raft_member_lag_seconds{instance="a", member_id="n4"}', values: 2x20}
+      - {series: 'elastickv_raft_member_round_trip_seconds_bucket{instance="a", member_id="n4", le="0.25"}', values: 0x20}
+      - {series: 'elastickv_raft_member_round_trip_seconds_bucket{instance="a", member_id="n4", le="+Inf"}', values: 0+600x20}
+      - {series: 'elastickv_raft_member_present{instance="a", member_id="n5", suffrage="learner"}', values: 1x20}
+      - {series: 'elastickv_raft_member_lag_seconds{instance="a", member_id="n5"}', values: 0+60x20}
+    promql_expr_test:
+      - expr: count by (alertname, member_id) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="ElastickvLearnerLags", member_id="n5"}', value: 1}

@@ -338,6 +338,27 @@ def test_flag_over_environment_over_file_over_default(tmp_path: Path) -> None:
     assert found.node.config == file
 
 
+@pytest.mark.parametrize("text", ["a,eu-1.b", " a, eu-1.b, ", "a eu-1.b", "['a', 'eu-1.b']", '"a,eu-1.b"'])
+def test_zones_as_people_type_them(text: str) -> None:
+    found = settings("--zone", " a ", "--leaderZones", text)
+    assert (found.raft.zone, found.raft.leader_zones, found.warnings) == ("a", ("a", "eu-1.b"), ())
+
+
+@pytest.mark.parametrize(
+    ("flag", "reason"),
+    [("--zone=a,b", "a zone has 1"), ("--leaderZones=a=b", "a zone has 1"), ("--leaderZones=a,a", "twice")],
+)
+def test_wrong_zones(flag: str, reason: str) -> None:
+    with pytest.raises(UsageError, match=reason):
+        settings(flag)
+
+
+def test_the_zone_is_the_default_of_the_availability_zone() -> None:
+    assert settings(ELASTICKV_ZONE=" a").redis.availability_zone == "a"
+    assert settings("--zone=a", ELASTICKV_REDIS_AVAILABILITY_ZONE="b").redis.availability_zone == "b"
+    assert "--zone is not" in settings("--leaderZones=a").warnings[0]
+
+
 def test_an_empty_variable_is_not_set() -> None:
     assert settings(ELASTICKV_RAFT_ID="", ELASTICKV_RAFT_BOOTSTRAP="") == settings()
 

@@ -69,6 +69,8 @@ class Succession:
         self._fit_since.clear()
         self.obstacle = ""
         leader, now = self._replica.node.leader, self._replica.clock.monotonic()
+        if leader == self._target:
+            self._target = ""
         if leader and leader != self._leader:
             short = now - self._leader_since < _SHORT * self._replica.settings.stable_seconds
             self._setbacks[self._leader] = self._setbacks[self._leader] + 1 if short else 0
@@ -104,8 +106,8 @@ class Succession:
     def check(self, now: float, *, may_transfer: bool) -> None:
         """Called about twice a second."""
         replica, node, settings = self._replica, self._replica.node, self._replica.settings
-        if self._target and node.leader and not node.transferring:
-            self._note_result()
+        if self._target and node.leader not in ("", self._target) and not node.transferring:
+            self._note_failure()
         own = rank(settings.zone, settings.leader_zones)
         if not own or node.role is not Role.LEADER:
             return
@@ -131,13 +133,12 @@ class Succession:
         node.transfer_leadership(target)
         self._process_soon()
 
-    def _note_result(self) -> None:
+    def _note_failure(self) -> None:
         target, self._target = self._target, ""
-        if self._replica.node.leader != target:
-            reached("the leadership fails to return to a preferred zone")
-            _log.warning("%s in a preferred zone did not become the leader", target)
-            self._setbacks[target] += 1
-            self._fit_since.pop(target, None)
+        reached("the leadership fails to return to a preferred zone")
+        _log.warning("%s in a preferred zone did not become the leader", target)
+        self._setbacks[target] += 1
+        self._fit_since.pop(target, None)
 
     def _obstacle(self, voter: NodeId, match: int, now: float) -> str:
         """Return why the leadership does not go to this voter now, and note since when it is fit."""

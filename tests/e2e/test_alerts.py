@@ -158,6 +158,21 @@ def hanging_disk(world: World) -> Iterator[None]:
 
 
 @contextmanager
+def suspended_learner(world: World) -> Iterator[None]:
+    def member(verb: str) -> None:
+        command = [sys.executable, "-m", "elastickv", "member", verb, node.id, "--address", leader.address]
+        subprocess.run([*command, "--raftDataDir", str(leader.data_dir)], check=True, capture_output=True)
+
+    leader, node = world.cluster.wait_for_leader(), world.cluster.followers()[0]
+    member("demote")
+    node.pause()
+    with requests(leader, "SET", "key", "value"):
+        yield
+    node.resume()
+    member("promote")
+
+
+@contextmanager
 def broken_disk(world: World) -> Iterator[None]:
     node = world.cluster.followers()[0]
     with faulty_follower(world, FAULTS=str(world.directory)):
@@ -331,6 +346,7 @@ Fault = Callable[[World], AbstractContextManager[None]]
         (follower_without_tls, ["LinkFault"]),
         (slow_disk_and_wrong_clock, ["SlowLogSync", "ClockWrong"]),
         (hanging_disk, ["FollowerLags"]),
+        (suspended_learner, ["LearnerLags"]),
         (broken_disk, ["DiskBroken"]),
         (other_data_and_no_third_voter, ["DataDiffer", "ComparisonOverdue"]),
         (damage_without_a_leader, ["StateDamaged"]),

@@ -57,7 +57,8 @@ def running(configuration: Path, address: str) -> Iterator[Prometheus]:
 def shorten(rules: Path) -> None:
     """Let alerts fire at once, and let them look at seconds instead of minutes. monitoring/alerts_test.yml tests the
     real times."""
-    loaded = yaml.safe_load(re.sub(r"\[(\d+)m\]", r"[\1s]", rules.read_text(encoding="utf-8")))
+    text = rules.read_text(encoding="utf-8").replace("_lag_seconds > 30", "_lag_seconds > 2")
+    loaded = yaml.safe_load(re.sub(r"\[(\d+)m\]", r"[\1s]", text))
     for group in loaded["groups"]:
         for rule in group["rules"]:
             rule.pop("for", None)

@@ -15,6 +15,7 @@ export function view(app) {
     ${attention(state)}
     ${tiles(state)}
     ${members(app)}
+    ${zones(state)}
     ${repairs(state)}
     ${state.user.may.info ? load(app) : nothing}`;
 }
@@ -93,7 +94,7 @@ function members(app) {
     const figures = state.figures[node.id] ?? {};
     const name = html`<span class="node">${figures.console && node.id !== state.node
       ? html`<a href=${figures.console} title="Open the console of this node">${node.id}</a>` : node.id}</span>
-      <small class="soft">${node.address}</small>`;
+      <small class="soft">${[node.address, node.zone].filter(Boolean).join(" · ")}</small>`;
     if (!node.reachable) return [name, html`<span class="role silent">no answer</span>`, ...Array(6).fill("–"), nothing];
     const suffrage = node.other_cluster ? "of another cluster" : suffrages[node.id] ?? "not a member";
     const role = suffrage === "voter" ? node.state : suffrage;
@@ -102,7 +103,8 @@ function members(app) {
       name,
       html`<span class="role ${role}">${role}</span>
         ${node.not_ready?.length ? html`<span class="role silent" title=${node.not_ready.join("; ")}>not ready</span>` : nothing}`,
-      node.lag === null ? "–" : plural(node.lag, "entry", "entries"),
+      (node.lag === null ? "–" : plural(node.lag, "entry", "entries"))
+        + (role === "learner" && node.lag_seconds !== null ? `, ${node.lag_seconds.toFixed(1)} s` : ""),
       used === null ? "–" : `${Math.round(used * 100)} %`,
       figures.rss ? size(figures.rss) : "–",
       disk(node),
@@ -114,6 +116,15 @@ function members(app) {
   return html`<section><h2>Members</h2>
     ${table(["Node", "Role", ["Lag", "number"], ["CPU", "number"], ["Memory", "number"], "Free disk",
       ["Certificate", "number"], ["Version", "number"], ["", "number"]], rows)}</section>`;
+}
+
+function zones({summary}) {
+  const rows = summary.zones.map(({name, voters, learners, survives_loss: survives, message}) => [
+    html`<span class="node">${name}</span>`, voters.join(", ") || "–", learners.join(", ") || "–",
+    html`<span class="role ${survives ? "passed" : "candidate"}">${survives ? "yes" : "no"}</span>
+      ${survives ? nothing : html`<small class="soft">${message}</small>`}`]);
+  return rows.length ? html`<section><h2>Zones</h2>${table(["Zone", "Voters", "Learners", "The cluster survives its loss"], rows)}
+    ${summary.leader_preference ? html`<p class="soft">${sentence(summary.leader_preference, [])}.</p>` : nothing}</section>` : nothing;
 }
 
 function repairs({summary, now}) {
@@ -131,7 +142,8 @@ function disk({disk_bytes: all, disk_free_bytes: free}) {
 
 function transfer(app, id) {
   confirm(app, `Make ${id} the leader?`,
-    html`<p>The present leader passes the leadership on when ${id} has all entries. Requests wait for a moment, and none is lost.</p>`,
+    html`<p>The present leader passes the leadership on when ${id} has all entries. Requests wait for a moment, and none is lost.</p>
+      ${app.state.summary.leader_preference ? html`<p>After a minute, the leadership returns to a preferred zone.</p>` : nothing}`,
     "Make leader", () => call("transfer", {to: id}));
 }
 

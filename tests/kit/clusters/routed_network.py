@@ -13,6 +13,7 @@ packets from `source` to `target`, by default those of all nodes. This needs roo
 from __future__ import annotations
 
 import secrets
+from collections.abc import Sequence
 from contextlib import ExitStack, closing
 from functools import cached_property
 from pathlib import Path
@@ -101,17 +102,20 @@ class RoutedNetwork:
             f"add rule router known {between} ct mark != {self._generation} drop",
         )
 
-    def delay(self, seconds: float) -> None:
-        """Each packet between nodes takes this long. Only these packets leave the kernel, which costs CPU time."""
+    def delay(self, seconds: float, far: Sequence[Node] = ()) -> None:
+        """Each packet between nodes takes this long; with `far`, only those between these nodes and the others. Only
+        delayed packets leave the kernel, which costs CPU time."""
         self._delay_device.delay = seconds
-        self._router.ip(*(f"route replace {node.ip} dev delay table 1" for node in self.cluster.nodes))
+        for table, source in enumerate(self.cluster.nodes, 1):
+            targets = [node for node in self.cluster.nodes if not far or (node in far) != (source in far)]
+            self._router.ip(*(f"route replace {node.ip} dev delay table {table}" for node in targets))
         self._delayed = True
 
     def heal(self) -> None:
         self._router.nft("flush chain router faults")
         self.name_server.fails, self.name_server.delay = False, 0.0
         if self._delayed:
-            self._router.ip("route flush table 1")
+            self._router.ip(*(f"route flush table {table}" for table, _ in enumerate(self.cluster.nodes, 1)))
             self._delayed = False
 
     def power_off(self, node: Node) -> None:
@@ -189,6 +193,6 @@ class RoutedNetwork:
     @cached_property
     def _delay_device(self) -> DelayDevice:
         device = self._stack.enter_context(closing(self._router.call(lambda: DelayDevice("delay"))))
-        rules = [f"rule add iif {node.id} table 1" for node in self.cluster.nodes]
+        rules = [f"rule add iif {node.id} table {table}" for table, node in enumerate(self.cluster.nodes, 1)]
         self._router.ip("link set delay txqueuelen 10000 up", *rules)
         return device

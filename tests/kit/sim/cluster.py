@@ -35,6 +35,7 @@ from tests.kit.sim.thresholds import ENTRY_BYTES, draw_thresholds
 from tests.kit.sim.time_corrections import TimeCorrections
 from tests.kit.sim.upgrades import Upgrades
 from tests.kit.sim.violation import Violation, logged_errors
+from tests.kit.sim.zones import Zones
 from tests.kit.thresholds import thresholds
 
 RECOVERY_SECONDS = 60.0
@@ -99,6 +100,7 @@ class Cluster:
         node: type[SimNode] = SimNode,
         profile: Profile | None = None,
         upgrades: bool = False,
+        zones: Zones | None = None,
     ) -> None:
         """Tests that inject bugs pass another class as `node`."""
         self.seed = seed
@@ -118,6 +120,9 @@ class Cluster:
         self.nodes: dict[NodeId, SimNode] = {}
         self.copies: list[SimNode] = []
         self.founders = [f"n{number}" for number in range(1, self.profile.voters + 1)]
+        self.zones = zones or Zones()
+        self.learners = [f"n{len(self.founders) + 1 + number}" for number in range(self.zones.learners)]
+        """They are added at the beginning, and never promoted."""
         self.bootstrapping = self.founders[:1]
         """The nodes with --raftBootstrap."""
         self.invariants = Invariants(self.nodes)
@@ -154,6 +159,8 @@ class Cluster:
         self.clients = [
             kind(self, f"c{number}", f"n{1 + number % profile.voters}", self.rng) for number in range(profile.clients)
         ]
+        for client, learner in zip(reversed(self.clients), self.learners, strict=False):
+            client.home = learner
 
     def _make_client_loop(self) -> NodeLoop:
         """Create the loop of the machine on which the clients run. Its network never fails."""
@@ -220,7 +227,7 @@ class Cluster:
     def _run(self) -> Result:
         if self.upgrades is None and self.seed % 4 < 2:
             self.bootstrapping = self.founders
-        for id in self.founders:
+        for id in (*self.founders, *self.learners):
             self.add_node(id).start()
         for client in self.clients:
             client.begin()
@@ -284,6 +291,10 @@ class Cluster:
             client.stopped = True
         self._wait(self._all_members_agree, deadline, "the nodes do not come to the same state")
         self._last_reads(deadline)
+        if self.zones.of:
+            deadline = self.world.now + RECOVERY_SECONDS
+            self._wait(lambda: self.zones.is_settled(self), deadline, "the leader is not in the preferred zone")
+            self.zones.check_quiet(self)
 
     def _repair_hanging_disks(self, deadline: float) -> None:
         """A leader whose syncs hang must first be replaced, if the other voters can do without it."""
@@ -401,7 +412,7 @@ class Cluster:
             self.show(_text(self.world.now, who, what, detail))
 
     def settings(self) -> str:
-        return f"{self.profile}\nentries of up to {self.entry_bytes} bytes, thresholds: {self.thresholds}"
+        return f"{self.profile}\n{self.zones}\nentries of up to {self.entry_bytes} bytes, thresholds: {self.thresholds}"
 
     def story(self, count: int = 60) -> str:
         """Return the last events as text."""

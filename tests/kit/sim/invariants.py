@@ -8,6 +8,7 @@ The checks do not read the log of the tested node. They have their own copy of i
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
@@ -61,6 +62,8 @@ class Invariants:
         self.on_election: Callable[[SimNode], None] = lambda node: None
         """Called for each new leader, so that faults can affect it."""
         self.leaders: dict[int, NodeId] = {}
+        self.transfers: Counter[NodeId] = Counter()
+        """How often each node has told another one to take over."""
         self._entries: dict[tuple[int, int], tuple[Entry, int]] = {}
         """The entry for each index and term, and the term of the previous entry. They must be the same on all nodes."""
         self.committed: dict[int, int] = {}
@@ -220,6 +223,7 @@ class Invariants:
         """Check a message that is sent. Everything that it acknowledges must already be on disk."""
         self.keeps_to_itself(node)
         kind = message.kind
+        self.transfers[node.id] += kind is Kind.TIMEOUT_NOW
         if message.context == SNAPSHOT_REQUEST and kind is Kind.APPEND_REPLY:
             if self.committed.get(message.commit) != message.log_term:
                 raise Violation(f"{node.id} waits for entry {message.commit}/{message.log_term}: not committed")

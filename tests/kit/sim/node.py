@@ -150,6 +150,7 @@ class SimProcess(Node):
             flush_chunk_keys=profile.flush_chunk_keys,
             log_cache_bytes=profile.log_cache_bytes,
             log_segment_bytes=4 << 10,
+            stable_timeouts=machine.cluster.zones.stable_timeouts,
         )
         if profile.buffer_bytes:
             settings = replace(
@@ -261,6 +262,8 @@ class SimNode:
                 bootstrap=self.id in cluster.bootstrapping,
                 bootstrap_members=tuple(Member(one, Address(one, 1)) for one in cluster.founders),
                 redis_map=REDIS_MAP if cluster.connects_redis_servers else {},
+                zone=cluster.zones.of.get(self.id, ""),
+                leader_zones=cluster.zones.preferred.get(self.id, ()),
                 heartbeat_interval=HEARTBEAT_SECONDS,
                 election_timeout=ELECTION_SECONDS,
                 lease_reads=profile.lease_reads,

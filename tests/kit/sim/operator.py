@@ -35,6 +35,7 @@ class Operator:
         """The node that executes the current request, and the number of its process."""
 
     def begin(self) -> None:
+        self._amnesiac += self._cluster.learners  # they are added in the same way
         self._look()
 
     @property
@@ -67,7 +68,7 @@ class Operator:
                 self._ask(leader, "remove", leader.control.remove_member(id, 0))
                 return
         for id in list(self._to_promote):
-            if id in state.voters or id not in members:
+            if id in state.voters or id not in members or id in self._cluster.learners:
                 self._to_promote.remove(id)
             else:
                 self._ask(leader, "promote", leader.control.add_voter(id, self._cluster.nodes[id].address, 0))
@@ -166,7 +167,7 @@ class Operator:
         steps = [self._some_step(state) for _ in range(rng.choice([1, 1, 1, 2, 3]))]
         taken: dict[NodeId, ConfChangeStep] = {}
         for step in steps:
-            if step is not None:
+            if step is not None and step.node not in cluster.learners:
                 taken[step.node] = step  # the last member has the current disk of the node
         voters = set(state.voters)
         for step in taken.values():

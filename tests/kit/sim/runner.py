@@ -1,7 +1,8 @@
 """Runs many seeds, optionally in several processes, and reports failures.
 
-The seed determines the whole run: the number of nodes (three for even seeds, five for odd ones), the settings and all
-faults. So one command repeats a failure. With a `kind`, the seeds are those of the package with that name.
+The seed determines the whole run: the number of nodes (three for even seeds, five for odd ones; learners may add to
+them or be among them), the settings and all faults. So one command repeats a failure. With a `kind`, the seeds are
+those of the package with that name.
 """
 
 from __future__ import annotations
@@ -11,7 +12,7 @@ import time
 import traceback
 from collections.abc import Iterable, Iterator
 from concurrent.futures import FIRST_COMPLETED, ProcessPoolExecutor, wait
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import islice
 from multiprocessing import get_context
 
@@ -22,6 +23,7 @@ from tests.kit.sim.founding import FoundingCluster
 from tests.kit.sim.links.cluster import LinksCluster
 from tests.kit.sim.server.cluster import ServerCluster
 from tests.kit.sim.violation import Violation
+from tests.kit.sim.zones import draw_zones
 
 MISFITS = (TypeError, AttributeError, NameError, ImportError)
 KINDS = {
@@ -52,9 +54,14 @@ def founders(seed: int) -> int:
 
 
 def build(seed: int, kind: str = "") -> Cluster:
-    if kind:
-        return KINDS[kind](seed)
-    return Cluster(seed, voters=founders(seed), seconds=SECONDS, upgrades=seed % 3 == 0)
+    zones = draw_zones(seed, founders(seed))
+    if not kind:
+        voters = max(3, founders(seed) - zones.learners)
+        return Cluster(seed, voters=voters, seconds=SECONDS, upgrades=seed % 3 == 0, zones=zones)
+    cluster = KINDS[kind](seed)
+    if kind != "links":  # its checks need a leader that stays
+        cluster.zones = replace(zones, learners=0)
+    return cluster
 
 
 @without_collections()
