@@ -16,7 +16,7 @@ from tests.docs.pages import files, pages, rows, section, text
 PAGE = "docs/problems.md"
 WRITERS = {
     "admin/cluster.py": ("problems", "compare_data", "wait_until_healthy", "upgrade_of"),
-    "admin/examination.py": ("about_members", "about_machines"),
+    "admin/examination.py": ("about_members", "about_zones", "about_machines"),
     "admin/notices.py": ("notices", "_comparison", "_repairs", "_space", "_certificates", "_archive", "_backup"),
     "app/readiness.py": ("judge", "_obstacles"),
     "config/load.py": ("_probable_mistakes",),
