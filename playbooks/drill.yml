@@ -2,6 +2,7 @@
 # Step 7 of the guide: stops nodes while clients run, checks that reads and writes still work, starts the nodes again in
 # any case, and writes a report. By default it stops as many nodes as the cluster tolerates. To choose them:
 #   ansible-playbook elastickv.cluster.drill -e '{"elastickv_drill_stop": ["n1", "n3"]}'
+#   ansible-playbook elastickv.cluster.drill -e elastickv_drill_zone=a
 - name: Check the inventory
   ansible.builtin.import_playbook: parts/group.yml
 

@@ -1,6 +1,7 @@
 ---
 # Makes the cluster match the inventory while clients use it. Adds the hosts that are not members yet:
 #   ansible-playbook elastickv.cluster.scale
+# The same command promotes and demotes the members whose elastickv_learner has changed.
 # Replaces nodes that have lost their data, for example because their machines are new:
 #   ansible-playbook elastickv.cluster.scale -e elastickv_replace=n1
 # Removes members, also if their machines are dead. If the inventory has new hosts instead of them, these are added:

@@ -36,6 +36,14 @@
         tasks_from: process_start
       tags: [processes, never]
 
+    - name: Add the learners to the new cluster of processes
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv_members
+        tasks_from: first_learners
+        apply: {tags: [processes]}
+      when: _elastickv_learners | length > 0
+      tags: [processes, never]
+
     - name: Wait until the processes are a healthy cluster
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv
@@ -55,6 +63,8 @@
     - name: Verify the cluster
       ansible.builtin.import_role:
         name: elastickv.cluster.elastickv_verify
+      # The members would only match the inventory after the change.
+      when: not (ansible_check_mode and _elastickv_scale and (_elastickv_decision | default({})).changes_members | default(false))
       tags: [verify]
 
     - name: Show the status

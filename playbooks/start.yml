@@ -8,6 +8,9 @@
   hosts: elastickv
   gather_facts: false
   any_errors_fatal: true
+  vars:
+    __elastickv_voter_ids: "{{ _elastickv_voters | map(attribute='id') | list }}"
+    __elastickv_started: "{{ _elastickv_chosen | map(attribute='id') | intersect(__elastickv_voter_ids) }}"
   roles:
     - role: elastickv.cluster.elastickv
   tasks:
@@ -20,7 +23,7 @@
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv
         tasks_from: status
-      when: _elastickv_chosen | length < _elastickv_quorum | int
+      when: __elastickv_started | length < _elastickv_quorum | int
       run_once: true
 
     # With --limit, the other nodes may be stopped as long as there is a quorum.
@@ -29,8 +32,8 @@
         name: elastickv.cluster.elastickv
         tasks_from: gate
       when: >-
-        _elastickv_chosen | length >= _elastickv_quorum | int
-        or _elastickv_chosen | map(attribute='id') | union(_elastickv_status.answering) | length >= _elastickv_quorum | int
+        __elastickv_started | length >= _elastickv_quorum | int
+        or __elastickv_started | union(_elastickv_status.answering) | intersect(__elastickv_voter_ids) | length >= _elastickv_quorum | int
       run_once: true
 
 - name: Show the status

@@ -19,6 +19,9 @@ Nodes that are not members yet are only added when `scale` is set, which playboo
 its data is only replaced when it is named, because its disk may just not be mounted. The same holds for a machine that
 returns with the data of a former cluster, whose place this one has taken in a restore or a recovery.
 
+The voters create the cluster, and the first deployment then adds the learners. Later, only `scale` promotes or demotes
+a member whose elastickv_learner has changed.
+
 The marker is a file that is written on every host once the cluster is healthy. If there is no marker on any host, the
 first deployment is incomplete. The marker is outside of the data directory, so it also distinguishes a node that has
 lost its disk from a new one.
@@ -48,8 +51,8 @@ MEANINGS = {
 }
 
 Evidence = Mapping[str, Any]
-"""The state of one node: host, id, address, reachable, excluded; data {state, node_id, cluster_id, format_0}; marker
-{cluster_id, node_id, replaced}; container {state: absent|running|stopped}; live {reachable, cluster_id, problem,
+"""The state of one node: host, id, address, learner, reachable, excluded; data {state, node_id, cluster_id, format_0};
+marker {cluster_id, node_id, replaced}; container {state: absent|running|stopped}; live {reachable, cluster_id, problem,
 configuration_index, members}."""
 
 
@@ -60,7 +63,7 @@ def decide(
     replace: str | Sequence[str] = (),
     former: Collection[str] = (),
 ) -> dict[str, Any]:
-    """Return the verdict, and the hosts whose nodes to start, to add, to replace and to migrate from format 0.
+    """Return the verdict, and the hosts whose nodes to start, add, replace, promote, demote and migrate from format 0.
 
     `replace` has the hosts whose nodes have lost their data, or have those of another cluster; these are also in
     `take_back`. `former` has the IDs of the clusters that are known to be former ones.
@@ -157,12 +160,20 @@ def _decide(evidence: Sequence[Evidence], scale: bool, replace: str | Sequence[s
     members = _members(evidence)
     empty = [node for node in evidence if (node["reachable"] and _data(node) != "member") or _reports_loss(node)]
     voters = {node_id for node_id, member in members.items() if member["suffrage"] == "voter"}
-    lost = [node for node in empty if node["marker"].get("cluster_id") or _reports_loss(node) or node["id"] in voters]
+    learners = [node for node in evidence if node["id"] in members.keys() - voters]
+    staying = [node for node in learners if node.get("learner")]
+    # A learner that is being added has a container, although it may have no data yet.
+    known = voters | {node["id"] for node in staying if node["container"]["state"] == "absent"}
+    lost = [node for node in empty if node["marker"].get("cluster_id") or _reports_loss(node) or node["id"] in known]
     new = [node for node in empty if node not in lost]
+    sound = [node for node in seen if node not in empty]
+    settled = [node for node in sound if _runs(node) and node["marker"] and node["host"] not in replaced]
+    promote = [node for node in settled if node in learners and node not in staying]
+    demote = [node for node in sound if node.get("learner") and node["id"] in voters]
     # A node that was removed, or whose addition was interrupted while it received the data.
-    removed = [node for node in evidence if members and node["id"] not in voters and node not in empty]
+    removed = [n for n in evidence if members and n["id"] not in voters and n not in (*empty, *staying, *promote)]
     lost_hosts = [node["host"] for node in lost]
-    voting = voters or {node["id"] for node in evidence}
+    voting = voters or {node["id"] for node in evidence if not node.get("learner")}
     if lost and 2 * len([node for node in lost if node["id"] in voting]) >= len(voting):
         refusal = (
             f"{', '.join(lost_hosts)}: have lost their data. These are so many that the cluster cannot continue by "
@@ -194,10 +205,21 @@ def _decide(evidence: Sequence[Evidence], scale: bool, replace: str | Sequence[s
             for node in new
         ]
         refusals += [
-            f"{node['host']}: is not a voter of cluster {cluster_id} any more; remove it from the inventory, or "
-            "add it again: ansible-playbook elastickv.cluster.scale"
+            f"{node['host']}: is not a {'member' if node.get('learner') else 'voter'} of cluster {cluster_id} any "
+            "more; remove it from the inventory, or add it again: ansible-playbook elastickv.cluster.scale"
             for node in removed
         ]
+        refusals += [
+            f"{node['host']}: is a {now}, but a {wanted} in the inventory; correct elastickv_learner, or {verb} it: "
+            "ansible-playbook elastickv.cluster.scale"
+            for nodes, now, wanted, verb in (
+                (promote, "learner", "voter", "promote"),
+                (demote, "voter", "learner", "demote"),
+            )
+            for node in nodes
+        ]
+    elif demote:
+        refusals += _too_few_successors(evidence, members, voters)
     refusals += [
         f"{node_id}: is a member of cluster {cluster_id} at {member['address']}, but not in the inventory; add its "
         "host there, or remove it from the cluster: "
@@ -221,15 +243,31 @@ def _decide(evidence: Sequence[Evidence], scale: bool, replace: str | Sequence[s
         ]
         return _decision(STOPPED, cluster_id, start=start, refusals=refusals)
     verdict = PARTIAL if start or refusals or joining or replacing else RUNNING
+    # So the leadership is transferred only once, and to a node that keeps its vote.
+    demote.sort(key=lambda node: node["live"].get("state") == "leader")
     return _decision(
         verdict,
         cluster_id,
         start=start,
         add=joining,
         replace=replacing,
+        promote=[node["host"] for node in promote],
+        demote=[node["host"] for node in demote],
         refusals=refusals,
         warnings=warnings,
     )
+
+
+def _too_few_successors(evidence: Sequence[Evidence], members: Collection[str], voters: Collection[str]) -> list[str]:
+    """No voter is demoted while one that is to take its place cannot be promoted."""
+    wanted = [node for node in evidence if not node.get("learner")]
+    missing = [node for node in wanted if not node["reachable"] and node["id"] not in voters]
+    return [
+        f"{_missing(node)}, so it cannot become a voter, and no voter is demoted; {_remedy(node)}, or set "
+        "elastickv_learner for it"
+        for node in missing
+        if node["id"] in members or missing == wanted
+    ]
 
 
 def _decision(
@@ -240,6 +278,8 @@ def _decision(
     start: Sequence[str] = (),
     add: Sequence[str] = (),
     replace: Sequence[str] = (),
+    promote: Sequence[str] = (),
+    demote: Sequence[str] = (),
     refusals: Sequence[str] = (),
     warnings: Sequence[str] = (),
 ) -> dict[str, Any]:
@@ -252,6 +292,8 @@ def _decision(
         "start": list(start) if proceed else [],
         "add": list(add) if proceed else [],
         "replace": list(replace) if proceed else [],
+        "promote": list(promote) if proceed else [],
+        "demote": list(demote) if proceed else [],
         "refusals": list(refusals),
         "warnings": list(warnings),
     }
@@ -367,6 +409,7 @@ def decide_for(
     elif not restore_step and (refusals := unfinished_lines(facts)):
         decision |= _decision(RESTORING, "", refusals=refusals)
     decision["joining_ids"] = [node["id"] for node in nodes if node["host"] in decision["add"] + decision["replace"]]
+    decision["changes_members"] = any(decision[step] for step in ("add", "replace", "promote", "demote"))
     cluster = f" ({decision['cluster_id']})" if decision["cluster_id"] else ""
     verdict = f"{decision['verdict']}: {MEANINGS[decision['verdict']]}{cluster}"
     return decision | {"lines": [] if restore_step == "begin" else [verdict, *decision["warnings"]]}

@@ -31,6 +31,8 @@ class Setting(NamedTuple):
     """A secret is written to this file, and the flag gets the path."""
     unit: str = ""
     """A number gets this unit."""
+    is_names: bool = False
+    """The value is one name or several, and 0 is a name, too."""
 
 
 SETTINGS = (
@@ -42,6 +44,8 @@ SETTINGS = (
     Setting("elastickv_grpc_tokens", "grpcTokensFile", "tokens_file", file="grpc-tokens"),
     Setting("elastickv_metrics_token", "metricsTokenFile", "token_file", file="metrics-token"),
     Setting("elastickv_drain_seconds", "drainTime", "drain_time", unit="s"),
+    Setting("elastickv_zone", "zone", "zone", is_names=True),
+    Setting("elastickv_leader_zones", "leaderZones", "leader_zones", is_names=True),
 )
 """The variables that become flags. An empty value or 0 leaves the flag out."""
 
@@ -72,6 +76,7 @@ def command(
     extra = extra_flags(variables)
     for setting in SETTINGS:
         value = variables.get(setting.variable)
+        value = ",".join(names(value)) if setting.is_names else value
         if not value or (setting.unit and not float(value)):
             continue
         if setting.file:

@@ -10,12 +10,19 @@ import socket
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
-from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import DEFAULTS, quorum, topology
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import (
+    DEFAULTS,
+    placement,
+    quorum,
+    topology,
+    voters,
+)
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_variables import (
     old_ways,
     secret_warnings,
     value_problems,
 )
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_zones import zone_problems, zone_warnings
 
 Node = Mapping[str, Any]
 
@@ -25,7 +32,7 @@ _ID = re.compile(r"^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$")
 def node_problems(
     hosts: Sequence[str], hostvars: Mapping[str, Any], resolve: Callable[[str], Any] | None = None
 ) -> list[str]:
-    """Return the mistakes in the IDs, addresses and paths. The hosts cannot be examined as long as there are any."""
+    """Return the mistakes in the IDs, addresses, paths and zones. The hosts are not examined while there are any."""
     if not hosts:
         return ["inventory: the group elastickv is empty; add at least three hosts"]
     own = {host: hostvars[host] for host in hosts}
@@ -39,7 +46,7 @@ def node_problems(
     for api in ("raft", "redis", "dynamo"):
         remedy = f"change ansible_host, elastickv_address or elastickv_{api}_port of one of them"
         found += _twice(nodes, api, "address", remedy)
-    found += _shared(nodes)
+    found += _shared(nodes) + zone_problems(nodes, own)
     return found + [text for host in hosts for text in _maps(host, own[host], nodes)]
 
 
@@ -59,19 +66,22 @@ def static_warnings(hosts: Sequence[str], hostvars: Mapping[str, Any] | None = N
     """Return what works, but is not advisable."""
     old = {text for host in hosts if hostvars for text in old_ways(hostvars[host]).values()}
     secrets = {text for host in hosts if hostvars for text in secret_warnings(hostvars[host])}
-    return [*_tolerance(len(hosts)), *sorted(old), *sorted(secrets)]
+    nodes = [placement(hostvars[host] if hostvars else {}) for host in hosts]
+    count = len(voters(nodes))
+    tolerance = _tolerance(count, "node" if count == len(nodes) else "voter")
+    return [*tolerance, *zone_warnings(nodes), *sorted(old), *sorted(secrets)]
 
 
-def _tolerance(count: int) -> list[str]:
+def _tolerance(count: int, noun: str) -> list[str]:
     if not count:
         return []
     tolerated = count - quorum(count)
     if tolerated == 0:
-        return [f"{count} node(s) tolerate no failure; use five, or at least three"]
+        return [f"{count} {noun}(s) tolerate no failure; use five, or at least three"]
     if count % 2 == 0:
         return [
-            f"{count} nodes tolerate {tolerated} failure{'s' if tolerated > 1 else ''}, as {count - 1} nodes do; "
-            f"{count + 1} nodes tolerate {tolerated + 1}"
+            f"{count} {noun}s tolerate {tolerated} failure{'s' if tolerated > 1 else ''}, as {count - 1} {noun}s do; "
+            f"{count + 1} {noun}s tolerate {tolerated + 1}"
         ]
     return []
 

@@ -9,7 +9,7 @@ from typing import Any
 
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_flags import extra_flags
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_restore import unfinished_lines
-from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import bracketed, mapping
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import bracketed, mapping, voters
 from jinja2 import pass_context
 
 
@@ -59,9 +59,9 @@ def verify_problem(
     """Say what is wrong with the results of `elastickv_verify` on these hosts; empty when nothing is."""
     if len(answers) != len(hosts):
         return f"Only {len(answers)} of {len(hosts)} nodes were verified"
-    wanted = {node["id"]: node["raft"] for node in nodes if node["host"] in hosts}
+    wanted = {node["id"]: node["raft"] for node in voters(nodes) if node["host"] in hosts}
     # Hosts that --limit excludes may be members or not.
-    excluded = {node["id"] for node in nodes} - set(wanted)
+    excluded = {node["id"] for node in nodes if node["host"] not in hosts}
     for answer in answers:
         if {voter: address for voter, address in answer["voters"].items() if voter not in excluded} != wanted:
             return (
@@ -69,7 +69,11 @@ def verify_problem(
                 "add the missing nodes: ansible-playbook elastickv.cluster.scale"
             )
     leaders = {host: answer["leader"] or "no leader" for host, answer in zip(hosts, answers, strict=True)}
-    if len(set(leaders.values())) > 1 or answers[0]["leader"] not in [node["raft"] for node in nodes]:
+    found = set(leaders.values())
+    # The leadership returns to a preferred zone by itself, perhaps between two of these answers.
+    if preferred := found & {node["raft"] for node in nodes if node.get("zone") in node.get("leader_zones", ())}:
+        found = found - preferred - {"no leader"} or {min(preferred)}
+    if len(found) > 1 or not found <= {node["raft"] for node in nodes}:
         return f"The nodes have different leaders: {leaders}; see why: ansible-playbook elastickv.cluster.status"
     return ""
 

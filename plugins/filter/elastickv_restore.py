@@ -21,11 +21,16 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import names
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import learner_ids, names, voters
 
 Facts = Mapping[str, Any]
 """The results of elastickv_host, by host."""
 Record = dict[str, Any]
+
+
+def in_bucket(archive: Any) -> bool:
+    """Report whether an archive is in object storage, and not in a directory."""
+    return str(archive).strip().lower().startswith("s3:")
 
 
 def time_text(unix_ms: float) -> str:
@@ -106,8 +111,17 @@ def unfinished_lines(facts: Facts) -> list[str]:
     ]
 
 
-def check(facts: Facts, request: Mapping[str, Any], status: Mapping[str, Any], excluded: Sequence[str]) -> Record:
-    """Return the `record` of the interrupted run that this one continues, and the `problems` that forbid the run."""
+def check(
+    facts: Facts,
+    request: Mapping[str, Any],
+    status: Mapping[str, Any],
+    excluded: Sequence[str],
+    chosen: Sequence[Mapping[str, Any]] = (),
+) -> Record:
+    """Return the `record` of the interrupted run that this one continues, and the `problems` that forbid the run.
+
+    `chosen` are the nodes of the new cluster.
+    """
     record = unfinished(facts)
     continued = record if record and record["request"] == request else {}
     problems = []
@@ -120,6 +134,11 @@ def check(facts: Facts, request: Mapping[str, Any], status: Mapping[str, Any], e
         problems.append(
             f"These excluded nodes still answer: {', '.join(running)}. They could continue the old cluster beside the "
             "new one. Do not exclude them, or first stop the whole cluster: ansible-playbook elastickv.cluster.stop"
+        )
+    if chosen and not voters(chosen):
+        problems.append(
+            f"The new cluster would have no voter, because {', '.join(node['host'] for node in chosen)} are learners "
+            "in the inventory. Set elastickv_learner to false for them, and to true for the lost machines"
         )
     if not continued and (refusal := _refusal(facts, request, status)):
         problems += [*unfinished_lines(facts), refusal]
@@ -140,7 +159,7 @@ def _refusal(facts: Facts, request: Mapping[str, Any], status: Mapping[str, Any]
                 f"All data of cluster {' and '.join(found)} would be replaced. To do this, add "
                 f"-e elastickv_restore_cluster_id={','.join(found)}"
             )
-    elif status["leader"] or 0 < status["quorum"] <= len(status["intact"]):
+    elif status["leader"] or 0 < status["quorum"] <= len(set(status["intact"]) - set(learner_ids(status))):
         return (
             f"A majority of the nodes answers and has its data: {status['message']}. docs/members.md says how to "
             "replace a dead machine"
@@ -160,6 +179,10 @@ def record_of(
     replaced = sorted(set(_clusters(facts).values()))
     origin = made.get("restored_cluster_id") or source["cluster_id"]
     notes = []
+    if source.get("learner"):
+        notes.append(
+            "This node was a learner, for which writes do not wait. Writes acknowledged after that are missing"
+        )
     if made.get("entries_left_out"):
         notes.append(f"Later log entries of the archive that are left out: {made['entries_left_out']}")
     if made.get("keys_expired_since"):
@@ -219,6 +242,7 @@ def report(record: Mapping[str, Any], excluded: Sequence[str], config_path: str,
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {
+            "elastickv_in_bucket": in_bucket,
             "elastickv_inherited_record": inherited,
             "elastickv_is_rehearsal": is_rehearsal,
             "elastickv_own_cluster": own_cluster,

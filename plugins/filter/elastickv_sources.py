@@ -34,6 +34,7 @@ class Source:
     snapshot: str = ""
     damage: str = ""
     """Why later data of an archive cannot be read."""
+    learner: bool = False
 
     @property
     def name(self) -> str:
@@ -61,12 +62,13 @@ class _Found:
     in_charge: list[str] = field(default_factory=list)
     """The clusters in the order in which they took charge of the repository. This is more reliable."""
     on_nodes: dict[str, list[str]] = field(default_factory=dict)
-    members: dict[str, int] = field(default_factory=dict)
+    voters: dict[str, int] = field(default_factory=dict)
+    """How many the node on each host knew."""
 
     def sources(self, *kinds: str) -> list[Source]:
         return [row for row in self.rows if isinstance(row, Source) and (not kinds or row.kind in kinds)]
 
-    def add_node(self, host: str, result: Result, seen: Mapping[str, Any]) -> None:
+    def add_node(self, host: str, result: Result, seen: Mapping[str, Any], learners: Collection[str]) -> None:
         if result.get("rc") != 0:
             error = _error(result)
             if seen["data"]["state"] == "member" and not (result.get("rc") == 1 and "damaged" in error):
@@ -81,8 +83,9 @@ class _Found:
             self.rows.append(f"{host}: no usable data: the log is empty")
             return
         self.on_nodes.setdefault(data["cluster_id"], []).append(host)
-        self.members[host] = len(data["members"])
-        one = Source(NODE, host, data["cluster_id"], data.get("last_unix_ms", 0), data["last_term"], data["last_index"])
+        self.voters[host] = sum(member.partition("=")[0] not in learners for member in data["members"])
+        end = (data.get("last_unix_ms", 0), data["last_term"], data["last_index"])
+        one = Source(NODE, host, data["cluster_id"], *end, learner=data.get("node_id") in learners)
         self.rows.append(f"{host}: {one.extent}, but a part is lost: {data['lost']}" if data["lost"] else one)
 
     def add_archives(self, results: Mapping[str, Result]) -> None:
@@ -144,7 +147,7 @@ def _newest(sources: Sequence[Source], clusters: Sequence[str]) -> Source:
 
 def _refusal(found: _Found, best: Source, former: Collection[str], named: str) -> str:
     intact = [one for one in found.sources(NODE) if one.cluster_id == best.cluster_id]
-    if intact and len(intact) > found.members[_newest(intact, ()).host] // 2 > 0:
+    if intact and sum(not one.learner for one in intact) > found.voters[_newest(intact, ()).host] // 2 > 0:
         return "Most nodes have their data, so nothing is lost. Start them: ansible-playbook elastickv.cluster.start"
     if named:
         usable = ", ".join(dict.fromkeys(one.name for one in found.sources())) or "none"
@@ -185,16 +188,17 @@ def sources(
     listed: str = "",
     request: Mapping[str, Any] | None = None,
     began: float = math.inf,
+    learners: Collection[str] = (),
 ) -> dict[str, Any]:
     """Choose the newest data, or say in `refusal` why the cluster must not be recovered. `table` shows all data.
 
     The four names are those of the variables with the results of `elastickv inspect --json`, `elastickv_host`,
     `elastickv restore --list --json` and `elastickv-backup list`. With a `request`, it also has to confirm the choice.
-    `began` is when the playbook began.
+    `began` is when the playbook began. `learners` are the IDs of the members that did not vote.
     """
     facts, found = {host: hostvars[host][checked] for host in hosts}, _Found()
     for host, result in _ran(hosts, hostvars, inspected).items():
-        found.add_node(host, result, facts[host])
+        found.add_node(host, result, facts[host], learners)
     if archives := _ran(hosts, hostvars, archived):
         found.add_archives(archives)
     for host, result in _ran(hosts, hostvars, listed).items():
@@ -211,7 +215,7 @@ def sources(
         refusal = _still_alive(found, best, float(began)) or _unconfirmed(best, facts, request)
 
     def line(one: Source) -> str:
-        remark = " (a former cluster)" if one.cluster_id in former else ""
+        remark = " (a former cluster)" if one.cluster_id in former else " (a learner)" if one.learner else ""
         remark += "" if one is not best else " (chosen)" if named else " (the newest data)"
         return f"{one.name}{one.snapshot and ' ' + one.snapshot}: {one.extent}{remark}"
 

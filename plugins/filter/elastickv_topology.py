@@ -10,6 +10,9 @@ from typing import Any
 DEFAULTS = {"elastickv_raft_port": 50051, "elastickv_redis_port": 6379, "elastickv_dynamo_port": 8000}
 """Copies of the defaults in roles/elastickv/defaults, for hosts that are not part of the play. A test compares them."""
 
+TRUE, FALSE = ("true", "yes", "on", "1"), ("false", "no", "off", "0")
+"""What Ansible's filter `bool` understands. Its check of arguments accepts more."""
+
 Node = dict[str, Any]
 
 
@@ -33,9 +36,29 @@ def topology(hosts: Sequence[str], hostvars: Mapping[str, Any]) -> list[Node]:
                 "data_path": str(own.get("elastickv_data_path") or "/var/lib/elastickv"),
                 "config_path": str(own.get("elastickv_config_path") or "/etc/elastickv"),
                 "tls_name": str(mapping(own, "elastickv_extra_flags").get("tlsNodeName") or "elastickv-node"),
+                **placement(own),
             }
         )
     return nodes
+
+
+def placement(own: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the `zone` of a host, its `leader_zones`, and whether it is a `learner`."""
+    return {
+        "zone": ",".join(names(own.get("elastickv_zone"))),
+        "leader_zones": names(own.get("elastickv_leader_zones")),
+        "learner": str(own.get("elastickv_learner")).strip().lower() in TRUE,
+    }
+
+
+def voters(nodes: Iterable[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
+    """Return the nodes that vote according to the inventory."""
+    return [node for node in nodes if not node.get("learner")]
+
+
+def learner_ids(status: Mapping[str, Any]) -> list[str]:
+    """Return the IDs of the members that do not vote now, from a result of elastickv_info."""
+    return [member["id"] for member in status.get("members", ()) if member["suffrage"] != "voter"]
 
 
 def mapping(variables: Mapping[str, Any], name: str) -> Mapping[str, Any]:
@@ -70,8 +93,8 @@ def raft_map(nodes: Iterable[Node], api: str = "", door: str = "") -> str:
 
 
 def member_list(nodes: Iterable[Node]) -> str:
-    """Return the value of --raftBootstrapMembers."""
-    return ",".join(f"{node['id']}={node['raft']}" for node in nodes)
+    """Return the value of --raftBootstrapMembers. Learners are added when the cluster exists."""
+    return ",".join(f"{node['id']}={node['raft']}" for node in voters(nodes))
 
 
 def quorum(count: int) -> int:
@@ -89,6 +112,7 @@ class FilterModule:
         return {
             "elastickv_topology": topology,
             "elastickv_names": names,
+            "elastickv_learner_ids": learner_ids,
             "elastickv_raft_map": raft_map,
             "elastickv_member_list": member_list,
             "elastickv_quorum": quorum,

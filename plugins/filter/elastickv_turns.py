@@ -7,6 +7,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import learner_ids
+
 Node = Mapping[str, Any]
 Status = Mapping[str, Any]
 
@@ -49,10 +51,10 @@ def turns(nodes: Sequence[Node], status: Status) -> list[Node]:
 
 
 def without(status: Status, stopped: Sequence[str]) -> str:
-    """Say why the cluster has no quorum without the nodes with these IDs; empty when it has one."""
+    """Say why the cluster has no quorum without the nodes with these IDs; empty when it has one, or for learners."""
     voters = [member["id"] for member in status["members"] if member["suffrage"] == "voter"]
     left = [voter for voter in voters if voter in status["intact"] and voter not in stopped]
-    if len(left) >= status["quorum"]:
+    if len(left) >= status["quorum"] or set(stopped) <= set(learner_ids(status)):
         return ""
     return (
         f"Without {', '.join(stopped)} only {len(left)} of {len(voters)} voters would answer, "
@@ -60,16 +62,22 @@ def without(status: Status, stopped: Sequence[str]) -> str:
     )
 
 
-def drill_problem(stopped: Sequence[str], hosts: Sequence[str], chosen: Sequence[str], beyond_quorum: bool) -> str:
+def drill_problem(
+    stopped: Sequence[str],
+    hosts: Sequence[str],
+    chosen: Sequence[str],
+    beyond_quorum: bool,
+    learners: Sequence[str] = (),
+) -> str:
     """Say why a drill cannot stop these hosts; empty when it can. `chosen` are the hosts of the play."""
-    tolerated = (len(hosts) - 1) // 2
+    tolerated = (len(hosts) - len(learners) - 1) // 2
     if len(chosen) != len(hosts):
         return "a drill needs all hosts, so omit --limit"
     if not stopped:
         return "this cluster tolerates no failure"
     if set(stopped) - set(hosts):
         return "use hosts of the inventory"
-    if len(set(stopped)) > tolerated and not beyond_quorum:
+    if len(set(stopped) - set(learners)) > tolerated and not beyond_quorum:
         return f"the cluster tolerates only {tolerated}; set elastickv_drill_beyond_quorum to test it without a quorum"
     return ""
 

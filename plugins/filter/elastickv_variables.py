@@ -23,13 +23,10 @@ from ansible_collections.elastickv.cluster.plugins.filter.elastickv_flags import
     passwords,
     size_in_bytes,
 )
-from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import is_one, mapping, names
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import FALSE, TRUE, is_one, mapping, names
 from jinja2 import pass_context
 
 ROLES = os.path.join(os.path.dirname(os.path.realpath(__file__)), "..", "..", "roles")
-
-TRUE, FALSE = ("true", "yes", "on", "1"), ("false", "no", "off", "0")
-"""What Ansible's filter `bool` understands. Its check of arguments accepts more."""
 
 _OLD_WAYS = {
     "metricsToken": "elastickv_metrics_token",

@@ -5,11 +5,16 @@
 from __future__ import annotations
 
 import json
+import re
 import sys
+import time
 from collections.abc import Mapping
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
+
+_NEW_LEADER = re.compile("is not the leader|the leadership is being transferred|because the leader changed")
+_ATTEMPTS = 5
 
 
 def program(module: AnsibleModule) -> list[str]:
@@ -26,6 +31,11 @@ def change(module: AnsibleModule, words: list[str], nodes: Mapping[str, str], se
 def query(module: AnsibleModule, words: list[str], secret: str = "") -> dict[str, Any]:
     """Run a subcommand, and return its result. If there is none, end the module with the error of the program."""
     code, result, error = run(module, words, secret)
+    # The leadership returns to a preferred zone at any time. These subcommands continue where they have stopped.
+    for _ in range(_ATTEMPTS - 1):
+        if words[0] in ("member", "leader") and _NEW_LEADER.search(error):
+            time.sleep(1)
+            code, result, error = run(module, words, secret)
     if not result:
         module.fail_json(msg=error, cmd=[*program(module), *words], rc=code)
     return result

@@ -22,8 +22,9 @@ short_description: Get the status of an Elastickv cluster
 description:
   - Runs C(elastickv status) on a host whose node runs. The program queries all nodes and combines the answers.
   - With O(wait), it waits until the cluster is healthy, and fails when that takes too long. In a healthy cluster, every
-    node answers, follows the same leader, is a voter with the expected address, reports no problem, and has applied all
-    entries that were committed when the wait began. The leader and the term must not change for O(stable) seconds.
+    node answers, follows the same leader, is a member with the expected address, votes unless it is in O(learners),
+    reports no problem, and has applied all entries that were committed when the wait began. The leader and the term
+    must not change for O(stable) seconds.
   - It does not wait for a node that is not a member of the cluster. It fails as soon as all other nodes are healthy.
   - It changes nothing, and does the same in check mode.
 options:
@@ -41,6 +42,11 @@ options:
     default: 2
   absent:
     description: IDs of nodes that are not checked, because they are dead or were stopped on purpose.
+    type: list
+    elements: str
+    default: []
+  learners:
+    description: IDs of the nodes that must be learners. All others must be voters. Release 0.2.0 refuses this.
     type: list
     elements: str
     default: []
@@ -144,8 +150,11 @@ def ask_format_0(module: AnsibleModule, nodes: dict[str, str]) -> dict[str, Any]
     }
 
 
-def status_of(nodes: dict[str, str]) -> list[str]:
-    return ["status", "--nodes=" + ",".join(f"{node_id}={address}" for node_id, address in nodes.items())]
+def status_of(nodes: dict[str, str], learners: list[str]) -> list[str]:
+    words = ["status", "--nodes=" + ",".join(f"{node_id}={address}" for node_id, address in nodes.items())]
+    # Earlier releases do not know this flag.
+    expected = [node_id for node_id in nodes if node_id in learners]
+    return [*words, "--learners=" + ",".join(expected)] if expected else words
 
 
 def end_unless_running(module: AnsibleModule, container: str, error: str = "") -> None:
@@ -163,7 +172,7 @@ def end_unless_running(module: AnsibleModule, container: str, error: str = "") -
 def ask(module: AnsibleModule, absent: list[str], wait: float) -> tuple[int, dict[str, Any], str]:
     p = module.params | {"wait": wait}
     words = [
-        *status_of(p["nodes"]),
+        *status_of(p["nodes"], p["learners"]),
         "--absent=" + ",".join(absent),
         *(f"--{name}={p[name]:f}s" for name in ("timeout", "wait", "stable")),
     ]
@@ -199,6 +208,7 @@ def main() -> None:
             "wait": {"type": "float", "default": 0},
             "stable": {"type": "float", "default": 2},
             "absent": {"type": "list", "elements": "str", "default": []},
+            "learners": {"type": "list", "elements": "str", "default": []},
             "tolerate_silent": {"type": "int", "default": 0},
             "container": {"type": "str"},
             "id": {"type": "str"},
@@ -230,7 +240,7 @@ def main() -> None:
         # A node that has lost its data, or was removed, may not be allowed to change the cluster.
         result["ask_another"] = any(node["id"] == p["id"] and node.get("problem") for node in result["nodes"])
     if p["table"]:
-        result["lines"] = output_of(module, status_of(p["nodes"]))[1].splitlines() or [result["message"]]
+        result["lines"] = output_of(module, status_of(p["nodes"], p["learners"]))[1].splitlines() or [result["message"]]
     module.exit_json(changed=False, program=program(module), **result)
 
 

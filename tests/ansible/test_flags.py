@@ -71,6 +71,8 @@ VALUES = {
     "elastickv_grpc_tokens": ({"planted": "read"}, "{}/secrets/grpc-tokens"),
     "elastickv_metrics_token": ("planted", "{}/secrets/metrics-token"),
     "elastickv_drain_seconds": ("7", "7s"),
+    "elastickv_zone": (0, "0"),
+    "elastickv_leader_zones": ("a, b", "a,b"),
 }
 """A value of each variable, and the value of its flag."""
 

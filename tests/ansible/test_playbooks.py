@@ -334,7 +334,7 @@ def test_four_nodes_are_accepted_with_a_warning(tmp_path: Path) -> None:
     assert "WARNING: 5" not in output
 
 
-@pytest.mark.parametrize("name", ["local", "five_nodes", "four_nodes", "hardened"])
+@pytest.mark.parametrize("name", ["local", "five_nodes", "four_nodes", "hardened", "zones"])
 def test_playbooks_and_inventories_fit_together(name: str) -> None:
     done = subprocess.run(
         [*PLAYBOOK, "--syntax-check", "-i", PROJECT / "inventories" / name, *sorted(PROJECT.glob("playbooks/*.yml"))],

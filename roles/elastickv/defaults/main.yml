@@ -7,6 +7,9 @@ elastickv_dynamo_port: 8000
 elastickv_metrics_address: ""
 elastickv_metrics_token: ""
 elastickv_machine: "{{ inventory_hostname }}"
+elastickv_zone: ""
+elastickv_leader_zones: []
+elastickv_learner: false
 elastickv_container_name: elastickv
 elastickv_data_path: /var/lib/elastickv
 elastickv_config_path: /etc/elastickv
@@ -45,6 +48,7 @@ _elastickv_avoid: []
 _elastickv_gone: []
 _elastickv_table: false
 _elastickv_absent: []
+_elastickv_learners: "{{ _elastickv_nodes | selectattr('learner') | map(attribute='id') | list }}"
 _elastickv_wait_seconds: "{{ elastickv_gate_seconds }}"
 _elastickv_stable_seconds: "{{ elastickv_gate_stable_seconds }}"
 _elastickv_scale: false

@@ -36,6 +36,21 @@ argument_specs:
       elastickv_machine:
         type: str
         description: Name of the machine, when several nodes run on the same one. The default is the host's name.
+      elastickv_zone:
+        type: str
+        default: ""
+        description: Zone of the host, such as a rack or a data centre (C(--zone), docs/zones.md). Set it for all hosts or for none.
+      elastickv_leader_zones:
+        type: list
+        elements: str
+        default: []
+        description: The zones in which the leader should be, in the order of preference (C(--leaderZones)).
+      elastickv_learner:
+        type: bool
+        default: false
+        description: >-
+          Whether the node has all data and serves clients, but does not vote. After a change, playbooks/scale.yml promotes or
+          demotes it.
       elastickv_container_name:
         type: str
         default: elastickv
@@ -187,6 +202,7 @@ argument_specs:
       _elastickv_seen: {type: dict, description: "Current facts by host, with which hosts without a running node are not asked."}
       _elastickv_avoid: {type: list, description: IDs of nodes that are only asked if no other one runs.}
       _elastickv_gone: {type: list, description: "IDs of nodes that are in the inventory, but were just removed."}
+      _elastickv_learners: {type: list, description: "IDs of the nodes that must be learners, instead of those of the inventory."}
       _elastickv_table: {type: bool, description: Also get the status as text.}
   find:
     short_description: Find a host whose node runs; the same as status

@@ -7,6 +7,7 @@
     id: "{{ item.id }}"
     nodes: "{{ dict(_elastickv_addresses.items() | rejectattr(0, 'in', _elastickv_gone)) }}"
     absent: "{{ __elastickv_absent | default([]) }}"
+    learners: "{{ _elastickv_learners }}"
     wait: "{{ __elastickv_wait | default(0) }}"
     stable: "{{ _elastickv_stable_seconds }}"
     table: "{{ _elastickv_table }}"

@@ -1,12 +1,13 @@
 ---
-# All values are derived from the inventory. Its first host creates the cluster. main.yml stores the nodes, because this is slow.
+# All values are derived from the inventory. Its first voter creates the cluster. main.yml stores the nodes, because this is slow.
 _elastickv_nodes: "{{ groups['elastickv'] | elastickv.cluster.elastickv_topology(hostvars) }}"
 _elastickv_node: "{{ _elastickv_nodes | selectattr('host', 'equalto', inventory_hostname) | first }}"
 _elastickv_addresses: "{{ _elastickv_nodes | items2dict(key_name='id', value_name='raft') }}"
 # The nodes of this play, and the IDs of those that are not checked, because --limit excludes their hosts.
 _elastickv_chosen: "{{ _elastickv_nodes | selectattr('host', 'in', ansible_play_hosts_all) | list }}"
 _elastickv_excluded: "{{ _elastickv_nodes | rejectattr('host', 'in', ansible_play_hosts_all) | map(attribute='id') | list }}"
-_elastickv_quorum: "{{ groups['elastickv'] | length | elastickv.cluster.elastickv_quorum }}"
+_elastickv_voters: "{{ _elastickv_nodes | rejectattr('learner') | list }}"
+_elastickv_quorum: "{{ _elastickv_voters | length | elastickv.cluster.elastickv_quorum }}"
 # Several nodes may run on the same machine (inventories/local). Tasks for the machine are only executed for the first one.
 _elastickv_on_machine: "{{ _elastickv_chosen | selectattr('machine', 'equalto', elastickv_machine | string) | map(attribute='host') | list }}"
 _elastickv_keeps_machine: "{{ inventory_hostname == (_elastickv_on_machine | first) }}"
@@ -31,6 +32,7 @@ _elastickv_ansible: >-
 
 # Runs a program with the settings that the role elastickv_backup has written for restic. So no password is on a command line.
 _elastickv_with_restic: [systemd-run, --quiet, --wait, --pipe, --collect, "--property=EnvironmentFile={{ _elastickv_restic_file }}"]
+_elastickv_backup_program: /usr/local/sbin/elastickv-backup
 _elastickv_restic: "{{ _elastickv_with_restic + ['/usr/bin/restic'] }}"
 
 # Variables of earlier releases (docs/compatibility.md). The default of the new variable reads the old one.

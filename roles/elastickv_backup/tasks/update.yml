@@ -20,4 +20,4 @@
   ansible.builtin.include_tasks: archive.yml
   when:
     - _elastickv_keeps_machine and (elastickv_backup_archive_path | length > 0 or __elastickv_backup_may_remove | default(false))
-    - _elastickv_backup_timers or not _elastickv_archive_in_bucket
+    - _elastickv_backup_timers or not _elastickv_backup_archive_in_bucket

@@ -1,12 +1,11 @@
 ---
-_elastickv_backup_program: /usr/local/sbin/elastickv-backup
 _elastickv_backup_units: /etc/systemd/system/elastickv-backup
 _elastickv_backup_settings: "{{ inventory_hostname | elastickv.cluster.elastickv_restic_settings }}"
 _elastickv_backup_options: >-
   {{ ['--container=' ~ elastickv_container_name, '--address=' ~ _elastickv_node.raft, '--scratch=' ~ elastickv_backup_scratch_path]
   + (['--tls=' ~ _elastickv_node | elastickv.cluster.elastickv_tls_client | join(' ')] if _elastickv_tls_mode != 'off' else [])
   + elastickv_backup_keep | elastickv.cluster.elastickv_names | map('regex_replace', '^', '--keep=') | list }}
-_elastickv_backup_archive_in_bucket: "{{ elastickv_backup_archive_path | trim is match('s3:', ignorecase=true) }}"
+_elastickv_backup_archive_in_bucket: "{{ elastickv_backup_archive_path | elastickv.cluster.elastickv_in_bucket }}"
 _elastickv_backup_archive_files: "{{ elastickv_config_path }}/archive"
 _elastickv_backup_archive_command: >-
   {{ ['docker', 'run', '--rm', '--pull=never', '--network=host', '--read-only', '--cap-drop=ALL', '--no-healthcheck',

@@ -1,5 +1,6 @@
 ---
 elastickv_drill_stop: []
+elastickv_drill_zone: ""
 elastickv_drill_beyond_quorum: false
 elastickv_drill_seconds: 10
 elastickv_drill_before_seconds: 5

@@ -10,7 +10,11 @@ argument_specs:
         type: list
         elements: str
         default: []
-        description: Hosts to stop. By default the last hosts of the inventory, as many as the cluster tolerates.
+        description: Hosts to stop. By default the last voters of the inventory, as many as the cluster tolerates.
+      elastickv_drill_zone:
+        type: str
+        default: ""
+        description: Stop all hosts with this C(elastickv_zone) instead.
       elastickv_drill_beyond_quorum:
         type: bool
         default: false

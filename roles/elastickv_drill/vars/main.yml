@@ -1,9 +1,12 @@
 ---
-_elastickv_drill_targets: "{{ elastickv_drill_stop | elastickv.cluster.elastickv_names or groups['elastickv'][_elastickv_quorum | int :] }}"
-_elastickv_drill_left: "{{ _elastickv_nodes | rejectattr('host', 'in', _elastickv_drill_targets) }}"
+_elastickv_drill_by_zone: "{{ elastickv_drill_zone | elastickv.cluster.elastickv_names | length > 0 }}"
+_elastickv_drill_targets: >-
+  {{ _elastickv_nodes | selectattr('zone', 'equalto', elastickv_drill_zone | string | trim) | map(attribute='host') | list if _elastickv_drill_by_zone
+  else elastickv_drill_stop | elastickv.cluster.elastickv_names or _elastickv_voters[_elastickv_quorum | int :] | map(attribute='host') | list }}
+_elastickv_drill_left: "{{ _elastickv_voters | rejectattr('host', 'in', _elastickv_drill_targets) }}"
 _elastickv_drill_keeps_quorum: "{{ _elastickv_drill_left | length >= _elastickv_quorum | int }}"
 # Task files that cause and repair the fault, and the texts of the events. Molecule sets other ones.
-_elastickv_drill_title: "without {{ _elastickv_drill_targets | join(', ') }}"
+_elastickv_drill_title: "without {{ 'zone ' ~ elastickv_drill_zone if _elastickv_drill_by_zone else _elastickv_drill_targets | join(', ') }}"
 _elastickv_drill_fault_tasks: stop.yml
 _elastickv_drill_fault: "stopping {{ _elastickv_drill_targets | join(', ') }}"
 _elastickv_drill_away: "{{ _elastickv_drill_targets | join(', ') }} stopped"

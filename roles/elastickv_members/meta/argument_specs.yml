@@ -7,12 +7,16 @@ argument_specs:
         it has caught up.
       - A node that has lost its data is removed and added again. What is left of its data is moved to the directory
         C(aside-<time>) in its data directory.
+      - Then the members whose C(elastickv_learner) has changed are promoted, and after them the others demoted, the leader last.
     options:
       elastickv_members_join_seconds:
         type: int
         default: 300
         description: How many seconds a node may take to receive the data.
       _elastickv_members_hosts: {type: list, description: The hosts whose nodes are added or replaced.}
+  first_learners:
+    short_description: Add the learners of the inventory during the first deployment
+    options: {}
   remove:
     short_description: Remove the members in elastickv_remove
     description:

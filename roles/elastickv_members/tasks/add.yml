@@ -5,6 +5,7 @@
     tasks_from: gate
   vars:
     _elastickv_absent: "{{ _elastickv_members_joining | map(attribute='id') | list }}"
+    _elastickv_learners: "{{ _elastickv_members_learners }}"
     _elastickv_stable_seconds: 0
   run_once: true
 
@@ -26,13 +27,13 @@
     tasks_from: begin
   when: inventory_hostname in _elastickv_members_hosts
 
-- name: Make one node after the other a voter, as soon as it has received the data
+- name: Add one node after the other, and let a voter vote as soon as it has received the data
   elastickv.cluster.elastickv_member:
     program: "{{ _elastickv_asked.program }}"
     nodes: "{{ _elastickv_addresses }}"
     id: "{{ item.id }}"
     address: "{{ item.raft }}"
-    state: voter
+    state: "{{ 'learner' if item.learner else 'voter' }}"
     timeout: "{{ elastickv_members_join_seconds }}"
   loop: "{{ _elastickv_members_joining }}"
   loop_control:
@@ -47,4 +48,9 @@
   ansible.builtin.include_role:
     name: elastickv.cluster.elastickv
     tasks_from: gate
+  vars:
+    _elastickv_learners: "{{ _elastickv_members_learners }}"
+    # Nothing has waited for the data of a learner yet.
+    _elastickv_wait_seconds: >-
+      {{ elastickv_gate_seconds | int + (elastickv_members_join_seconds | int if _elastickv_members_joining | selectattr('learner') | list else 0) }}
   run_once: true

@@ -11,6 +11,12 @@
   changed_when: true
   when: ansible_check_mode and inventory_hostname in _elastickv_members_hosts
 
+- name: Show whose vote would change
+  ansible.builtin.debug:
+    msg: "{{ inventory_hostname }}: would become a {{ 'learner' if _elastickv_node.learner else 'voter' }}"
+  changed_when: true
+  when: ansible_check_mode and inventory_hostname in _elastickv_decision.promote + _elastickv_decision.demote
+
 - name: Take back the machines of a former cluster
   ansible.builtin.include_tasks: take_back.yml
   when: not ansible_check_mode and inventory_hostname in _elastickv_decision.take_back
@@ -25,3 +31,7 @@
 - name: Add or replace the nodes
   ansible.builtin.include_tasks: add.yml
   when: not ansible_check_mode and _elastickv_members_hosts | length > 0
+
+- name: Promote and demote the members whose elastickv_learner has changed
+  ansible.builtin.include_tasks: move.yml
+  when: not ansible_check_mode and (_elastickv_decision.promote + _elastickv_decision.demote) | length > 0

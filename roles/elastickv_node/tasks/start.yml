@@ -11,6 +11,12 @@
 
 - name: Wait for the nodes
   block:
+    - name: Add the learners to the new cluster
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv_members
+        tasks_from: first_learners
+      when: _elastickv_learners | length > 0
+
     - name: Wait until the cluster is healthy
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv

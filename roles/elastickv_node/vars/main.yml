@@ -10,7 +10,7 @@ _elastickv_node_volumes: >-
 # A running cluster begins or ends to use TLS in several steps. Missing nodes are started with the mode of the first one.
 _elastickv_node_tls_steps: "{{ groups['elastickv'] | elastickv.cluster.elastickv_tls_plan(_elastickv_facts, _elastickv_tls_mode) }}"
 _elastickv_node_starting: "{{ _elastickv_decision.start }}"
-_elastickv_node_founder: "{{ _elastickv_decision.bootstrap | default(false) and inventory_hostname == groups['elastickv'] | first }}"
+_elastickv_node_founder: "{{ _elastickv_decision.bootstrap | default(false) and inventory_hostname == _elastickv_voters[0].host }}"
 # The role elastickv_docker_engine does not restart an engine on which a node runs.
 _elastickv_node_restarts_engine: >-
   {{ _elastickv_host.docker_outdated and _elastickv_keeps_machine and elastickv_docker_engine_options | default({}) | length > 0

@@ -4,7 +4,7 @@
     _elastickv_preflight_found: >-
       {{ query('ansible.builtin.varnames', '^elastickv_') | elastickv.cluster.elastickv_variable_problems(_elastickv_old_variables) }}
 
-- name: Find mistakes in the IDs, addresses and paths
+- name: Find mistakes in the IDs, addresses, paths and zones
   ansible.builtin.set_fact:
     _elastickv_preflight_static: "{{ groups['elastickv'] | elastickv.cluster.elastickv_node_problems(hostvars) }}"
     _elastickv_preflight_warnings: "{{ groups['elastickv'] | elastickv.cluster.elastickv_static_warnings(hostvars) }}"
@@ -15,6 +15,14 @@
     msg: "WARNING: {{ _elastickv_preflight_warnings | join('; ') }}"
   run_once: true
   when: _elastickv_preflight_warnings | length > 0
+
+- name: Show which zones may be lost
+  vars:
+    __elastickv_preflight_zones: "{{ _elastickv_nodes | elastickv.cluster.elastickv_survived_zones }}"
+  ansible.builtin.debug:
+    msg: "The cluster survives the loss of zone {{ __elastickv_preflight_zones | join(', or of zone ') }}"
+  run_once: true
+  when: not _elastickv_preflight_static and __elastickv_preflight_zones | length > 0
 
 - name: Check the hosts
   ansible.builtin.include_tasks: hosts.yml

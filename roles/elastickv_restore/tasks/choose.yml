@@ -27,7 +27,8 @@
   ansible.builtin.set_fact:
     _elastickv_restore_chosen: >-
       {{ ansible_play_hosts | elastickv.cluster.elastickv_sources(hostvars, '__elastickv_restore_inspected', '_elastickv_host',
-      '__elastickv_restore_archived', '__elastickv_restore_listed', _elastickv_restore_request, _elastickv_restore_began) }}
+      '__elastickv_restore_archived', '__elastickv_restore_listed', _elastickv_restore_request, _elastickv_restore_began,
+      _elastickv_status | elastickv.cluster.elastickv_learner_ids) }}
   run_once: true
 
 - name: Show what is left

@@ -19,7 +19,7 @@
 
     - name: List the backups in the repository
       ansible.builtin.command:
-        argv: "{{ _elastickv_with_restic + ['/usr/local/sbin/elastickv-backup', 'list'] }}"
+        argv: "{{ _elastickv_with_restic + [_elastickv_backup_program, 'list'] }}"
       register: __elastickv_restore_listed
       changed_when: false
       failed_when: __elastickv_restore_listed.rc != 0 and _elastickv_restore_playbook == 'restore'

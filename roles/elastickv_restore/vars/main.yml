@@ -13,7 +13,7 @@ _elastickv_restore_to: "{{ (elastickv_restore_to ~ ' ' ~ _raw_params | default('
 _elastickv_restore_archive: >-
   {{ elastickv_restore_archive | trim
   or (elastickv_backup_archive_path | default('') | trim if elastickv_restore_to or _elastickv_restore_playbook == 'recover' else '') }}
-_elastickv_restore_in_bucket: "{{ _elastickv_restore_archive is match('s3:', ignorecase=true) }}"
+_elastickv_restore_in_bucket: "{{ _elastickv_restore_archive | elastickv.cluster.elastickv_in_bucket }}"
 # Unlike --volume, --mount does not create a directory that is missing.
 _elastickv_restore_from_archive: >-
   {{ ['--network=host', '--volume=' ~ _elastickv_restore_settings ~ ':/run/archive:ro', '--env-file=' ~ _elastickv_restore_settings ~ '/environment',

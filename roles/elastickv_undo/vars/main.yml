@@ -5,7 +5,7 @@ _elastickv_undo_path: "{{ elastickv_undo_scratch_path }}/{{ _elastickv_undo_name
 # With -e elastickv_undo_to="2026-12-17 14:05:00", Ansible ends the value at the space and puts the rest into _raw_params.
 _elastickv_undo_to: "{{ (elastickv_undo_to ~ ' ' ~ _raw_params | default('')) | trim if elastickv_undo_to else '' }}"
 _elastickv_undo_archive: "{{ (elastickv_undo_archive or elastickv_backup_archive_path | default('')) | trim }}"
-_elastickv_undo_in_s3: "{{ _elastickv_undo_archive is match('s3:', ignorecase=true) }}"
+_elastickv_undo_in_s3: "{{ _elastickv_undo_archive | elastickv.cluster.elastickv_in_bucket }}"
 _elastickv_undo_cluster_id: "{{ elastickv_undo_cluster_id or ('' if elastickv_undo_archive else _elastickv_status.cluster_id) }}"
 
 _elastickv_undo_secret_of_node: "{{ elastickv_config_path }}/secrets/{{ 'dynamo-credentials' if elastickv_undo_table else 'redis-password' }}"

@@ -1,0 +1,15 @@
+---
+molecule_scenario: zones
+# First three parts of the addresses: .1 is the controller, .2 the registry, and the nodes start at .11.
+molecule_net: 10.213.70
+molecule_base: five_nodes
+molecule_witness: n5
+molecule_writes: ["{{ ansible_playbook_python }}", -m, tests.kit.clients.last_writes]
+# In the order of molecule.yml. Each of them writes a result, and verify.yml fails if one is missing.
+molecule_drills:
+  - zone-stopped
+  - move-to-standby
+  - move-back
+  - no-recovery-without-voters
+  - main-site-lost
+  - main-site-taken-back

@@ -1,0 +1,18 @@
+---
+ansible:
+  executor:
+    args:
+      ansible_playbook:
+        - --inventory=${MOLECULE_PROJECT_DIRECTORY}/inventories/five_nodes
+        - --inventory=${MOLECULE_PROJECT_DIRECTORY}/molecule/shared/inventory
+        - --inventory=${MOLECULE_SCENARIO_DIRECTORY}/inventory
+scenario:
+  test_sequence:
+    - destroy
+    - create
+    - converge
+    - idempotence
+    - side_effect moves.yml
+    - side_effect lost_site.yml
+    - verify
+    - destroy
