@@ -370,20 +370,21 @@ def table(facts: Mapping[str, Any]) -> list[str]:
     rows = [["NODE", "ADDRESS", "ROLE", "TERM", "APPLIED", "LAG", "VERSION", "REMARK"]]
     for node in facts["nodes"]:
         row = [node["id"], node["address"]]
+        behind = ""
+        if suffrages.get(node["id"]) == "learner" and node.get("lag_seconds") is not None:
+            behind = f"{node['lag']} ({node['lag_seconds']:.1f} s)"
         if node.get("other_cluster"):
             row += [node["state"], node["term"], node["applied_index"], "-", node["version"]]
             rows.append([*map(str, row), f"of another cluster, {node['cluster_id']}"])
         elif node["reachable"]:
             suffrage = suffrages.get(node["id"], "not a member")
-            lag = "-" if node["lag"] is None else node["lag"]
-            if suffrage == "learner" and node.get("lag_seconds") is not None:
-                lag = f"{lag} ({node['lag_seconds']:.1f} s)"
+            lag = behind or ("-" if node["lag"] is None else node["lag"])
             row += [node["state"] if suffrage == "voter" else suffrage, node["term"], node["applied_index"], lag]
             remark = node["problem"] or ("cannot catch up" if node["id"] in stuck else "")
             remark = remark or ("not ready" if node.get("not_ready") else "")
             rows.append([*map(str, row), node["version"], remark])
         else:
-            rows.append([*row, "-", "-", "-", "-", "-", node["error"]])
+            rows.append([*row, "-", "-", "-", behind or "-", "-", node["error"]])
     if facts["zones"]:
         for row, zone in zip(rows, ["ZONE", *(node.get("zone") or "-" for node in facts["nodes"])], strict=True):
             row.insert(2, zone)

@@ -29,7 +29,9 @@ def zones_of(reports: Sequence[Report], members: Sequence[Member], working: Coll
         others = [voter for voter in voters if zone_of.get(voter) not in (name, "", None)]
         left = sum(voter in working for voter in others)
         message = "the cluster survives its loss"
-        if left < quorum:
+        if left < quorum <= left + sum(voter in working and not zone_of.get(voter) for voter in voters):
+            message = "its loss may stop the cluster, because some voters have no zone"
+        elif left < quorum:
             when = "now " if len(others) >= quorum else ""
             message = f"its loss would {when}stop the cluster: {left} of {len(voters)} voters would be left"
         zones.append(

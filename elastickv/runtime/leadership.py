@@ -95,7 +95,8 @@ class Leadership(Operations):
             replica.node.transfer_leadership(target)
         except ValueError as error:
             raise KvError(Fault.BAD_REQUEST, str(error)) from error
-        group.standing.hold()
+        if not replica.failure:  # otherwise nobody has asked for it
+            group.standing.hold()
         group.process_ready()
         changed = asyncio.Event()
         stop = self.watch(changed.set)

@@ -46,8 +46,7 @@ class Succession:
         self._fit_since: dict[NodeId, float] = {}
         self._configuration = 0
         self._setbacks: Counter[NodeId] = Counter()
-        """How often in a row each member has not got the leadership, or soon lost it. All nodes count, because any of
-        them may be the next leader."""
+        """How often in a row each member has not taken the leadership from this node, or soon lost it to this node."""
         self._leader, self._leader_since = "", 0.0
         self._target = ""
         """Of the transfer whose result is not known yet."""
@@ -58,6 +57,8 @@ class Succession:
         standing = self._standings[member] = Standing.decode(encoded)
         if not standing.fit:
             self._fit_since.pop(member, None)
+        if standing.holds:
+            del self._setbacks[member]  # it was asked to give up the leadership
 
     def lost(self, member: NodeId) -> None:
         """Note that a connection with the member has broken. It may have been restarted."""
@@ -68,12 +69,14 @@ class Succession:
         self._standings.clear()
         self._fit_since.clear()
         self.obstacle = ""
-        leader, now = self._replica.node.leader, self._replica.clock.monotonic()
+        settings, leader, now = self._replica.settings, self._replica.node.leader, self._replica.clock.monotonic()
         if leader == self._target:
             self._target = ""
         if leader and leader != self._leader:
-            short = now - self._leader_since < _SHORT * self._replica.settings.stable_seconds
-            self._setbacks[self._leader] = self._setbacks[self._leader] + 1 if short else 0
+            if now - self._leader_since >= _SHORT * settings.stable_seconds:
+                del self._setbacks[self._leader]
+            elif leader == settings.node_id:
+                self._setbacks[self._leader] += 1
             self._leader, self._leader_since = leader, now
 
     # choosing
@@ -120,11 +123,11 @@ class Succession:
         obstacles = {one: self._obstacle(one, status.progress[one].match, now) for one in better}
         self.obstacle = "; ".join(f"{one} {obstacle}" for one, obstacle in obstacles.items() if obstacle)
         target = self.best([one for one in better if not obstacles[one]])
-        if not target or not may_transfer or node.transferring:
-            return
-        if any(standing.holds and replica.answers(one) for one, standing in self._standings.items()):
+        if better and any(standing.holds and replica.answers(one) for one, standing in self._standings.items()):
             reached("the leadership stays where an operator has put it")
-            self.obstacle = "the leadership was transferred on request a moment ago"
+            self.obstacle = "the leadership was transferred on request, and stays for a while"
+            return
+        if not target or not may_transfer or node.transferring:
             return
         reached("the leadership returns to a preferred zone")
         zone = replica.peers.identities[target].zone

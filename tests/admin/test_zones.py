@@ -63,6 +63,10 @@ def test_the_zone_of_a_member_that_is_down_is_shown():
     ]
 
 
+def test_a_voter_without_a_zone_may_be_in_any():
+    assert "may stop the cluster" in next(zone_lines(summary(cluster("ab-"))))
+
+
 def test_a_cluster_without_zones_hears_nothing_of_them():
     facts = summary(cluster("---"))
     assert "ZONE" not in table(facts)[0]
@@ -103,6 +107,7 @@ def test_the_lag_of_learners():
     lags = {"n4": {"entries": 0, "seconds": 45.0}, "n5": {"entries": 7, "seconds": 600.0}}
     reports = cluster("aaaBB", ["n5"], member_lags=lags, commit_index=12)
     assert "3 (45.0 s)" in table(summary(reports))[4]
+    assert "7 (600.0 s)" in table(summary(reports))[5]
     assert (reports[4]["lag"], reports[4]["lag_seconds"]) == (7, 600)
     texts = [notice.text for notice in notices(reports, [], 0)]
     assert texts == ["n4 has not applied the last 3 entries of the log yet, and is 45 s behind"]

@@ -12,8 +12,8 @@ from elastickv.runtime.peers import Peers
 from tests.kit.sim.cluster import Cluster
 from tests.kit.sim.node import SimNode
 from tests.kit.sim.profile import draw
-from tests.kit.sim.runner import build, first_violation, founders
-from tests.kit.sim.zones import Zones, draw_zones
+from tests.kit.sim.runner import first_violation
+from tests.kit.sim.zones import Zones
 
 OF = {"n1": "a", "n2": "b", "n3": "c"}
 STABLE = 1.0
@@ -118,6 +118,20 @@ def test_a_transfer_on_request_lasts_for_a_while_or_until_the_former_leader_rest
     Scenario(preferring("c"), steps).run()
 
 
+def test_planned_restarts_do_not_make_the_wait_longer():
+    def steps(cluster):
+        node = cluster.nodes["n3"]
+        cluster.until_leads("n3")
+        for _ in range(4):
+            node.transfer("n2")
+            cluster.sleep(1)
+            node.crash()
+            node.start()
+            assert cluster.until_leads("n3") < 4 * STABLE
+
+    Scenario(preferring("c"), steps).run()
+
+
 @pytest.mark.parametrize("fault", ["full disk", "stopping", "defragmentation"])
 def test_the_leadership_does_not_return_to_a_node_that_is_not_fit(fault):
     def steps(cluster):
@@ -162,8 +176,8 @@ def test_the_simulation_finds_a_leader_that_ignores_the_preference_of_the_others
         return original(peers, replace(peer, leader_zones=peers._hello().leader_zones), calling=calling)
 
     monkeypatch.setattr(Peers, "check", check)
-    seeds = [seed for seed in range(1000) if len(set(draw_zones(seed, founders(seed)).preferred.values())) > 1]
-    assert "without a reason" in first_violation(map(build, [19, *seeds]))[1]
+    cluster = Scenario(replace(CIRCLE, stable_timeouts=0.1), lambda cluster: None)
+    assert "without a reason" in first_violation([cluster])[1]
 
 
 class RoomyNode(SimNode):
