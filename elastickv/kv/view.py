@@ -25,6 +25,7 @@ when they become many, and a job (`jobs`) is suspended between them.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
+from functools import partial
 from itertools import islice
 from typing import Final, TypeVar
 
@@ -257,13 +258,6 @@ class View:
             if any(_overlaps(one, other, start, end) for one, other in layer.ranges):
                 assert isinstance(layer, Batch)
                 self.depend(layer)
-
-        def on_layer(index: int) -> None:
-            if index < speculative:
-                layer = layers[index]
-                assert isinstance(layer, Batch)
-                self.depend(layer)
-
         scan = self.buffer.scan
         flushed = scan(start, end, reverse=reverse)
         return merged(
@@ -271,12 +265,19 @@ class View:
             flushed,
             start,
             end,
-            on_layer,
+            partial(self._depend_on_layer, layers, speculative),
             reverse=reverse,
             scan_flushed=scan,
             speculative=speculative,
             pause=pause,
         )
+
+    def _depend_on_layer(self, layers: list[Layer], speculative: int, index: int) -> None:
+        # Compiled as a function within `_scan`, this would keep flushed layers until the garbage collector runs.
+        if index < speculative:
+            layer = layers[index]
+            assert isinstance(layer, Batch)
+            self.depend(layer)
 
     def scan_with(self, start: bytes, end: bytes, look: Callable[[], None]) -> Iterator[tuple[bytes, bytes]]:
         """`scan` for a request that cannot pause. Calls `look` after each few hundred keys, even deleted ones."""
