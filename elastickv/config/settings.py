@@ -492,10 +492,10 @@ class StorageSettings:
         "storageMemtableBytes",
         optional(size(least=1 << 20, most=1 << 36)),
         "",
-        "size of the applied changes in memory at which they are written earlier. Without this flag: 32mb or a "
-        "64th of the memory, whichever is less; with a large state, half its size, up to 256mb and a sixteenth of the "
-        "memory. When the disk is so slow that eight times the first size waits for it, further writes of Redis "
-        "clients wait, but reads do not",
+        "size of the applied changes in memory, or half the size of their log entries, at which they are written "
+        "earlier. Without this flag: 32mb or a 64th of the memory, whichever is less; with a large state, half its "
+        "size, up to 256mb and a sixteenth of the memory. When the disk is so slow that eight times the first size "
+        "waits for it, further writes of Redis clients wait, but reads do not",
     )
     compare_interval: float = flag(
         "storageCompareInterval",

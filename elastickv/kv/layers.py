@@ -25,13 +25,27 @@ _LABEL_BYTES: Final = 2
 class Layer:
     """The written keys (`puts`; None means deleted) and the deleted ranges (`ranges`), which hide older layers."""
 
-    __slots__ = ("_distributed", "_sorted", "_unsorted", "beneath", "gaps", "puts", "ranges", "size_bytes")
+    __slots__ = (
+        "_distributed",
+        "_sorted",
+        "_unsorted",
+        "beneath",
+        "gaps",
+        "held_bytes",
+        "logged_bytes",
+        "puts",
+        "ranges",
+        "size_bytes",
+    )
 
     def __init__(self) -> None:
         self.puts: Puts = {}
         self.ranges: list[tuple[bytes, bytes]] = []
         self.size_bytes = 0
         """Approximate size. Code that writes to the layer or merges into it keeps it up to date."""
+        self.held_bytes = 0
+        self.logged_bytes = 0
+        """In the applied layer: its approximate memory, and the size of its log entries (see `state_machine`)."""
         self.beneath: dict[bytes, bytes | None] = {}
         """A cache of the engine's values, for `View.get_often`. It has only keys that this layer does not write. They
         cannot change in the engine while this is the lowest layer, because only this layer is flushed then."""

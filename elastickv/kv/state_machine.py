@@ -6,6 +6,7 @@ The leader still has the batches that it proposed. It applies these, instead of 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from typing import Final
 
 from elastickv.kv.batch import Batch
 from elastickv.kv.effects import Effects, decode
@@ -15,6 +16,8 @@ from elastickv.kv.view import View
 from elastickv.raft.types import Entry, EntryKind
 
 TIMESTAMP_KEY = META + b"timestamp"
+_LOGGED_SHARE: Final = 2
+"""The log entries of the applied layer may be this many times as large as the layer may be."""
 
 
 Observer = Callable[[bytes | None], None]
@@ -33,6 +36,24 @@ def merge_entries(layer: Layer, entries: Iterable[Entry]) -> None:
     for entry in entries:
         if entry.kind is EntryKind.NORMAL and entry.data:
             merge_effects(layer, decode(entry.data))
+
+
+def _count(applied: Layer, puts: Puts, data_bytes: int) -> None:
+    """Update the size of the applied layer for an entry that is about to be merged into it.
+
+    A key that is written again takes no more memory, and the state needs only its last value. So the later the layer
+    counts as full, the less is flushed. But the log grows until then, and a restart has to read it.
+    """
+    earlier, grown = applied.puts, data_bytes
+    for key in puts:
+        old = earlier.get(key)
+        if old is not None:
+            grown -= len(key) + len(old)
+        elif key not in earlier:
+            grown += ENTRY_OVERHEAD
+    applied.held_bytes += grown
+    applied.logged_bytes += data_bytes
+    applied.size_bytes = max(applied.held_bytes, applied.logged_bytes // _LOGGED_SHARE)
 
 
 class StateMachine:
@@ -85,10 +106,8 @@ class StateMachine:
             return
         effects = decode(data)
         applied = self.view.applied
-        before = len(applied.puts)
+        _count(applied, effects.puts, len(data))
         merge_effects(applied, effects)
-        # Further writes of a key count with their bytes in the log, because a restart has to read them.
-        applied.size_bytes += len(data) + (len(applied.puts) - before) * ENTRY_OVERHEAD
         if effects.timestamp:
             self.view.hybrid_clock.observe(effects.timestamp)
             self.timestamp_term = term
@@ -102,9 +121,8 @@ class StateMachine:
         self.index = index
         self.term = term
         applied = self.view.applied
-        before = len(applied.puts)
+        _count(applied, batch.puts, data_bytes)
         applied.merge(batch)
-        applied.size_bytes += data_bytes + (len(applied.puts) - before) * ENTRY_OVERHEAD
         if batch.timestamp:
             applied.merge_parts({TIMESTAMP_KEY: u64(batch.timestamp)}, [])
         self._notify(batch.puts)

@@ -156,17 +156,16 @@ def commits_of(blocks: list[Block], keys: int) -> Iterator[list[Block]]:
         yield group
 
 
-def chunks_of(puts: Puts, size: int) -> Iterator[Puts]:
-    """Split a layer into chunks of about `size` neighboring keys, in key order.
-
-    This runs on a worker thread. Sorting all keys at once would hold the interpreter lock and so block the event loop.
-    Therefore small pieces are sorted, and a chunk consists of the keys of all pieces between two boundaries.
-    """
+def sorted_pieces(puts: Puts, size: int) -> Iterator[list[bytes]]:
+    """Sort the keys of a layer, so many at a time. Sorting all at once would block the event loop."""
     rest = iter(puts)
-    pieces: list[list[bytes]] = []
-    while piece := list(islice(rest, size)):
-        piece.sort()
-        pieces.append(piece)
+    while piece := sorted(islice(rest, size)):
+        yield piece
+
+
+def chunks_of(puts: Puts, pieces: list[list[bytes]], size: int) -> Iterator[Puts]:
+    """Split a layer into chunks of about `size` neighboring keys, in key order. A chunk consists of the keys of all
+    `sorted_pieces` between two boundaries."""
     distance = max(1, size // _SAMPLES)
     sample = sorted(chain.from_iterable(piece[::distance] for piece in pieces))
     begins = [0] * len(pieces)

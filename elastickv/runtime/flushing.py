@@ -32,12 +32,12 @@ from operator import attrgetter
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.executor import Executor
-from elastickv.kv.layers import Layer
+from elastickv.kv.layers import Layer, Puts
 from elastickv.kv.write_buffer import Block
 from elastickv.marks import reached
 from elastickv.observability.durations import Durations
 from elastickv.process import allocator
-from elastickv.runtime.buffering import Buffering, Point, chunks_of, commits_of
+from elastickv.runtime.buffering import Buffering, Point, chunks_of, commits_of, sorted_pieces
 from elastickv.runtime.disk_space import measure, unallocated
 from elastickv.runtime.replica import Replica
 from elastickv.storage import checksums
@@ -220,19 +220,16 @@ class Flushing:
         view.applied.gaps = view.frozen.gaps.copy()
         self.written_index = replica.machine.index
         end = Point(replica.applied_mark(), self._logged_bytes)
-        self._task = replica.loop.create_task(self._flush(view.frozen, end, buffered_since), name="flush")
+        self._task = replica.loop.create_task(self._flush(end, buffered_since), name="flush")
         return True
 
-    async def _flush(self, frozen: Layer, end: Point, buffered_since: float | None) -> None:
+    async def _flush(self, end: Point, buffered_since: float | None) -> None:
         error: Exception | None = None
-        large = buffered_since is None and frozen.size_bytes + self._replica.view.buffer.size_bytes > _TRIM_BYTES
+        view = self._replica.view
+        large = buffered_since is None and view.unflushed_bytes + view.buffer.size_bytes > _TRIM_BYTES
         try:
             try:
-                await (
-                    self._write(frozen, end.mark)
-                    if buffered_since is None
-                    else self._buffer(frozen, end, buffered_since)
-                )
+                await (self._write(end.mark) if buffered_since is None else self._buffer(end, buffered_since))
             except _TimeToStop as reason:
                 error, self._stopped, self._stop_at = reason, True, inf
                 if (mark := self.buffering.complete_mark()).index > self._replica.engine.applied().index:
@@ -241,13 +238,13 @@ class Flushing:
             error = caught
         self._done(end, error)
         if large:
-            del frozen  # so that its memory is free
             self._thread.run(allocator.trim)
 
-    async def _buffer(self, frozen: Layer, end: Point, began_at: float) -> None:
-        """Add a layer to the write buffer, and write the blocks that are due."""
+    async def _buffer(self, end: Point, began_at: float) -> None:
+        """Add the frozen layer to the write buffer, and write the blocks that are due."""
         replica = self._replica
-        engine, buffer = replica.engine, replica.view.buffer
+        engine, buffer, frozen = replica.engine, replica.view.buffer, replica.view.frozen
+        assert frozen is not None
         before = engine.applied()
         if frozen.ranges:
             await self._write_blocks(buffer.overlapping(frozen.ranges))
@@ -295,29 +292,56 @@ class Flushing:
         self.writing_since = None
         # Readers switch to the new commit, so that the next one can reuse the old pages.
         engine.refresh()
-        if pause and not replica.stopping and replica.view.applied.size_bytes < self.buffering.layer_bytes:
-            await asyncio.sleep(min(replica.clock.monotonic() - began, _LONGEST_PAUSE_SECONDS))
+        if pause:
+            await self._pause(began)
 
-    async def _write(self, frozen: Layer, mark: Applied) -> None:
-        """Write the whole buffer and a layer."""
+    async def _pause(self, began: float) -> None:
+        """Leave the clients as much time as a step has taken, unless the next flush is due already."""
         replica = self._replica
-        engine, buffer = replica.engine, replica.view.buffer
+        hurry = replica.stopping or replica.view.applied.size_bytes >= self.buffering.layer_bytes
+        await asyncio.sleep(0 if hurry else min(replica.clock.monotonic() - began, _LONGEST_PAUSE_SECONDS))
+
+    async def _write(self, mark: Applied) -> None:
+        """Write the whole buffer and the frozen layer."""
+        replica = self._replica
+        buffer = replica.view.buffer
         # The oldest first, so that the next start reads less of the log if a stop ends this.
         await self._write_blocks(sorted(buffer.overlapping([(b"", b"")]), key=attrgetter("since")))
         buffer.join_empty()
-        before = engine.applied()
-        size = replica.settings.flush_chunk_keys
-        chunks = await self._thread.run(lambda: list(chunks_of(frozen.puts, size))) or [{}]
-        for number, chunk in enumerate(chunks, start=1):
-            last = number == len(chunks)
-            await self._commit(
-                WriteBatch(mark if last else before, chunk, frozen.ranges if number == 1 else []), pause=not last
-            )
+        chunks = await self._write_frozen(mark)
         if self.scarce:
             # LMDB reuses freed pages only when no reader uses the commit that freed them. An empty commit makes all
             # readers switch to a newer one.
             await self._commit(WriteBatch(mark), pause=False)
             await self._compact()
+        # The chunks keep the keys and values, because freeing all of them at once would take long.
+        replica.view.frozen = None
+        while chunks:
+            chunks.pop()
+            await asyncio.sleep(0)
+
+    async def _write_frozen(self, mark: Applied) -> list[Puts]:
+        """Return the chunks that were written.
+
+        The keys are sorted in short steps on the event loop. A thread that sorts keeps the interpreter lock, for which
+        the event loop would wait 5 ms after each of its system calls."""
+        replica = self._replica
+        frozen, before, size = replica.view.frozen, replica.engine.applied(), replica.settings.flush_chunk_keys
+        assert frozen is not None
+        pieces: list[list[bytes]] = []
+        began = replica.clock.monotonic()
+        for piece in sorted_pieces(frozen.puts, size):
+            pieces.append(piece)
+            await self._pause(began)
+            began = replica.clock.monotonic()
+        chunks: list[Puts] = []
+        left = len(frozen.puts)
+        for chunk in chunks_of(frozen.puts, pieces, size) if left else [{}]:
+            left -= len(chunk)
+            batch = WriteBatch(before if left else mark, chunk, [] if chunks else frozen.ranges)
+            await self._commit(batch, pause=left > 0)
+            chunks.append(chunk)
+        return chunks
 
     async def _compact(self) -> None:
         """Return the space of deleted data to a file system on which the state cannot use it again."""

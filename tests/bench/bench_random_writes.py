@@ -27,7 +27,7 @@ from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Puts
 from elastickv.kv.view import View
 from elastickv.redis_api.values.databases import Databases
-from elastickv.runtime.buffering import chunks_of
+from elastickv.runtime.buffering import chunks_of, sorted_pieces
 from elastickv.storage.engine import WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
 from tests.bench.bench_large_data import MEBIBYTE, VALUE, first_answer, show, sizes
@@ -57,7 +57,7 @@ def prepare(node: Node, keys: int) -> None:
         for first in range(PASSES):
             names = map(name, range(first, keys, PASSES))
             puts: Puts = {db.prefix + xxh3_64_digest(key, db.seed) + key: record for key in names}
-            for chunk in chunks_of(puts, 16_384):
+            for chunk in chunks_of(puts, list(sorted_pieces(puts, 16_384)), 16_384):
                 engine.write(WriteBatch(engine.applied(), chunk))
                 engine.refresh()
         db.count(keys - 1)

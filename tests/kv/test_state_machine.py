@@ -1,29 +1,68 @@
 """How applied entries change the size of the memtable."""
 
+import gc
+import sys
+from itertools import islice
+from random import Random
+
+import pytest
+
 from elastickv.kv.batch import Batch
 from elastickv.kv.effects import encode
 from elastickv.kv.hybrid_clock import HybridClock
+from elastickv.kv.layers import ENTRY_OVERHEAD, Puts
 from elastickv.kv.state_machine import StateMachine
 from elastickv.kv.view import View
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.engine import DictEngine
 
 
-def test_the_overhead_of_a_key_is_counted_once() -> None:
+def apply(machine: StateMachine, puts: Puts, own: bool) -> int:
+    """Return the size of the entry."""
+    batch = Batch()
+    batch.puts = puts
+    data = encode(batch)
+    if own:
+        machine.apply_batch(machine.index + 1, 1, batch, len(data))
+    else:
+        machine.apply_data(machine.index + 1, 1, data)
+    return len(data)
+
+
+@pytest.mark.parametrize("own", [True, False])
+def test_a_key_that_is_written_again_counts_once_until_the_log_is_twice_as_large(own: bool) -> None:
+    machine = StateMachine(View(DictEngine(), HybridClock(ManualClock())), 0, 0)
     sizes = []
-    for own in (True, False):
+    for _ in range(10):
+        entry_bytes = apply(machine, {b"key": b"x" * 1000}, own)
+        sizes.append(machine.view.applied.size_bytes)
+    assert sizes[0] == entry_bytes + ENTRY_OVERHEAD <= sizes[1] < sizes[0] + 10
+    assert sizes[-1] == 5 * entry_bytes
+
+
+@pytest.mark.parametrize("own", [True, False])
+def test_the_size_is_never_below_the_memory_when_values_grow_shrink_and_are_deleted(own: bool) -> None:
+    rng = Random(1)
+    for _ in range(50):
         machine = StateMachine(View(DictEngine(), HybridClock(ManualClock())), 0, 0)
-        found = []
-        for index in (1, 2):
-            batch = Batch()
-            batch.puts = {b"key": b"x" * 1000}
-            data = encode(batch)
-            if own:
-                machine.apply_batch(index, 1, batch, len(data))
-            else:
-                machine.apply_data(index, 1, data)
-            found.append(machine.view.applied.size_bytes)
-        first, second = found
-        assert 1000 < len(data) == second - first < first
-        sizes.append(found)
-    assert sizes[0] == sizes[1]
+        applied = machine.view.applied
+        for _ in range(20):
+            values = [None, b"", b"x" * 10, b"x" * 5000]
+            apply(machine, {b"key %d" % rng.randrange(20): rng.choice(values) for _ in range(5)}, own)
+            assert applied.size_bytes >= applied.exact_bytes() + ENTRY_OVERHEAD * len(applied.puts)
+
+
+@pytest.mark.parametrize("pairs", [1, 3])
+def test_a_scan_leaves_no_garbage_that_keeps_a_flushed_layer(pairs: int) -> None:
+    """A leader scans all the time, and its garbage collector seldom runs."""
+    machine = StateMachine(View(DictEngine(), HybridClock(ManualClock())), 0, 0)
+    apply(machine, {b"a": b"1", b"b": b"2"}, own=True)
+    view = machine.view
+    references = sys.getrefcount(view.applied)
+    gc.disable()
+    try:
+        assert len(list(islice(view.scan(b"", b""), pairs))) == min(pairs, 2)
+        left = sys.getrefcount(view.applied)
+    finally:
+        gc.enable()
+    assert left == references

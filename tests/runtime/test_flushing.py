@@ -4,7 +4,7 @@ from random import Random
 
 import pytest
 
-from elastickv.runtime.buffering import chunks_of
+from elastickv.runtime.buffering import chunks_of, sorted_pieces
 
 CHUNK = 4096
 
@@ -16,7 +16,7 @@ def test_chunks_contain_all_keys_in_order(count: int, in_order: bool) -> None:
     if not in_order:
         Random(1).shuffle(keys)
     puts = {key: None if key.endswith(b"7") else b"value of " + key for key in keys}
-    chunks = list(chunks_of(puts, CHUNK))
+    chunks = list(chunks_of(puts, list(sorted_pieces(puts, CHUNK)), CHUNK))
     assert [pair for chunk in chunks for pair in chunk.items()] == sorted(puts.items())
     assert all(0 < len(chunk) < 2 * CHUNK for chunk in chunks)
     assert len(chunks) <= count // CHUNK + 2

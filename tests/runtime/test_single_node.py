@@ -1,14 +1,18 @@
 """A group with one node on a real disk: acknowledged writes survive, failed requests change nothing."""
 
 import asyncio
-from collections.abc import Callable
+import threading
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
 
 from elastickv.errors import Fault, KvError
+from elastickv.kv.layers import Puts
 from elastickv.kv.view import View
 from elastickv.raft.types import Entry, Kind, Message, SnapshotMeta
+from elastickv.runtime import flushing
+from elastickv.runtime.buffering import sorted_pieces
 from elastickv.runtime.control import GroupControl
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
@@ -46,6 +50,31 @@ async def test_writes_survive_without_any_flush(tmp_path: Path) -> None:
         group.flushing.disk_full = "skip the last flush"
     async with node(tmp_path) as (group, store):
         assert [await store.execute(get(b"k%d" % number)) for number in range(50)] == [b"v"] * 50
+
+
+async def test_a_flush_sorts_in_steps_between_which_all_keys_can_be_read(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    pairs = {b"k%03d" % (number * 37 % 100): b"%d" % number for number in range(100)}
+    turn, steps = 0, []
+
+    def noting(puts: Puts, size: int) -> Iterator[list[bytes]]:
+        for piece in sorted_pieces(puts, size):
+            steps.append((threading.current_thread(), turn))
+            yield piece
+
+    async with node(tmp_path, flush_interval=1000.0, flush_chunk_keys=10) as (group, store):
+        monkeypatch.setattr(flushing, "sorted_pieces", noting)
+        await store.execute(lambda view: [view.put(*pair) for pair in pairs.items()])
+        view, flush = group.replica.view, asyncio.create_task(group.flushing.flush())
+        while not flush.done():
+            assert dict(view.scan(b"k", b"l")) == pairs
+            turn += 1
+            await asyncio.sleep(0)
+        await flush
+        assert dict(group.replica.engine.scan(b"k", b"l")) == pairs
+        assert len(set(steps)) == len(steps) >= 10
+        assert {thread for thread, _ in steps} == {threading.current_thread()}
 
 
 async def test_a_request_that_raises_changes_nothing(tmp_path: Path) -> None:
