@@ -44,6 +44,8 @@ def net(shared, logs):
         if not node.running:
             shared.boot(node)
     shared.cluster.wait_until_ready(PATIENCE)
+    with shared.cluster["n2"].redis(socket_timeout=PATIENCE) as client:
+        client.flushall()  # each load expects that its keys are new
     return shared
 
 
