@@ -37,7 +37,7 @@
 
     - name: Store the option that the playbook has shown
       ansible.builtin.set_fact:
-        molecule_shown: "{{ molecule_playbook_run.stdout | regex_search('elastickv_restore_cluster_id=[0-9a-f]+') }}"
+        molecule_shown: "{{ (molecule_playbook_run.stdout ~ molecule_playbook_run.stderr) | regex_search('elastickv_restore_cluster_id=[0-9a-f]+') }}"
 
     - name: Continue with it
       ansible.builtin.include_tasks: tasks/run.yml
