@@ -47,7 +47,10 @@ NO_LEADER: Final = "no leader, or no majority of the members can be reached"
 UNKNOWN: Final = {
     "no_majority": "the leader was lost after the request was sent, and no majority answered in time",
     "snapshot": "the leader was lost, and this node has received a snapshot instead of the log entries",
-    "large_reply": "the request was executed, but the leader was lost, and the reply was too large for the log",
+    "large_reply": (
+        "the request was executed, or the first part of its pipeline, but the leader was lost, and the reply was too "
+        "large for the log"
+    ),
     "no_memory": frames.DROPPED,
 }
 """Why the outcome of a write can remain unknown. The keys are labels of a metric."""

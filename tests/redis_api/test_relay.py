@@ -550,12 +550,15 @@ async def test_transactions_within_a_pipeline_are_answered_as_by_the_leader(clus
     assert answers[0] == answers[1]
 
 
-async def test_a_long_pipeline_is_one_request_of_several_turns(cluster, peer, monkeypatch):
+@pytest.mark.parametrize(("version", "requests"), [(2, 10), (3, 1)])
+async def test_a_long_pipeline_is_one_request_of_several_turns(cluster, peer, monkeypatch, version, requests):
+    for node in cluster.nodes.values():
+        node.store.view.format_version = version
     monkeypatch.setattr(THRESHOLDS, "slice_ns", 0)
     before = relay_of(cluster)._last_id
     peer.send(*["INCR a"] * 10)
     await peer.expect_only(b"".join(b":%d\r\n" % (n + 1) for n in range(10)))
-    assert relay_of(cluster)._last_id - before == 1
+    assert relay_of(cluster)._last_id - before == requests
 
 
 async def test_a_pipeline_that_loses_its_stream_between_turns_takes_effect_once(cluster, peer, monkeypatch):

@@ -17,6 +17,7 @@ from elastickv.redis_api.client.forwarding.relay import (
     NO_EVICT,
     NO_TOUCH,
     OVER_OUTPUT_LIMIT,
+    PIPELINES_FORMAT_VERSION,
     TRACKING,
     WATCHING,
 )
@@ -218,10 +219,12 @@ class RemoteClient(Requester):
             if not backlog:
                 break
             self.blocking.serve()
+            turn_ends = state.view.batch_is_large or state.stopwatch_ns() > turn_end
+            goes_on = goes_on and not (turn_ends and state.view.format_version < PIPELINES_FORMAT_VERSION)
             if not goes_on or self._size + self._interim_size > most:
                 reached("the leader executes only a part of a forwarded pipeline")
                 break
-            if state.view.batch_is_large or state.stopwatch_ns() > turn_end:
+            if turn_ends:
                 self._end_turn()
                 return
         if self._count:

@@ -49,8 +49,8 @@ NO_EVICT: Final = 8
 LIMIT_SHIFT: Final = 8
 """From format 3 on, the modes have NO_EVICT, and in their higher bits the client's limit for replies."""
 LIMITS_FORMAT_VERSION: Final = 3
-QUEUED_FORMAT_VERSION: Final = 3
-"""Leaders of earlier formats do not know ELASTICKV.QUEUED."""
+PIPELINES_FORMAT_VERSION: Final = 3
+"""Leaders of earlier formats do not know ELASTICKV.QUEUED, and their followers cannot order interim answers."""
 
 FEWEST_COMMANDS: Final = 16
 OVER_OUTPUT_LIMIT: Final = "the reply exceeds client-output-buffer-limit"
@@ -135,7 +135,7 @@ class RelayForwarder(Forwarder):
         """Remove the commands of the next request from the backlog."""
         session, request, rules = self.session, self._request, self.rules
         self.drop_replies = False
-        transactions = self.hub.state.view.format_version >= QUEUED_FORMAT_VERSION
+        transactions = self.hub.state.view.format_version >= PIPELINES_FORMAT_VERSION
         commands, request.write, self._plain = rules.take_run(
             self.backlog, self._most if session.ordinary else 0, transactions=transactions
         )
