@@ -21,6 +21,7 @@ COPIES = [
     "galaxy.yml",
     "inventories/five_nodes/group_vars/elastickv/main.yml",
     "inventories/four_nodes/group_vars/elastickv/main.yml",
+    "inventories/zones/group_vars/elastickv/main.yml",
     "playbooks/README.md",
     "roles/elastickv/README.md",
     "roles/elastickv/defaults/main.yml",
