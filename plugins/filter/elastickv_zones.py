@@ -70,8 +70,8 @@ def _zones(nodes: Sequence[Node]) -> list[str]:
 
 
 def _survives(nodes: Sequence[Node], zone: str) -> bool:
-    needed: int = quorum(len(voters(nodes)))
-    return sum(node["zone"] != zone for node in voters(nodes)) >= needed
+    left = sum(node["zone"] != zone for node in voters(nodes))
+    return bool(left >= quorum(len(voters(nodes))))
 
 
 class FilterModule:
