@@ -30,13 +30,14 @@
             public: true
 
         # A removed member that is still in the inventory must not be added again.
-        - name: Decide that no node is added
+        - name: Decide that no node is added, promoted or demoted
           ansible.builtin.set_fact:
             _elastickv_only_removed: true
           run_once: true
           when: >-
             ansible_check_mode or _elastickv_addresses | list | intersect(_elastickv_members_leaving) | length > 0
-            or _elastickv_chosen | map(attribute='id') | list is subset(_elastickv_members_before)
+            or (_elastickv_chosen | map(attribute='id') | list is subset(_elastickv_members_before)
+            and _elastickv_status | elastickv.cluster.elastickv_learner_ids | difference(_elastickv_members_leaving) | sort == _elastickv_learners | sort)
 
 - name: Add and replace nodes
   ansible.builtin.import_playbook: site.yml

@@ -52,11 +52,12 @@ NEEDS: Final = {
 def workable(found: Iterable[Notice], reports: Sequence[Report], playbooks: Playbooks) -> list[Notice]:
     """Leave out the alternatives that would be refused now. Instead of such a command, say what it waits for."""
     facts = summary(reports)
+    learners = {member["id"] for member in facts["members"] if member["suffrage"] != "voter"}
     holds = {
         _LEADER: bool(facts["leader"]),
         _ONE_CLUSTER: len(facts["cluster_ids"]) < 2,
         _NO_LOSS: not lost_data(reports),
-        _NO_MAJORITY: not facts["leader"] and len(facts["intact"]) < max(facts["quorum"], 1),
+        _NO_MAJORITY: not facts["leader"] and len(set(facts["intact"]) - learners) < max(facts["quorum"], 1),
     }
 
     def lacking(command: str) -> str:

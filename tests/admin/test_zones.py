@@ -2,10 +2,12 @@
 
 import pytest
 
+from elastickv.admin.advice import PROBLEM, Notice, workable
 from elastickv.admin.changes import choose
 from elastickv.admin.cluster import problems, summary, table, with_lag
 from elastickv.admin.examination import about_machines, about_zones
 from elastickv.admin.notices import notices
+from elastickv.admin.playbooks import Playbooks
 from elastickv.admin.zones import zone_lines
 from tests.kit.fakes.reports import report, three
 
@@ -116,3 +118,11 @@ def test_the_lag_of_learners():
 def test_the_leader_proposes_its_successor():
     assert choose(three(n1=report("n1", successor="n2")), "n1") == "n2"
     assert choose(three(n1=report("n1", successor="gone")), "n1") == "n3"
+
+
+def test_a_recovery_is_offered_when_only_learners_are_left():
+    reports = cluster("aaaBBB", ["n1", "n2", "n3"])
+    for one in reports[3:]:
+        one.update(leader_id="")
+    recovery = Notice(PROBLEM, "no leader", command="ansible-playbook elastickv.cluster.recover")
+    assert workable([recovery], reports, Playbooks("ansible-playbook")) == [recovery]
