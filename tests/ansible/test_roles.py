@@ -153,6 +153,14 @@ def test_the_result_of_a_task_that_cannot_fail_is_read_later():
             assert re.search(rf"\b{task['register']}\b", " ".join(later + others)), place(file, task)
 
 
+def test_every_internal_variable_is_defined_somewhere():
+    """Ansible notices a wrong name only when it gets there, which may be on the day of a disaster."""
+    text = "\n".join(TEXTS.values())
+    name = r"(?<![\w.])_+elastickv\w*[^\W_]\b"
+    defined = {*re.findall(rf"({name}):", text), *re.findall(rf"(?:register|loop_var|index_var): ({name})", text)}
+    assert set(re.findall(name, text)) - defined == set()
+
+
 def test_no_result_hides_a_variable():
     """What a task registers or sets as a fact overrides `vars` until the playbook ends."""
     stored = {task["register"] for _, task in TASKS if "register" in task}
