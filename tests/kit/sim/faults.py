@@ -213,7 +213,8 @@ class FaultSchedule:
         if wrong + 1 > (self._cluster.profile.voters - 1) // 2:
             return
         before = clock.wall
-        clock.wall += self._rng.choice([-1, 1]) * self._rng.choice([1.0, 100.0, 1e9])
+        change = self._rng.choice([-1, 1]) * self._rng.choice([1.0, 100.0, 1e9])
+        clock.wall = max(before + change, -1.5e9)  # Linux refuses times before 1970
         if self._rng.random() < 0.7:
 
             def correct() -> None:
