@@ -262,7 +262,7 @@ def a_lease_is_used_although_clocks_may_stop(monkeypatch: pytest.MonkeyPatch) ->
     monkeypatch.setattr(GroupSettings, "raft_config", lambda settings: original(replace(settings, lease_reads=True)))
 
 
-@inject(5, "hanging_sync", reads=0.5)
+@inject(7, "hanging_sync", reads=0.5)
 def a_leader_whose_syncs_hang_stays_the_leader(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(DiskFaults, "_yield_leadership", lambda faults, now: None)
 
@@ -296,7 +296,7 @@ def a_lease_read_does_not_wait_for_the_write_that_it_saw(monkeypatch: pytest.Mon
     monkeypatch.setattr(Executor, "settle", settle)
 
 
-@inject(10)
+@inject(35)
 def a_former_leader_reports_logged_writes_as_not_executed(monkeypatch: pytest.MonkeyPatch) -> None:
     """The next leader may still commit these writes."""
     original = Executor.end

@@ -59,7 +59,7 @@ def wrap_watch(monkeypatch, wrapper):
     monkeypatch.setattr(Route, "__init__", init)
 
 
-@inject(29)
+@inject(56)
 def an_aborted_job_loses_its_writes_so_far_and_goes_on(monkeypatch):
     original = Job.suspend
 
@@ -87,7 +87,7 @@ def watch_waits_only_for_writes_to_the_record_of_its_key(monkeypatch):
     wrap_watch(monkeypatch, watch)
 
 
-@inject(21, "watch")
+@inject(98, "watch")
 def watch_misses_the_writes_of_a_suspended_job(monkeypatch):
     beside_job, touch = pauses._beside_job, Databases.touch
     monkeypatch.setattr(
@@ -97,7 +97,7 @@ def watch_misses_the_writes_of_a_suspended_job(monkeypatch):
     wrap_watch(monkeypatch, lambda handler, call: unaware_of("in_job", call.databases, handler, call))
 
 
-@inject(105, "disconnects")
+@inject(128, "disconnects")
 def a_client_that_dies_takes_the_arguments_of_its_suspended_command(monkeypatch):
     original = RemoteClient.cancel
 
@@ -115,7 +115,7 @@ def a_client_that_dies_takes_the_arguments_of_its_suspended_command(monkeypatch)
     )
 
 
-@inject(73, "large")
+@inject(46, "large")
 def a_batch_is_refused_for_the_size_of_all_its_requests(monkeypatch):
     original = Executor._propose
 
