@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from elastickv.admin.client import Report
-from elastickv.admin.cluster import lost_data, summary
+from elastickv.admin.cluster import learners_of, lost_data, summary
 from elastickv.admin.playbooks import Playbooks
 
 PROBLEM, WARNING = "problem", "warning"
@@ -52,7 +52,7 @@ NEEDS: Final = {
 def workable(found: Iterable[Notice], reports: Sequence[Report], playbooks: Playbooks) -> list[Notice]:
     """Leave out the alternatives that would be refused now. Instead of such a command, say what it waits for."""
     facts = summary(reports)
-    learners = {member["id"] for member in facts["members"] if member["suffrage"] != "voter"}
+    learners = learners_of(facts["members"])
     holds = {
         _LEADER: bool(facts["leader"]),
         _ONE_CLUSTER: len(facts["cluster_ids"]) < 2,

@@ -143,6 +143,10 @@ def stuck_members(reports: Sequence[Report]) -> dict[str, str]:
     return leader.get("cannot_catch_up", {}) if leader else {}
 
 
+def learners_of(members: Sequence[Member]) -> set[str]:
+    return {member["id"] for member in members if member["suffrage"] != "voter"}
+
+
 def quorum_of(members: Sequence[Member]) -> int:
     """Return the size of a majority of the voters."""
     return sum(member["suffrage"] == "voter" for member in members) // 2 + 1

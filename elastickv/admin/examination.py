@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from elastickv.admin.advice import WARNING, Notice, workable
 from elastickv.admin.client import Report
-from elastickv.admin.cluster import own_answers, problems, summary
+from elastickv.admin.cluster import learners_of, own_answers, problems, summary
 from elastickv.admin.load import Figures, busy
 from elastickv.admin.mistakes import mistakes
 from elastickv.admin.notices import notices
@@ -33,7 +33,7 @@ def examine(
 ) -> list[Notice]:
     """Return all notices, the problems first. `figures` are those of the nodes by ID, and `now` is Unix time."""
     own = {report["id"]: figures[report["id"]] for report in own_answers(reports) if figures.get(report["id"])}
-    learners = [member["id"] for member in summary(reports)["members"] if member["suffrage"] != "voter"]
+    learners = learners_of(summary(reports)["members"])
     more = [*mistakes(reports, own.values(), now, playbooks), *about_members(reports, playbooks)]
     more += [*about_zones(reports), *about_machines(own, learners)]
     return notices(reports, problems(reports), now, playbooks) + workable(more, reports, playbooks)
