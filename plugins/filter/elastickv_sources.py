@@ -62,8 +62,10 @@ class _Found:
     in_charge: list[str] = field(default_factory=list)
     """The clusters in the order in which they took charge of the repository. This is more reliable."""
     on_nodes: dict[str, list[str]] = field(default_factory=dict)
-    voters: dict[str, int] = field(default_factory=dict)
-    """How many the node on each host knew."""
+    ids: dict[str, str] = field(default_factory=dict)
+    """The ID of the node on each host."""
+    voters: dict[str, set[str]] = field(default_factory=dict)
+    """Those that the node on each host knew."""
 
     def sources(self, *kinds: str) -> list[Source]:
         return [row for row in self.rows if isinstance(row, Source) and (not kinds or row.kind in kinds)]
@@ -83,9 +85,11 @@ class _Found:
             self.rows.append(f"{host}: no usable data: the log is empty")
             return
         self.on_nodes.setdefault(data["cluster_id"], []).append(host)
-        self.voters[host] = sum(member.partition("=")[0] not in learners for member in data["members"])
+        learners = data.get("learners", learners)
+        self.ids[host] = data.get("node_id", host)
+        self.voters[host] = {member.partition("=")[0] for member in data["members"]}.difference(learners)
         end = (data.get("last_unix_ms", 0), data["last_term"], data["last_index"])
-        one = Source(NODE, host, data["cluster_id"], *end, learner=data.get("node_id") in learners)
+        one = Source(NODE, host, data["cluster_id"], *end, learner=self.ids[host] in learners)
         self.rows.append(f"{host}: {one.extent}, but a part is lost: {data['lost']}" if data["lost"] else one)
 
     def add_archives(self, results: Mapping[str, Result]) -> None:
@@ -147,7 +151,8 @@ def _newest(sources: Sequence[Source], clusters: Sequence[str]) -> Source:
 
 def _refusal(found: _Found, best: Source, former: Collection[str], named: str) -> str:
     intact = [one for one in found.sources(NODE) if one.cluster_id == best.cluster_id]
-    if intact and sum(not one.learner for one in intact) > found.voters[_newest(intact, ()).host] // 2 > 0:
+    voters = found.voters[_newest(intact, ()).host] if intact else set()
+    if len(voters & {found.ids[one.host] for one in intact}) > len(voters) // 2 > 0:
         return "Most nodes have their data, so nothing is lost. Start them: ansible-playbook elastickv.cluster.start"
     if named:
         usable = ", ".join(dict.fromkeys(one.name for one in found.sources())) or "none"
@@ -194,7 +199,8 @@ def sources(
 
     The four names are those of the variables with the results of `elastickv inspect --json`, `elastickv_host`,
     `elastickv restore --list --json` and `elastickv-backup list`. With a `request`, it also has to confirm the choice.
-    `began` is when the playbook began. `learners` are the IDs of the members that did not vote.
+    `began` is when the playbook began. `learners` are the IDs of the members that did not vote according to the
+    running nodes. They only count with an image whose `inspect` does not name them.
     """
     facts, found = {host: hostvars[host][checked] for host in hosts}, _Found()
     for host, result in _ran(hosts, hostvars, inspected).items():

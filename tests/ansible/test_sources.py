@@ -11,6 +11,7 @@ sources = filters("elastickv_sources")
 NOON = 1_797_508_800_000
 """2026-12-17 12:00:00 UTC"""
 BEGAN = NOON / 1000 + 600
+MEMBERS = [f"n{number}=10.0.0.{number}:50051" for number in range(1, 8)]
 
 
 def printed(value):
@@ -18,7 +19,7 @@ def printed(value):
 
 
 def host(term, index, lost="", cluster="c", unix_ms=0):
-    data = {"cluster_id": cluster, "last_term": term, "last_index": index, "lost": lost, "members": ["n1"] * 7}
+    data = {"cluster_id": cluster, "last_term": term, "last_index": index, "lost": lost, "members": MEMBERS}
     checked = {"data": {"state": "member", "cluster_id": cluster}}
     return {"inspected": printed(data | {"last_unix_ms": unix_ms}), "checked": checked}
 

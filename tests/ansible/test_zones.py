@@ -271,6 +271,27 @@ def test_the_newest_data_may_be_those_of_a_learner():
     assert newest(n1=7, n2=7)["refusal"].startswith("Most nodes have their data")
 
 
+def stopped(**logs):
+    """No node answers. Each has the last index of its log, and the learners that it knew."""
+    data = {"cluster_id": "c", "last_term": 2, "lost": "", "members": [f"{one}={one}:1" for one in ALL[:5]]}
+    hostvars = {}
+    for host, (index, learners) in logs.items():
+        own = data | {"node_id": host, "last_index": index, "learners": learners}
+        hostvars[host] = {"host": STOPPED, "data": {"rc": 0, "stdout": json.dumps(own)}}
+    return sources.sources(list(hostvars), hostvars, "data", "host", request=RECOVER)
+
+
+def test_the_data_of_stopped_nodes_say_who_votes():
+    found = stopped(n1=(7, MAIN), n2=(9, MAIN), n3=(8, MAIN))
+    assert (found["host"], found["learner"], found["refusal"]) == ("n2", True, "")
+    assert stopped(n1=(7, MAIN), n2=(7, MAIN), n4=(8, MAIN))["refusal"] == ""
+    assert stopped(n4=(8, MAIN), n5=(8, MAIN))["refusal"].startswith("Most nodes have their data")
+
+
+def test_a_survivor_that_has_missed_its_demotion_is_no_voter():
+    assert stopped(n1=(5, STANDBY), n2=(5, STANDBY), n4=(9, MAIN))["refusal"] == ""
+
+
 # ---- the modules ----------------------------------------------------------------------------------------------------
 
 ADDRESSES = {node["id"]: node["raft"] for node in nodes_in()}

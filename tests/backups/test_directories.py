@@ -139,6 +139,16 @@ async def test_a_directory_with_data_is_not_overwritten(nodes: GroupCluster, tmp
         restore(reader(data), tmp_path / "n1", "n1", "127.0.0.1:1")
 
 
+async def test_the_directory_of_a_stopped_node_names_the_learners(nodes: GroupCluster) -> None:
+    address = nodes.add_address("n4")
+    await nodes.start("n4")
+    await (await nodes.leader()).control.add_learner("n4", address, 0, timeout=20)
+    await nodes.converged()
+    await nodes.stop()
+    assert inspect(nodes.root / "n1").learners == inspect(nodes.root / "n4").learners == ("n4",)
+    assert recover(nodes.root / "n4", address).learners == ()
+
+
 async def test_one_survivor_continues_the_cluster(nodes: GroupCluster) -> None:
     began_ms = time.time() * 1000
     for number in range(300):

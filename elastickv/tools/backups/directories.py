@@ -66,6 +66,8 @@ class Contents:
     """Which part of the data the node has lost; empty when none."""
     last_unix_ms: int = 0
     """The time of the last change."""
+    learners: tuple[str, ...] = ()
+    """The IDs of those of the members that do not vote."""
 
 
 # -- restore ----------------------------------------------------------------------------------------------------------
@@ -226,6 +228,7 @@ def _contents(directory: DataDirectory, engine: Engine, log: DiskLog) -> Content
         format_version=state.format_version,
         lost=lost,
         last_unix_ms=Corrections.decode(engine.get(CORRECTIONS_KEY)).unix_ms(milliseconds(timestamp)),
+        learners=tuple(sorted(state.learners)),
     )
 
 
