@@ -9,7 +9,7 @@ from typing import TypedDict
 
 from elastickv.admin.changes import ELECTION_SECONDS, MAX_LAG, QUERY_SECONDS, transfer_leadership, with_leader
 from elastickv.admin.client import AdminClient, AdminError, Report
-from elastickv.admin.cluster import POLL_SECONDS, ask_members, problems, summary
+from elastickv.admin.cluster import POLL_SECONDS, ask_members, learners_of, problems, summary
 from elastickv.pb import raftadmin_pb2 as pb
 
 _LACK_OF_SPACE = re.compile(r"\S+ (reports: disk full: |cannot catch up: the leader \S+ has no space)")
@@ -36,8 +36,9 @@ def defragment(
     """Defragment these nodes, or all, and yield the result of each. The leader is the last, and hands over before.
 
     Raises AdminError. This happens before the first node if the cluster is not healthy, or any node has no space.
+    Learners that are not among the nodes need not be healthy, because no write waits for them.
     """
-    reports = ask_members(addresses, QUERY_SECONDS) if force else _healthy(addresses, wait=0)
+    reports = ask_members(addresses, QUERY_SECONDS) if force else _healthy(addresses, node_ids, wait=0)
     facts = summary(reports)
     members: dict[str, str] = {member["id"]: member["address"] for member in facts["members"]}
     for node_id in node_ids:
@@ -66,21 +67,23 @@ def defragment(
             yield expected
             continue
         if not force:
-            _hand_over(list(members.values()), expected["id"], secret)
+            _hand_over(list(members.values()), node_ids, expected["id"], secret)
         yield call(expected["id"], dry_run=False)
 
 
-def _hand_over(addresses: Sequence[str], node_id: str, secret: str) -> None:
+def _hand_over(addresses: Sequence[str], node_ids: Sequence[str], node_id: str, secret: str) -> None:
     """Keep the copy away from the leader's disk, if there is another voter."""
-    if summary(_healthy(addresses, wait=ELECTION_SECONDS))["quorum"] > 1:
+    if summary(_healthy(addresses, node_ids, wait=ELECTION_SECONDS))["quorum"] > 1:
         transfer_leadership(addresses, away_from=node_id, max_lag=MAX_LAG, timeout=ELECTION_SECONDS, secret=secret)
 
 
-def _healthy(addresses: Sequence[str], wait: float) -> list[Report]:
+def _healthy(addresses: Sequence[str], node_ids: Sequence[str], wait: float) -> list[Report]:
     deadline = time.monotonic() + wait
     while True:
-        reports: list[Report] = with_leader(addresses, time.monotonic() + ELECTION_SECONDS)["nodes"]
-        wrong = [problem for problem in problems(reports) if not _LACK_OF_SPACE.match(problem)]
+        facts = with_leader(addresses, time.monotonic() + ELECTION_SECONDS)
+        reports: list[Report] = facts["nodes"]
+        absent = learners_of(facts["members"]).difference(node_ids) if node_ids else ()
+        wrong = [problem for problem in problems(reports, absent=absent) if not _LACK_OF_SPACE.match(problem)]
         if not wrong:
             return reports
         if time.monotonic() >= deadline:

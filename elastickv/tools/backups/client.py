@@ -8,7 +8,7 @@ from itertools import chain
 from typing import TYPE_CHECKING, BinaryIO
 
 from elastickv.admin.client import AdminClient, AdminError
-from elastickv.admin.cluster import ask_members, leader_of, own_answers
+from elastickv.admin.cluster import ask_members, leader_of, learners_of, own_answers
 from elastickv.pb import raftadmin_pb2 as pb
 from elastickv.storage.backup_file import BackupReader
 
@@ -65,9 +65,13 @@ def call_leader(
 
 
 def candidates(reports: Sequence[Report]) -> list[Report]:
-    """Return the nodes that can create a backup: first the followers, beginning with the most up-to-date one."""
+    """Return the nodes that can create a backup: first the followers, beginning with the most up-to-date one.
+
+    Learners follow those that vote. They may be far away, and then answer later, so that they seem more up to date.
+    """
+    learners = {report["id"] for report in own_answers(reports) if report["id"] in learners_of(report["members"])}
     working = [report for report in own_answers(reports) if not report["problem"] and report["leader_id"]]
-    return sorted(working, key=lambda report: (report["state"] == "leader", -report["applied_index"]))
+    return sorted(working, key=lambda one: (one["state"] == "leader", one["id"] in learners, -one["applied_index"]))
 
 
 class _Copy(io.RawIOBase):
