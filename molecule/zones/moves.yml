@@ -1,5 +1,5 @@
 ---
-- name: Stop a zone, and move the voters to the standby site and back
+- name: Stop a zone, maintain machines, and move the voters to the standby site and back
   hosts: n5
   gather_facts: false
   vars:
@@ -35,6 +35,27 @@
         - name: Check that the leadership returns
           ansible.builtin.include_tasks: tasks/members.yml
           vars: {molecule_voters: [n1, n2, n3], molecule_leaders: [n1]}
+
+    - name: Restart Docker on the machines of a learner and of the leader
+      ansible.builtin.include_tasks: ../shared/tasks/change.yml
+      vars:
+        molecule_drill: maintenance
+        molecule_change: Docker restarted on n4 and n1
+        molecule_arguments:
+          - --limit
+          - n1,n4
+          - -e
+          - "elastickv_maintain_tasks={{ molecule_project }}/molecule/day2/tasks/restart_docker.yml"
+          - "{{ molecule_project }}/playbooks/maintain.yml"
+
+    - name: Check that both had their turn
+      ansible.builtin.assert:
+        that: molecule_playbook_run.stdout | regex_findall('Changing (n[0-9])') | unique | sort == ['n1', 'n4']
+        quiet: true
+
+    - name: Check that the learners are still learners, and that the leadership returns
+      ansible.builtin.include_tasks: tasks/members.yml
+      vars: {molecule_voters: [n1, n2, n3], molecule_leaders: [n1]}
 
     - name: Let the standby site vote
       ansible.builtin.include_tasks: tasks/voters.yml

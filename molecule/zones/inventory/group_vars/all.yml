@@ -8,6 +8,7 @@ molecule_writes: ["{{ ansible_playbook_python }}", -m, tests.kit.clients.last_wr
 # In the order of molecule.yml. Each of them writes a result, and verify.yml fails if one is missing.
 molecule_drills:
   - zone-stopped
+  - maintenance
   - move-to-standby
   - move-back
   - no-recovery-without-voters
