@@ -3,7 +3,8 @@
 import json
 import subprocess
 import time
-from contextlib import closing, suppress
+from contextlib import ExitStack, closing, suppress
+from functools import partial
 
 import pytest
 
@@ -19,56 +20,52 @@ from tests.kit.clusters.routed_network import RoutedNetwork, routed_base
 ZONES = {"a": ["n1"], "b": ["n2", "n3"], "c": ["n4", "n5"]}
 FAR = ZONES["c"]
 PATIENCE = 200
+CALM_SECONDS = 5
 
 
-@pytest.fixture(scope="module")
-def shared(tmp_path_factory):
-    flags = ["--leaderZones=a", "--requestTimeout=60s"]
-    cluster = LocalCluster(tmp_path_factory.mktemp("cluster"), base=routed_base(), extra_flags=flags)
-    for zone, ids in ZONES.items():
-        for id in ids:
-            cluster[id].own_flags.append(f"--zone={zone}")
-    try:
-        net = RoutedNetwork(cluster)
-    except PermissionError:
-        pytest.skip("this user may not create network namespaces")
-    with net:
+@pytest.fixture
+def start(tmp_path, logs):
+    def start(*flags):
+        flags = ["--leaderZones=a", "--requestTimeout=60s", *flags]
+        cluster = LocalCluster(tmp_path, base=routed_base(), extra_flags=flags)
+        logs.extend(node.log_tail for node in cluster.nodes)
+        for zone, ids in ZONES.items():
+            for id in ids:
+                cluster[id].own_flags.append(f"--zone={zone}")
+        try:
+            net = stack.enter_context(RoutedNetwork(cluster))
+        except PermissionError:
+            pytest.skip("this user may not create network namespaces")
         net.delay(0.03, far=[cluster[id] for id in FAR])
-        yield net
+        cluster.start()
+        cluster.wait_until_ready(PATIENCE)
+        return net
+
+    with ExitStack() as stack:
+        yield start
 
 
 @pytest.fixture
-def net(shared, logs):
-    logs.extend(node.log_tail for node in shared.cluster.nodes)
-    for node in shared.cluster.nodes:
-        if not node.running:
-            shared.boot(node)
-    shared.cluster.wait_until_ready(PATIENCE)
-    with shared.cluster["n2"].redis(socket_timeout=PATIENCE) as client:
-        client.flushall()  # each load expects that its keys are new
-    return shared
-
-
-@pytest.fixture
-def cluster(net):
-    return net.cluster
+def cluster(start):
+    """Its leader changes only when the test wants that, even if a process stalls for seconds."""
+    return start(f"--electionTimeout={CALM_SECONDS}s").cluster
 
 
 def tool(cluster, *words):
     return subprocess.check_output([*cluster.executable, *words], cwd=REPOSITORY)
 
 
-def access(cluster):
+def access(cluster, timeout=PATIENCE):
     secret = json.loads((cluster["n2"].data_dir / "identity.json").read_bytes())["cluster_secret"]
-    return {"addresses": [node.address for node in cluster.running], "secret": secret, "timeout": PATIENCE}
+    return {"addresses": [node.address for node in cluster.running], "secret": secret, "timeout": timeout}
 
 
 def lead(cluster, id):
     def done():
         with suppress(AdminError):
-            return transfer_leadership(**access(cluster), to=id, max_lag=MAX_LAG)
+            return transfer_leadership(**access(cluster, timeout=15), to=id, max_lag=MAX_LAG)
 
-    cluster.wait_until(done, f"{id} leads")
+    cluster.wait_until(done, f"{id} leads", PATIENCE)
 
 
 def clients_write(load):
@@ -77,14 +74,26 @@ def clients_write(load):
         load.wait_for_write(client, asked_after=now, timeout=PATIENCE)
 
 
-def test_each_zone_in_turn_loses_power_and_returns(net, cluster):
+def clients_write_at(load, nodes):
+    """A client that cannot connect in time goes to the next node, which may be none of these."""
+    for number, client in enumerate(load.clients):
+        load.steer(client, nodes[number % len(nodes)])
+    clients_write(load)
+    return all(load.node_of(client) in nodes for client in load.clients)
+
+
+def test_each_zone_in_turn_loses_power_and_returns(start):
+    def all_know_the_zones():
+        return all(len(node.status()["member_zones"]) == len(cluster.nodes) for node in cluster.nodes)
+
+    net = start()
+    cluster = net.cluster
+    cluster.wait_until(all_know_the_zones, "the leader has recorded the zones, and all nodes have that record")
     cluster.wait_until(cluster["n1"].leads, "the preferred zone leads", PATIENCE)
     with Load(cluster, writers=(), mixed=4, pause=0.04, timeout=PATIENCE) as load:
         for zone, ids in ZONES.items():
             others = [node for node in cluster.nodes if node.id not in ids]
-            for number, client in enumerate(load.clients):
-                load.steer(client, others[number % len(others)])
-            clients_write(load)
+            cluster.wait_until(partial(clients_write_at, load, others), "the clients use other zones", PATIENCE)
             for id in ids:
                 net.power_off(cluster[id])
             clients_write(load)
@@ -107,10 +116,20 @@ def test_a_hand_over_chooses_a_node_that_is_near_to_a_majority(cluster):
     """Without n1, no zone is preferred. The far nodes have the highest IDs, which would otherwise decide."""
 
     def proposes_a_near_node(leader):
-        lead(cluster, leader.id)
+        if not leader.leads():
+            lead(cluster, leader.id)
         return leader.status()["successor"] in ZONES["b"]
 
-    cluster.wait_until(lambda: proposes_a_near_node(cluster["n1"]), "the distances are known")
+    def distances_are_known():
+        """Before that, the far nodes may only be passed over because they have not caught up, or are not fit yet."""
+        end = time.monotonic() + CALM_SECONDS  # each link has several pings in this time
+        while proposes_a_near_node(cluster["n1"]):
+            if time.monotonic() > end:
+                return True
+            time.sleep(0.2)
+        return False
+
+    cluster.wait_until(distances_are_known, "the distances are known")
     cluster["n1"].stop()
     assert cluster.wait_for_leader().id in ZONES["b"]
     # n5 is the nearest to n4, but not to a majority.
@@ -127,8 +146,6 @@ def read_through_all_apis(node):
 
 
 def test_the_voters_move_to_another_site_and_a_learner_is_recovered(cluster):
-    """This test is the last one, because it ends the cluster."""
-
     def make(wanted, *ids):
         for id in ids:
             assert change_member(**access(cluster), member_id=id, wanted=wanted)["changed"]
@@ -136,6 +153,7 @@ def test_the_voters_move_to_another_site_and_a_learner_is_recovered(cluster):
 
     with Load(cluster, writers=(), mixed=5, pause=0.04, timeout=PATIENCE) as load:
         lead(cluster, "n1")
+        clients_write(load)
         make("learner", "n3", *FAR)
         with cluster["n1"].redis() as client:
             client.set("before", "the move")
