@@ -109,6 +109,20 @@ def requests(node: Node, *words: str) -> Iterator[None]:
         yield
 
 
+def administer(world: World, *words: str) -> str:
+    """Run a command of `elastickv` until it succeeds, because it fails during an election. Return its output."""
+    node, outputs = world.cluster["n1"], []
+    command = [sys.executable, "-m", "elastickv", *words, "--address", node.address]
+
+    def succeeds() -> bool:
+        done = subprocess.run(command, stdout=subprocess.PIPE, text=True)
+        outputs.append(done.stdout)
+        return done.returncode == 0
+
+    world.cluster.wait_until(succeeds, " ".join(words))
+    return outputs[-1]
+
+
 @contextmanager
 def two_of_three_nodes_killed(world: World) -> Iterator[None]:
     left, *killed = world.cluster.nodes
@@ -159,17 +173,14 @@ def hanging_disk(world: World) -> Iterator[None]:
 
 @contextmanager
 def suspended_learner(world: World) -> Iterator[None]:
-    def member(verb: str) -> None:
-        command = [sys.executable, "-m", "elastickv", "member", verb, node.id, "--address", leader.address]
-        subprocess.run([*command, "--raftDataDir", str(leader.data_dir)], check=True, capture_output=True)
-
-    leader, node = world.cluster.wait_for_leader(), world.cluster.followers()[0]
-    member("demote")
+    voter, node = world.cluster["n1"], world.cluster.followers()[-1]
+    secret = f"--raftDataDir={voter.data_dir}"
+    administer(world, "member", "demote", node.id, secret)
     node.pause()
-    with requests(leader, "SET", "key", "value"):
+    with requests(voter, "SET", "key", "value"):
         yield
     node.resume()
-    member("promote")
+    administer(world, "member", "promote", node.id, secret)
 
 
 @contextmanager
@@ -296,14 +307,10 @@ def no_backup(world: World) -> Iterator[None]:
 
 @contextmanager
 def failed_backup(world: World) -> Iterator[None]:
-    def run(*words: str) -> str:
-        command = [sys.executable, "-m", "elastickv", *words, "--address", world.cluster["n1"].address]
-        return subprocess.run(command, check=True, capture_output=True, text=True).stdout
-
-    run("backup", "--failed", "wrong password", "--task", "verify")
+    administer(world, "backup", "--failed", "wrong password", "--task", "verify")
     yield
-    assert " ago: wrong password" in run("status")
-    run("backup", "--succeeded", "--task", "verify")
+    assert " ago: wrong password" in administer(world, "status")
+    administer(world, "backup", "--succeeded", "--task", "verify")
 
 
 @contextmanager

@@ -90,6 +90,7 @@ def place(server, key, monkeypatch):
     use_password(monkeypatch, PASSWORD)
     monkeypatch.setattr(signal, "signal", lambda *_: None)
     monkeypatch.setattr(bucket_writer.BucketWriter, "start", lambda _: None)
+    monkeypatch.setattr(bucket_writer, "_RENEW_SECONDS", 3600)
     monkeypatch.setattr("botocore.retries.standard.ExponentialBackoff.delay_amount", lambda *_: 0)
     with ExitStack() as stack:
         made = Place(server, stack)

@@ -110,6 +110,10 @@ def test_one_of_three_nodes_survives(make_cluster: ClusterFactory) -> None:
 
 
 def test_a_deleted_database_is_restored_to_the_second_before(make_cluster: ClusterFactory, tmp_path: Path) -> None:
+    def wait_for_archive() -> None:
+        now, files = time.time() * 1000, "archive/*/status.json"
+        wait_until(lambda: any(json.loads(file.read_bytes())["unix_ms"] > now for file in tmp_path.glob(files)))
+
     old = make_cluster(3)
     first = old.nodes[0]
     command = [sys.executable, "-m", "elastickv", "archive", str(tmp_path / "archive")]
@@ -122,6 +126,7 @@ def test_a_deleted_database_is_restored_to_the_second_before(make_cluster: Clust
         waits_for_lock = re.compile(rf"FLOCK +ADVISORY +READ {archiving.pid} ")  # the one that all archivers share
         wait_until(lambda: waits_for_lock.search(Path("/proc/locks").read_text(encoding="utf-8")))
         failing.kill()
+        wait_for_archive()
         write(*clients(first.redis_address, first.dynamo_address))
         before = contents(first)
         old.wait_for_leader().restart()  # another node is archived then
@@ -135,8 +140,7 @@ def test_a_deleted_database_is_restored_to_the_second_before(make_cluster: Clust
             time.sleep(0.05)
             client.flushall()
             client.set("later", 1)
-        done = time.time() * 1000
-        wait_until(lambda: json.loads(next(tmp_path.glob("archive/*/status.json")).read_bytes())["unix_ms"] > done)
+        wait_for_archive()
     finally:
         failing.kill()
         failing.wait()

@@ -2,6 +2,8 @@
 
 `python -m tests.e2e.greed` runs every kind, and random mixes."""
 
+from functools import partial
+
 import grpc
 import pytest
 
@@ -27,6 +29,13 @@ def read_at_once(node):
             assert all(call.result() > 1 << 20 for call in [get.future(request, timeout=60) for _ in range(20)])
 
 
+def sheds(run, node, api, kind):
+    """On a busy machine, a client may have left before the node has made all its responses."""
+    if f'"{api} client ' not in node.log_text():
+        run.attack((kind, node))
+    return f'"{api} client ' in node.log_text()
+
+
 def test_nodes_with_512_mb_survive(make_cluster):
     cluster = make_cluster(started=False, extra_flags=["--electionTimeout", "3s", "--requestTimeout", "30s"])
     try:
@@ -36,9 +45,7 @@ def test_nodes_with_512_mb_survive(make_cluster):
                 node = cluster.followers()[0]  # so both nodes must hold the requests
                 run.attack(*[(kind, node) for kind in kinds])
             for api, kind in ALONE.items():
-                if f'"{api} client ' not in node.log_text():
-                    run.attack((kind, node))
-                assert f'"{api} client ' in node.log_text()
+                cluster.wait_until(partial(sheds, run, node, api, kind), f"a client of {api} is shed")
             assert node.metric("elastickv_clients_memory_limit_bytes") == 128 << 20
             assert node.metric("elastickv_clients_shed_total") > 0
     except NoCgroup as error:

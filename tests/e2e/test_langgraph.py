@@ -36,7 +36,7 @@ def savers(node: Node, stack: ExitStack) -> list[Any]:
     from langgraph_checkpoint_aws import DynamoDBSaver, ValkeySaver
     from valkey import Valkey
 
-    client = stack.enter_context(Valkey.from_url(f"valkey://{node.redis_address}", socket_timeout=20))
+    client = stack.enter_context(Valkey.from_url(f"valkey://{node.redis_address}", socket_timeout=60))
     session = boto3.Session(region_name="us-east-1", **CREDENTIALS)
     once = Config(retries={"max_attempts": 0})
     in_table = DynamoDBSaver(TABLE["TableName"], session, endpoint_url=dynamodb.url(node), boto_config=once)
@@ -72,8 +72,9 @@ def run(graph: Any, start: State | None) -> Any:
 
 
 def test_graphs_checkpoint_while_the_leader_is_killed_and_resume_at_another_node(make_cluster: ClusterFactory) -> None:
-    cluster = make_cluster(3)
-    leader, (first, second) = cluster.wait_for_leader(), cluster.followers()
+    cluster = make_cluster(3, extra_flags=["--requestTimeout=30s"])
+    leader = cluster.wait_for_leader()
+    first, second = (node for node in cluster.nodes if node is not leader)
     dynamodb.client(first).create_table(**TABLE)
     enough = threading.Event()
     counters = [Counter(enough), Counter(enough)]

@@ -254,7 +254,8 @@ def test_a_stored_password_without_tls_causes_one_warning(make_cluster: ClusterF
         assert (
             cli.main(["access-key", "set", "shop", f"--address={node.address}", f"--raftDataDir={node.data_dir}"]) == 0
         )
-        assert warnings() == "clients need credentials for DynamoDB, but whoever reaches the port can use Redis"
+        open_redis = "clients need credentials for DynamoDB, but whoever reaches the port can use Redis"
+        cluster.wait_until(lambda: warnings() == open_redis, "the status says that Redis is open")
     node.stop()
     assert node.log_text().count(WITHOUT_TLS) == 1
 

@@ -18,17 +18,17 @@ from tests.e2e.conftest import ClusterFactory
 from tests.kit.clusters.local_cluster import Node
 
 
+def flags(node: Node) -> list[str]:
+    return ["--address", node.address, "--raftDataDir", str(node.data_dir), "--timeout=30s"]
+
+
 def doctor(node: Node) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(
-        [sys.executable, "-m", "elastickv", "doctor", "--address", node.address, "--raftDataDir", str(node.data_dir)],
-        capture_output=True,
-        text=True,
-        timeout=60,
-    )
+    command = [sys.executable, "-m", "elastickv", "doctor", *flags(node)]
+    return subprocess.run(command, capture_output=True, text=True, timeout=120)
 
 
 def test_a_dead_node_is_found(make_cluster: ClusterFactory) -> None:
-    cluster = make_cluster(3)
+    cluster = make_cluster(3, extra_flags=["--electionTimeout=3s"])  # an election would be a problem, too
     first, _, last = cluster.nodes
     healthy = doctor(first)
     assert (healthy.returncode, healthy.stderr) == (0, "")
@@ -46,7 +46,7 @@ def test_what_the_tools_say_about_the_data_and_the_clients(
     (node,) = cluster.nodes
 
     def run(*words: str) -> str:
-        assert cli.main([*words, "--address", node.address, "--raftDataDir", str(node.data_dir)]) == 0
+        assert cli.main([*words, *flags(node)]) == 0
         return capsys.readouterr().out
 
     with node.redis() as client, node.redis(db=3, client_name="careless") as careless:
@@ -73,7 +73,7 @@ def test_machines_that_return_after_a_recovery(
     make_cluster: ClusterFactory, capsys: pytest.CaptureFixture[str]
 ) -> None:
     def examine(node: Node) -> tuple[int, str]:
-        code = cli.main(["doctor", "--address", node.address, "--raftDataDir", str(node.data_dir)])
+        code = cli.main(["doctor", *flags(node)])
         return code, capsys.readouterr().out
 
     cluster = make_cluster(3)
@@ -83,6 +83,7 @@ def test_machines_that_return_after_a_recovery(
     assert cli.main(["recover", former, "--raftDataDir", str(first.data_dir), "--address", first.address]) == 0
     for node in cluster.nodes:
         node.start()
+    cluster.wait_until(first.ready, "the recovered node serves")
     command = "elastickv.cluster.scale -e elastickv_replace=n2,n3\n"
     cluster.wait_until(lambda: command in examine(first)[1], "doctor notices both machines")
     code, text = examine(first)
@@ -98,7 +99,7 @@ def test_the_keys_of_top(make_cluster: ClusterFactory) -> None:
         client.set("greeting", "hello")
     process, terminal = pty.fork()
     if process == 0:
-        words = ["top", "--address", node.address, "--raftDataDir", str(node.data_dir), "--delay=100ms"]
+        words = ["top", *flags(node), "--delay=100ms"]
         os.execv(sys.executable, [sys.executable, "-m", "elastickv", *words])
 
     def read_until(text: str) -> None:

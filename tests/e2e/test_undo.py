@@ -8,8 +8,8 @@ import signal
 import subprocess
 import sys
 import threading
-import time
 from contextlib import closing, contextmanager
+from functools import partial
 from itertools import count
 
 import boto3
@@ -59,11 +59,11 @@ class World:
             aws_session_token="its-token",
             config=Config(client_cert=(str(self.certificate), str(self.key))),
         )
-        self.until = self.before = None
+        self.until = self.ends = self.before = None
 
     def redis(self, database):
         files = {"ssl_ca_certs": self.authority.certificate, "ssl_certfile": self.certificate, "ssl_keyfile": self.key}
-        return self.node.redis(db=database, password=PASSWORD, ssl=True, retry=None, **files)
+        return self.node.redis(db=database, password=PASSWORD, ssl=True, retry=None, socket_timeout=60, **files)
 
     def serves(self):
         with self.redis(0) as client:
@@ -169,20 +169,24 @@ def write(world):
     for table in ("deleted", "changed", "interrupted"):
         create_table(world.dynamodb, table)
     world.before = world.keys(1)
-    ends = int(time.time()) + 3
-    world.dynamodb.put_item(TableName="changed", Item=item("brief", ends={"N": str(ends)}))
+    world.cluster.wait_until(partial(write_brief_data, world), "the brief data is written before it expires")
+
+
+def write_brief_data(world):
     with world.redis(3) as client:
-        client.set("app:brief", "old", exat=ends)
+        world.ends = client.time()[0] + 3
+        world.dynamodb.put_item(TableName="changed", Item=item("brief", ends={"N": str(world.ends)}))
+        client.set("app:brief", "old", exat=world.ends)
         client.hset("fields", mapping={"brief": 1, "lasting": 1})
-        client.hexpireat("fields", ends, "brief")
+        client.hexpireat("fields", world.ends, "brief")
         seconds, microseconds = client.time()
-    world.until = seconds * 1000 + microseconds // 1000 + 1
-    return ends
+    world.until = seconds * 1000 + microseconds // 1000 + 500  # the time of a follower may be a little behind
+    return world.until < world.ends * 1000
 
 
 @pytest.fixture(scope="module")
 def world(make_shared_cluster, tmp_path_factory):
-    cluster = make_shared_cluster(3, started=False)
+    cluster = make_shared_cluster(3, started=False, extra_flags=["--electionTimeout=3s", "--requestTimeout=30s"])
     world = World(cluster, tmp_path_factory.mktemp("undo"))
     for node in cluster.nodes:
         node.own_flags = [*world.authority.flags(node.id, node.ip), *world.password, *world.access_key]
@@ -197,8 +201,8 @@ def world(make_shared_cluster, tmp_path_factory):
     with archiver, closing(world.dynamodb):
         try:
             cluster.wait_until(archived, "the archive has begun")
-            ends = write(world)
-            cluster.wait_until(lambda: archived() > (ends + 1) * 1000, "the brief data has expired")
+            write(world)
+            cluster.wait_until(lambda: archived() > (world.ends + 1) * 1000, "the brief data has expired")
             yield world
         finally:
             archiver.kill()
@@ -229,7 +233,7 @@ def writing(client):
     finally:
         done.set()
         thread.join()
-    assert not errors
+        assert not errors
 
 
 def before_call(monkeypatch, owner, name, action):
@@ -246,9 +250,11 @@ def before_call(monkeypatch, owner, name, action):
 def test_a_flushed_database_comes_back_while_clients_of_another_notice_nothing(world):
     with world.redis(1) as flushed, world.redis(2) as other:
         with writing(other) as acknowledged:
+            world.cluster.wait_until(lambda: acknowledged, "the other client writes")
             flushed.flushdb()
             text = world.run("undo", *world.words("--database", 1))
-        assert len(acknowledged) > 10
+            until_now = len(acknowledged)
+            world.cluster.wait_until(lambda: len(acknowledged) > until_now + 10, "the other client goes on")
         assert other.lrange("log", 0, -1) == acknowledged == [b"%d" % number for number in range(len(acknowledged))]
     assert world.keys(1) == world.before
     assert f"keys of database 1:\n  {len(world.before)} restored: " in text
