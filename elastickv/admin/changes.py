@@ -8,8 +8,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Collection, Sequence
-from contextlib import suppress
-from typing import Any, Literal, TypedDict
+from typing import Any, Literal, NotRequired, TypedDict
 
 from elastickv.admin.client import AdminClient, AdminError, Member, NoAnswer, Report
 from elastickv.admin.cluster import (
@@ -40,6 +39,7 @@ class MemberChange(TypedDict):
     changed: bool
     before: Member | None
     after: Member | None
+    warning: NotRequired[str]
 
 
 class UpgradeChange(TypedDict):
@@ -89,20 +89,22 @@ def change_member(
     after: Member | None = None
     if wanted != "absent":
         after = {"id": member_id, "address": address, "suffrage": wanted}
+    done: MemberChange = {"changed": bool(steps), "before": before, "after": after}
     for step in steps if not dry_run else ():
         if step in _LOSES_VOTE and member_id == facts["leader"]:
-            # Otherwise it only steps down after the change, and clients wait for the election timeout.
-            with suppress(AdminError):
+            try:
                 transfer_leadership(
                     addresses, away_from=member_id, max_lag=MAX_LAG, timeout=min(timeout, QUERY_SECONDS), secret=secret
                 )
+            except AdminError as error:  # then it steps down after the change
+                done["warning"] = f"clients may have waited for an election, because {error}"
         request = getattr(pb, f"{step}Request")(
             id=member_id, **({"address": address} if step.startswith("Add") else {})
         )
         at = with_leader(addresses, deadline)["leader_address"]
         with AdminClient(at, max(deadline - time.monotonic(), QUERY_SECONDS), secret) as client:
             client.change(request)
-    return {"changed": bool(steps), "before": before, "after": after}
+    return done
 
 
 def _refuse_copy(member_id: str, former: str, address: str) -> None:

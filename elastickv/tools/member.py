@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from elastickv.config import ADVERTISED_ADDRESS, BOOLEAN, NODE_ID, duration, flag, parse_value
-from elastickv.tools.frame import Action, Call, Tool
+from elastickv.tools.frame import Action, Call, Tool, to_stderr
 from elastickv.tools.settings import ChangeSettings, ClusterSettings
 
 if TYPE_CHECKING:
@@ -72,6 +72,8 @@ def _change(call: Call[MemberSettings], wanted: Wanted, address: str = "") -> No
         secret=call.use_credentials(),
         dry_run=settings.dry_run,
     )
+    if "warning" in done:
+        to_stderr(f"elastickv: warning: {done['warning']}")
     if wanted == "absent":
         texts = "is not a member", "is no longer a member", "would no longer be a member"
     else:

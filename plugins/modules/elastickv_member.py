@@ -87,6 +87,8 @@ def main() -> None:
     else:
         words = ["member", "add", p["id"], p["address"], f"--learner={str(p['state'] == 'learner').lower()}"]
     result = change(module, [*words, f"--timeout={p['timeout']:f}s"], p["nodes"])
+    if "warning" in result:
+        module.warn(result.pop("warning"))
     diff = {"before": result["before"] or {}, "after": result["after"] or {}}
     # Tasks that were written before the option existed expect empty dictionaries.
     module.exit_json(diff=diff, **(result if p["program"] else result | diff))

@@ -2,6 +2,8 @@
 
 import socket
 import time
+from contextlib import nullcontext
+from unittest.mock import MagicMock
 
 import pytest
 
@@ -75,3 +77,15 @@ def test_a_member_that_cannot_catch_up_does_not_count_for_the_remaining_quorum(m
     with pytest.raises(AdminError, match="would lose its quorum"):
         change_member(["a:1"], "n2", "absent", timeout=5, dry_run=True)
     assert change_member(["a:1"], "n3", "absent", timeout=5, dry_run=True)["changed"]
+
+
+def test_a_leader_that_does_not_hand_over_is_demoted_with_a_warning(monkeypatch):
+    client = MagicMock()
+    client.call.side_effect = AdminError("n3 lags behind")
+    monkeypatch.setattr(changes, "ask_members", lambda *_: three())
+    monkeypatch.setattr(changes, "AdminClient", lambda *_: nullcontext(client))
+    assert "warning" not in change_member(["a:1"], "n2", "learner", timeout=5)
+    assert change_member(["a:1"], "n1", "learner", timeout=5)["warning"] == (
+        "clients may have waited for an election, because n1 did not transfer the leadership to n3: n3 lags behind"
+    )
+    assert [call.args[0].id for call in client.change.call_args_list] == ["n2", "n1"]
