@@ -250,6 +250,8 @@ class Thresholds:
     """So many older records, of at most `commit_bytes`, get their checksums in one commit."""
     log_mark_bytes: int = _threshold(1 << 20, least=1)
     """The size of the log is noted at this distance, to find how many entries may be kept."""
+    lag_marks: int = _threshold(512, least=2)
+    """When the leader has noted more times of commits, it joins those that are close to each other."""
     log_batch_bytes: int = _threshold(16 << 20, least=1)
     """So much is written to the log at once. The first entry waits until all of it is written."""
     log_wait_bytes: int = _threshold(256 << 10, least=0)

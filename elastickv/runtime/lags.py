@@ -10,8 +10,8 @@ from typing import Final
 
 from elastickv.raft.types import Role
 from elastickv.runtime.replica import Replica
+from elastickv.thresholds import THRESHOLDS
 
-_MOST_MARKS: Final = 512
 _PRECISION: Final = 16
 """Marks are joined when they are closer to each other than this fraction of their age."""
 
@@ -31,7 +31,7 @@ class Lags:
             self._term, self._marks = node.term, []
         if not self._marks or self._marks[-1][0] < node.commit:
             self._marks.append((node.commit, now))
-        if len(self._marks) > _MOST_MARKS:
+        if len(self._marks) > THRESHOLDS.lag_marks:
             self._marks = _joined(self._marks, now)
 
     def seconds(self, index: int) -> float:
