@@ -19,7 +19,7 @@ from pathlib import Path
 
 CHANNEL = "conda-forge"
 PACKAGES = {
-    "etcd": "etcd=3.4",  # the newest in the channel; only `make bench` installs it
+    "go": "go-nocgo=1.26",  # only `make bench` installs it, to build a current etcd
     "grpcurl": "grpcurl=1.9.3",  # the version of the guide
     "node": "nodejs=24",
     "npm": "nodejs=24",

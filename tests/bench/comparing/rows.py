@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from tests.bench.comparing import distance, loads
 from tests.bench.comparing.loads import Load
 
-VALKEY, DYNALITE, ETCD = "Valkey 9.1", "dynalite", "etcd 3.4"
+VALKEY, DYNALITE, ETCD = "Valkey 9.1", "dynalite", "etcd 3.7"
 LASTING_SECONDS = 20
 
 

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import ctypes
+import os
+import subprocess
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
+from functools import cache
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
@@ -15,7 +18,7 @@ from images import conda_forge
 from tests.bench import dynamodb_load
 from tests.bench.comparing.loads import Endpoint, Load
 from tests.kit.certificates import Authority
-from tests.kit.clusters.local_cluster import LocalCluster, Node, Ports
+from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster, Node, Ports
 from tests.kit.clusters.routed_network import RoutedNetwork, routed_base
 from tests.kit.ports import free_port
 from tests.kit.references import redis_server
@@ -139,10 +142,19 @@ class EtcdMember(Node):
         return self.metric("etcd_server_is_leader") == 1
 
 
+@cache
+def built_etcd() -> Path:
+    """Debian 12 and conda-forge only have etcd 3.4. This builds the release that etcd/go.mod names."""
+    program = REPOSITORY / "build" / "etcd"
+    command = [conda_forge.program("go"), "build", "-o", program, "go.etcd.io/etcd/server/v3"]
+    subprocess.run(command, cwd=Path(__file__).with_name("etcd"), env=os.environ | {"CGO_ENABLED": "0"}, check=True)
+    return program
+
+
 @contextmanager
 def running_etcd(directory: Path, nodes: int, round_trip_ms: int) -> Iterator[Server]:
     """With its default settings, with which it syncs each write."""
-    ports, executable = Ports(grpc=2380, metrics=2379), [str(conda_forge.program("etcd"))]
+    ports, executable = Ports(grpc=2380, metrics=2379), [str(built_etcd())]
     cluster = LocalCluster(directory, nodes=nodes, base=routed_base(), ports=ports, executable=executable)
     cluster.nodes = [EtcdMember(cluster, number, node.ip) for number, node in enumerate(cluster.nodes, 1)]
 
