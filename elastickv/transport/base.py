@@ -185,7 +185,7 @@ class PeerTransport(Protocol):
         ...
 
     def round_trip(self, node_id: NodeId) -> float:
-        """Return the seconds that were last measured on the links with the node; infinite if there were none."""
+        """Return the seconds that were last measured on the links with the node; infinite if it is not connected."""
         ...
 
     async def probe(self, address: str, timeout: float, founder: Hello | None = None) -> Hello | None:

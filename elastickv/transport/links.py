@@ -317,7 +317,8 @@ class Links:
         return self.works(node_id, MESSAGES if self.is_older(node_id) else CHANNELS)
 
     def round_trip(self, node_id: NodeId) -> float:
-        return min(self._pairs_with(node_id)[MESSAGES].round_trips, default=inf)
+        pair = self._pairs_with(node_id)[MESSAGES]
+        return min(pair.round_trips, default=inf) if pair.works else inf
 
     def faults(self) -> list[LinkFault]:
         found = []

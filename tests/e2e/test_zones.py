@@ -118,7 +118,7 @@ def test_a_hand_over_chooses_a_node_that_is_near_to_a_majority(cluster):
     def proposes_a_near_node(leader):
         if not leader.leads():
             lead(cluster, leader.id)
-        return leader.status()["successor"] in ZONES["b"]
+        return leader.status()["successor"] not in ("", *FAR)
 
     def distances_are_known():
         """Before that, the far nodes may only be passed over because they have not caught up, or are not fit yet."""
@@ -132,6 +132,8 @@ def test_a_hand_over_chooses_a_node_that_is_near_to_a_majority(cluster):
     cluster.wait_until(distances_are_known, "the distances are known")
     cluster["n1"].stop()
     assert cluster.wait_for_leader().id in ZONES["b"]
+    cluster["n1"].own_flags[:] = ["--zone=b"]
+    cluster["n1"].start()
     # n5 is the nearest to n4, but not to a majority.
     cluster.wait_until(lambda: proposes_a_near_node(cluster["n4"]), "the far leader knows the distances")
 

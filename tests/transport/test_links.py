@@ -4,6 +4,7 @@ import asyncio
 import socket
 import ssl
 from dataclasses import replace
+from math import inf
 
 import pytest
 
@@ -253,3 +254,11 @@ async def test_the_last_answer_of_dns_is_kept(world, monkeypatch):
     answers.put_nowait("")
     with pytest.raises(Unreachable, match=r"Temporary failure.*last address.*refused"):
         await dialer.connect("member:1")
+
+
+async def test_a_member_that_is_down_is_not_near(pair):
+    node, other = pair
+    await tick(*pair, times=3)
+    await until(lambda: node.transport.round_trip(other.id) < inf)
+    await other.transport.stop()
+    await until(lambda: node.transport.round_trip(other.id) == inf)
