@@ -2,12 +2,43 @@
 
 from __future__ import annotations
 
+import re
 import sys
 from importlib import import_module
 from importlib.machinery import ModuleSpec
 from importlib.util import find_spec
 from types import ModuleType
 from typing import Final
+
+_VALUES: Final = {
+    "counted_tree": "tree.counted_tree",
+    "expiring_hashes": "hash.expiring_hashes",
+    "hashes": "hash.hashes",
+    "list_chunks": "list.chunks",
+    "list_directory": "list.directory",
+    "list_ends": "list.ends",
+    "list_reading": "list.list_reading",
+    "lists": "list.lists",
+    "rdb_hashes": "hash.rdb_hashes",
+    "rdb_streams": "stream.rdb_streams",
+    "score_keys": "zset.score_keys",
+    "sets": "set.sets",
+    "sorted_sets": "zset.sorted_sets",
+    "stream_appending": "stream.appending",
+    "stream_backlog": "stream.backlog",
+    "stream_entries": "stream.entries",
+    "stream_groups": "stream.groups",
+    "stream_ids": "stream.ids",
+    "stream_producers": "stream.producers",
+    "stream_values": "stream.values",
+    "streams": "stream.streams",
+    "strings": "string.strings",
+    "tree_cache": "tree.cache",
+    "tree_nodes": "tree.nodes",
+    "tree_reading": "tree.reading",
+    "tree_store": "tree.store",
+}
+"""The part of MOVED that is within `redis_api.values`."""
 
 MOVED: Final = {
     "admin.access_keys": "tools.access_key",
@@ -41,6 +72,7 @@ MOVED: Final = {
     "redis_api.migration.transfer": "tools.migration.from_file tools.migration.from_server tools.migration.to_file",
     "runtime.digests": "runtime.copies",
     "tools.load": "admin.load",
+    **{f"redis_api.values.{old}": re.sub(r"\S+", r"redis_api.values.\g<0>", new) for old, new in _VALUES.items()},
 }
 """The new path of each module, or several if it was split. The modules of a package move with it."""
 

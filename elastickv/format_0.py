@@ -44,7 +44,7 @@ from elastickv.kv.keyspace import prefix_end
 from elastickv.kv.layers import Layer, Puts
 from elastickv.raft.types import ConfState, Entry, EntryKind, HardState, SnapshotMeta
 from elastickv.redis_api.acl.users import hash_passwords
-from elastickv.redis_api.values.tree_nodes import Leaf, leaf_record, read_leaf
+from elastickv.redis_api.values.tree.nodes import Leaf, leaf_record, read_leaf
 from elastickv.storage import codec
 from elastickv.storage.codec import Corruption
 from elastickv.storage.data_dir import (

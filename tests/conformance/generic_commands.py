@@ -8,7 +8,7 @@ from typing import Final
 from elastickv.redis_api.codecs.rdb import dump_string
 from elastickv.redis_api.values.rdb_values import restore
 from elastickv.redis_api.values.records import RecordType
-from elastickv.redis_api.values.stream_values import StreamValue
+from elastickv.redis_api.values.stream.values import StreamValue
 from tests.conformance.group import Group, Maker, how_many, shuffled
 from tests.conformance.words import (
     Words,

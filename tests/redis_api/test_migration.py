@@ -14,7 +14,7 @@ import redis.asyncio
 
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.commands import info
-from elastickv.redis_api.values import rdb_hashes
+from elastickv.redis_api.values.hash import rdb_hashes
 from elastickv.tools.export import export_
 from elastickv.tools.import_ import import_
 from elastickv.tools.migration import databases, progress, to_file, writing

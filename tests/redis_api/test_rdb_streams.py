@@ -9,17 +9,17 @@ import pytest
 
 from elastickv.redis_api.codecs import listpack, rdb
 from elastickv.redis_api.codecs.rdb import BadFormat, framed, length, string
-from elastickv.redis_api.values.rdb_streams import NEW, NEWEST, OLD, WITH_PRODUCERS, WRITTEN, stored_parts, write
 from elastickv.redis_api.values.rdb_values import dump, restore
 from elastickv.redis_api.values.records import RecordType
-from elastickv.redis_api.values.stream_values import (
+from elastickv.redis_api.values.stream.rdb_streams import NEW, NEWEST, OLD, WITH_PRODUCERS, WRITTEN, stored_parts, write
+from elastickv.redis_api.values.stream.streams import open_stream
+from elastickv.redis_api.values.stream.values import (
     ConsumerValue,
     GroupValue,
     PendingValue,
     ProducersValue,
     StreamValue,
 )
-from elastickv.redis_api.values.streams import open_stream
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import decode
 from tests.kit.clients.socket_client import BlockingClient

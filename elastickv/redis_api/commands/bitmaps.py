@@ -18,8 +18,9 @@ from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
 from elastickv.redis_api.commands.string_replies import cost_of, will_take
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
-from elastickv.redis_api.values import events, string_chunks, strings
+from elastickv.redis_api.values import events, string_chunks
 from elastickv.redis_api.values.records import Record, RecordType
+from elastickv.redis_api.values.string import strings
 from elastickv.thresholds import THRESHOLDS
 
 command = partial(COMMANDS.command, group="bitmap")

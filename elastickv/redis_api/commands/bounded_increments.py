@@ -22,7 +22,7 @@ from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.records import Record, RecordType
-from elastickv.redis_api.values.strings import number_in
+from elastickv.redis_api.values.string.strings import number_in
 
 Bound = TypeVar("Bound")
 

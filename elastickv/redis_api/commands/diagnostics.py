@@ -21,8 +21,8 @@ from elastickv.redis_api.values import string_chunks
 from elastickv.redis_api.values.collections import elements, incarnation_of, read_split, size_between
 from elastickv.redis_api.values.kinds import KINDS
 from elastickv.redis_api.values.records import Record, RecordType, summary_of
-from elastickv.redis_api.values.stream_groups import all_groups
-from elastickv.redis_api.values.streams import Stream
+from elastickv.redis_api.values.stream.groups import all_groups
+from elastickv.redis_api.values.stream.streams import Stream
 
 command = partial(COMMANDS.command, group="server")
 

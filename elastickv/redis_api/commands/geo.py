@@ -21,10 +21,10 @@ from elastickv.redis_api.commands.sorted_set_ranges import store_result
 from elastickv.redis_api.commands.sorted_sets import CH, NX, XX, add_members
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, ONE_KEY, Flag, Handler, KeySpan, KeySpec, Reply
-from elastickv.redis_api.values import sorted_sets
 from elastickv.redis_api.values.paced_sorting import paced_sorted
-from elastickv.redis_api.values.score_keys import member_of, score_key, score_of
-from elastickv.redis_api.values.sorted_sets import SortedSet
+from elastickv.redis_api.values.zset import sorted_sets
+from elastickv.redis_api.values.zset.score_keys import member_of, score_key, score_of
+from elastickv.redis_api.values.zset.sorted_sets import SortedSet
 
 command = partial(COMMANDS.command, group="geo")
 

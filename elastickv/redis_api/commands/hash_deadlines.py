@@ -17,8 +17,9 @@ from elastickv.redis_api.commands.hashes import delete_fields
 from elastickv.redis_api.commands.keys import conditions_hold, expiry_conditions
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
-from elastickv.redis_api.values import events, expiring_hashes, hashes
-from elastickv.redis_api.values.expiring_hashes import ExpiringHash
+from elastickv.redis_api.values import events
+from elastickv.redis_api.values.hash import expiring_hashes, hashes
+from elastickv.redis_api.values.hash.expiring_hashes import ExpiringHash
 
 command = partial(COMMANDS.command, group="hash")
 

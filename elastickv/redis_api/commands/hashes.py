@@ -13,9 +13,10 @@ from elastickv.redis_api.codecs.replies import OK
 from elastickv.redis_api.commands import scan_options
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
-from elastickv.redis_api.values import events, hashes
-from elastickv.redis_api.values.expiring_hashes import ExpiringHash
-from elastickv.redis_api.values.hashes import Hash
+from elastickv.redis_api.values import events
+from elastickv.redis_api.values.hash import hashes
+from elastickv.redis_api.values.hash.expiring_hashes import ExpiringHash
+from elastickv.redis_api.values.hash.hashes import Hash
 
 command = partial(COMMANDS.command, group="hash")
 

@@ -19,7 +19,7 @@ from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import ALL_KEYS, COMMANDS, Flag, Handler, KeySpan, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.records import Record, RecordType
-from elastickv.redis_api.values.strings import part_of
+from elastickv.redis_api.values.string.strings import part_of
 from elastickv.thresholds import THRESHOLDS
 
 command = partial(COMMANDS.command, group="hyperloglog")

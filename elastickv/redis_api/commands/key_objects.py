@@ -27,7 +27,7 @@ from elastickv.redis_api.values.accesses import Frequency, LastUse
 from elastickv.redis_api.values.collections import incarnation_of
 from elastickv.redis_api.values.kinds import KINDS
 from elastickv.redis_api.values.records import Record, RecordType
-from elastickv.redis_api.values.strings import length_of, number_in, part_of
+from elastickv.redis_api.values.string.strings import length_of, number_in, part_of
 
 command = partial(COMMANDS.command, group="generic")
 

@@ -12,10 +12,11 @@ from elastickv.redis_api.codecs.replies import NULL_ARRAY, OK
 from elastickv.redis_api.commands import counted_pops
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
-from elastickv.redis_api.values import events, list_reading
+from elastickv.redis_api.values import events
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.list_ends import OpenEnds, open_ends
-from elastickv.redis_api.values.lists import List, open_list, read_list
+from elastickv.redis_api.values.list import list_reading
+from elastickv.redis_api.values.list.ends import OpenEnds, open_ends
+from elastickv.redis_api.values.list.lists import List, open_list, read_list
 from elastickv.redis_api.values.records import RecordType
 
 command = partial(COMMANDS.command, group="list")

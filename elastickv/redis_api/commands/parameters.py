@@ -24,7 +24,7 @@ from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages import notifications
 from elastickv.redis_api.values.eviction import POLICIES
 from elastickv.redis_api.values.rdb_saving import DIALECTS
-from elastickv.redis_api.values.stream_producers import LARGEST_SIZE, LONGEST_DURATION
+from elastickv.redis_api.values.stream.producers import LARGEST_SIZE, LONGEST_DURATION
 
 log = logging.getLogger(__name__)
 

@@ -10,8 +10,8 @@ from typing import Final
 
 from elastickv.redis_api.codecs.arguments import lenient_float
 from elastickv.redis_api.codecs.errors import RedisError
-from elastickv.redis_api.values.score_keys import SCORE_BYTES, above, score_key
-from elastickv.redis_api.values.sorted_sets import LISTPACK, SortedSet
+from elastickv.redis_api.values.zset.score_keys import SCORE_BYTES, above, score_key
+from elastickv.redis_api.values.zset.sorted_sets import LISTPACK, SortedSet
 
 NOT_A_FLOAT_RANGE: Final = RedisError(b"ERR min or max is not a float")
 NOT_A_LEX_RANGE: Final = RedisError(b"ERR min or max not valid string range item")

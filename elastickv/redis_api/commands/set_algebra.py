@@ -12,9 +12,10 @@ from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
 from elastickv.redis_api.codecs.replies import Members
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import ALL_KEYS, COMMANDS, Flag, KeySpec, Reply, counted_keys
-from elastickv.redis_api.values import events, sets
+from elastickv.redis_api.values import events
 from elastickv.redis_api.values.collections import HASHTABLE, INTSET, EncodingLimits
-from elastickv.redis_api.values.sets import Set
+from elastickv.redis_api.values.set import sets
+from elastickv.redis_api.values.set.sets import Set
 
 command = partial(COMMANDS.command, group="set")
 

@@ -11,7 +11,8 @@ from elastickv.redis_api.codecs.replies import Members
 from elastickv.redis_api.commands import scan_options
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
-from elastickv.redis_api.values import events, sets
+from elastickv.redis_api.values import events
+from elastickv.redis_api.values.set import sets
 
 command = partial(COMMANDS.command, group="set")
 

@@ -12,11 +12,12 @@ from elastickv.redis_api.codecs.errors import SYNTAX, WRONG_TYPE, RedisError
 from elastickv.redis_api.commands.sorted_set_ranges import members_of, scored, store_result
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, ONE_KEY, Flag, KeySpec, Reply, counted_keys
-from elastickv.redis_api.values import sets, sorted_sets
 from elastickv.redis_api.values.paced_sorting import paced_sorted
 from elastickv.redis_api.values.records import RecordType
-from elastickv.redis_api.values.score_keys import member_of, score_key, score_of
-from elastickv.redis_api.values.sorted_sets import SortedSet
+from elastickv.redis_api.values.set import sets
+from elastickv.redis_api.values.zset import sorted_sets
+from elastickv.redis_api.values.zset.score_keys import member_of, score_key, score_of
+from elastickv.redis_api.values.zset.sorted_sets import SortedSet
 from elastickv.thresholds import THRESHOLDS
 
 command = partial(COMMANDS.command, group="sorted-set")

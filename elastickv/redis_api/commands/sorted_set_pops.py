@@ -12,10 +12,11 @@ from elastickv.redis_api.commands.sorted_set_ranges import scored
 from elastickv.redis_api.commands.sorted_sets import close_set
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
-from elastickv.redis_api.values import paced_draws, sorted_sets
+from elastickv.redis_api.values import paced_draws
 from elastickv.redis_api.values.records import RecordType
-from elastickv.redis_api.values.score_keys import SCORE_BYTES, member_of, score_of
-from elastickv.redis_api.values.sorted_sets import SKIPLIST, SortedSet
+from elastickv.redis_api.values.zset import sorted_sets
+from elastickv.redis_api.values.zset.score_keys import SCORE_BYTES, member_of, score_of
+from elastickv.redis_api.values.zset.sorted_sets import SKIPLIST, SortedSet
 
 command = partial(COMMANDS.command, group="sorted-set")
 

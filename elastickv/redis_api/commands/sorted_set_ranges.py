@@ -11,8 +11,9 @@ from elastickv.redis_api.commands.score_ranges import Range, RankRange, lex_rang
 from elastickv.redis_api.commands.sorted_sets import close_set
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
-from elastickv.redis_api.values import events, sorted_sets
-from elastickv.redis_api.values.score_keys import member_of, score_of
+from elastickv.redis_api.values import events
+from elastickv.redis_api.values.zset import sorted_sets
+from elastickv.redis_api.values.zset.score_keys import member_of, score_of
 
 command = partial(COMMANDS.command, group="sorted-set")
 

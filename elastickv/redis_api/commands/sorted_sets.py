@@ -13,9 +13,10 @@ from elastickv.redis_api.codecs.errors import SYNTAX, RedisError, wrong_arity
 from elastickv.redis_api.codecs.replies import NULL_ARRAY
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
-from elastickv.redis_api.values import events, sorted_sets
-from elastickv.redis_api.values.score_keys import score_key, score_of
-from elastickv.redis_api.values.sorted_sets import SortedSet, note_new_member
+from elastickv.redis_api.values import events
+from elastickv.redis_api.values.zset import sorted_sets
+from elastickv.redis_api.values.zset.score_keys import score_key, score_of
+from elastickv.redis_api.values.zset.sorted_sets import SortedSet, note_new_member
 
 command = partial(COMMANDS.command, group="sorted-set")
 

@@ -20,7 +20,8 @@ from elastickv.redis_api.codecs.arguments import string_to_float
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, ONE_KEY, Flag, KeySpec, Reply
-from elastickv.redis_api.values import events, hashes
+from elastickv.redis_api.values import events
+from elastickv.redis_api.values.hash import hashes
 from elastickv.redis_api.values.kinds import KINDS
 from elastickv.redis_api.values.paced_sorting import paced_sorted
 from elastickv.redis_api.values.records import Record, RecordType

@@ -11,8 +11,8 @@ from elastickv.redis_api.commands.streams import ON_REFERENCES, parsed_ids
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import events
-from elastickv.redis_api.values.stream_groups import Group, References, find_group
-from elastickv.redis_api.values.streams import Stream, open_stream
+from elastickv.redis_api.values.stream.groups import Group, References, find_group
+from elastickv.redis_api.values.stream.streams import Stream, open_stream
 
 command = partial(COMMANDS.command, group="stream", flags=Flag.WRITE | Flag.FAST)
 

@@ -15,10 +15,10 @@ from elastickv.redis_api.commands.streams import shown
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
 from elastickv.redis_api.values import events
-from elastickv.redis_api.values import stream_ids as ids
-from elastickv.redis_api.values.stream_groups import UNKNOWN, Consumer, Group, all_groups, find_group, new_group
-from elastickv.redis_api.values.stream_producers import Producers
-from elastickv.redis_api.values.streams import Stream, open_stream, read_stream
+from elastickv.redis_api.values.stream import ids
+from elastickv.redis_api.values.stream.groups import UNKNOWN, Consumer, Group, all_groups, find_group, new_group
+from elastickv.redis_api.values.stream.producers import Producers
+from elastickv.redis_api.values.stream.streams import Stream, open_stream, read_stream
 
 command = partial(COMMANDS.command, group="stream")
 

@@ -15,9 +15,9 @@ from elastickv.redis_api.commands.streams import parsed_ids
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import events
-from elastickv.redis_api.values import stream_ids as ids
-from elastickv.redis_api.values.stream_groups import Consumer, Group, Pending, find_group
-from elastickv.redis_api.values.streams import Stream, open_stream, read_stream, require_format_2
+from elastickv.redis_api.values.stream import ids
+from elastickv.redis_api.values.stream.groups import Consumer, Group, Pending, find_group
+from elastickv.redis_api.values.stream.streams import Stream, open_stream, read_stream, require_format_2
 from elastickv.thresholds import THRESHOLDS
 
 command = partial(COMMANDS.command, group="stream")

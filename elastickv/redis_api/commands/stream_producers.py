@@ -10,9 +10,9 @@ from elastickv.redis_api.codecs.errors import NO_SUCH_KEY, SYNTAX, RedisError
 from elastickv.redis_api.codecs.replies import OK
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
-from elastickv.redis_api.values import stream_ids as ids
-from elastickv.redis_api.values.stream_producers import LARGEST_SIZE, LONGEST_DURATION, Producers, message_of
-from elastickv.redis_api.values.streams import Stream, open_stream, require_format_2
+from elastickv.redis_api.values.stream import ids
+from elastickv.redis_api.values.stream.producers import LARGEST_SIZE, LONGEST_DURATION, Producers, message_of
+from elastickv.redis_api.values.stream.streams import Stream, open_stream, require_format_2
 
 command = partial(COMMANDS.command, group="stream", key_access=("RW UPDATE",))
 

@@ -14,10 +14,10 @@ from elastickv.redis_api.commands.streams import ELEMENTS_PER_ENTRY, shown, show
 from elastickv.redis_api.execution.session import Block, Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpec, Reply
 from elastickv.redis_api.values import events
-from elastickv.redis_api.values import stream_ids as ids
 from elastickv.redis_api.values.records import RecordType
-from elastickv.redis_api.values.stream_groups import UNKNOWN, Consumer, Group, Pending, find_group
-from elastickv.redis_api.values.streams import Stream, open_stream, read_stream, require_format_2
+from elastickv.redis_api.values.stream import ids
+from elastickv.redis_api.values.stream.groups import UNKNOWN, Consumer, Group, Pending, find_group
+from elastickv.redis_api.values.stream.streams import Stream, open_stream, read_stream, require_format_2
 
 _GROUP_IN_XREAD: Final = RedisError(b"ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.")
 _NOACK_IN_XREAD: Final = RedisError(b"ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead.")

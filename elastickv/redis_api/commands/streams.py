@@ -12,12 +12,12 @@ from elastickv.redis_api.codecs.replies import NULL_ARRAY, OK
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import events
-from elastickv.redis_api.values import stream_ids as ids
-from elastickv.redis_api.values.stream_appending import add_next
-from elastickv.redis_api.values.stream_backlog import Backlog
-from elastickv.redis_api.values.stream_groups import References
-from elastickv.redis_api.values.stream_producers import Producers, automatic_id, message_of
-from elastickv.redis_api.values.streams import Entry, Stream, open_stream, read_stream, require_format_2
+from elastickv.redis_api.values.stream import ids
+from elastickv.redis_api.values.stream.appending import add_next
+from elastickv.redis_api.values.stream.backlog import Backlog
+from elastickv.redis_api.values.stream.groups import References
+from elastickv.redis_api.values.stream.producers import Producers, automatic_id, message_of
+from elastickv.redis_api.values.stream.streams import Entry, Stream, open_stream, read_stream, require_format_2
 
 command = partial(COMMANDS.command, group="stream")
 

@@ -11,8 +11,9 @@ from elastickv.redis_api.codecs.errors import STRING_TOO_LONG, SYNTAX, RedisErro
 from elastickv.redis_api.commands.string_replies import cost_of, part_reply, will_take
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
-from elastickv.redis_api.values import events, strings
+from elastickv.redis_api.values import events
 from elastickv.redis_api.values.records import Record, RecordType
+from elastickv.redis_api.values.string import strings
 
 command = partial(COMMANDS.command, group="string")
 

@@ -10,8 +10,8 @@ from elastickv.redis_api.codecs.replies import Raw, encode
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import Reply
 from elastickv.redis_api.values.records import Record
+from elastickv.redis_api.values.string.strings import length_of, part_of, parts_of
 from elastickv.redis_api.values.string_chunks import opened
-from elastickv.redis_api.values.strings import length_of, part_of, parts_of
 from elastickv.thresholds import THRESHOLDS
 
 _PAGE_COST: Final = 2048

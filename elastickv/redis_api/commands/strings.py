@@ -24,7 +24,7 @@ from elastickv.redis_api.table.registry import ALL_KEYS, COMMANDS, Flag, KeySpan
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.records import Record, RecordType
-from elastickv.redis_api.values.strings import length_of, number_in
+from elastickv.redis_api.values.string.strings import length_of, number_in
 
 command = partial(COMMANDS.command, group="string")
 

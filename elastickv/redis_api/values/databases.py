@@ -24,7 +24,7 @@ from elastickv.redis_api.values.decoded import DecodedCache
 from elastickv.redis_api.values.eviction import Eviction
 from elastickv.redis_api.values.reservoirs import Reservoirs
 from elastickv.redis_api.values.sizes import pack_sizes
-from elastickv.redis_api.values.tree_cache import TreeCache
+from elastickv.redis_api.values.tree.cache import TreeCache
 
 FIRST_FREE_GENERATION: Final = 1 << 16
 """Lower generations belong to the numbers that were never flushed or swapped; --redisDatabases is always smaller."""

@@ -20,16 +20,20 @@ from elastickv.kv.keyspace import SIZE_PREFIX, prefix_end, read_u32
 from elastickv.kv.view import View
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.codecs.crc64 import crc64
-from elastickv.redis_api.values import hashes, rdb_hashes, rdb_streams, sets, sorted_sets, strings
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.databases import FIRST_FREE_GENERATION, Databases
-from elastickv.redis_api.values.expiring_hashes import ExpiringHash
+from elastickv.redis_api.values.hash import hashes, rdb_hashes
+from elastickv.redis_api.values.hash.expiring_hashes import ExpiringHash
 from elastickv.redis_api.values.key_scans import records
-from elastickv.redis_api.values.lists import List
+from elastickv.redis_api.values.list.lists import List
 from elastickv.redis_api.values.records import Record, RecordType, summary_of
-from elastickv.redis_api.values.score_keys import member_of, score_of
+from elastickv.redis_api.values.set import sets
 from elastickv.redis_api.values.sizes import read_sizes
-from elastickv.redis_api.values.streams import Stream
+from elastickv.redis_api.values.stream import rdb_streams
+from elastickv.redis_api.values.stream.streams import Stream
+from elastickv.redis_api.values.string import strings
+from elastickv.redis_api.values.zset import sorted_sets
+from elastickv.redis_api.values.zset.score_keys import member_of, score_of
 from elastickv.thresholds import THRESHOLDS
 
 Part = bytes | memoryview

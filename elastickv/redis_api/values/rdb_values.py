@@ -20,9 +20,10 @@ from elastickv.redis_api.codecs import listpack, rdb, rdb_foreign, ziplist
 from elastickv.redis_api.codecs.arguments import string_to_float
 from elastickv.redis_api.codecs.rdb import BadFormat, Reader
 from elastickv.redis_api.codecs.replies import format_double
-from elastickv.redis_api.values import rdb_hashes, rdb_streams
-from elastickv.redis_api.values.rdb_streams import StreamReader
+from elastickv.redis_api.values.hash import rdb_hashes
 from elastickv.redis_api.values.records import RecordType
+from elastickv.redis_api.values.stream import rdb_streams
+from elastickv.redis_api.values.stream.rdb_streams import StreamReader
 
 Parts = list[bytes | memoryview]
 Pause = Callable[[], None]

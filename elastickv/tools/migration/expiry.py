@@ -13,7 +13,8 @@ from typing import Final
 import redis
 
 from elastickv.redis_api.codecs import rdb
-from elastickv.redis_api.values import rdb_hashes, rdb_values
+from elastickv.redis_api.values import rdb_values
+from elastickv.redis_api.values.hash import rdb_hashes
 from elastickv.tools.frame import Show
 from elastickv.tools.migration.databases import ask, census, scan
 from elastickv.tools.migration.progress import Progress

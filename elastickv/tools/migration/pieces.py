@@ -8,9 +8,10 @@ from dataclasses import replace
 from typing import Any, Final, NamedTuple
 
 from elastickv.redis_api.codecs import rdb
-from elastickv.redis_api.values import rdb_streams, rdb_values
+from elastickv.redis_api.values import rdb_values
 from elastickv.redis_api.values.records import RecordType
-from elastickv.redis_api.values.stream_values import StreamValue
+from elastickv.redis_api.values.stream import rdb_streams
+from elastickv.redis_api.values.stream.values import StreamValue
 from elastickv.redis_api.values.string_chunks import without_zeros
 from elastickv.tools.migration.expiry import postponed
 from elastickv.tools.migration.rdb_file import LargeKey

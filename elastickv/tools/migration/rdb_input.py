@@ -7,8 +7,9 @@ from typing import IO, Final, Protocol
 
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.codecs.crc64 import crc64
-from elastickv.redis_api.values import rdb_streams, rdb_values
+from elastickv.redis_api.values import rdb_values
 from elastickv.redis_api.values.records import RecordType
+from elastickv.redis_api.values.stream import rdb_streams
 from elastickv.tools.migration.backlog import no_room
 
 _STEP: Final = 1 << 20

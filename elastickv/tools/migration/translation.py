@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from elastickv.redis_api.values.stream_producers import automatic_id
+from elastickv.redis_api.values.stream.producers import automatic_id
 
 _TRIMMING: Final = (b"MAXLEN", b"MINID")
 _WORDS_OF_XADD_OPTIONS: Final = {

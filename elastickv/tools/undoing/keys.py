@@ -17,9 +17,10 @@ from typing import IO, Any, Final
 import redis
 
 from elastickv.redis_api.codecs import glob, rdb
-from elastickv.redis_api.values import key_scans, rdb_saving, strings
+from elastickv.redis_api.values import key_scans, rdb_saving
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.records import Record, RecordType, has_expired
+from elastickv.redis_api.values.string import strings
 from elastickv.tools.migration.databases import ask, counts_in
 from elastickv.tools.migration.errors import TransferError, key_text
 from elastickv.tools.migration.rdb_file import Key, LargeKey

@@ -4,7 +4,7 @@ from random import Random
 
 import pytest
 
-from elastickv.redis_api.values.stream_groups import References
+from elastickv.redis_api.values.stream.groups import References
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import Word

@@ -8,9 +8,9 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from elastickv.kv.keyspace import prefix_end
-from elastickv.redis_api.values.counted_tree import CountedTree
-from elastickv.redis_api.values.score_keys import score_key
-from elastickv.redis_api.values.tree_nodes import COUNTS, NODE, SLOT, Inner, Leaf, separator
+from elastickv.redis_api.values.tree.counted_tree import CountedTree
+from elastickv.redis_api.values.tree.nodes import COUNTS, NODE, SLOT, Inner, Leaf, separator
+from elastickv.redis_api.values.zset.score_keys import score_key
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.fakes.store import FakeStore
 from tests.kit.thresholds import SMALL_TREES, set_thresholds

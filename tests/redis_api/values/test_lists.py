@@ -5,11 +5,11 @@ from random import Random
 import pytest
 
 from elastickv.kv.keyspace import prefix_end
-from elastickv.redis_api.values import list_reading
 from elastickv.redis_api.values.collections import elements, incarnation_of
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.list_ends import open_ends
-from elastickv.redis_api.values.lists import List, open_list, store_list
+from elastickv.redis_api.values.list import list_reading
+from elastickv.redis_api.values.list.ends import open_ends
+from elastickv.redis_api.values.list.lists import List, open_list, store_list
 from elastickv.redis_api.values.records import RecordType
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient

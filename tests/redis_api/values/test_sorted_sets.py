@@ -5,8 +5,8 @@ from random import Random
 import pytest
 
 from elastickv.kv.keyspace import ELEMENT, prefix_end
-from elastickv.redis_api.values import sorted_sets
-from elastickv.redis_api.values.sorted_sets import InlineSet, SplitSet
+from elastickv.redis_api.values.zset import sorted_sets
+from elastickv.redis_api.values.zset.sorted_sets import InlineSet, SplitSet
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.thresholds import SMALL_TREES, set_thresholds

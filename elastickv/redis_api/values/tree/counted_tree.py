@@ -1,8 +1,8 @@
 """A B+ tree for the order of large sorted sets. Its inner nodes count their entries, so it can find entries by rank.
 
 Finding an entry needs one descent from the root, and so does changing a leaf. The nodes are stored as records
-(`tree_store`). Nodes that have been read stay in memory, so their owner must discard the tree when the records change
-in another way (`tree_cache`). Changes are made in memory, and `state` writes them, once for many changes.
+(`store`). Nodes that have been read stay in memory, so their owner must discard the tree when the records change
+in another way (`cache`). Changes are made in memory, and `state` writes them, once for many changes.
 
 The format is designed for small log entries: see docs/decisions/0032-sorted-sets.md.
 """
@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final, cast
 
-from elastickv.redis_api.values.tree_nodes import (
+from elastickv.redis_api.values.tree.nodes import (
     ID_BYTES,
     Inner,
     Leaf,
@@ -20,8 +20,8 @@ from elastickv.redis_api.values.tree_nodes import (
     separator,
     weight,
 )
-from elastickv.redis_api.values.tree_reading import TreeReading, child_at
-from elastickv.redis_api.values.tree_store import LeafListener, NodeStore, Records
+from elastickv.redis_api.values.tree.reading import TreeReading, child_at
+from elastickv.redis_api.values.tree.store import LeafListener, NodeStore, Records
 from elastickv.thresholds import THRESHOLDS
 
 _FEW: Final = 8

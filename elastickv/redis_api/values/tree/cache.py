@@ -10,8 +10,8 @@ from collections import deque
 from typing import Final
 from weakref import ref
 
-from elastickv.redis_api.values.counted_tree import CountedTree
-from elastickv.redis_api.values.tree_nodes import Leaf
+from elastickv.redis_api.values.tree.counted_tree import CountedTree
+from elastickv.redis_api.values.tree.nodes import Leaf
 from elastickv.thresholds import THRESHOLDS
 
 _ENTRY_BYTES: Final = 64

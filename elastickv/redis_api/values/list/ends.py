@@ -12,9 +12,9 @@ from struct import Struct
 from typing import Final
 
 from elastickv.kv.keyspace import u64
-from elastickv.redis_api.values import list_chunks as chunks
 from elastickv.redis_api.values.collections import INLINE, elements
 from elastickv.redis_api.values.database import Database
+from elastickv.redis_api.values.list import chunks
 from elastickv.redis_api.values.records import Record, RecordType
 from elastickv.thresholds import THRESHOLDS
 

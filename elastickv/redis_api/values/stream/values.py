@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from elastickv.redis_api.values import stream_ids as ids
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.kinds import KINDS, Kind
 from elastickv.redis_api.values.records import Record, RecordType
-from elastickv.redis_api.values.stream_groups import UNKNOWN, Group, Pending, all_groups, new_group
-from elastickv.redis_api.values.stream_producers import Producers, message_of
-from elastickv.redis_api.values.streams import Entry, Stream, require_format_2
+from elastickv.redis_api.values.stream import ids
+from elastickv.redis_api.values.stream.groups import UNKNOWN, Group, Pending, all_groups, new_group
+from elastickv.redis_api.values.stream.producers import Producers, message_of
+from elastickv.redis_api.values.stream.streams import Entry, Stream, require_format_2
 
 
 @dataclass(slots=True)
@@ -27,7 +27,7 @@ class ConsumerValue:
     name: bytes
     seen_ms: int
     active_ms: int
-    """`stream_groups.NEVER` if it has never read an entry."""
+    """`groups.NEVER` if it has never read an entry."""
 
 
 @dataclass(slots=True)
@@ -45,7 +45,7 @@ class GroupValue:
 
 @dataclass(slots=True)
 class ProducersValue:
-    """The settings and counters of `stream_producers`, and (producer ID, idempotent ID, entry ID) of each message."""
+    """The settings and counters of `producers`, and (producer ID, idempotent ID, entry ID) of each message."""
 
     duration: int
     max_size: int

@@ -16,7 +16,7 @@ is pending, so scans begin there and skip deleted records. Long names are shorte
 Format 2 has added the fields in brackets and the records `t`. An entry that XNACK has released belongs to the consumer
 number 0, which has no record. Only XREADGROUP CLAIM needs the order of delivery, so a group has the records `t` from
 its first CLAIM on. The highest bit of a group's number says whether it has the further fields, and the next bit
-whether it reports its acknowledgements to `stream_backlog`.
+whether it reports its acknowledgements to `backlog`.
 """
 
 from __future__ import annotations
@@ -28,9 +28,9 @@ from typing import Final
 
 from elastickv.kv.keyspace import prefix_end, u32
 from elastickv.redis_api.codecs.arguments import INT64_MAX
-from elastickv.redis_api.values import stream_ids as ids
-from elastickv.redis_api.values.stream_backlog import Backlog
-from elastickv.redis_api.values.streams import Stream
+from elastickv.redis_api.values.stream import ids
+from elastickv.redis_api.values.stream.backlog import Backlog
+from elastickv.redis_api.values.stream.streams import Stream
 
 UNKNOWN: Final = -1
 """The value of `entries_read` when it cannot be determined."""

@@ -1,6 +1,6 @@
 """Lists. A small list is one record with a single chunk; a large list has a header record and separate chunks.
 
-    INLINE  chunk                                                              (see `list_chunks`)
+    INLINE  chunk                                                              (see `chunks`)
     SPLIT   incarnation:8 count:8  next id:8  head id:8 head count:2  tail id:8 tail count:2
 
 A split list has a head chunk, possibly a tail chunk (count 0 means none), and between them the chunks in the
@@ -16,11 +16,11 @@ from struct import Struct
 from typing import Final
 
 from elastickv.kv.keyspace import u64
-from elastickv.redis_api.values import list_chunks as chunks
 from elastickv.redis_api.values.collections import INLINE, elements, read_split, split_header
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.list_directory import Directory
-from elastickv.redis_api.values.list_ends import CHUNK, INLINE_HEAD
+from elastickv.redis_api.values.list import chunks
+from elastickv.redis_api.values.list.directory import Directory
+from elastickv.redis_api.values.list.ends import CHUNK, INLINE_HEAD
 from elastickv.redis_api.values.records import Record, RecordType
 from elastickv.thresholds import THRESHOLDS
 

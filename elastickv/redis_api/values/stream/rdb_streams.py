@@ -22,18 +22,18 @@ from typing import Final, TypeVar
 from elastickv.redis_api.codecs import listpack, rdb
 from elastickv.redis_api.codecs.arguments import INT64_MAX
 from elastickv.redis_api.codecs.rdb import BadFormat, Reader
-from elastickv.redis_api.values import stream_ids as ids
-from elastickv.redis_api.values.stream_entries import size_of_words, words_of
-from elastickv.redis_api.values.stream_groups import NEVER, UNKNOWN, Consumer, all_groups
-from elastickv.redis_api.values.stream_producers import LARGEST_SIZE, LONGEST_DURATION
-from elastickv.redis_api.values.stream_values import (
+from elastickv.redis_api.values.stream import ids
+from elastickv.redis_api.values.stream.entries import size_of_words, words_of
+from elastickv.redis_api.values.stream.groups import NEVER, UNKNOWN, Consumer, all_groups
+from elastickv.redis_api.values.stream.producers import LARGEST_SIZE, LONGEST_DURATION
+from elastickv.redis_api.values.stream.streams import Entry, Stream
+from elastickv.redis_api.values.stream.values import (
     ConsumerValue,
     GroupValue,
     PendingValue,
     ProducersValue,
     StreamValue,
 )
-from elastickv.redis_api.values.streams import Entry, Stream
 
 T = TypeVar("T")
 Parts = list[bytes | memoryview]

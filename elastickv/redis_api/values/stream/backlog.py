@@ -12,8 +12,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from elastickv.redis_api.values import stream_ids as ids
-from elastickv.redis_api.values.streams import Stream
+from elastickv.redis_api.values.stream import ids
+from elastickv.redis_api.values.stream.streams import Stream
 from elastickv.thresholds import THRESHOLDS
 
 _MARK: Final = b"a"

@@ -1,4 +1,4 @@
-"""Loads and writes the nodes of a counted tree. Their format is in `tree_nodes`."""
+"""Loads and writes the nodes of a counted tree. Their format is in `nodes`."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Protocol
 
 from elastickv.kv.keyspace import read_u32, u32
-from elastickv.redis_api.values.tree_nodes import (
+from elastickv.redis_api.values.tree.nodes import (
     COUNTS,
     ID_BYTES,
     NODE,

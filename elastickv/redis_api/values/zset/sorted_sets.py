@@ -29,13 +29,13 @@ from elastickv.redis_api.values.collections import (
     member_value,
 )
 from elastickv.redis_api.values.collections import member_of as member_stored
-from elastickv.redis_api.values.counted_tree import CountedTree
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.kinds import KINDS, Kind
 from elastickv.redis_api.values.paced_sorting import paced_sorted
 from elastickv.redis_api.values.records import Record, RecordType
-from elastickv.redis_api.values.score_keys import SCORE_BYTES, member_of, score_key, score_of
-from elastickv.redis_api.values.tree_nodes import pack_texts, read_texts
+from elastickv.redis_api.values.tree.counted_tree import CountedTree
+from elastickv.redis_api.values.tree.nodes import pack_texts, read_texts
+from elastickv.redis_api.values.zset.score_keys import SCORE_BYTES, member_of, score_key, score_of
 from elastickv.thresholds import THRESHOLDS
 
 LISTPACK: Final = 0

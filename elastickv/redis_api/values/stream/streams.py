@@ -5,15 +5,15 @@
               [bytes of all fields and values:8], in format 2, unless the stream still has entries of format 1
     or        SPLIT incarnation:8 count:8  last ID:16 first ID:16 node bytes:4
               for a young stream: no entry was ever deleted, all fit into the first node, and there are no groups
-    entries   e <ID:16>  ->  see `stream_entries`
+    entries   e <ID:16>  ->  see `entries`
 
 Redis stores about a hundred entries in a node, and `XTRIM ~` removes only complete nodes. To remove the same entries
 here, each entry has the number of the node in which it would be in Redis. The header has the size of the first node, so
 an XADD with MAXLEN reads entries only when it removes some. It also has the first ID, so that scans skip deleted
 entries.
 
-Consumer groups are in `stream_groups`, what XADD IDMP remembers in `stream_producers`, and what trimming with ACKED
-remembers in `stream_backlog`.
+Consumer groups are in `groups`, what XADD IDMP remembers in `producers`, and what trimming with ACKED
+remembers in `backlog`.
 """
 
 from __future__ import annotations
@@ -25,13 +25,13 @@ from typing import Final
 
 from elastickv.kv.keyspace import prefix_end, read_u64, u64
 from elastickv.redis_api.codecs.errors import RedisError
-from elastickv.redis_api.values import stream_ids as ids
 from elastickv.redis_api.values.collections import elements, read_split, split_header
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.records import Record, RecordType
-from elastickv.redis_api.values.stream_appending import add_next as add_next  # noqa: PLC0414  # released here
-from elastickv.redis_api.values.stream_appending import is_full
-from elastickv.redis_api.values.stream_entries import ENTRY, packed_entry, size_of_words, words_of
+from elastickv.redis_api.values.stream import ids
+from elastickv.redis_api.values.stream.appending import add_next as add_next  # noqa: PLC0414  # released here
+from elastickv.redis_api.values.stream.appending import is_full
+from elastickv.redis_api.values.stream.entries import ENTRY, packed_entry, size_of_words, words_of
 from elastickv.thresholds import THRESHOLDS
 
 _REST: Final = Struct(">16s16s16sQIIQII16sII")

@@ -41,11 +41,11 @@ from elastickv.redis_api.values.collections import (
     read_split,
     split_header,
 )
-from elastickv.redis_api.values.counted_tree import CountedTree
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.members import Pair
 from elastickv.redis_api.values.records import FIELD_DEADLINES, NEVER, SUMMARY, Record, RecordType, summary_of
-from elastickv.redis_api.values.tree_nodes import pack_texts, read_texts
+from elastickv.redis_api.values.tree.counted_tree import CountedTree
+from elastickv.redis_api.values.tree.nodes import pack_texts, read_texts
 from elastickv.thresholds import THRESHOLDS
 
 _FORMAT_VERSION: Final = 2

@@ -6,11 +6,11 @@ from struct import Struct
 from typing import Final
 
 from elastickv.kv.keyspace import ELEMENT, LONG_KEY, read_u64, u64
-from elastickv.redis_api.values import stream_ids as ids
 from elastickv.redis_api.values.collections import SPLIT, EncodingLimits
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.records import RecordType
-from elastickv.redis_api.values.stream_entries import ENTRY, packed_entry
+from elastickv.redis_api.values.stream import ids
+from elastickv.redis_api.values.stream.entries import ENTRY, packed_entry
 
 _YOUNG: Final = Struct(">B8sQQQQQI")
 """The payload of a young stream: layout, incarnation, count, both halves of the last and of the first ID, bytes."""

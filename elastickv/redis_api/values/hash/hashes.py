@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
-from elastickv.redis_api.values import expiring_hashes, members
+from elastickv.redis_api.values import members
 from elastickv.redis_api.values.collections import (
     ENCODINGS,
     HASHTABLE,
@@ -25,7 +25,8 @@ from elastickv.redis_api.values.collections import (
     unpack,
 )
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.expiring_hashes import ExpiringHash, InlineExpiring, SplitExpiring
+from elastickv.redis_api.values.hash import expiring_hashes
+from elastickv.redis_api.values.hash.expiring_hashes import ExpiringHash, InlineExpiring, SplitExpiring
 from elastickv.redis_api.values.kinds import KINDS, Kind
 from elastickv.redis_api.values.members import Pair
 from elastickv.redis_api.values.records import FIELD_DEADLINES, Record, RecordType, key_of

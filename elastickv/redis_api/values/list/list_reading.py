@@ -6,10 +6,10 @@ from collections.abc import Iterator
 from typing import Final
 
 from elastickv.redis_api.codecs import listpack
-from elastickv.redis_api.values import list_chunks as chunks
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.kinds import KINDS, Kind
-from elastickv.redis_api.values.lists import ChunkPosition, List, store_list
+from elastickv.redis_api.values.list import chunks
+from elastickv.redis_api.values.list.lists import ChunkPosition, List, store_list
 from elastickv.redis_api.values.records import Record, RecordType
 
 _NODE_BYTES: Final = (4096, 8192, 16384, 32768, 65536)

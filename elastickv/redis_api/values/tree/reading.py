@@ -5,8 +5,8 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from itertools import accumulate
 
-from elastickv.redis_api.values.tree_nodes import Inner, Leaf, Node
-from elastickv.redis_api.values.tree_store import NodeStore
+from elastickv.redis_api.values.tree.nodes import Inner, Leaf, Node
+from elastickv.redis_api.values.tree.store import NodeStore
 
 
 class TreeReading:

@@ -23,8 +23,8 @@ from struct import Struct
 from typing import Final
 
 from elastickv.kv.keyspace import prefix_end
-from elastickv.redis_api.values import stream_ids as ids
-from elastickv.redis_api.values.streams import Stream
+from elastickv.redis_api.values.stream import ids
+from elastickv.redis_api.values.stream.streams import Stream
 
 LONGEST_DURATION: Final = 86400
 LARGEST_SIZE: Final = 10_000
