@@ -39,10 +39,7 @@ from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.batch import Batch
 from elastickv.kv.effects import Encoding, encode
 from elastickv.kv.hooks import Hooks
-from elastickv.kv.replicator import Lease as Lease  # noqa: PLC0414  # released under this name
-from elastickv.kv.replicator import ReadRound as ReadRound  # noqa: PLC0414
-from elastickv.kv.replicator import Replicator as Replicator  # noqa: PLC0414
-from elastickv.kv.replicator import Waiter as Waiter  # noqa: PLC0414
+from elastickv.kv.replicator import Lease, ReadRound, Replicator
 from elastickv.kv.spacing import Distance, Spacing
 from elastickv.kv.view import SHARED, View
 from elastickv.marks import reached

@@ -10,7 +10,8 @@ from typing import Protocol
 
 from elastickv.kv.batch import Batch
 from elastickv.kv.layers import Layer
-from elastickv.kv.view import Flushed, View
+from elastickv.kv.view import View
+from elastickv.kv.write_buffer import Flushed
 
 
 class FlushedSnapshot(Flushed, Protocol):

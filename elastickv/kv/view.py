@@ -38,8 +38,7 @@ from elastickv.kv.interruptions import TooLong
 from elastickv.kv.layers import Layer
 from elastickv.kv.merging import merged
 from elastickv.kv.time_corrections import Corrections
-from elastickv.kv.write_buffer import Flushed as Flushed  # noqa: PLC0414  # released under this name
-from elastickv.kv.write_buffer import WriteBuffer
+from elastickv.kv.write_buffer import Flushed, WriteBuffer
 from elastickv.thresholds import THRESHOLDS
 
 T = TypeVar("T")

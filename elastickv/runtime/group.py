@@ -24,8 +24,9 @@ from mypy_extensions import mypyc_attr
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.batch import Batch
-from elastickv.kv.executor import Executor, Lease, ReadRound
+from elastickv.kv.executor import Executor
 from elastickv.kv.hybrid_clock import milliseconds
+from elastickv.kv.replicator import Lease, ReadRound
 from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
 from elastickv.raft.node import ProposalDropped
 from elastickv.raft.ready import Ready

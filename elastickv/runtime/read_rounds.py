@@ -10,7 +10,8 @@ import asyncio
 from collections.abc import Callable
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.executor import Executor, ReadRound
+from elastickv.kv.executor import Executor
+from elastickv.kv.replicator import ReadRound
 from elastickv.kv.spacing import Spacing
 from elastickv.marks import reached
 from elastickv.raft.types import Kind, Message, Role

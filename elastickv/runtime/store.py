@@ -9,9 +9,9 @@ from typing import TypeVar
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.batch import Batch
-from elastickv.kv.executor import ReadRound
 from elastickv.kv.hybrid_clock import milliseconds
 from elastickv.kv.ports import Leader
+from elastickv.kv.replicator import ReadRound
 from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.kv.view import View
 from elastickv.process.budget import Budget

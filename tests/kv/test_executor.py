@@ -9,9 +9,10 @@ from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv import reserved_timestamps
 from elastickv.kv.batch import Batch
 from elastickv.kv.effects import decode
-from elastickv.kv.executor import GATHER_ROUNDS, Executor, ReadRound
+from elastickv.kv.executor import GATHER_ROUNDS, Executor
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Layer
+from elastickv.kv.replicator import ReadRound
 from elastickv.kv.state_machine import merge_effects
 from elastickv.kv.view import View
 from elastickv.thresholds import THRESHOLDS

@@ -43,17 +43,17 @@ def test_a_listpack_byte_by_byte() -> None:
 @given(st.binary(max_size=60))
 def test_listpacks_of_nonsense(data: bytes) -> None:
     packed = struct.pack("<IH", len(data) + 7, 3) + data + b"\xff"
-    for reader in (listpack.decode, ziplist.decode_ziplist, ziplist.decode_intset, ziplist.decode_zipmap):
+    for reader in (listpack.items_of, ziplist.ziplist_items, ziplist.intset_items, ziplist.zipmap_items):
         for one in (packed, data):
             try:
-                reader(one)
+                list(reader(one))
             except ValueError:
                 pass
 
 
 @given(st.lists(st.integers(-(1 << 63), (1 << 63) - 1), unique=True))
 def test_intsets_round_trip(numbers: list[int]) -> None:
-    assert ziplist.decode_intset(ziplist.encode_intset(sorted(numbers))) == sorted(numbers)
+    assert list(ziplist.intset_items(ziplist.encode_intset(sorted(numbers)))) == sorted(numbers)
 
 
 def old_ziplist(*entries: bytes) -> bytes:

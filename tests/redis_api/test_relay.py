@@ -6,7 +6,7 @@ import pytest
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.batch import Batch
-from elastickv.kv.executor import ReadRound
+from elastickv.kv.replicator import ReadRound
 from elastickv.relay import frames
 from elastickv.relay.client import MOST_LOSSES
 from elastickv.thresholds import THRESHOLDS

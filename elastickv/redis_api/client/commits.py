@@ -10,8 +10,8 @@ from collections.abc import Callable, Sequence
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.batch import Batch
-from elastickv.kv.executor import ReadRound
 from elastickv.kv.ports import Ticket
+from elastickv.kv.replicator import ReadRound
 from elastickv.marks import reached
 from elastickv.redis_api.client.output import Output
 from elastickv.redis_api.client.owner import Owner

@@ -25,10 +25,6 @@ def encode_intset(numbers: Sequence[int]) -> bytes:
     return size.to_bytes(4, "little") + len(numbers).to_bytes(4, "little") + values
 
 
-def decode_intset(data: bytes) -> list[int]:
-    return list(intset_items(data))
-
-
 def intset_items(data: bytes) -> Iterator[int]:
     size = int.from_bytes(data[:4], "little")
     count = int.from_bytes(data[4:8], "little")
@@ -41,10 +37,6 @@ def intset_items(data: bytes) -> Iterator[int]:
             raise ValueError("an intset out of order")
         yield number
         previous = number
-
-
-def decode_ziplist(data: bytes) -> list[bytes]:
-    return list(ziplist_items(data))
 
 
 def ziplist_items(data: bytes) -> Iterator[bytes]:
@@ -81,10 +73,6 @@ def _ziplist_entry(data: bytes, at: int) -> tuple[bytes, int]:
         raise ValueError("an unknown kind of entry")
     digits, end = _cut(data, at + 1, size)
     return b"%d" % int.from_bytes(digits, "little", signed=True), end
-
-
-def decode_zipmap(data: bytes) -> list[bytes]:
-    return list(zipmap_items(data))
 
 
 def zipmap_items(data: bytes) -> Iterator[bytes]:

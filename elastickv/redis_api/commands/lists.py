@@ -14,7 +14,7 @@ from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.list import list_reading
+from elastickv.redis_api.values.list import kind  # noqa: F401  # fills KINDS
 from elastickv.redis_api.values.list.ends import OpenEnds, open_ends
 from elastickv.redis_api.values.list.lists import List, open_list, read_list
 from elastickv.redis_api.values.records import RecordType
@@ -127,7 +127,7 @@ def lindex(call: Call) -> Reply:
         index += opened.count
     if not 0 <= index < opened.count:
         return None
-    return list_reading.between(opened, index, index + 1)[0]
+    return opened.between(index, index + 1)[0]
 
 
 def _bounds(start: int, stop: int, count: int) -> tuple[int, int]:
@@ -145,7 +145,7 @@ def lrange(call: Call) -> Reply:
     if opened is None:
         return []
     start, stop = _bounds(start, stop, opened.count)
-    return list_reading.between(opened, start, stop) if start < stop else []
+    return opened.between(start, stop) if start < stop else []
 
 
 @command("linsert", arity=5, flags=Flag.WRITE | Flag.DENYOOM, key_access=("RW INSERT",))
@@ -157,7 +157,7 @@ def linsert(call: Call) -> Reply:
     opened = open_list(call.db, name)
     if opened is None:
         return 0
-    index = next(list_reading.find(opened, pivot), None)
+    index = next(opened.find(pivot), None)
     if index is None:
         return -1
     opened.insert(index + (side == b"AFTER"), element)
@@ -235,7 +235,7 @@ def lpos(call: Call) -> Reply:  # noqa: C901
     found: list[int] = []
     wanted = 1 if count < 0 else count
     skipped = abs(rank) - 1
-    for index in list_reading.find(opened, argv[2], reverse=rank < 0, most=most):
+    for index in opened.find(argv[2], reverse=rank < 0, most=most):
         if skipped:
             skipped -= 1
             continue

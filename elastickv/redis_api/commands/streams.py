@@ -13,11 +13,17 @@ from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.stream import ids
-from elastickv.redis_api.values.stream.appending import add_next
 from elastickv.redis_api.values.stream.backlog import Backlog
 from elastickv.redis_api.values.stream.groups import References
 from elastickv.redis_api.values.stream.producers import Producers, automatic_id, message_of
-from elastickv.redis_api.values.stream.streams import Entry, Stream, open_stream, read_stream, require_format_2
+from elastickv.redis_api.values.stream.streams import (
+    Entry,
+    Stream,
+    add_next,
+    open_stream,
+    read_stream,
+    require_format_2,
+)
 
 command = partial(COMMANDS.command, group="stream")
 

@@ -7,7 +7,6 @@ import pytest
 from elastickv.kv.keyspace import prefix_end
 from elastickv.redis_api.values.collections import elements, incarnation_of
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.list import list_reading
 from elastickv.redis_api.values.list.ends import open_ends
 from elastickv.redis_api.values.list.lists import List, open_list, store_list
 from elastickv.redis_api.values.records import RecordType
@@ -37,7 +36,7 @@ def check(db: Database, model: list[bytes]) -> None:
         return
     assert list(there) == model
     assert there.count == len(model)
-    assert list_reading.between(there, 0, len(model)) == model
+    assert there.between(0, len(model)) == model
     record = db.lookup(b"k")
     assert record is not None
     incarnation = incarnation_of(record.raw)
@@ -128,12 +127,12 @@ def test_any_sequence_of_changes(db: Database, seed: int) -> None:  # noqa: C901
             if most:
                 looked_at = looked_at[:most]
             expected_places = [at for at, held in looked_at if held == value]
-            assert list(list_reading.find(one, value, reverse=reverse, most=most)) == expected_places
+            assert list(one.find(value, reverse=reverse, most=most)) == expected_places
             continue
         elif size:
             start = rng.randrange(size)
             end = rng.randint(start + 1, size)
-            assert list_reading.between(one, start, end) == model[start:end]
+            assert one.between(start, end) == model[start:end]
             continue
         one.save()
         check(db, model)

@@ -6,7 +6,6 @@
 A split list has a head chunk, possibly a tail chunk (count 0 means none), and between them the chunks in the
 `Directory`. The key of a chunk is  c <id:8>  under the prefix of the incarnation; IDs are not in order. A push or pop
 at an end therefore reads and writes only one chunk and the header, whatever the length of the list.
-`list_reading` reads ranges and searches.
 """
 
 from __future__ import annotations
@@ -387,6 +386,48 @@ class List:
         for position, count in self.positions():
             if count:
                 yield from chunks.split(self.chunk(position))
+
+    def between(self, start: int, end: int) -> list[bytes]:
+        """The elements from `start` to `end`, which is excluded; 0 <= start < end <= count."""
+        self.db.view.will_read(end - start)
+        found: list[bytes] = []
+        for position, low, high in self._parts(start, end):
+            chunk = self.chunk(position)
+            found += chunks.part(chunk, low, high)
+        return found
+
+    def _parts(self, start: int, end: int) -> Iterator[tuple[ChunkPosition, int, int]]:
+        """The chunks that have the elements from `start` to `end`, and the range in each."""
+        left = end - start
+        first, low = self.locate(start)
+        for position, count in self.positions_from(first):
+            high = min(count, low + left)
+            yield position, low, high
+            left -= high - low
+            if not left:
+                return
+            low = 0
+
+    def find(self, value: bytes, *, reverse: bool = False, most: int = 0) -> Iterator[int]:
+        """The indexes of equal elements, beginning at one end. At most `most` elements are compared; 0: all."""
+        left = most or self.count
+        self.db.view.will_read(min(left, self.count))
+        passed = 0
+        for position, count in self.positions(reverse):
+            if not count:
+                continue
+            chunk = self.chunk(position)
+            if value in chunk:
+                values = chunks.split(chunk)
+                if reverse:
+                    values.reverse()
+                for at, one in enumerate(values[:left]):
+                    if one == value:
+                        yield self.count - 1 - passed - at if reverse else passed + at
+            passed += count
+            left -= count
+            if left <= 0:
+                return
 
     def set(self, index: int, value: bytes) -> None:
         position, offset = self.locate(index)

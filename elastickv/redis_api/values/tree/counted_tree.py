@@ -9,7 +9,9 @@ The format is designed for small log entries: see docs/decisions/0032-sorted-set
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
+from itertools import accumulate
 from typing import Final, cast
 
 from elastickv.redis_api.values.tree.nodes import (
@@ -20,7 +22,6 @@ from elastickv.redis_api.values.tree.nodes import (
     separator,
     weight,
 )
-from elastickv.redis_api.values.tree.reading import TreeReading, child_at
 from elastickv.redis_api.values.tree.store import LeafListener, NodeStore, Records
 from elastickv.thresholds import THRESHOLDS
 
@@ -30,21 +31,20 @@ _SHORT: Final = 64
 _LEVELS: Final = tuple(bytes((level,)) for level in range(256))
 
 
-class CountedTree(TreeReading):
-    """The operations that change the tree."""
+class CountedTree:
+    """Ranks begin with 0. Nodes are loaded when they are needed."""
 
-    __slots__ = ()
+    __slots__ = ("_root", "_store")
 
     def __init__(self, records: Records, prefix: bytes, state: bytes | None, note: LeafListener) -> None:
         """`state` is the result of the method `state`, or None for a new tree, which `fill` must build."""
         last_id = int.from_bytes(state[ID_BYTES + 1 :]) if state else 0
-        root: Node
+        self._store = NodeStore(records, prefix, last_id, THRESHOLDS.node_slots, note)
         if not state:
-            root = Leaf(bytes(ID_BYTES), [])
+            self._root: Node = Leaf(bytes(ID_BYTES), [])
         else:
             id, level = state[:ID_BYTES], state[ID_BYTES]
-            root = Inner(id, level) if level else Leaf(id)
-        super().__init__(NodeStore(records, prefix, last_id, THRESHOLDS.node_slots, note), root)
+            self._root = Inner(id, level) if level else Leaf(id)
 
     def state(self) -> bytes:
         """Write all changed nodes. Returns the position of the root, which the owner must store.
@@ -55,6 +55,78 @@ class CountedTree(TreeReading):
         root = self._root
         level = root.level if isinstance(root, Inner) else 0
         return root.id + _LEVELS[level] + self._store.last_id.to_bytes(ID_BYTES)
+
+    # reading
+
+    def below(self, bound: bytes) -> int:
+        """The number of entries that are less than `bound`, which is also the rank of the first that is not."""
+        rank = 0
+        node = self._root
+        while isinstance(node, Inner):
+            if not node.children:
+                self._store.load_inner(node)
+            at = bisect_right(node.separators, bound)
+            rank += sum(node.counts[:at])
+            node = node.children[at]
+        return rank + bisect_left(self._entries(node), bound)
+
+    def slice(self, start: int, stop: int) -> list[bytes]:
+        """The entries from rank `start` to `stop`, which is excluded. Both must be within the tree."""
+        found: list[bytes] = []
+        if start < stop:
+            self._collect(self._root, start, stop, found)
+        return found
+
+    def _collect(self, node: Node, start: int, stop: int, found: list[bytes]) -> None:
+        if isinstance(node, Leaf):
+            found += self._entries(node)[start:stop]
+            return
+        if not node.children:
+            self._store.load_inner(node)
+        at, before = child_at(node, start)
+        while before < stop:
+            count = node.counts[at]
+            self._collect(node.children[at], max(start - before, 0), min(stop - before, count), found)
+            before += count
+            at += 1
+            if at == len(node.children):
+                return
+
+    def first(self) -> bytes:
+        """The smallest entry; the tree must not be empty."""
+        node = self._root
+        while isinstance(node, Inner):
+            if not node.children:
+                self._store.load_inner(node)
+            node = node.children[0]
+        return self._entries(node)[0]
+
+    def last(self) -> bytes:
+        """The largest entry; the tree must not be empty."""
+        node = self._root
+        while isinstance(node, Inner):
+            if not node.children:
+                self._store.load_inner(node)
+            node = node.children[-1]
+        return self._entries(node)[-1]
+
+    def _entries(self, leaf: Leaf) -> list[bytes]:
+        return self._store.entries(leaf)
+
+    def _descend(self, entry: bytes) -> tuple[list[Inner], list[int], Leaf]:
+        """Find the leaf for `entry`. Returns the inner nodes above it, the index of the child in each, and the leaf."""
+        nodes: list[Inner] = []
+        indexes: list[int] = []
+        node = self._root
+        while type(node) is Inner:
+            if not node.children:
+                self._store.load_inner(node)
+            at = bisect_right(node.separators, entry)
+            nodes.append(node)
+            indexes.append(at)
+            node = node.children[at]
+        assert type(node) is Leaf
+        return nodes, indexes, node
 
     # changing
 
@@ -372,6 +444,15 @@ class CountedTree(TreeReading):
         nodes, indexes, leaf = self._descend(self.slice(rank, rank + 1)[0])
         if len(self._entries(leaf)) >= THRESHOLDS.leaf_entries // 4 or not self._merge_leaf(nodes, indexes):
             self._shrunk(nodes, indexes)
+
+
+def child_at(node: Inner, rank: int) -> tuple[int, int]:
+    """Find the child with the entry of this rank. Returns (index of the child, number of entries before it)."""
+    if rank == 0:
+        return 0, 0
+    ends = list(accumulate(node.counts))
+    at = bisect_right(ends, rank)
+    return at, ends[at - 1] if at else 0
 
 
 def _end(nodes: list[Inner], indexes: list[int]) -> bytes | None:
