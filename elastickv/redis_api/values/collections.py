@@ -19,6 +19,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from hashlib import blake2b
+from random import Random
 from struct import Struct
 from typing import Final
 
@@ -39,15 +40,17 @@ from elastickv.redis_api.values.records import (
 INLINE: Final = 0
 SPLIT: Final = 1
 
-_HEADER: Final = Struct(">B8sQ")
+SPLIT_FIELDS: Final = "B8sQ"
+"""Layout, incarnation and count, with which the header of every split collection begins."""
+_HEADER: Final = Struct(">" + SPLIT_FIELDS)
 _INCARNATION_END: Final = 9
-SECOND_INCARNATION_AT: Final = 26
-"""The position of a second incarnation in the payload of a split hash with FIELD_DEADLINES."""
+MEMBERS_HEADER: Final = Struct(f">{SPLIT_FIELDS}BQ")
+"""Sets, hashes and sorted sets continue with their encoding and a stamp, which is random after every change."""
+SECOND_INCARNATION_AT: Final = MEMBERS_HEADER.size
+"""The position of a second incarnation in the payload of a split collection with FIELD_DEADLINES."""
 _TYPE_MASK: Final = 0x0F
 """Includes `records.CHUNKED`: a string in chunks is stored like a split collection."""
 _PREFIX_LENGTH: Final = len(ELEMENT) + 8
-_HASH_END: Final = _PREFIX_LENGTH + 8
-_FOLDED_LENGTH: Final = _HASH_END + LONG_KEY + 1
 
 
 @dataclass(slots=True)
@@ -79,6 +82,10 @@ def elements(incarnation: bytes) -> bytes:
 def split_header(incarnation: bytes, count: int, rest: bytes = b"") -> bytes:
     """The payload of a split collection's record."""
     return _HEADER.pack(SPLIT, incarnation, count) + rest
+
+
+def members_header(incarnation: bytes, count: int, encoding: int, rng: Random) -> bytes:
+    return MEMBERS_HEADER.pack(SPLIT, incarnation, count, encoding, rng.getrandbits(64))
 
 
 def read_split(payload: bytes) -> tuple[bytes, int, bytes]:
@@ -156,10 +163,11 @@ def member_value(member: bytes, value: bytes) -> bytes:
     return u32(len(member)) + member + value
 
 
-def member_of(physical: bytes, stored: bytes) -> tuple[bytes, bytes]:
+def member_of(physical: bytes, stored: bytes, prefix_length: int = _PREFIX_LENGTH) -> tuple[bytes, bytes]:
     """Read (member, value) from a stored element."""
-    if len(physical) < _FOLDED_LENGTH:
-        return physical[_HASH_END:], stored
+    start = prefix_length + 8
+    if len(physical) <= start + LONG_KEY:
+        return physical[start:], stored
     end = 4 + read_u32(stored)
     return stored[4:end], stored[end:]
 

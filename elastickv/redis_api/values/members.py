@@ -1,6 +1,6 @@
-"""Members of a split hash or set: one record for each, in hash order (see `collections`).
+"""Members of a split hash, set or sorted set: one record for each, in hash order (see `collections`).
 
-`prefix` is the result of `collections.elements`. Members of sets have an empty value.
+`prefix` begins with the result of `collections.elements`. Members of sets have an empty value.
 """
 
 from __future__ import annotations
@@ -46,12 +46,13 @@ def delete(view: View, prefix: bytes, member: bytes) -> bool:
 
 
 def items(view: View, prefix: bytes) -> Iterator[Pair]:
+    at = len(prefix)
     for physical, stored in view.scan(prefix, prefix_end(prefix)):
-        yield member_of(physical, stored)
+        yield member_of(physical, stored, at)
 
 
 def scan_step(view: View, prefix: bytes, cursor: int, count: int) -> tuple[int, list[Pair]]:
-    """One step of HSCAN or SSCAN: about `count` members from `cursor` on. Returns the next cursor, 0 at the end.
+    """One step of a scan: about `count` members from `cursor` on. Returns the next cursor, 0 at the end.
 
     Members with the same hash are returned by the same step. A member that exists during the whole iteration is
     therefore always returned.
@@ -64,7 +65,7 @@ def scan_step(view: View, prefix: bytes, cursor: int, count: int) -> tuple[int, 
         if visited >= count and here != last_hash:
             return int.from_bytes(here), found
         last_hash = here
-        found.append(member_of(physical, stored))
+        found.append(member_of(physical, stored, at))
     return 0, found
 
 
@@ -94,7 +95,7 @@ def window(view: View, prefix: bytes, count: int, mean: int, crowded: int, rng: 
         if len(found) > crowded:
             found = list(view.scan(start, end))
         if rng.random() * crowded < len(found):
-            return [member_of(*one) for one in found]
+            return [member_of(physical, stored, len(prefix)) for physical, stored in found]
 
 
 def reads_all(count: int, wanted: int) -> bool:

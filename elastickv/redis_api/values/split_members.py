@@ -13,9 +13,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from elastickv.kv.keyspace import u64
 from elastickv.redis_api.values import members
-from elastickv.redis_api.values.collections import elements, read_split, split_header
+from elastickv.redis_api.values.collections import elements, members_header, read_split
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.records import Record
 
@@ -28,13 +27,7 @@ def split(db: Database, pairs: Iterable[members.Pair], encoding: int) -> bytes:
     for member, value in pairs:
         members.put(db.view, prefix, member, value)
         count += 1
-    return _header(db, incarnation, count, encoding)
-
-
-def _header(db: Database, incarnation: bytes, count: int, encoding: int) -> bytes:
-    """Build the payload of the header record."""
-    stamp = db.databases.rng.getrandbits(64)
-    return split_header(incarnation, count, bytes((encoding,)) + u64(stamp))
+    return members_header(incarnation, count, encoding, db.databases.rng)
 
 
 class SplitMembers:
@@ -63,5 +56,5 @@ class SplitMembers:
     def written(self) -> bytes:
         """The header record, for the view."""
         record = self._record
-        payload = _header(self._db, self._incarnation, self._count, self.encoding)
+        payload = members_header(self._incarnation, self._count, self.encoding, self._db.databases.rng)
         return record.raw[: record.start] + payload

@@ -20,13 +20,13 @@ from typing import Final
 from elastickv.errors import Fault, KvError
 from elastickv.kv.keyspace import read_u32, u32
 from elastickv.kv.view import MOST_BYTES, View
-from elastickv.redis_api.values.collections import SPLIT, elements
+from elastickv.redis_api.values.collections import SPLIT, SPLIT_FIELDS, elements
 from elastickv.redis_api.values.records import Record
 from elastickv.thresholds import THRESHOLDS
 
 FORMAT_VERSION: Final = 2
 
-_HEADER: Final = Struct(">B8sQHHQIQ")
+_HEADER: Final = Struct(f">{SPLIT_FIELDS}HHQIQ")
 _KEY_BYTES: Final = 14
 _ZEROS: Final = bytes(1 << 16)
 _DENSE: Final = 4

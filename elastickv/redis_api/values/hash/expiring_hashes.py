@@ -36,6 +36,7 @@ from elastickv.redis_api.values.collections import (
     member_key,
     member_of,
     member_value,
+    members_header,
     pack,
     packed_item,
     read_split,
@@ -463,8 +464,7 @@ class SplitExpiring(ExpiringHash):
 
     def _payload(self) -> tuple[bytes, bool]:
         databases = self._db.databases
-        stamp = u64(databases.rng.getrandbits(64))
-        header = split_header(self._incarnation, self._count, bytes((self._encoding,)) + stamp)
+        header = members_header(self._incarnation, self._count, self._encoding, databases.rng)
         if not self._timed:
             databases.trees.forget(self._second)
             return header, False

@@ -8,20 +8,14 @@ first writes these changes.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from struct import Struct
-from typing import Final
 
 from elastickv.kv.keyspace import u64
 from elastickv.redis_api.values.collections import INLINE, elements
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.list import chunks
+from elastickv.redis_api.values.list.lists import CHUNK, INLINE_HEAD, LAYOUT
 from elastickv.redis_api.values.records import Record, RecordType
 from elastickv.thresholds import THRESHOLDS
-
-LAYOUT: Final = Struct(">B8sQQQHQH")
-"""The complete payload of a split list's header: layout, incarnation, count, next ID, head and tail with counts."""
-INLINE_HEAD: Final = bytes((INLINE,))
-CHUNK: Final = b"c"
 
 
 class End:

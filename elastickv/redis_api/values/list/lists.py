@@ -15,15 +15,17 @@ from struct import Struct
 from typing import Final
 
 from elastickv.kv.keyspace import u64
-from elastickv.redis_api.values.collections import INLINE, elements, read_split, split_header
+from elastickv.redis_api.values.collections import INLINE, SPLIT, SPLIT_FIELDS, elements
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.list import chunks
 from elastickv.redis_api.values.list.directory import Directory
-from elastickv.redis_api.values.list.ends import CHUNK, INLINE_HEAD
 from elastickv.redis_api.values.records import Record, RecordType
 from elastickv.thresholds import THRESHOLDS
 
-_REST: Final = Struct(">QQHQH")
+LAYOUT: Final = Struct(f">{SPLIT_FIELDS}QQHQH")
+"""The payload of a split list."""
+INLINE_HEAD: Final = bytes((INLINE,))
+CHUNK: Final = b"c"
 
 _HEAD: Final = (-1, 0)
 _TAIL: Final = (-2, 0)
@@ -99,9 +101,10 @@ class List:
             self._head = record.raw[record.start + 1 :]
             self._head_count = self.count = self._head[1]
         else:
-            self._incarnation, self.count, rest = read_split(record.payload)
+            fields = LAYOUT.unpack_from(record.raw, record.start)
+            _, self._incarnation, self.count, self._next_id = fields[:4]
+            self._head_id, self._head_count, self._tail_id, self._tail_count = fields[4:]
             self._prefix = elements(self._incarnation)
-            self._next_id, self._head_id, self._head_count, self._tail_id, self._tail_count = _REST.unpack(rest)
             self._head = None
             self._head_changed = False
             self._had_middle = self.count > self._head_count + self._tail_count
@@ -502,8 +505,8 @@ class List:
                 self._put(self._tail_id, self._tail)
             if self._directory is not None:
                 self._directory.save()
-            rest = _REST.pack(self._next_id, self._head_id, self._head_count, self._tail_id, self._tail_count)
-            payload = split_header(self._incarnation, self.count, rest)
+            ends = (self._head_id, self._head_count, self._tail_id, self._tail_count)
+            payload = LAYOUT.pack(SPLIT, self._incarnation, self.count, self._next_id, *ends)
         if record is None:
             self.db.store(self.key, RecordType.LIST, payload, deadline)
         else:

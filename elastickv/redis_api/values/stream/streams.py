@@ -23,27 +23,32 @@ from itertools import islice
 from struct import Struct
 from typing import Final
 
-from elastickv.kv.keyspace import ELEMENT, LONG_KEY, prefix_end, read_u64, u64
+from elastickv.kv.keyspace import ELEMENT, LONG_KEY, prefix_end, read_u32, read_u64, u32, u64
 from elastickv.redis_api.codecs.errors import RedisError
-from elastickv.redis_api.values.collections import SPLIT, EncodingLimits, elements, read_split, split_header
+from elastickv.redis_api.values.collections import (
+    SPLIT,
+    SPLIT_FIELDS,
+    EncodingLimits,
+    elements,
+)
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.records import Record, RecordType
 from elastickv.redis_api.values.stream import ids
 from elastickv.redis_api.values.stream.entries import ENTRY, packed_entry, size_of_words, words_of
 from elastickv.thresholds import THRESHOLDS
 
-_REST: Final = Struct(">16s16s16sQIIQII16sII")
-_YOUNG_REST: Final = Struct(">16s16sI")
-_YOUNG: Final = Struct(">B8sQQQQQI")
-"""The payload of a young stream: layout, incarnation, count, both halves of the last and of the first ID, bytes."""
-_HALVES: Final = Struct(">QQ")
-_OLD: Final = Struct(">2s8sQQQ32sQIIQII16s8s")
-"""The record with a long payload, for `_add_to_old`: the last ID in halves, unchanged fields as one piece."""
+_YOUNG: Final = Struct(f">{SPLIT_FIELDS}QQQQI")
+"""The payload of a young stream. Both IDs are in halves."""
+_OLD: Final = Struct(f">{SPLIT_FIELDS}QQ32sQIIQII16s8s")
+"""The long payload. The last ID is in halves, and successive fields that XADD does not change are one piece."""
+_OLD_RECORD: Final = Struct(">2s" + _OLD.format.removeprefix(">B"))
+"""The same for `add_next`, which takes the head of the record and the layout as one piece."""
 _OldFields = tuple[bytes, bytes, int, int, int, bytes, int, int, int, int, int, int, bytes, bytes]
+_HALVES: Final = Struct(">QQ")
 _TYPE: Final = int(RecordType.STREAM)
 _HEAD: Final = bytes((_TYPE,))
 _YOUNG_LENGTH: Final = 1 + _YOUNG.size
-_OLD_LENGTH: Final = _OLD.size
+_OLD_LENGTH: Final = _OLD_RECORD.size
 _TOTAL_LENGTH: Final = 8
 _UNLIMITED: Final = 1 << 61
 
@@ -111,40 +116,32 @@ class Stream:
             """The number of the next consumer group."""
             self.word_bytes: int | None = 0
             """The size of the fields and values of all entries. None if the record does not have it."""
+        elif record.length == _YOUNG.size:
+            self._open_young(record)
         else:
-            self.incarnation, self.count, rest = read_split(record.payload)
-            if len(rest) == _YOUNG_REST.size:
-                self._open_young(rest)
-                return
-            (
-                last,
-                deleted,
-                first,
-                self.added,
-                self._node,
-                self._node_entries,
-                self._node_bytes,
-                self._first_node,
-                self._first_node_entries,
-                first_node_last,
-                self.groups,
-                self.next_number,
-            ) = _REST.unpack_from(rest)
-            self.word_bytes = read_u64(rest, _REST.size) if len(rest) > _REST.size else None if self.count else 0
-            self.last, self.max_deleted, self.first = ids.id_of(last), ids.id_of(deleted), ids.id_of(first)
-            self._first_node_last = ids.id_of(first_node_last)
+            self._open_old(record)
         self.prefix = elements(self.incarnation)
 
-    def _open_young(self, rest: bytes) -> None:
-        last, first, self._node_bytes = _YOUNG_REST.unpack(rest)
-        self.last = self._first_node_last = ids.id_of(last)
-        self.first = ids.id_of(first)
+    def _open_young(self, record: Record) -> None:
+        fields = _YOUNG.unpack_from(record.raw, record.start)
+        _, self.incarnation, self.count, last_ms, last_sequence, first_ms, first_sequence, self._node_bytes = fields
+        self.last = self._first_node_last = last_ms << 64 | last_sequence
+        self.first = first_ms << 64 | first_sequence
         self.word_bytes = self._node_bytes
         self.max_deleted = 0
         self.added = self._node_entries = self._first_node_entries = self.count
         self._node = self._first_node = self.groups = 0
         self.next_number = 1
-        self.prefix = elements(self.incarnation)
+
+    def _open_old(self, record: Record) -> None:
+        raw, end = record.raw, record.start + _OLD.size
+        fields = _OLD.unpack_from(raw, record.start)
+        _, self.incarnation, self.count, last_ms, last_sequence, start, self.added = fields[:7]
+        self._node, self._node_entries, self._node_bytes, self._first_node, self._first_node_entries = fields[7:12]
+        self.last, self._first_node_last = last_ms << 64 | last_sequence, ids.id_of(fields[12])
+        self.max_deleted, self.first = ids.id_of(start[:16]), ids.id_of(start[16:])
+        self.groups, self.next_number = read_u32(fields[13]), read_u32(fields[13], 4)
+        self.word_bytes = read_u64(raw, end) if len(raw) > end else None if self.count else 0
 
     @property
     def _is_young(self) -> bool:
@@ -156,33 +153,28 @@ class Stream:
         )
 
     def save(self) -> None:
+        start = (SPLIT, self.incarnation, self.count, self.last >> 64, self.last & ids.SEQUENCE)
         if self._is_young:
-            rest = _YOUNG_REST.pack(ids.key_of(self.last), ids.key_of(self.first), self._node_bytes)
-        elif self.word_bytes is None or self.db.view.format_version < 2:
-            rest = self._old()
+            payload = _YOUNG.pack(*start, self.first >> 64, self.first & ids.SEQUENCE, self._node_bytes)
         else:
-            rest = self._old() + u64(self.word_bytes)
-        payload = split_header(self.incarnation, self.count, rest)
+            payload = _OLD.pack(
+                *start,
+                ids.key_of(self.max_deleted) + ids.key_of(self.first),
+                self.added,
+                self._node,
+                self._node_entries,
+                self._node_bytes,
+                self._first_node,
+                self._first_node_entries,
+                ids.key_of(self._first_node_last),
+                u32(self.groups) + u32(self.next_number),
+            )
+            if self.word_bytes is not None and self.db.view.format_version >= 2:
+                payload += u64(self.word_bytes)
         if self._record is None:
             self.db.store(self.key, RecordType.STREAM, payload)
         else:
             self.db.rewrite(self._record, payload)
-
-    def _old(self) -> bytes:
-        return _REST.pack(
-            ids.key_of(self.last),
-            ids.key_of(self.max_deleted),
-            ids.key_of(self.first),
-            self.added,
-            self._node,
-            self._node_entries,
-            self._node_bytes,
-            self._first_node,
-            self._first_node_entries,
-            ids.key_of(self._first_node_last),
-            self.groups,
-            self.next_number,
-        )
 
     def delete_records(self, mark: bytes) -> None:
         """Delete all records of the stream whose keys begin with `mark`."""
@@ -474,7 +466,7 @@ def _add_to_old(
     db: Database, physical: bytes, key: bytes, old: bytes, words: list[bytes], size: int, most: int
 ) -> tuple[int, int] | None:
     """`add_next` for a stream with a long header. `size` is that of the words."""
-    fields: _OldFields = _OLD.unpack_from(old)
+    fields: _OldFields = _OLD_RECORD.unpack_from(old)
     head, incarnation, count, last_ms, last_sequence, start, added = fields[:7]
     number, entries, node_bytes, first_number, first_entries, first_last, end = fields[7:]
     if not count or last_sequence == ids.SEQUENCE:
@@ -492,7 +484,7 @@ def _add_to_old(
     if count + 1 - first_entries >= most:
         return None
     view.put(b"%b%b%b%b" % (ELEMENT, incarnation, ENTRY, id), packed_entry(number, words))
-    raw = _OLD.pack(
+    raw = _OLD_RECORD.pack(
         head, incarnation, count + 1, ms, sequence, start, added + 1,
         number, entries + 1, node_bytes + size, first_number, first_entries, first_last, end,
     )  # fmt: skip

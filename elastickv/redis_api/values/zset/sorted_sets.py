@@ -17,18 +17,18 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from bisect import bisect_left, insort
 from collections.abc import Iterable, Iterator, Sequence
-from struct import Struct
 from typing import Final
 
-from elastickv.kv.keyspace import ELEMENT, LONG_KEY, prefix_end, u64
+from elastickv.kv.keyspace import ELEMENT, LONG_KEY
+from elastickv.redis_api.values import members
 from elastickv.redis_api.values.collections import (
     INLINE,
-    SPLIT,
+    MEMBERS_HEADER,
     elements,
     member_key,
     member_value,
+    members_header,
 )
-from elastickv.redis_api.values.collections import member_of as member_stored
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.kinds import KINDS, Kind
 from elastickv.redis_api.values.paced_sorting import paced_sorted
@@ -47,8 +47,6 @@ _INLINE_HEADER: Final = bytes((INLINE,))
 _MEMBERS: Final = b"m"
 _Entries = set[bytes]
 """In `SplitSet`, the name `set` is a method."""
-_HEADER: Final = Struct(">B8sQBQ")
-"""Layout, incarnation and count, as in all split collections; then encoding and stamp."""
 
 
 class SortedSet(ABC):
@@ -217,12 +215,12 @@ class SplitSet(SortedSet):
         payload = record.raw[record.start :]
         self._incarnation: bytes
         self._count: int
-        _, self._incarnation, self._count, self.encoding, _ = _HEADER.unpack_from(payload)
+        _, self._incarnation, self._count, self.encoding, _ = MEMBERS_HEADER.unpack_from(payload)
         self._members = ELEMENT + self._incarnation + _MEMBERS
         cache = db.databases.trees
         tree = cache.get(self._incarnation, payload)
         if tree is None:
-            tree = CountedTree(db.view, elements(self._incarnation), payload[_HEADER.size :], cache.loaded)
+            tree = CountedTree(db.view, elements(self._incarnation), payload[MEMBERS_HEADER.size :], cache.loaded)
             cache.put(self._incarnation, payload, tree)
         self._tree = tree
         self._added: set[bytes] = set()
@@ -305,25 +303,12 @@ class SplitSet(SortedSet):
         return removed
 
     def scan_step(self, cursor: int, count: int) -> tuple[int, list[bytes]]:
-        """Members with the same hash are returned by the same step, so no member is skipped."""
-        prefix = self._members
-        hash_start, hash_end = len(prefix), len(prefix) + 8
-        found: list[bytes] = []
-        last_hash = b""
-        for visited, (physical, stored) in enumerate(self._view.scan(prefix + u64(cursor), prefix_end(prefix))):
-            here = physical[hash_start:hash_end]
-            if visited >= count and here != last_hash:
-                return int.from_bytes(here), found
-            last_hash = here
-            # Without its first byte, the key has the same format as in other collections.
-            member, key = member_stored(physical[1:], stored)
-            found.append(key + member)
-        return 0, found
+        following, found = members.scan_step(self._view, self._members, cursor, count)
+        return following, [key + member for member, key in found]
 
     def entries(self) -> Iterator[bytes]:
         self._db.view.will_read(self._count)
-        for physical, stored in self._view.scan(self._members, prefix_end(self._members)):
-            member, key = member_stored(physical[1:], stored)
+        for member, key in members.items(self._view, self._members):
             yield key + member
 
     def save(self) -> None:
@@ -402,11 +387,8 @@ def _split(db: Database, encoding: int, entries: Sequence[bytes]) -> bytes:
     """Write the members and the tree as separate records. Returns the payload of the header record."""
     incarnation = db.databases.new_incarnation()
     prefix = elements(incarnation)
-    members = prefix + _MEMBERS
-    put = db.view.put
     for entry in entries:
-        member = entry[SCORE_BYTES:]
-        put(member_key(db.view, members, member), member_value(member, entry[:SCORE_BYTES]))
+        members.put(db.view, prefix + _MEMBERS, entry[SCORE_BYTES:], entry[:SCORE_BYTES])
     cache = db.databases.trees
     tree = CountedTree(db.view, prefix, None, cache.loaded)
     tree.fill(entries)
@@ -416,7 +398,7 @@ def _split(db: Database, encoding: int, entries: Sequence[bytes]) -> bytes:
 
 
 def _split_payload(db: Database, incarnation: bytes, count: int, encoding: int, tree: CountedTree) -> bytes:
-    return _HEADER.pack(SPLIT, incarnation, count, encoding, db.databases.rng.getrandbits(64)) + tree.state()
+    return members_header(incarnation, count, encoding, db.databases.rng) + tree.state()
 
 
 def _load(db: Database, record: Record) -> list[tuple[bytes, float]]:
