@@ -12,6 +12,7 @@ from typing import Final
 
 _VALUES: Final = {
     "counted_tree": "tree.counted_tree",
+    "databases": "database",
     "expiring_hashes": "hash.expiring_hashes",
     "hashes": "hash.hashes",
     "list_chunks": "list.chunks",

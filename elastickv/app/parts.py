@@ -27,7 +27,7 @@ from elastickv.observability.status import Facts
 from elastickv.pb.console_pb2 import ObserveRequest
 from elastickv.redis_api.execution.state import NodeFacts
 from elastickv.redis_api.server import RedisServer
-from elastickv.redis_api.values.databases import Databases
+from elastickv.redis_api.values.database import Databases
 from elastickv.relay import Relay
 from elastickv.runtime.comparisons import Comparisons
 from elastickv.runtime.control import GroupControl

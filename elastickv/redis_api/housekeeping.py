@@ -31,14 +31,14 @@ class Housekeeping:
 
     async def run(self) -> None:
         """Work until the task is cancelled."""
-        store, clearing = self._state.store, self._state.databases.clearing
+        store, databases = self._state.store, self._state.databases
         while True:
             await asyncio.sleep(self.idle_seconds)
             try:
                 while store.accepts_writes:
                     expired = await self.expire(THRESHOLDS.cleared_records)
-                    purged = await store.execute(lambda view: clearing.purge(THRESHOLDS.cleared_records))
-                    if not purged and not (expired and clearing.overdue):
+                    purged = await store.execute(lambda view: databases.purge(THRESHOLDS.cleared_records))
+                    if not purged and not (expired and databases.clearing.overdue):
                         break
                     await asyncio.sleep(0)
             except KvError as error:
@@ -59,7 +59,7 @@ class Housekeeping:
     def _cycle(self, limit: int) -> tuple[int, list[Event]]:
         databases, state = self._state.databases, self._state
         started = state.stopwatch_ns()
-        removed = databases.clearing.expire_due(limit)
+        removed = databases.expire_due(limit)
         removed += field_expiry.expire_due(databases, min(limit, THRESHOLDS.cleared_hashes), THRESHOLDS.cleared_records)
         spent = state.stopwatch_ns() - started
         state.stats.expiry_ns += spent

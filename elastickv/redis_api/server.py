@@ -33,7 +33,7 @@ from elastickv.redis_api.execution.state import NodeFacts, ServerState
 from elastickv.redis_api.execution.topology import SentinelEvents
 from elastickv.redis_api.housekeeping import Housekeeping
 from elastickv.redis_api.scripting.scripts import Scripts, scripts_of
-from elastickv.redis_api.values.databases import Databases
+from elastickv.redis_api.values.database import Databases
 from elastickv.relay import Relay
 from elastickv.relay.frames import REDIS
 

@@ -26,7 +26,7 @@ from elastickv.clock import SystemClock
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Puts
 from elastickv.kv.view import View
-from elastickv.redis_api.values.databases import Databases
+from elastickv.redis_api.values.database import Databases
 from elastickv.runtime.buffering import chunks_of, sorted_pieces
 from elastickv.storage.engine import WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine

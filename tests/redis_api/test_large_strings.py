@@ -63,7 +63,7 @@ def cost(redis: DirectClient, command: str) -> tuple[int, int]:
 
 def chunks(redis: DirectClient) -> dict[bytes, bytes]:
     """The records of all chunks, after the background work."""
-    while redis.store.run(lambda _: redis.databases.clearing.purge(1000)):
+    while redis.store.run(lambda _: redis.databases.purge(1000)):
         pass
     return {key: value for key, value in redis.store.engine.data.items() if key.startswith(ELEMENT)}
 
@@ -157,7 +157,7 @@ def test_no_chunk_stays_behind(redis: DirectClient, size: int, command: str) -> 
     assert len(chunks(redis)) > 1
     redis.run(*command.split())
     redis.sleep(2)
-    redis.databases.clearing.expire_due(10)
+    redis.databases.expire_due(10)
     assert not chunks(redis)
 
 

@@ -29,8 +29,7 @@ from elastickv.raft.types import Entry, EntryKind, HardState, Kind, Message, Nod
 from elastickv.redis_api.commands import info
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.housekeeping import Housekeeping
-from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.databases import Databases
+from elastickv.redis_api.values.database import Database, Databases
 from elastickv.runtime import addresses, copies, past_state, status
 from elastickv.runtime import replica as replica_module
 from elastickv.runtime.cluster_clock import ClusterClock

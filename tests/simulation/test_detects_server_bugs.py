@@ -21,7 +21,7 @@ from elastickv.redis_api.execution.jobs import Suspended
 from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Session
 from elastickv.redis_api.messages.unsent_reads import UnsentReads
-from elastickv.redis_api.values.databases import Databases
+from elastickv.redis_api.values.database import Databases
 from tests.kit.sim.runner import first_violation
 from tests.kit.sim.server.cluster import ServerCluster
 

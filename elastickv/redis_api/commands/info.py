@@ -29,8 +29,7 @@ from elastickv.redis_api.scripting.scripts import scripts_of
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.table.stats import CommandStats
 from elastickv.redis_api.values import key_scans
-from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.databases import Databases
+from elastickv.redis_api.values.database import Database, Databases
 
 HZ: Final = 10
 """How often per second the background work runs (`app.Node._clean_up`)."""

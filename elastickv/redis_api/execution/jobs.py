@@ -24,8 +24,7 @@ from elastickv.kv.view import View
 from elastickv.redis_api.codecs.pieces import Pieces, pieces
 from elastickv.redis_api.execution.session import Call, Unfinished
 from elastickv.redis_api.messages.pubsub import Event
-from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.databases import Databases
+from elastickv.redis_api.values.database import Database, Databases
 from elastickv.thresholds import THRESHOLDS
 
 

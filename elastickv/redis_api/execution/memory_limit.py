@@ -22,7 +22,7 @@ from elastickv.kv.keyspace import MAX_ENGINE_KEY, META, read_u64, u64
 from elastickv.kv.ports import Store
 from elastickv.kv.view import MOST_BUFFERED
 from elastickv.redis_api.codecs.errors import RedisError
-from elastickv.redis_api.values.databases import Databases
+from elastickv.redis_api.values.database import Databases
 from elastickv.redis_api.values.eviction import NO_EVICTION
 
 CHECK_SECONDS: Final = 0.1
@@ -164,7 +164,7 @@ class MemoryLimit:
             self._bytes is None
             or not self.maximum
             or self._databases.in_job
-            or self._databases.clearing.purge(_MAX_PURGED_RECORDS)
+            or self._databases.purge(_MAX_PURGED_RECORDS)
         ):
             return
         # Free a little more than necessary, so that not every write is followed by an eviction.

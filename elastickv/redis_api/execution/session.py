@@ -29,8 +29,7 @@ from elastickv.redis_api.messages.pubsub import Subscriptions
 from elastickv.redis_api.messages.tracking import TrackingOptions
 from elastickv.redis_api.messages.unsent_reads import UnsentReads
 from elastickv.redis_api.table.registry import Command
-from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.databases import Databases
+from elastickv.redis_api.values.database import Database, Databases
 from elastickv.redis_api.values.field_expiry import expired_since
 from elastickv.redis_api.values.records import FIELD_DEADLINES, RecordType, has_expired
 from elastickv.thresholds import THRESHOLDS

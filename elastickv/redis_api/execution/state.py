@@ -25,8 +25,7 @@ from elastickv.redis_api.messages.notifications import Notifier
 from elastickv.redis_api.messages.pubsub import Event, PubSub
 from elastickv.redis_api.messages.tracking import Tracking
 from elastickv.redis_api.table.stats import NEVER, CommandLog, LatencyMonitor, Statistics
-from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.databases import Databases
+from elastickv.redis_api.values.database import Database, Databases
 from elastickv.redis_api.values.shared import SharedSettings
 from elastickv.thresholds import THRESHOLDS
 

@@ -12,8 +12,7 @@ from typing import Final
 from elastickv.redis_api.messages.pubsub import Event, Kind
 from elastickv.redis_api.messages.tracking import changed
 from elastickv.redis_api.values import events
-from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.databases import Databases
+from elastickv.redis_api.values.database import Database, Databases
 
 _KEYSPACE: Final = 1 << 30
 _KEYEVENT: Final = 1 << 31

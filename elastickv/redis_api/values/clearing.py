@@ -1,4 +1,4 @@
-"""Background removal on the leader: keys whose deadline has passed, and records that no key or database refers to.
+"""What the leader must remove in the background: expired keys, and records that no key or database refers to.
 
 Each deadline has an index entry (`keyspace.expiry_key`), so expired keys are found without reading other records.
 FLUSHDB leaves the records of the old generation in the store, and deleting a split collection leaves its elements.
@@ -9,14 +9,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from itertools import chain, islice
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from elastickv.kv.keyspace import (
     EXPIRY,
     FIELD_EXPIRY,
     META,
-    REDIS,
-    SIZE_PREFIX,
     expiry_key,
     field_expiry_key,
     prefix_end,
@@ -27,23 +25,16 @@ from elastickv.kv.keyspace import (
     u64,
 )
 from elastickv.kv.view import View
-from elastickv.redis_api.values import events
 from elastickv.redis_api.values.collections import elements, incarnations_of
-from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.records import (
     FIELD_DEADLINES,
     HAS_DEADLINE,
-    PREFIX_LENGTH,
-    key_of,
     summary_of,
 )
-from elastickv.redis_api.values.sizes import pack_sizes, read_sizes
 from elastickv.thresholds import THRESHOLDS
 
-if TYPE_CHECKING:
-    from elastickv.redis_api.values.databases import Databases
-
-_INDEX_PREFIX: Final = len(EXPIRY) + 8
+INDEXED_AT: Final = len(EXPIRY) + 8
+"""The position of the physical key in an entry of the expiry index."""
 PURGE_PREFIX: Final = META + b"redis-purge"
 """<generation:4>: the keys of this generation are to be removed."""
 DROP_PREFIX: Final = META + b"redis-drop"
@@ -81,9 +72,8 @@ def due_entries(view: View, index: bytes, start: bytes, end: bytes, limit: int) 
 
 
 class Clearing:
-    def __init__(self, databases: Databases) -> None:
-        self._databases = databases
-        self._view = databases.view
+    def __init__(self, view: View) -> None:
+        self._view = view
         self.due_from = EXPIRY
         """The expiry index has no entries before this key. Scans start here, so that they skip deleted entries."""
         self.fields_due_from = FIELD_EXPIRY
@@ -130,67 +120,17 @@ class Clearing:
             self.fields_due_from = min(self.fields_due_from, after)
         return bool(after) - bool(before)
 
-    def report_expired(self, database: Database, key: bytes, raw: bytes) -> bool:
-        """Announce the removal of an expired record. Returns whether the key has expired, and not its fields."""
-        if raw[0] & HAS_DEADLINE and read_u64(raw, 1) <= self._view.now_ms:
-            database.notify(events.EXPIRED, b"expired", key)
-            return True
-        self._databases.expired_fields += summary_of(raw)[0]
-        database.notify(events.HASH, b"hexpired", key)
-        database.notify(events.GENERIC, b"del", key)
-        return False
-
     def drop_generation(self, generation: int) -> None:
         """Mark the keys of this generation for removal, because no database number refers to it any more."""
         self.purgeable = True
         self._view.put(PURGE_PREFIX + u32(generation), b"")
-
-    def expire_due(self, limit: int) -> int:
-        """Remove at most `limit` keys whose deadline has passed. Returns how many were removed."""
-        view = self._view
-        end = EXPIRY + u64(view.now_ms + 1)
-        if self.due_from >= end or self._databases.in_job:
-            return 0
-        # No scan is needed before the next deadline. Scans are expensive while there are many writes.
-        due, self.due_from = due_entries(view, EXPIRY, self.due_from, end, limit)
-        by_prefix = {database.prefix: database for database in self._databases.numbered}
-        size_bytes = 0
-        for removed, index_key in enumerate(due):
-            if size_bytes >= THRESHOLDS.cleared_bytes:
-                self.due_from = index_key
-                return removed
-            physical = index_key[_INDEX_PREFIX:]
-            raw = view.get(physical)
-            assert raw is not None, "every expiry index entry has a record"
-            size_bytes += len(raw)
-            self.release(raw)
-            growth = self.index_fields(physical, raw, None) if raw[0] & FIELD_DEADLINES else 0
-            view.delete(index_key)
-            view.delete(physical)
-            database = by_prefix.get(physical[:PREFIX_LENGTH])
-            if database is not None:
-                self._databases.expired += 1
-                database.count(-1, -1)
-                database.with_field_deadlines += growth
-                database.touched(physical)
-                if self._databases.listener is not None:
-                    database.notify(events.EXPIRED, b"expired", key_of(physical, raw))
-            else:
-                # No database number on this node refers to the generation: it is being purged, or it belongs to a
-                # number that only nodes with a larger --redisDatabases have.
-                size_key = SIZE_PREFIX + physical[len(REDIS) : PREFIX_LENGTH]
-                packed = view.get(size_key)
-                if packed:
-                    size, expiring, with_field_deadlines = read_sizes(packed)
-                    view.put(size_key, pack_sizes(size - 1, expiring - 1, with_field_deadlines + growth))
-        return len(due)
 
     def purge(self, limit: int) -> int:
         """Remove about `limit` unreferenced records and elements at most. Returns how many were removed.
 
         Each call makes one log entry, and blocks the event loop while it scans that many records.
         """
-        if self._databases.in_job or not self.purgeable:
+        if not self.purgeable:
             return 0
         for purge_key, _ in self._view.scan(PURGE_PREFIX, prefix_end(PURGE_PREFIX)):
             return max(self._purge_generation(purge_key, limit), 1)

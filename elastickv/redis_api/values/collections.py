@@ -6,7 +6,7 @@ The payload of a collection's record begins with a layout byte:
     SPLIT   <incarnation:8> <count:8> <type-specific fields>      elements at  E <incarnation:8> <subkey>
 
 A small collection is one record. A large collection has a header record and one record per element, so changing one
-element never rewrites the others, and deleting the key writes one record whatever its size (`Databases.drop`). An
+element never rewrites the others, and deleting the key writes one record whatever its size (`Clearing.drop`). An
 incarnation is never reused, so elements of a deleted collection are never mistaken for those of its successor.
 
 Members of sets, hashes and sorted sets are ordered by a 64-bit hash, for the same reason as keys

@@ -10,17 +10,16 @@ Only the serving leader uses this module, within a command. Evicted keys are del
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from itertools import islice
-from typing import TYPE_CHECKING, Final
+from random import Random
+from typing import Final, Protocol
 
 from elastickv.kv.keyspace import EXPIRY, prefix_end, u64
+from elastickv.kv.view import View
 from elastickv.redis_api.values.accesses import Accesses, Frequency, Get, LastUse
+from elastickv.redis_api.values.clearing import INDEXED_AT, Clearing
 from elastickv.redis_api.values.records import PREFIX_LENGTH
-
-if TYPE_CHECKING:
-    from elastickv.redis_api.values.database import Database
-    from elastickv.redis_api.values.databases import Databases
 
 NO_EVICTION: Final = "noeviction"
 POLICIES: Final = (
@@ -41,14 +40,26 @@ _MOST_SAMPLES: Final = 64
 """A greater `maxmemory-samples` has no more effect, because a run is read in one step."""
 _POOL: Final = 64
 """The number of candidates that are kept for the next time (16 in Redis, whose samples are smaller)."""
-_INDEXED: Final = len(EXPIRY) + 8
-"""The position of the physical key in an entry of the expiry index."""
+
+
+class Evictable(Protocol):
+    """A `Database`."""
+
+    prefix: bytes
+    size: int
+    expiring: int
+
+    def look_up_with(self, get: Get) -> None: ...
+
+    def evict(self, physical: bytes, *, volatile: bool) -> int: ...
 
 
 class Eviction:
-    def __init__(self, databases: Databases) -> None:
+    def __init__(self, view: View, rng: Random, databases: Sequence[Evictable], clearing: Clearing) -> None:
+        self._view = view
+        self._rng = rng
         self._databases = databases
-        self._view = databases.view
+        self._clearing = clearing
         self.policy = NO_EVICTION
         self._volatile = self._at_random = False
         self.samples = 5
@@ -76,7 +87,7 @@ class Eviction:
         if self.policy == NO_EVICTION:
             self.accesses = None
         elif self.policy.endswith("lfu"):
-            self.accesses = Frequency(self._view, self._databases.rng, self.log_factor, self.decay_minutes)
+            self.accesses = Frequency(self._view, self._rng, self.log_factor, self.decay_minutes)
         else:
             self.accesses = LastUse(self._view)
         self._record()
@@ -94,14 +105,14 @@ class Eviction:
 
     def fit(self) -> None:
         """Adapt the table of accesses to the number of keys. Call this regularly."""
-        if self.accesses is not None and self.accesses.fit(sum(one.size for one in self._databases.numbered)):
+        if self.accesses is not None and self.accesses.fit(sum(one.size for one in self._databases)):
             self._record()
 
     def _record(self) -> None:
         get: Get = self._view.get
         if self.accesses is not None:
             get = self.accesses.recording(get)
-        for database in self._databases.numbered:
+        for database in self._databases:
             database.look_up_with(get)
 
     @property
@@ -109,14 +120,14 @@ class Eviction:
         """Whether there are keys that the policy may evict."""
         if self.policy == NO_EVICTION:
             return False
-        return any(one.expiring if self._volatile else one.size for one in self._databases.numbered)
+        return any(one.expiring if self._volatile else one.size for one in self._databases)
 
     def free(self, wanted: int, until_ns: int, stopwatch_ns: Callable[[], int]) -> int:
         """Evict keys until about `wanted` bytes are freed, no key is left, or `stopwatch_ns` reaches `until_ns`.
 
         Returns the number of bytes freed.
         """
-        by_prefix = {database.prefix: database for database in self._databases.numbered}
+        by_prefix = {database.prefix: database for database in self._databases}
         step = self._evict_soonest if self.policy == "volatile-ttl" else self._evict_best
         freed = 0
         while freed < wanted and self.possible:
@@ -125,27 +136,26 @@ class Eviction:
                 break
         return freed
 
-    def _evict_soonest(self, by_prefix: dict[bytes, Database], wanted: int) -> int:
+    def _evict_soonest(self, by_prefix: dict[bytes, Evictable], wanted: int) -> int:
         """Evict the keys with the nearest deadlines, which are first in the expiry index."""
-        clearing = self._databases.clearing
         freed = 0
         passed = None
-        for index_key in [key for key, _ in islice(self._view.scan(clearing.due_from, prefix_end(EXPIRY)), _RUN)]:
+        for index_key in [key for key, _ in islice(self._view.scan(self._clearing.due_from, prefix_end(EXPIRY)), _RUN)]:
             if freed >= wanted:
                 break
-            evicted = self._evict(by_prefix, index_key[_INDEXED:])
+            evicted = self._evict(by_prefix, index_key[INDEXED_AT:])
             if not evicted and passed is None:
                 passed = index_key  # no database on this node refers to its generation
             freed += evicted
-            clearing.due_from = passed or index_key + b"\0"
+            self._clearing.due_from = passed or index_key + b"\0"
         return freed
 
-    def _evict_best(self, by_prefix: dict[bytes, Database], wanted: int) -> int:
+    def _evict_best(self, by_prefix: dict[bytes, Evictable], wanted: int) -> int:
         """Evict the best candidates among the next run of keys and those that were kept."""
         run = self._next_run(by_prefix)
         candidates = self._pool + run
         if self._at_random or self.accesses is None:
-            self._databases.rng.shuffle(candidates)
+            self._rng.shuffle(candidates)
         else:
             ranked = sorted(zip(self.accesses.ranks(candidates), candidates, strict=True))
             candidates = [record for _, record in ranked]
@@ -157,22 +167,22 @@ class Eviction:
         self._pool = [] if self._at_random else candidates[-_POOL:]
         return freed
 
-    def _evict(self, by_prefix: dict[bytes, Database], physical: bytes) -> int:
+    def _evict(self, by_prefix: dict[bytes, Evictable], physical: bytes) -> int:
         database = by_prefix.get(physical[:PREFIX_LENGTH])
         freed = 0 if database is None else database.evict(physical, volatile=self._volatile)
         self.evicted += freed > 0
         return freed
 
-    def _next_run(self, by_prefix: dict[bytes, Database]) -> list[bytes]:
+    def _next_run(self, by_prefix: dict[bytes, Evictable]) -> list[bytes]:
         """The physical keys of the next sample."""
         if self._volatile:
-            prefix, skipped = EXPIRY, _INDEXED
+            prefix, skipped = EXPIRY, INDEXED_AT
             first = prefix
         else:
             databases = list(by_prefix.values())
-            [database] = self._databases.rng.choices(databases, [one.size for one in databases])
+            [database] = self._rng.choices(databases, [one.size for one in databases])
             prefix, skipped = database.prefix, 0
-            first = prefix + u64(self._databases.rng.getrandbits(64))
+            first = prefix + u64(self._rng.getrandbits(64))
         view, samples = self._view, min(self.samples, _MOST_SAMPLES)
         # Scanning only flushed data is faster, and recently written keys are bad candidates anyway. But that still has
         # the keys that were evicted since the last flush. If the samples reach those again, scan everything.

@@ -9,8 +9,7 @@ from typing import Final
 
 from elastickv.kv.keyspace import FIELD_EXPIRY, u64
 from elastickv.redis_api.values.clearing import due_entries
-from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.databases import Databases
+from elastickv.redis_api.values.database import Database, Databases
 from elastickv.redis_api.values.hash import expiring_hashes
 from elastickv.redis_api.values.records import FIELD_DEADLINES, PREFIX_LENGTH, has_expired, key_of, parse
 

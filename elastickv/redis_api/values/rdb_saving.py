@@ -20,8 +20,7 @@ from elastickv.kv.keyspace import SIZE_PREFIX, prefix_end, read_u32
 from elastickv.kv.view import View
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.codecs.crc64 import crc64
-from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.databases import FIRST_FREE_GENERATION, Databases
+from elastickv.redis_api.values.database import FIRST_FREE_GENERATION, Database, Databases
 from elastickv.redis_api.values.hash import hashes, rdb_hashes
 from elastickv.redis_api.values.hash.expiring_hashes import ExpiringHash
 from elastickv.redis_api.values.key_scans import records

@@ -65,7 +65,7 @@ class ProbedNode(app.Node):
         pauses, flushing = Pauses(), self.group.flushing
         while question := await reader.readline():
             if question == b"settle\n":
-                while await self.store.execute(lambda _: self.databases.clearing.purge(1000)):
+                while await self.store.execute(lambda _: self.databases.purge(1000)):
                     await turns(1)
                 await flushing.flush()
                 await flushing._thread.run(lambda: None)  # after a flush, this thread returns memory to the system

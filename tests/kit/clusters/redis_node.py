@@ -14,7 +14,7 @@ from elastickv.process.budget import Budget
 from elastickv.process.tasks import cancel
 from elastickv.redis_api.execution.state import NodeFacts
 from elastickv.redis_api.server import RedisServer
-from elastickv.redis_api.values.databases import Databases
+from elastickv.redis_api.values.database import Databases
 from elastickv.relay import Relay
 from elastickv.transport.packets import PacketStream
 from elastickv.transport.settings import TransportSettings

@@ -127,7 +127,7 @@ def test_no_reply_shows_a_field_from_its_deadline_on(client: DirectClient) -> No
     assert stored(client, FIELD_EXPIRY) == client.call.db.with_field_deadlines == timed
     assert client.run("DBSIZE") == sum(map(bool, model.values()))
     client.run("DEL", *KEYS)
-    client.databases.clearing.purge(100_000)
+    client.databases.purge(100_000)
     assert stored(client, ELEMENT) == stored(client, FIELD_EXPIRY) == 0
 
 
@@ -153,7 +153,7 @@ def test_deadlines_move_to_another_database(client: DirectClient, command: str) 
     set_fields(client, "h", 20, "b")
     client.run(*command.split())
     client.run("DEL", "h")
-    client.databases.clearing.purge(1000)
+    client.databases.purge(1000)
     client.select(1)
     wait(client, 10)
     assert sweep(client) == 1
@@ -167,7 +167,7 @@ def test_nothing_is_left_of_the_deadlines(client: DirectClient, command: str) ->
     set_fields(client, "h", 10, "a")
     assert db.evict(db.physical(b"h"), volatile=False) if command == "evict" else client.run(*command.split())
     wait(client, 10)
-    clearing.expire_due(10)
+    client.databases.expire_due(10)
     sweep(client)
     while clearing.purge(1000):
         pass

@@ -51,7 +51,7 @@ def test_set_get_and_delete(hashes: DirectClient) -> None:
     assert run("HDEL", "h", "a", "a", "x") == 1
     assert run("HDEL", "h", "b", "c", LONG) == 3
     assert run("EXISTS", "h") == 0
-    hashes.databases.clearing.purge(100)
+    hashes.databases.purge(100)
     assert elements(hashes) == 0
 
 
@@ -162,7 +162,7 @@ def test_a_growing_hash_is_split_and_keeps_everything(redis: DirectClient) -> No
     assert redis.run("HGETALL", "again") == expected
     redis.run("RENAME", "h", "moved")
     redis.run("DEL", "copy", "again")
-    while redis.databases.clearing.purge(100):
+    while redis.databases.purge(100):
         redis.store.settle()
     assert elements(redis) == 600
     assert redis.run("HGETALL", "moved") == expected

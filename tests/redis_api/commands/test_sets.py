@@ -50,7 +50,7 @@ def test_adding_and_removing_members(sets: DirectClient) -> None:
     assert run("SREM", "s", "b") == 0
     assert run("SREM", "s", "c", LONG) == 2
     assert (run("EXISTS", "s"), run("SREM", "s", "c"), run("SCARD", "s")) == (0, 0, 0)
-    sets.databases.clearing.purge(100)
+    sets.databases.purge(100)
     assert elements(sets) == 0
 
 
@@ -248,7 +248,7 @@ def test_spop_returns_every_member_equally_often(sets: DirectClient) -> None:
         sets.run("SADD", "s", *range(10))
         met.update(members(sets, "SPOP", "s", 4))
         sets.run("DEL", "s")
-        sets.databases.clearing.purge(1000)
+        sets.databases.purge(1000)
     assert sum((met[b"%d" % number] - 160) ** 2 / 160 for number in range(10)) < 40
 
 
@@ -259,7 +259,7 @@ def test_single_pops_of_a_large_set_are_fair(redis: DirectClient) -> None:
         redis.run("SADD", "s", *range(256))
         popped.update(redis.run("SPOP", "s") for _ in range(16))
         redis.run("DEL", "s")
-        redis.databases.clearing.purge(1000)
+        redis.databases.purge(1000)
     expected = 100 * 16 / 256
     chi_square = sum((popped[b"%d" % number] - expected) ** 2 / expected for number in range(256))
     # SPOP chooses eight neighbours by hash together, so the variance is higher than with independent choices.

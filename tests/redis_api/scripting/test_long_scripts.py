@@ -241,7 +241,7 @@ async def test_keys_do_not_expire_during_a_script(node: RedisNode) -> None:
     _, task = await run(node, "EVAL", counting(8_000_000), 1, "k")
     node.store.clock.advance(5)
     node.store.view.now_ms = node.store.clock.wall_ms()
-    assert node.databases.clearing.expire_due(10) == 0
+    assert node.databases.expire_due(10) == 0
     assert await task == b"6"
 
 

@@ -22,8 +22,7 @@ from elastickv.kv.view import NO_ATTEMPT, READING, View
 from elastickv.redis_api.values import database as database_module
 from elastickv.redis_api.values import events, field_expiry, key_scans
 from elastickv.redis_api.values.collections import SPLIT, elements, incarnation_of, read_split, split_header
-from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.databases import Databases
+from elastickv.redis_api.values.database import Database, Databases
 from elastickv.redis_api.values.decoded import DecodedCache
 from elastickv.redis_api.values.records import HAS_DEADLINE, Record, RecordType
 from elastickv.thresholds import THRESHOLDS
@@ -210,7 +209,7 @@ class AgainstADict(RuleBasedStateMachine):
             for key, (_, _, deadline) in keys.items()
             if deadline and deadline <= now
         ]
-        removed = self.world.databases.clearing.expire_due(limit)
+        removed = self.world.databases.expire_due(limit)
         assert removed >= min(limit, len(due))
         for number, key in due:
             if self.world.view.get(self.world[number].physical(key)) is None:
@@ -218,7 +217,7 @@ class AgainstADict(RuleBasedStateMachine):
 
     @rule(limit=st.integers(1, 5))
     def purge(self, limit: int) -> None:
-        self.world.databases.clearing.purge(limit)
+        self.world.databases.purge(limit)
 
     @rule()
     def propose(self) -> None:
@@ -301,7 +300,7 @@ class AgainstADict(RuleBasedStateMachine):
 
     def teardown(self) -> None:
         databases = self.world.databases
-        while databases.clearing.purge(7):
+        while databases.purge(7):
             pass
         shown = {database.prefix for database in databases.numbered}
         left = {key[:5] for key, _ in self.world.view.scan(REDIS, prefix_end(REDIS))}
@@ -334,7 +333,7 @@ def test_keys_of_any_length(world: World, length: int) -> None:
     assert all(len(physical) <= 511 for physical in world.view.forming.puts)
     world.view.now_ms += 5
     assert database.string(key) is None
-    assert world.databases.clearing.expire_due(10) == 1
+    assert world.databases.expire_due(10) == 1
     assert database.sizes() == (1, 0)
 
 
@@ -381,7 +380,7 @@ def test_a_large_collection_is_deleted_with_one_record_and_purged_in_steps(world
     assert world[0].delete(b"k")
     assert len(world.view.forming.puts) == 2, "the key and the drop record"
     steps = 0
-    while removed := world.databases.clearing.purge(limit):
+    while removed := world.databases.purge(limit):
         assert removed <= limit + 1
         steps += 1
         world.propose()
@@ -467,7 +466,7 @@ def test_events_are_only_sent_while_there_is_a_listener(world: World) -> None:
     database.set_string(b"s", b"1", START + 1)
     database.read(b"none")
     world.view.now_ms += 1
-    world.databases.clearing.expire_due(10)
+    world.databases.expire_due(10)
     assert heard == [
         (0, events.SET, b"sadd", b"k"),
         (0, events.NEW, b"new", b"z"),
@@ -533,8 +532,8 @@ def test_a_node_with_fewer_databases_keeps_the_data_of_the_others() -> None:
     narrow[0].set_string(b"new", b"0")
     narrow.databases.swap(0, 1)
     narrow.view.now_ms += 10
-    assert narrow.databases.clearing.expire_due(10) == 1
-    while narrow.databases.clearing.purge(10):
+    assert narrow.databases.expire_due(10) == 1
+    while narrow.databases.purge(10):
         pass
     narrow.propose()
     narrow.apply()
@@ -615,7 +614,7 @@ def test_background_expiry_notifies_watchers(world: World) -> None:
     watcher = Watcher()
     world.databases.watch(world[0], b"k", watcher)
     world.view.now_ms += 1
-    world.databases.clearing.expire_due(1)
+    world.databases.expire_due(1)
     assert watcher.times == 1
 
 
@@ -674,7 +673,7 @@ def test_scan_returns_every_key_that_is_not_deleted_once(seed: int) -> None:
             world.flush_memory()
         elif chance < 0.3:
             world.view.now_ms += 1
-            world.databases.clearing.expire_due(5)
+            world.databases.expire_due(5)
     else:
         pytest.fail("the iteration did not end")
     assert stay <= set(met)
@@ -723,12 +722,12 @@ def test_the_earliest_deadlines_expire_first_up_to_the_limit(world: World) -> No
     for number in range(10):
         world[number % 2].set_string(b"%d" % number, b"", START + 10 - number)
     world.view.now_ms += 7
-    assert world.databases.clearing.expire_due(3) == 3
+    assert world.databases.expire_due(3) == 3
     assert {key for database in world.databases.numbered for key in database_keys(world, database)} == {
         b"%d" % number for number in range(7)
     }
-    assert world.databases.clearing.expire_due(100) == 4
-    assert world.databases.clearing.expire_due(100) == 0
+    assert world.databases.expire_due(100) == 4
+    assert world.databases.expire_due(100) == 0
     assert world.databases.expired == 7
 
 
@@ -742,7 +741,7 @@ def test_flushed_keys_that_expire_before_the_purge_do_not_change_the_counts(worl
     world.databases.flush([0])
     world[0].set_string(b"old", b"new")
     world.view.now_ms += 2
-    assert world.databases.clearing.expire_due(10) == 1
+    assert world.databases.expire_due(10) == 1
     assert world[0].sizes() == (1, 0)
     assert world.databases.expired == 0
     assert world[0].string(b"old") == b"new"
@@ -754,12 +753,12 @@ def test_the_purge_continues_and_starts_again_after_its_deletions_were_lost(worl
     world.databases.flush([0])
     world.propose()
     world.apply()
-    assert world.databases.clearing.purge(10) == 10
+    assert world.databases.purge(10) == 10
     world.propose()
-    assert world.databases.clearing.purge(10) == 10
+    assert world.databases.purge(10) == 10
     world.lose()
     removed = 0
-    while step := world.databases.clearing.purge(10):
+    while step := world.databases.purge(10):
         removed += step
         world.propose()
         world.apply()
@@ -772,12 +771,12 @@ def test_the_purge_continues_and_starts_again_after_its_deletions_were_lost(worl
 def test_background_expiry_finds_earlier_deadlines_after_the_clock_was_set_back(world: World) -> None:
     world[0].set_string(b"late", b"", START + 50)
     world.view.now_ms += 100
-    assert world.databases.clearing.expire_due(10) == 1
+    assert world.databases.expire_due(10) == 1
     world.view.now_ms -= 90  # the wall clock was set back
     world[0].set_string(b"early", b"", START + 20)
     world.view.now_ms += 20
-    assert world.databases.clearing.expire_due(10) == 1
-    assert world.databases.clearing.expire_due(10) == 0
+    assert world.databases.expire_due(10) == 1
+    assert world.databases.expire_due(10) == 0
     world.lose()
     assert world.databases.clearing.due_from == EXPIRY
 
@@ -786,38 +785,38 @@ def test_background_expiry_scans_nothing_before_the_next_deadline(world: World) 
     databases, view = world.databases, world.view
     view.now_ms = 1000
     database = databases.numbered[0]
-    assert databases.clearing.expire_due(10) == 0
+    assert databases.expire_due(10) == 0
     assert databases.clearing.due_from > expiry_key(1 << 62, b"")
     database.set_string(b"later", b"", 3000)
     database.set_string(b"soon", b"", 2000)
-    assert databases.clearing.expire_due(10) == 0
+    assert databases.expire_due(10) == 0
     assert databases.clearing.due_from == expiry_key(2000, database.physical(b"soon"))
     view.now_ms = 2000
-    assert databases.clearing.expire_due(10) == 1
+    assert databases.expire_due(10) == 1
     assert databases.clearing.due_from == expiry_key(3000, database.physical(b"later"))
     database.set_string(b"at once", b"", 2500)
     view.now_ms = 5000
-    assert databases.clearing.expire_due(1) == 1
-    assert databases.clearing.expire_due(10) == 1
+    assert databases.expire_due(1) == 1
+    assert databases.expire_due(10) == 1
     assert database.sizes() == (0, 0)
 
 
 def test_the_purge_scans_again_after_new_deletions(world: World) -> None:
     databases = world.databases
-    assert databases.clearing.purge(10) == 0
-    databases.drop(b"12345678")
-    assert databases.clearing.purge(10) > 0
-    assert databases.clearing.purge(10) == 0
+    assert databases.purge(10) == 0
+    databases.clearing.drop(b"12345678")
+    assert databases.purge(10) > 0
+    assert databases.purge(10) == 0
     world[0].set_string(b"key", b"")
     databases.flush([0])
-    assert databases.clearing.purge(10) > 0
-    while databases.clearing.purge(10):
+    assert databases.purge(10) > 0
+    while databases.purge(10):
         pass
     world.propose()
     world.apply()
     world.view.put(META + b"redis-drop12345678", b"")  # written by another leader
     databases.load()
-    assert databases.clearing.purge(10) > 0
+    assert databases.purge(10) > 0
 
 
 def test_a_step_of_expiry_or_of_a_purge_reads_few_large_values(world: World) -> None:
@@ -830,7 +829,8 @@ def test_a_step_of_expiry_or_of_a_purge_reads_few_large_values(world: World) -> 
         world[0].store(b"%d" % number, RecordType.HASH, large, START + 1)
     world.view.now_ms += 1
     assert field_expiry.expire_due(world.databases, 1, 1) == 0
-    assert [(clearing.expire_due(1000), clearing.overdue) for _ in range(3)] == [(2, True), (2, True), (1, False)]
+    assert [(world.databases.expire_due(1000), clearing.overdue) for _ in range(2)] == [(2, True), (2, True)]
+    assert (world.databases.expire_due(1000), clearing.overdue) == (1, False)
     clearing.drop(incarnation)
     assert [clearing.purge(1000) for _ in range(4)] == [3, 3, 2, 0]
     world.databases.flush([1])

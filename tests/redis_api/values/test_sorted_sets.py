@@ -70,7 +70,7 @@ def test_removing_the_last_member_deletes_the_key_and_its_elements(redis: Direct
     add(redis, "z", 200)
     redis.run("ZREM", "z", *members(redis, "z"))
     assert redis.run("EXISTS", "z") == 0
-    while redis.databases.clearing.purge(50):
+    while redis.databases.purge(50):
         pass
     assert elements(redis) == 0
 
@@ -84,7 +84,7 @@ def test_every_way_to_delete_the_key_deletes_its_elements(redis: DirectClient, c
         redis.databases.flush([0])
     else:
         redis.run(*command.split())
-    while redis.databases.clearing.purge(1000):
+    while redis.databases.purge(1000):
         pass
     assert elements(redis) == 0
 
