@@ -13,8 +13,8 @@ from typing import Final
 _VALUES: Final = {
     "counted_tree": "tree.counted_tree",
     "databases": "database",
-    "expiring_hashes": "hash.expiring_hashes",
-    "hashes": "hash.hashes",
+    "expiring_hashes": "hash.deadlines hash.hashes",
+    "hashes": "hash.plain hash.hashes",
     "list_chunks": "list.chunks",
     "list_directory": "list.directory",
     "list_ends": "list.ends",

@@ -18,8 +18,8 @@ from elastickv.redis_api.commands.keys import conditions_hold, expiry_conditions
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import events
-from elastickv.redis_api.values.hash import expiring_hashes, hashes
-from elastickv.redis_api.values.hash.expiring_hashes import ExpiringHash
+from elastickv.redis_api.values.hash import hashes
+from elastickv.redis_api.values.hash.hashes import ExpiringHash
 
 command = partial(COMMANDS.command, group="hash")
 
@@ -62,7 +62,7 @@ def _deadline(call: Call, text: bytes, unit: int, relative: bool) -> int:
     deadline = time * unit + (call.view.now_ms if relative else 0)
     if time < 0 or deadline > INT64_MAX:
         raise RedisError(b"ERR invalid expire time in '%b' command" % call.argv[0].lower())
-    expiring_hashes.check_format(call.view)
+    hashes.check_format(call.view)
     return max(deadline, 1)
 
 
@@ -240,7 +240,7 @@ def hsetex(call: Call) -> Reply:
         _set_and_expire(call, found, fields)
         return 1
     if found is None and deadline:
-        found = expiring_hashes.new(db, key)
+        found = hashes.new(db, key)
     if isinstance(found, ExpiringHash):
         for name, value in call.view.paced(zip(fields, pairs[1::2], strict=True)):
             found.set(name, value, found.deadline(name) or 0 if b"KEEPTTL" in given else deadline)

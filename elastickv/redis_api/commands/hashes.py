@@ -15,8 +15,7 @@ from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.hash import hashes
-from elastickv.redis_api.values.hash.expiring_hashes import ExpiringHash
-from elastickv.redis_api.values.hash.hashes import Hash
+from elastickv.redis_api.values.hash.hashes import ExpiringHash, Hash
 
 command = partial(COMMANDS.command, group="hash")
 

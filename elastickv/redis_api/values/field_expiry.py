@@ -10,7 +10,7 @@ from typing import Final
 from elastickv.kv.keyspace import FIELD_EXPIRY, u64
 from elastickv.redis_api.values.clearing import due_entries
 from elastickv.redis_api.values.database import Database, Databases
-from elastickv.redis_api.values.hash import expiring_hashes
+from elastickv.redis_api.values.hash.hashes import ExpiringHash
 from elastickv.redis_api.values.records import FIELD_DEADLINES, PREFIX_LENGTH, has_expired, key_of, parse
 
 _INDEX_PREFIX: Final = len(FIELD_EXPIRY) + 8
@@ -23,7 +23,7 @@ def expired_since(db: Database, key: bytes, time_ms: int) -> bool:
     raw = db.view.get(physical)
     if raw is None or not raw[0] & FIELD_DEADLINES:
         return False
-    found = expiring_hashes.opened(db, key, parse(physical, raw))
+    found = ExpiringHash(db, key, parse(physical, raw))
     return found.due(db.view.now_ms) > found.due(time_ms)
 
 
@@ -59,7 +59,7 @@ def _expire(db: Database, physical: bytes, limit: int) -> int:
         if has_expired(raw, db.view.now_ms):
             db.delete(key)
             return 1
-        found = expiring_hashes.opened(db, key, parse(physical, raw))
+        found = ExpiringHash(db, key, parse(physical, raw))
         found.remove_expired(limit)
         found.save()
     return found.removed + len(raw) // _BYTES_PER_REMOVAL

@@ -6,7 +6,8 @@
 from __future__ import annotations
 
 import random
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from functools import partial
 from itertools import islice
 from typing import Final
 
@@ -107,9 +108,14 @@ def draw_distinct(view: View, prefix: bytes, count: int, wanted: int, rng: rando
     """`wanted` different random members; `wanted` must be less than `count`."""
     if reads_all(count, wanted):
         return paced_draws.sample(view, list(items(view, prefix)), wanted, rng)
+    return distinct(partial(draw, view, prefix, count, rng), wanted)
+
+
+def distinct(draw_one: Callable[[], Pair], wanted: int) -> list[Pair]:
+    """Draw until there are `wanted` different members."""
     chosen: dict[bytes, bytes] = {}
     while len(chosen) < wanted:
-        member, value = draw(view, prefix, count, rng)
+        member, value = draw_one()
         chosen[member] = value
     return list(chosen.items())
 

@@ -22,7 +22,7 @@ from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.codecs.crc64 import crc64
 from elastickv.redis_api.values.database import FIRST_FREE_GENERATION, Database, Databases
 from elastickv.redis_api.values.hash import hashes, rdb_hashes
-from elastickv.redis_api.values.hash.expiring_hashes import ExpiringHash
+from elastickv.redis_api.values.hash.hashes import ExpiringHash
 from elastickv.redis_api.values.key_scans import records
 from elastickv.redis_api.values.list.lists import List
 from elastickv.redis_api.values.records import Record, RecordType, summary_of

@@ -46,7 +46,7 @@ LONG_KEY_FLAG: Final = 0x40
 EDITED: Final = 0x20
 """The string was changed in place (APPEND, SETRANGE): as in Redis, its encoding is "raw", however short it is."""
 FIELD_DEADLINES: Final = 0x10
-"""The key is a hash, and some of its fields have deadlines (`expiring_hashes`)."""
+"""The key is a hash, and some of its fields have deadlines (`hash.deadlines`)."""
 SUMMARY: Final = Struct(">QQQ")
 """The number of fields with a deadline, the first of these deadlines, and the time at which no field is left."""
 NEVER: Final = (1 << 64) - 1

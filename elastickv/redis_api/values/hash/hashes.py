@@ -1,182 +1,219 @@
-"""Hashes. A small hash is one record; a large hash has one record for each field.
+"""Finds and creates hashes. When the last field is deleted, the key is deleted, too.
 
-`find` and `read` return an existing hash, as one of several classes with the same methods. `create` stores a new one.
-When the last field is deleted, the key is deleted, too. Hashes whose fields have deadlines are in `expiring_hashes`.
+The fields are in `plain`. Their `deadlines` are a layer above these, which only hashes that have some pay for. A field
+is absent from its deadline on, and is removed later in the background (docs/decisions/0100).
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Any
+from operator import itemgetter
+from typing import Any, Final
 
-from elastickv.redis_api.values import members
+from elastickv.kv.view import View
+from elastickv.redis_api.codecs.errors import RedisError
+from elastickv.redis_api.values import events, members, paced_draws
 from elastickv.redis_api.values.collections import (
     ENCODINGS,
     HASHTABLE,
     INLINE,
-    LISTPACK,
     LONGEST_ITEM,
-    EncodingLimits,
     encoding_of,
-    member_key,
-    member_value,
-    pack,
-    packed_item,
-    unpack,
 )
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.hash import expiring_hashes
-from elastickv.redis_api.values.hash.expiring_hashes import ExpiringHash, InlineExpiring, SplitExpiring
+from elastickv.redis_api.values.hash import plain
+from elastickv.redis_api.values.hash.deadlines import InlineDeadlines, SplitDeadlines, decode_inline
+from elastickv.redis_api.values.hash.plain import NO_RECORD, InlineHash, PlainHash, SplitHash
 from elastickv.redis_api.values.kinds import KINDS, Kind
 from elastickv.redis_api.values.members import Pair
-from elastickv.redis_api.values.records import FIELD_DEADLINES, Record, RecordType, key_of
-from elastickv.redis_api.values.split_members import SplitMembers, split
+from elastickv.redis_api.values.records import FIELD_DEADLINES, Record, RecordType, key_of, summary_of
+from elastickv.redis_api.values.split_members import split
 from elastickv.thresholds import THRESHOLDS
 
-Fields = dict[bytes, bytes]
-"""The fields of a small hash, in their order. Once they are in the cache they must not be changed, because replies that
-have not been sent share them."""
+_FORMAT_VERSION: Final = 2
+_NEEDS_FORMAT: Final = RedisError(
+    b"ERR hash fields can expire only when the upgrade of the cluster is complete: run `elastickv finalize`"
+)
 
 
-class InlineHash:
-    """A hash whose record contains all fields."""
+def check_format(view: View) -> None:
+    """Call this before a command that gives a field a deadline writes anything."""
+    if view.format_version < _FORMAT_VERSION:
+        raise _NEEDS_FORMAT
 
-    __slots__ = ("_db", "_record", "fields")
 
-    def __init__(self, db: Database, record: Record) -> None:
+class ExpiringHash:
+    """A plain hash seen through its deadlines. It has the methods of `PlainHash`, and those for deadlines.
+
+    A deadline of 0 means none; others must be in the future. After a change, call `save`, and do not use the object any
+    more. With NO_RECORD, the hash is new, and `save` stores it whatever the key held before.
+    """
+
+    def __init__(self, db: Database, key: bytes, record: Record) -> None:
         self._db = db
-        self._record = record
-        self.fields = db.databases.decoded.get(record, _decode)
+        self._view = db.view
+        self._key = key
+        self._deadlines = _deadlines_in(db, record)
+        self._plain: PlainHash = self._deadlines.plain
+        """The stored fields, whether they have expired or not."""
+        self.key_deadline = record.deadline
+        self._encoding = encoding_of(record)
+        self._has_expired_fields = record.field_deadlines and summary_of(record.raw)[1] <= db.view.now_ms
+        self.removed = 0
+        """The number of expired fields that were removed or overwritten."""
+
+    # reading
+
+    def _passed(self, deadline: int) -> bool:
+        if not deadline or deadline > self._view.now_ms:
+            return False
+        self._view.confirm_expiry()
+        return True
+
+    def _is_expired(self, field: bytes) -> bool:
+        return self._has_expired_fields and self._passed(self._deadlines.of(field))
 
     def __len__(self) -> int:
-        return len(self.fields)
+        if not self._has_expired_fields:
+            return len(self._plain)
+        self._view.confirm_expiry()
+        return len(self._plain) - self.due(self._view.now_ms)
 
     def get(self, field: bytes) -> bytes | None:
-        return self.fields.get(field)
+        return None if self._is_expired(field) else self._plain.get(field)
+
+    def deadline(self, field: bytes) -> int | None:
+        """The deadline of a field, or 0. None when there is no such field."""
+        deadline = self._deadlines.of(field)
+        if deadline:
+            return None if self._passed(deadline) else deadline
+        return None if self._plain.get(field) is None else 0
+
+    def due(self, time_ms: int) -> int:
+        """The number of fields whose deadline is not after this time."""
+        return self._deadlines.due(time_ms)
+
+    def timed_items(self) -> Iterator[tuple[bytes, bytes, int]]:
+        """Each field with its value and its deadline."""
+        for field, value in self._plain.items():
+            deadline = self._deadlines.of(field)
+            if not self._passed(deadline):
+                yield field, value, deadline
 
     def items(self) -> Iterable[Pair]:
-        return self.fields.items()
+        return map(itemgetter(0, 1), self.timed_items()) if self._has_expired_fields else self._plain.items()
 
     def all(self) -> dict[bytes, bytes]:
-        return self.fields
-
-    def update(self, pairs: Sequence[bytes]) -> int:
-        """Set fields; `pairs` is field, value, field, …. Returns the number of new fields."""
-        db, record = self._db, self._record
-        databases = db.databases
-        limits = databases.limits
-        longest = _longest(pairs)
-        small = longest <= THRESHOLDS.inline_bytes and longest <= LONGEST_ITEM
-        body = record.raw[record.start + 2 :] if small and len(pairs) <= THRESHOLDS.few_hash_words else None
-        fields = self.fields.copy()
-        for at in range(0, len(pairs), 2):
-            field, value = pairs[at], pairs[at + 1]
-            if body is not None:
-                old = fields.get(field)
-                new = _pair(field, value)
-                body = body + new if old is None else _replaced(body, _pair(field, old), new)
-            fields[field] = value
-        added = len(fields) - len(self.fields)
-        encoding = encoding_of(record)
-        if encoding == LISTPACK and (len(fields) > limits.hash_entries or longest > limits.hash_value):
-            encoding = HASHTABLE
-        payload = _payload(encoding, fields, body) if small else b""
-        if payload and len(payload) <= THRESHOLDS.inline_bytes:
-            databases.decoded.put(record.physical, db.replace(record, payload), fields)
-        else:
-            db.rewrite(record, split(db, fields.items(), encoding))
-        return added
-
-    def delete(self, names: Sequence[bytes]) -> int:
-        """Delete fields. Returns how many existed."""
-        db, record = self._db, self._record
-        body = record.raw[record.start + 2 :] if 2 * len(names) <= THRESHOLDS.few_hash_words else None
-        fields = self.fields.copy()
-        for name in names:
-            old = fields.pop(name, None)
-            if old is not None and body is not None:
-                body = _replaced(body, _pair(name, old), b"")
-        deleted = len(self.fields) - len(fields)
-        if not deleted:
-            return 0
-        if fields:
-            raw = db.replace(record, _payload(encoding_of(record), fields, body))
-            db.databases.decoded.put(record.physical, raw, fields)
-        else:
-            db.remove(record)
-        return deleted
+        return dict(self.items()) if self._has_expired_fields else self._plain.all()
 
     def scan_step(self, cursor: int, count: int) -> tuple[int, list[Pair]]:
-        """One step of HSCAN, which returns all fields, as Redis does for small hashes."""
-        return 0, list(self.fields.items())
+        following, pairs = self._plain.scan_step(cursor, count)
+        return following, [pair for pair in pairs if not self._is_expired(pair[0])]
+
+    def _draws_one_by_one(self, wanted: int) -> bool:
+        """Whether that is cheaper than to read all fields. A draw must be repeated when it finds an expired field."""
+        if isinstance(self._plain, InlineHash):
+            return False
+        stored, left = len(self._plain), len(self)
+        return 2 * wanted <= left and wanted * stored // left * THRESHOLDS.expiring_draw_cost < stored
+
+    def _draw(self) -> Pair:
+        while True:
+            pair = self._plain.draw()
+            if not self._is_expired(pair[0]):
+                return pair
 
     def draw(self) -> Pair:
-        return self._db.databases.rng.choice(list(self.fields.items()))
+        return self.draw_many(1)[0]
 
     def draw_distinct(self, wanted: int) -> list[Pair]:
-        pairs = list(self.fields.items())
-        if wanted >= len(pairs):
-            return pairs
-        # As in Redis, the result has the order of the hash.
-        positions = sorted(self._db.databases.rng.sample(range(len(pairs)), wanted))
-        return [pairs[position] for position in positions]
+        if self._draws_one_by_one(wanted):
+            return members.distinct(self._draw, wanted)
+        pairs = list(self.items())
+        return pairs if wanted >= len(pairs) else paced_draws.sample(self._view, pairs, wanted, self._db.databases.rng)
 
     def draw_many(self, wanted: int) -> list[Pair]:
-        return self._db.databases.rng.choices(list(self.fields.items()), k=wanted)
+        if self._draws_one_by_one(wanted):
+            return [self._draw() for _ in range(wanted)]
+        return paced_draws.choices(self._view, list(self.items()), wanted, self._db.databases.rng)
 
+    # changing
 
-class SplitHash(SplitMembers):
-    """A hash with one record for each field."""
+    def set(self, field: bytes, value: bytes, deadline: int) -> bool:
+        """Set a field and its deadline. Returns whether the field is new."""
+        old = self._deadlines.of(field)
+        is_stored = old != 0 or self._plain.get(field) is not None
+        expired = self._passed(old)
+        self.removed += expired
+        self._plain.put(field, value, 0 if is_stored else 1)
+        self.set_deadline(field, old, deadline)
+        return expired or not is_stored
 
-    __slots__ = ()
+    def set_deadline(self, field: bytes, old: int, new: int) -> None:
+        """Change the deadline of an existing field from `old` to `new`."""
+        if old != new:
+            self._encoding = HASHTABLE  # as in Valkey
+            self._deadlines.move(field, old, new)
 
-    def get(self, field: bytes) -> bytes | None:
-        return members.get(self._db.view, self._prefix, field)
-
-    def items(self) -> Iterator[Pair]:
-        self._db.view.will_read(self._count)
-        return members.items(self._db.view, self._prefix)
-
-    def all(self) -> dict[bytes, bytes]:
-        return dict(self.items())
+    def drop(self, field: bytes) -> bool:
+        """Delete a field. Returns whether it existed."""
+        deadline = self.deadline(field)
+        if deadline is None:
+            return False
+        self.set_deadline(field, deadline, 0)
+        self._plain.put(field, None, -1)
+        return True
 
     def update(self, pairs: Sequence[bytes]) -> int:
-        view, prefix = self._db.view, self._prefix
+        """Set fields without a deadline, and save the hash. Returns the number of new fields."""
         added = 0
-        rest = iter(pairs)
-        for field, value in zip(rest, rest, strict=True):
-            physical = member_key(view, prefix, field)
-            if view.get(physical) is None:
-                added += 1
-            view.put(physical, member_value(field, value))
-        encoding = self.encoding
-        if encoding == LISTPACK:
-            encoding = _encoding(self._db.databases.limits, pairs, self._count + added)
-        self._save(self._count + added, encoding)
+        for at in range(0, len(pairs), 2):
+            added += self.set(pairs[at], pairs[at + 1], 0)
+        self.save()
         return added
 
     def delete(self, names: Sequence[bytes]) -> int:
-        deleted = sum(members.delete(self._db.view, self._prefix, name) for name in names)
+        """Delete fields, and save the hash. Returns how many existed."""
+        deleted = sum([self.drop(name) for name in names])
         if deleted:
-            self._save(self._count - deleted, self.encoding)
+            self.save()
         return deleted
 
-    def scan_step(self, cursor: int, count: int) -> tuple[int, list[Pair]]:
-        return members.scan_step(self._db.view, self._prefix, cursor, count)
+    def remove_expired(self, limit: int) -> None:
+        """Remove about `limit` expired fields at most."""
+        before = len(self._plain)
+        self._deadlines.remove_expired(limit)
+        self.removed += before - len(self._plain)
 
-    def draw(self) -> Pair:
-        return members.draw(self._db.view, self._prefix, self._count, self._db.databases.rng)
+    def save(self) -> bool:
+        """Store the hash. Returns False if it has no fields any more, and the key was deleted instead."""
+        db = self._db
+        remains = len(self) > 0
+        if remains:
+            payload, has_deadlines = self._deadlines.payload(self._encoding)
+            db.store(
+                self._key, RecordType.HASH, payload, self.key_deadline, flags=FIELD_DEADLINES if has_deadlines else 0
+            )
+        else:
+            self.removed += len(self._plain)
+            db.delete(self._key)
+        if self.removed:
+            db.databases.expired_fields += self.removed
+            db.notify(events.HASH, b"hexpired", self._key)
+        return remains
 
-    def draw_distinct(self, wanted: int) -> list[Pair]:
-        if wanted >= self._count:
-            return list(self.items())
-        return members.draw_distinct(self._db.view, self._prefix, self._count, wanted, self._db.databases.rng)
 
-    def draw_many(self, wanted: int) -> list[Pair]:
-        return members.draw_many(self._db.view, self._prefix, self._count, wanted, self._db.databases.rng)
+def _deadlines_in(db: Database, record: Record) -> InlineDeadlines | SplitDeadlines:
+    if record.raw[record.start] != INLINE:
+        return SplitDeadlines(db, record)
+    if record.field_deadlines:
+        fields, by_field = db.databases.decoded.get(record, decode_inline)
+    else:
+        fields, by_field = {} if record is NO_RECORD else db.databases.decoded.get(record, plain.decode), {}
+    return InlineDeadlines(db, InlineHash(db, record, fields), by_field)
 
 
-Hash = InlineHash | SplitHash | ExpiringHash
+Hash = PlainHash | ExpiringHash
 
 
 def find(db: Database, key: bytes, *, reads: bool = False) -> Hash | None:
@@ -193,72 +230,35 @@ def read(db: Database, key: bytes) -> Hash | None:
 def opened(db: Database, record: Record) -> Hash:
     raw = record.raw
     if raw[0] & FIELD_DEADLINES:
-        return expiring_hashes.opened(db, key_of(record.physical, raw), record)
-    return InlineHash(db, record) if raw[record.start] == INLINE else SplitHash(db, record)
+        return ExpiringHash(db, key_of(record.physical, raw), record)
+    if raw[record.start] == INLINE:
+        return InlineHash(db, record, db.databases.decoded.get(record, plain.decode))
+    return SplitHash(db, record)
 
 
 def with_deadlines(db: Database, key: bytes, *, reads: bool = False) -> ExpiringHash | None:
     """`find` for commands that read or set deadlines, whether the hash has some or not."""
     record = db.read_typed(key, RecordType.HASH) if reads else db.typed(key, RecordType.HASH)
-    if record is None:
-        return None
-    if record.field_deadlines:
-        return expiring_hashes.opened(db, key, record)
-    if record.raw[record.start] == INLINE:
-        return InlineExpiring(db, key, record, InlineHash(db, record).fields, {})
-    return SplitExpiring(db, key, record)
+    return None if record is None else ExpiringHash(db, key, record)
+
+
+def new(db: Database, key: bytes) -> ExpiringHash:
+    return ExpiringHash(db, key, NO_RECORD)
 
 
 def create(db: Database, key: bytes, pairs: Sequence[bytes], deadline: int = 0) -> int:
     """Store a new hash, whatever the key held before; `pairs` is field, value, field, …. Returns the field count."""
-    fields = _fields(pairs)
+    fields = plain.fields_of(pairs)
     limits = db.databases.limits
-    encoding = _encoding(limits, pairs, len(fields))
+    encoding = plain.encoding_after(limits, pairs, len(fields))
     if sum(len(word) for word in pairs) <= min(THRESHOLDS.inline_bytes, LONGEST_ITEM):
-        payload = _payload(encoding, fields, None)
+        payload = plain.inline_payload(encoding, fields, None)
         if len(payload) <= THRESHOLDS.inline_bytes:
             physical, raw = db.store(key, RecordType.HASH, payload, deadline)
             db.databases.decoded.put(physical, raw, fields)
             return len(fields)
     db.store(key, RecordType.HASH, split(db, fields.items(), encoding), deadline)
     return len(fields)
-
-
-def _fields(words: Sequence[bytes]) -> Fields:
-    return {words[at]: words[at + 1] for at in range(0, len(words), 2)}
-
-
-def _decode(payload: bytes) -> Fields:
-    return _fields(unpack(payload))
-
-
-def _pair(field: bytes, value: bytes) -> bytes:
-    return packed_item(field) + packed_item(value)
-
-
-def _replaced(body: bytes, old: bytes, new: bytes) -> bytes | None:
-    """Replace a pair in the packed fields. None when its bytes also occur in another place, for example in a value."""
-    at = body.find(old)
-    return body[:at] + new + body[at + len(old) :] if body.find(old, at + 1) < 0 else None
-
-
-def _payload(encoding: int, fields: Fields, body: bytes | None) -> bytes:
-    """`body` has the packed fields, if they are known."""
-    return pack(encoding, [_pair(field, value) for field, value in fields.items()] if body is None else [body])
-
-
-def _longest(words: Sequence[bytes]) -> int:
-    longest = 0
-    for word in words:
-        longest = max(longest, len(word))
-    return longest
-
-
-def _encoding(limits: EncodingLimits, words: Sequence[bytes], count: int) -> int:
-    """The encoding in Redis after adding these fields and values to a listpack."""
-    if count > limits.hash_entries or _longest(words) > limits.hash_value:
-        return HASHTABLE
-    return LISTPACK
 
 
 def _load(db: Database, record: Record) -> list[Any]:
@@ -275,13 +275,13 @@ def _save(db: Database, key: bytes, items: Sequence[Any], deadline: int) -> None
     elif len(items[0]) == 2:
         create(db, key, [word for pair in items for word in pair], deadline)
     else:
-        expiring_hashes.check_format(db.view)
-        new = expiring_hashes.new(db, key)
-        new.key_deadline = deadline
+        check_format(db.view)
+        made = new(db, key)
+        made.key_deadline = deadline
         for field, value, expires in db.view.paced(items):
             if not expires or expires > db.view.now_ms:
-                new.set(field, value, expires)
-        new.save()
+                made.set(field, value, expires)
+        made.save()
 
 
 KINDS[RecordType.HASH] = Kind(
