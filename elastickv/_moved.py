@@ -21,7 +21,7 @@ _VALUES: Final = {
     "list_reading": "list.lists",
     "lists": "list.lists",
     "lookups": "database",
-    "rdb_hashes": "hash.rdb_hashes",
+    "rdb_hashes": "hash.kind",
     "rdb_streams": "stream.rdb_streams",
     "score_keys": "zset.score_keys",
     "sets": "set.sets",

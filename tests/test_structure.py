@@ -4,6 +4,8 @@ import re
 import tomllib
 from pathlib import Path
 
+from elastickv.redis_api.values.records import RecordType
+
 PROJECT = Path(__file__).resolve().parents[1]
 
 
@@ -12,3 +14,15 @@ def test_the_picture_of_the_packages_is_the_contract():
     picture = (PROJECT / "docs/architecture.md").read_text().split("```\n")[1]
     drawn = [re.split(r" {3,}", line)[0].split() for line in picture.splitlines() if not line.startswith(" ")]
     assert drawn == [re.findall(r"\w+", layer) for layer in contracts[0]["layers"]]
+
+
+def test_only_its_package_and_commands_know_a_data_type():
+    """Everything else asks its `Kind`. Strings are the exception, because `Database` and `import` write them whole."""
+    general = re.compile(r"(?!.*/(commands/|migration/translation))|.*/(keys|key_objects|diagnostics)\.py")
+    found = []
+    for path in (PROJECT / "elastickv").rglob("*.py"):
+        others = "|".join(one.name for one in RecordType if one.name.lower() not in ("string", path.parent.name))
+        if general.match(path.relative_to(PROJECT).as_posix()):
+            names = re.findall(rf"\b(?:RecordType\.(?:{others})|values\.(?:{others.lower()}))\b", path.read_text())
+            found += [f"{path}: {name}" for name in names]
+    assert found == []

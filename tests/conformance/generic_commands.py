@@ -140,7 +140,7 @@ def _dumped(_: Words, reply: object) -> object:
     if type is RecordType.HASH:
         # Relative deadlines of fields differ for the same reason.
         return type, sorted((field, text, any(deadline)) for field, text, *deadline in value)
-    return type, sorted(value) if type is RecordType.SET else value
+    return type, sorted(value) if type in (RecordType.SET, RecordType.ZSET) else value
 
 
 def _excused(argv: Words, ours: bytes, theirs: bytes) -> bool:

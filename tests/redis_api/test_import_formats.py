@@ -16,10 +16,11 @@ import redis
 
 from elastickv.redis_api.codecs import listpack, lzf, rdb
 from elastickv.tools.import_ import import_
-from elastickv.tools.migration import backlog, pieces, rdb_file
+from elastickv.tools.migration import backlog, rdb_file
 from elastickv.tools.migration.comparison import difference
 from elastickv.tools.migration.databases import ask, read
 from elastickv.tools.migration.errors import TransferError
+from elastickv.tools.migration.pieces import Pieces
 from elastickv.tools.migration.rdb_file import Key, LargeKey, RdbReader, RdbWriter
 from elastickv.tools.migration.writing import KeyWriter
 from tests.bench.fuzz_rdb import fuzz
@@ -81,7 +82,7 @@ async def test_the_file_of_each_server_is_imported(
     assert len(keys) == 14
     if in_pieces:
         monkeypatch.setattr(rdb_file, "LARGE_BYTES", 0)
-        monkeypatch.setattr(pieces, "PENDING_AT_ONCE", 0)
+        monkeypatch.setattr("elastickv.redis_api.values.stream.kind.PENDING_AT_ONCE", 0)
     assert await run(node, saved[server]) == 0
     for key in keys:
         assert difference(key, *await with_client(node, read, key.database, [key.name])) == "", key.name
@@ -261,7 +262,7 @@ def test_a_large_list_is_read_in_bounded_memory(tmp_path: Path) -> None:
     def work() -> None:
         with file.open("rb") as source:
             keys = (key for key in RdbReader(source).items() if isinstance(key, LargeKey))
-            assert sum(len(command) - 2 for key in keys for command in pieces.Pieces(key, 1 << 20)) == 400
+            assert sum(len(command) - 2 for key in keys for command in Pieces(key, 1 << 20)) == 400
 
     assert peak_of(work) < 4_000_000
 

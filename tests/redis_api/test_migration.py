@@ -14,7 +14,8 @@ import redis.asyncio
 
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.commands import info
-from elastickv.redis_api.values.hash import rdb_hashes
+from elastickv.redis_api.values import rdb_values
+from elastickv.redis_api.values.records import RecordType
 from elastickv.tools.export import export_
 from elastickv.tools.import_ import import_
 from elastickv.tools.migration import databases, progress, to_file, writing
@@ -120,7 +121,7 @@ def test_only_the_time_of_a_command_is_postponed(sent: str, forwarded: str) -> N
 
 async def test_fields_that_the_source_renews_are_not_lost(node: RedisNode) -> None:
     fields = [(b"%d" % number, b"v", PAST) for number in range(2600)]
-    payload = rdb.framed(22, rdb_hashes.write([*fields, (b"lasting", b"v", 0)], lambda: None), rdb.VALKEY_VERSION)
+    payload = rdb_values.dump(RecordType.HASH, b"hashtable", [*fields, (b"lasting", b"v", 0)])
     changes = [f"HPEXPIREAT copied {FUTURE} FIELDS 1 7 GT", f"HSETEX new FIELDS 1 a 1 PXAT {PAST}", "HINCRBY new a 1"]
     changes += [f"HPEXPIREAT new {FUTURE} FIELDS 1 a", "HSETEX copied PXAT 1 PXAT 2 PXAT 3 FIELDS 1 8 v"]
     assert await follow(node, [Key(0, b"copied", payload, 0), string("plain")], changes) == ""

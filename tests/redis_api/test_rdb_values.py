@@ -94,9 +94,9 @@ ZIPLIST_ITEMS = [b"ab", b"x" * 300, b"later", b"0", b"12", b"-128", b"-32768", b
         (20, strings(listpack.encode([b"a", b"17"])), RecordType.SET, [b"a", b"17"]),
         (3, [length(4), *strings(b"a"), b"\x031.5", *strings(b"b"), b"\xfe", *strings(b"c"), b"\xff",
              *strings(b"d"), b"\x02-2"],
-         RecordType.ZSET, [(b"c", -float("inf")), (b"d", -2.0), (b"a", 1.5), (b"b", float("inf"))]),
+         RecordType.ZSET, [(b"a", 1.5), (b"b", float("inf")), (b"c", -float("inf")), (b"d", -2.0)]),
         (5, [length(2), *strings(b"b"), struct.pack("<d", 2.5), *strings(b"a"), struct.pack("<d", 2.5)],
-         RecordType.ZSET, [(b"a", 2.5), (b"b", 2.5)]),
+         RecordType.ZSET, [(b"b", 2.5), (b"a", 2.5)]),
         (12, strings(old_ziplist(b"\x01a", b"\xf3", b"\x01b", b"\x033.5")), RecordType.ZSET,
          [(b"a", 2.0), (b"b", 3.5)]),
         (17, strings(listpack.encode([b"a", b"2", b"b", b"3.5"])), RecordType.ZSET, [(b"a", 2.0), (b"b", 3.5)]),
@@ -177,7 +177,7 @@ READ_ALL = {
 
 
 def in_order(type: RecordType, value: Any) -> Any:
-    return sorted(value) if type in (RecordType.SET, RecordType.HASH) else value
+    return value if type is RecordType.LIST else sorted(value)
 
 
 def test_both_directions_with_a_real_server(redis_reference: RedisReference) -> None:

@@ -3,7 +3,7 @@
     type:1  value  RDB version:2 (little endian)  CRC-64:8 (little endian, over everything before it)
 
 The two high bits of its first byte show whether a length has 6, 14, or 32 or 64 bits, or whether a string in a special
-form follows: an integer of 8, 16 or 32 bits, or LZF-compressed data. The formats of collections are in `rdb_values`.
+form follows: an integer of 8, 16 or 32 bits, or LZF-compressed data. Each data type has its formats in its `Kind`.
 
 We write version 10 (Redis 7.0), because a server refuses payloads of newer versions than its own. Versions up to 11
 are common to Redis and Valkey. Redis has continued with 12 and Valkey with 80, and they give the types from 22 on

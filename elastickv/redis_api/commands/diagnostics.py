@@ -6,7 +6,6 @@ import asyncio
 from functools import partial
 from typing import Final
 
-from elastickv.kv.keyspace import prefix_end
 from elastickv.process import allocator
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.arguments import string_to_float
@@ -18,25 +17,15 @@ from elastickv.redis_api.commands.info import counted, peak_bytes, resident_byte
 from elastickv.redis_api.execution.session import Call, Later
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
 from elastickv.redis_api.values import string_chunks
-from elastickv.redis_api.values.collections import elements, incarnation_of, read_split, size_between
+from elastickv.redis_api.values.collections import incarnation_of
+from elastickv.redis_api.values.kind import RECORD_OVERHEAD
 from elastickv.redis_api.values.kinds import KINDS
-from elastickv.redis_api.values.records import Record, RecordType, summary_of
-from elastickv.redis_api.values.stream.groups import all_groups
-from elastickv.redis_api.values.stream.streams import Stream
 
 command = partial(COMMANDS.command, group="server")
 
 _ADMIN: Final = Flag.ADMIN | Flag.NOSCRIPT | Flag.LOADING | Flag.STALE | Flag.LOCAL
 _MEMORY: Final = Flag.NONE | Flag.LOCAL
 
-_DEADLINE_BYTES: Final = 160
-"""The approximate size of the deadline of a field in a large hash."""
-_RECORD_OVERHEAD: Final = 96
-"""The approximate overhead of a memtable entry in bytes: two bytes objects and a dict entry."""
-_MEMBER_BYTES: Final = 18 + _RECORD_OVERHEAD
-"""The record of a member of a sorted set, without the member and its score."""
-_PENDING_BYTES: Final = 92 + 2 * _RECORD_OVERHEAD
-"""Both records of a pending entry of a stream."""
 _SAMPLES: Final = 5
 """The default of MEMORY USAGE, as in Redis."""
 
@@ -128,49 +117,8 @@ def memory_usage(call: Call) -> Reply:
     record = call.db.lookup(argv[2])
     if record is None:
         return None
-    return len(record.physical) + len(record.raw) + _RECORD_OVERHEAD + _elements_size(call, record, samples)
-
-
-def _elements_size(call: Call, record: Record, samples: int) -> int:
-    """The size of a split collection's elements in bytes, estimated from `samples` elements (0: from all)."""
-    incarnation = incarnation_of(record.raw)
-    if incarnation is None:
-        return 0
-    if record.chunked:
-        chunks = string_chunks.opened(call.view, record)
-        return chunks.stored + chunks.pages * _RECORD_OVERHEAD
-    prefix = elements(incarnation)
-    if record.field_deadlines:
-        # Expired fields need space until they are removed.
-        count, deadlines = read_split(record.payload)[1], summary_of(record.raw)[0] * _DEADLINE_BYTES
-    else:
-        count, deadlines = KINDS[record.type].count(call.db, record), 0
-    if not samples or record.type is RecordType.LIST:
-        # A list has few records, each with many elements.
-        return _whole_size(call, record, prefix, count) + deadlines
-    sampled, size = size_between(call.view, prefix, prefix_end(prefix), samples)
-    each = 2 if record.type is RecordType.ZSET else 1
-    return (size + sampled * _RECORD_OVERHEAD) * count * each // max(sampled, 1) + deadlines
-
-
-def _whole_size(call: Call, record: Record, prefix: bytes, count: int) -> int:
-    """The size of all records of `count` elements. Those whose size follows from others are not read."""
-
-    def size_of(start: bytes, end: bytes) -> int:
-        records, size = size_between(call.view, prefix + start, prefix + end if end else prefix_end(prefix))
-        return size + records * _RECORD_OVERHEAD
-
-    if record.type is RecordType.ZSET:
-        # Each member is in the tree, and in its own record "m".
-        return 2 * (size_of(b"", b"m") + size_of(b"n", b"")) + count * _MEMBER_BYTES
-    if record.type is RecordType.STREAM:
-        # The records "p" and "q" of pending entries are all alike.
-        stream = Stream(call.db, b"", record)
-        pending: int = sum(group.pending for group in all_groups(stream))
-        entries = stream.size_of_entries()
-        entries = size_of(b"e", b"f") if entries is None else entries + count * _RECORD_OVERHEAD
-        return size_of(b"", b"e") + entries + size_of(b"f", b"p") + size_of(b"r", b"") + pending * _PENDING_BYTES
-    return size_of(b"", b"")
+    elements = 0 if incarnation_of(record.raw) is None else KINDS[record.type].memory(call.db, record, samples)
+    return len(record.physical) + len(record.raw) + RECORD_OVERHEAD + elements
 
 
 @command("memory|stats", arity=2, flags=_MEMORY)

@@ -13,7 +13,6 @@ from typing import Final
 from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.codecs.arguments import integer as read_integer
-from elastickv.redis_api.codecs.arguments import string_to_integer
 from elastickv.redis_api.codecs.errors import BUSY_KEY, SYNTAX, RedisError
 from elastickv.redis_api.codecs.pieces import Pieces
 from elastickv.redis_api.codecs.rdb_foreign import Unsupported
@@ -24,21 +23,13 @@ from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
 from elastickv.redis_api.values import events, rdb_saving, rdb_values
 from elastickv.redis_api.values.accesses import Frequency, LastUse
-from elastickv.redis_api.values.collections import incarnation_of
 from elastickv.redis_api.values.kinds import KINDS
-from elastickv.redis_api.values.records import Record, RecordType
-from elastickv.redis_api.values.string.strings import length_of, number_in, part_of
 
 command = partial(COMMANDS.command, group="generic")
 
 _SECOND: Final = KeySpan(2, 2, 1)
-_ELEMENT_BYTES: Final = 64
-"""Dumping this many bytes of a string takes as long as dumping one element of a collection (`will_read`)."""
 _COMPACT_BYTES: Final = 32 << 10
 """DUMP encodes and compresses collections up to this size as Redis does, which is much slower."""
-_EMBEDDED: Final = 44
-"""The longest string with the encoding "embstr"."""
-_LONGEST_INTEGER: Final = 20
 
 _TOO_LARGE: Final = (
     b"ERR the value has more than the %d bytes that are allowed (--raftMaxEntryBytes); nothing was done. "
@@ -58,23 +49,10 @@ _SWITCH: Final = (
 container("object", group="generic")
 
 
-def _integer(call: Call, record: Record) -> int | None:
-    """The integer that Redis would store in place of the string."""
-    if record.type is not RecordType.STRING or record.edited or length_of(record) > _LONGEST_INTEGER:
-        return None
-    return string_to_integer(number_in(call.view, record))
-
-
 @command("object|encoding", arity=3, flags=Flag.READONLY, keys=_SECOND, key_access=("RO",))
 def object_encoding(call: Call) -> Reply:
     record = call.db.peek(call.argv[2])
-    if record is None:
-        return None
-    if record.type is not RecordType.STRING:
-        return KINDS[record.type].encoding(call.db, record)
-    if _integer(call, record) is not None:
-        return b"int"
-    return b"embstr" if length_of(record) <= _EMBEDDED and not record.edited else b"raw"
+    return None if record is None else KINDS[record.type].encoding(call.db, record)
 
 
 @command("object|refcount", arity=3, flags=Flag.READONLY, keys=_SECOND, key_access=("RO",))
@@ -107,21 +85,15 @@ def dump(call: Call) -> Reply:
     record = call.db.read(call.argv[1])
     if record is None:
         return None
-    if record.type is RecordType.STRING:
-        length = length_of(record)
-        call.view.will_read(length // _ELEMENT_BYTES)
-        if length <= rdb.COMPRESS_UP_TO:
-            return rdb.dump_string(part_of(call.view, record, 0, length))
-    if record.type is RecordType.STRING or record.field_deadlines or incarnation_of(record.raw) is not None:
-        if members := rdb_saving.few_members(call.db, record, _COMPACT_BYTES):
-            return rdb_values.dump(record.type, KINDS[record.type].encoding(call.db, record), members, call.view.pause)
-        pieces = rdb_saving.payload_pieces(call.db, record, call.state.rdb_dialect)
-        size = sum(map(len, pieces))
-        if record.field_deadlines or size > _COMPACT_BYTES:
-            if isinstance(call.view, SnapshotView):  # a job, whose reply is never copied as a whole
-                return Pieces(deque((b"$%d\r\n" % size, *pieces, b"\r\n")))
-            return b"".join(pieces)
     kind = KINDS[record.type]
+    if payload := kind.dump_if_small(call.db, record, _COMPACT_BYTES):
+        return payload
+    pieces = rdb_saving.payload_pieces(call.db, record, call.state.rdb_dialect)
+    size = sum(map(len, pieces))
+    if record.field_deadlines or size > _COMPACT_BYTES:
+        if isinstance(call.view, SnapshotView):  # a job, whose reply is never copied as a whole
+            return Pieces(deque((b"$%d\r\n" % size, *pieces, b"\r\n")))
+        return b"".join(pieces)
     return rdb_values.dump(record.type, kind.encoding(call.db, record), kind.load(call.db, record), call.view.pause)
 
 
@@ -141,7 +113,7 @@ def restore(call: Call) -> Reply:
     if ttl < 0:
         raise RedisError(b"ERR Invalid TTL value, must be >= 0")
     try:
-        type, value = rdb_values.restore(payload, call.view.pause, call.view.most_bytes, by_rank=False)
+        type, value = rdb_values.restore(payload, call.view.pause, call.view.most_bytes)
     except rdb.WrongFooter:
         raise RedisError(b"ERR DUMP payload version or checksum are wrong") from None
     except rdb.TooLarge:
@@ -157,10 +129,7 @@ def restore(call: Call) -> Reply:
             call.db.notify(events.GENERIC, b"del", name)
     else:
         with replacing(call.db, name):
-            if type is RecordType.STRING:
-                call.db.set_string(name, value, deadline)
-            else:
-                KINDS[type].save(call.db, name, value, deadline)
+            KINDS[type].save(call.db, name, value, deadline)
         accesses = call.databases.eviction.accesses
         if isinstance(accesses, LastUse) and idle is not None:
             accesses.set_idle(call.db.physical(name), idle)

@@ -14,7 +14,6 @@ from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.list import kind  # noqa: F401  # fills KINDS
 from elastickv.redis_api.values.list.ends import OpenEnds, open_ends
 from elastickv.redis_api.values.list.lists import List, open_list, read_list
 from elastickv.redis_api.values.records import RecordType

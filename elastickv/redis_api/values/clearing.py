@@ -26,11 +26,7 @@ from elastickv.kv.keyspace import (
 )
 from elastickv.kv.view import View
 from elastickv.redis_api.values.collections import elements, incarnations_of
-from elastickv.redis_api.values.records import (
-    FIELD_DEADLINES,
-    HAS_DEADLINE,
-    summary_of,
-)
+from elastickv.redis_api.values.records import FIELD_DEADLINES, HAS_DEADLINE, summary_of
 from elastickv.thresholds import THRESHOLDS
 
 INDEXED_AT: Final = len(EXPIRY) + 8

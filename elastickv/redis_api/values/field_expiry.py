@@ -10,7 +10,7 @@ from typing import Final
 from elastickv.kv.keyspace import FIELD_EXPIRY, u64
 from elastickv.redis_api.values.clearing import due_entries
 from elastickv.redis_api.values.database import Database, Databases
-from elastickv.redis_api.values.hash.hashes import ExpiringHash
+from elastickv.redis_api.values.kinds import KINDS
 from elastickv.redis_api.values.records import FIELD_DEADLINES, PREFIX_LENGTH, has_expired, key_of, parse
 
 _INDEX_PREFIX: Final = len(FIELD_EXPIRY) + 8
@@ -23,8 +23,8 @@ def expired_since(db: Database, key: bytes, time_ms: int) -> bool:
     raw = db.view.get(physical)
     if raw is None or not raw[0] & FIELD_DEADLINES:
         return False
-    found = ExpiringHash(db, key, parse(physical, raw))
-    return found.due(db.view.now_ms) > found.due(time_ms)
+    record = parse(physical, raw)
+    return KINDS[record.type].due(db, key, record, db.view.now_ms) > KINDS[record.type].due(db, key, record, time_ms)
 
 
 def expire_due(databases: Databases, most_hashes: int, most_fields: int) -> int:
@@ -59,7 +59,5 @@ def _expire(db: Database, physical: bytes, limit: int) -> int:
         if has_expired(raw, db.view.now_ms):
             db.delete(key)
             return 1
-        found = ExpiringHash(db, key, parse(physical, raw))
-        found.remove_expired(limit)
-        found.save()
-    return found.removed + len(raw) // _BYTES_PER_REMOVAL
+        record = parse(physical, raw)
+        return KINDS[record.type].remove_expired(db, key, record, limit) + len(raw) // _BYTES_PER_REMOVAL

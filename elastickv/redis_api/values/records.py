@@ -20,7 +20,7 @@ HASH_END: Final = PREFIX_LENGTH + 8
 
 
 class RecordType(IntEnum):
-    """The object type numbers of Redis, which are stored on disk."""
+    """The object type numbers of Redis, which are stored on disk. Each has a package with its name (`kinds`)."""
 
     STRING = 0
     LIST = 1
@@ -30,14 +30,7 @@ class RecordType(IntEnum):
     STREAM = 6
 
 
-TYPE_NAMES: Final = {
-    RecordType.STRING: b"string",
-    RecordType.LIST: b"list",
-    RecordType.SET: b"set",
-    RecordType.ZSET: b"zset",
-    RecordType.HASH: b"hash",
-    RecordType.STREAM: b"stream",
-}
+TYPE_NAMES: Final = {one: one.name.lower().encode() for one in RecordType}
 
 Data = bytes | bytearray | memoryview
 

@@ -2,17 +2,14 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Callable, Iterable
-from contextlib import suppress
 from typing import Any, Final
 
 import redis
 
 from elastickv.redis_api.codecs import rdb
-from elastickv.redis_api.codecs.hyperloglog import HyperLogLog
 from elastickv.redis_api.values import rdb_values
-from elastickv.redis_api.values.records import RecordType
+from elastickv.redis_api.values.kinds import KINDS
 from elastickv.tools.migration.errors import TransferError, key_text
 from elastickv.tools.migration.rdb_file import Key
 
@@ -97,33 +94,7 @@ def _same_value(one: bytes, other: bytes, now_ms: int) -> bool:
     if one[:-10] == other[:-10]:
         return True
     try:
-        (kind, first), (other_kind, second) = _decoded(one, now_ms), _decoded(other, now_ms)
+        (type, first), (other_type, second) = rdb_values.restore(one), rdb_values.restore(other)
     except rdb.BadFormat:
         return False
-    if kind is other_kind is RecordType.ZSET:
-        # Each server calculates sums and distances by itself, and may round their last digit differently.
-        return first.keys() == second.keys() and all(
-            math.isclose(score, second[member], rel_tol=1e-15) for member, score in first.items()
-        )
-    return kind is other_kind and bool(first == second)
-
-
-def _decoded(payload: bytes, now_ms: int) -> tuple[RecordType, Any]:
-    """Return the part of a value that is the same on all servers that have executed the same commands."""
-    kind, value = rdb_values.restore(payload)
-    match kind:
-        case RecordType.SET:
-            value = set(value)
-        case RecordType.HASH:
-            value = {each[0]: each[1] for each in value if len(each) < 3 or not 0 < each[2] <= now_ms}
-        case RecordType.ZSET:
-            value = dict(value)
-        case RecordType.STRING:
-            with suppress(ValueError):  # settings determine the form of a HyperLogLog
-                value = [HyperLogLog.parse(value).registers()]
-        case RecordType.STREAM:  # without times and statistics
-            groups = {
-                group.name: (group.last, {(each.id, each.consumer) for each in group.pending}) for group in value.groups
-            }
-            value = (list(value.entries), value.last, groups)
-    return kind, value
+    return type is other_type and KINDS[type].same(first, second, now_ms)

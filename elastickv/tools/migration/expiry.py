@@ -14,7 +14,6 @@ import redis
 
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.values import rdb_values
-from elastickv.redis_api.values.hash import rdb_hashes
 from elastickv.tools.frame import Show
 from elastickv.tools.migration.databases import ask, census, scan
 from elastickv.tools.migration.progress import Progress
@@ -113,9 +112,10 @@ def with_postponed_fields(payload: bytes) -> bytes:
     """Return a payload of DUMP in which the expiry times of fields are postponed."""
     if not rdb_values.has_field_deadlines(payload[0]):
         return payload
-    found = rdb_values.elements(payload[0], rdb.Reader(payload))
+    reader = rdb.Reader(payload)
+    found = rdb_values.elements(payload[0], reader)
     fields = [(field, value, postponed(deadline)) for field, value, deadline in found]
-    return rdb.framed(rdb_hashes.VALKEY_TYPE, rdb_hashes.write(fields, lambda: None), rdb.VALKEY_VERSION)
+    return rdb_values.dump(rdb_values.type_of(payload[0], reader.valkey), b"", fields)
 
 
 def resume_expiry(cluster: redis.Redis, show: Show) -> None:

@@ -16,9 +16,10 @@ from typing import IO, Final, NamedTuple, TypeAlias
 from elastickv.redis_api.codecs import rdb, rdb_foreign
 from elastickv.redis_api.codecs.crc64 import crc64
 from elastickv.redis_api.values import rdb_values
+from elastickv.redis_api.values.kinds import KINDS
 from elastickv.redis_api.values.records import RecordType
 from elastickv.tools.migration.errors import key_text
-from elastickv.tools.migration.rdb_input import Incomplete, Recording, Source, SourceReader, skip_value
+from elastickv.tools.migration.rdb_input import Incomplete, Recording, Source, SourceReader
 
 NEWEST_FILE: Final = rdb.NEWEST_VERSION
 LARGE_BYTES = 1 << 20
@@ -236,7 +237,7 @@ class RdbReader:
         else:
             reader.room, reader.string_bytes = rdb.MAX_STRING, 0
             self._recording.keep()
-            skip_value(kind, reader)
+            KINDS[rdb_values.type_of(kind, reader.valkey)].skip(kind, reader)
             value, size = self._recording.kept(), reader.string_bytes
             if refused:
                 item = Refused(database, name, refused)
@@ -261,9 +262,8 @@ def _payload(kind: int, value: bytes, version: int) -> bytes:
 
 def _is_empty(payload: bytes) -> bool:
     reader = rdb.Reader(payload)
-    if rdb_values.type_of(payload[0], reader.valkey) in (RecordType.STRING, RecordType.STREAM):
-        return False
-    return next(rdb_values.elements(payload[0], reader), None) is None
+    _, read = KINDS[rdb_values.type_of(payload[0], reader.valkey)].forms(reader.valkey)[payload[0]]
+    return read is not None and next(read(reader), None) is None
 
 
 class RdbWriter:

@@ -7,27 +7,9 @@ from typing import IO, Final, Protocol
 
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.codecs.crc64 import crc64
-from elastickv.redis_api.values import rdb_values
-from elastickv.redis_api.values.records import RecordType
-from elastickv.redis_api.values.stream import rdb_streams
 from elastickv.tools.migration.backlog import no_room
 
 _STEP: Final = 1 << 20
-
-_LAYOUTS: Final = {
-    **dict.fromkeys((0, 9, 10, 11, 12, 13, 16, 17, 20, 23), "s"),
-    **dict.fromkeys((1, 2, 14), "*s"),
-    3: "*st",
-    4: "*ss",
-    5: "*s8",
-    18: "*ls",
-    22: "*lss",
-    24: "8*lss",
-    25: "8s",
-}
-"""By type: s is a string, l a length, t a score as text, 8 eight bytes, and * the count of what follows it."""
-_LAYOUTS_OF_VALKEY: Final = _LAYOUTS | {22: "*ss8"}
-_NODES_OF_STREAM: Final = "*ss"
 
 
 class Source(Protocol):
@@ -66,36 +48,6 @@ class SourceReader(rdb.Reader):
         size = super().skip_string()
         self.string_bytes += size
         return size
-
-
-def skip_value(kind: int, reader: rdb.Reader) -> None:
-    """Read a value to its end without decoding its strings. Raises BadFormat and Incomplete."""
-    if rdb_values.type_of(kind, reader.valkey) is RecordType.STREAM:
-        skip_nodes(reader)
-        rdb_streams.read_rest(reader, kind)
-    else:
-        _skip((_LAYOUTS_OF_VALKEY if reader.valkey else _LAYOUTS)[kind], reader)
-
-
-def skip_nodes(reader: rdb.Reader) -> None:
-    """Skip the entries of a stream."""
-    _skip(_NODES_OF_STREAM, reader)
-
-
-def _skip(layout: str, reader: rdb.Reader, times: int = 1) -> None:
-    parts, _, repeated = layout.partition("*")
-    for _ in range(times):
-        for part in parts:
-            if part == "s":
-                reader.skip_string()
-            elif part == "l":
-                reader.length()
-            elif part == "8":
-                reader.take(8)
-            elif (size := reader.take(1)[0]) < 253:  # otherwise not a number, or infinite
-                reader.take(size)
-    if repeated:
-        _skip(repeated, reader, reader.length())
 
 
 class Recording:

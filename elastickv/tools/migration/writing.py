@@ -11,11 +11,12 @@ from typing import Any, Final
 import redis
 
 from elastickv.redis_api.codecs import rdb
+from elastickv.redis_api.values.pieces import PIECE_BYTES
 from elastickv.redis_api.values.records import RecordType
 from elastickv.tools.migration.databases import ask, most_bytes
 from elastickv.tools.migration.errors import TransferError, key_text
 from elastickv.tools.migration.expiry import postponed, with_postponed_fields
-from elastickv.tools.migration.pieces import PIECE_BYTES, Command, Pieces
+from elastickv.tools.migration.pieces import Command, Pieces
 from elastickv.tools.migration.rdb_file import Function, Item, Key, LargeKey, Refused
 
 _COMMANDS_PER_BATCH: Final = 500

@@ -19,6 +19,7 @@ import redis
 from elastickv.redis_api.codecs import glob, rdb
 from elastickv.redis_api.values import key_scans, rdb_saving
 from elastickv.redis_api.values.database import Database
+from elastickv.redis_api.values.kinds import KINDS
 from elastickv.redis_api.values.records import Record, RecordType, has_expired
 from elastickv.redis_api.values.string import strings
 from elastickv.tools.migration.databases import ask, counts_in
@@ -132,7 +133,7 @@ class _Target:
             done(name, written[name] if is_written else Outcome.KEPT)
 
     def _value(self, db: Database, name: bytes, record: Record, file: IO[bytes]) -> LargeKey:
-        kind, parts = rdb_saving.value_parts(db, record, "valkey")
+        kind, parts = KINDS[record.type].rdb_parts(db, record, "valkey")
         size = sum(map(file.write, parts))
         if record.type is RecordType.STRING:
             size = strings.length_of(record)

@@ -7,7 +7,7 @@ The fields of a split hash are stored as those of any other, so its first deadli
 incarnation has the deadlines, by field and in their order. <place> is the key of a field without its prefix:
 
     d <place>                                 the deadline of a field
-    a counted tree of <deadline:8> <place>    finds and counts the expired fields (`counted_tree`)
+    a counted tree of <deadline:8> <place>    finds and counts the expired fields (`tree`)
 
 When the last deadline is gone, the hash has the form of `plain` again.
 """

@@ -8,23 +8,16 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from operator import itemgetter
-from typing import Any, Final
+from typing import Final
 
 from elastickv.kv.view import View
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.values import events, members, paced_draws
-from elastickv.redis_api.values.collections import (
-    ENCODINGS,
-    HASHTABLE,
-    INLINE,
-    LONGEST_ITEM,
-    encoding_of,
-)
+from elastickv.redis_api.values.collections import HASHTABLE, INLINE, LONGEST_ITEM, encoding_of
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.hash import plain
 from elastickv.redis_api.values.hash.deadlines import InlineDeadlines, SplitDeadlines, decode_inline
-from elastickv.redis_api.values.hash.plain import NO_RECORD, InlineHash, PlainHash, SplitHash
-from elastickv.redis_api.values.kinds import KINDS, Kind
+from elastickv.redis_api.values.hash.plain import NO_RECORD, InlineHash, PlainHash, SplitHash, decode
 from elastickv.redis_api.values.members import Pair
 from elastickv.redis_api.values.records import FIELD_DEADLINES, Record, RecordType, key_of, summary_of
 from elastickv.redis_api.values.split_members import split
@@ -209,7 +202,7 @@ def _deadlines_in(db: Database, record: Record) -> InlineDeadlines | SplitDeadli
     if record.field_deadlines:
         fields, by_field = db.databases.decoded.get(record, decode_inline)
     else:
-        fields, by_field = {} if record is NO_RECORD else db.databases.decoded.get(record, plain.decode), {}
+        fields, by_field = {} if record is NO_RECORD else db.databases.decoded.get(record, decode), {}
     return InlineDeadlines(db, InlineHash(db, record, fields), by_field)
 
 
@@ -232,7 +225,7 @@ def opened(db: Database, record: Record) -> Hash:
     if raw[0] & FIELD_DEADLINES:
         return ExpiringHash(db, key_of(record.physical, raw), record)
     if raw[record.start] == INLINE:
-        return InlineHash(db, record, db.databases.decoded.get(record, plain.decode))
+        return InlineHash(db, record, db.databases.decoded.get(record, decode))
     return SplitHash(db, record)
 
 
@@ -259,34 +252,3 @@ def create(db: Database, key: bytes, pairs: Sequence[bytes], deadline: int = 0) 
             return len(fields)
     db.store(key, RecordType.HASH, split(db, fields.items(), encoding), deadline)
     return len(fields)
-
-
-def _load(db: Database, record: Record) -> list[Any]:
-    found = opened(db, record)
-    if not isinstance(found, ExpiringHash):
-        return list(found.items())
-    timed = list(found.timed_items())
-    return timed if any(item[2] for item in timed) else [(field, value) for field, value, _ in timed]
-
-
-def _save(db: Database, key: bytes, items: Sequence[Any], deadline: int) -> None:
-    if not items:
-        db.delete(key)
-    elif len(items[0]) == 2:
-        create(db, key, [word for pair in items for word in pair], deadline)
-    else:
-        check_format(db.view)
-        made = new(db, key)
-        made.key_deadline = deadline
-        for field, value, expires in db.view.paced(items):
-            if not expires or expires > db.view.now_ms:
-                made.set(field, value, expires)
-        made.save()
-
-
-KINDS[RecordType.HASH] = Kind(
-    encoding=lambda _, record: ENCODINGS[encoding_of(record)],
-    count=lambda db, record: len(opened(db, record)),
-    load=_load,
-    save=_save,
-)

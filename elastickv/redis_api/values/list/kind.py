@@ -1,42 +1,95 @@
-"""What commands for all types do with a list."""
+"""The `Kind` of lists. The plain form is [element, …]."""
 
 from __future__ import annotations
 
-from typing import Final
+from collections.abc import Iterable, Iterator
+from typing import Any, Final
 
-from elastickv.redis_api.codecs import listpack
+from elastickv.redis_api.codecs import listpack, rdb
+from elastickv.redis_api.codecs.rdb import BadFormat, Reader
+from elastickv.redis_api.values import rdb_forms as forms
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.kinds import KINDS, Kind
+from elastickv.redis_api.values.kind import Kind, measured
 from elastickv.redis_api.values.list.lists import List, store_list
-from elastickv.redis_api.values.records import Record, RecordType
+from elastickv.redis_api.values.rdb_forms import Part, Pause
+from elastickv.redis_api.values.records import Record
 
 _NODE_BYTES: Final = (4096, 8192, 16384, 32768, 65536)
 _SAFE_NODE_BYTES: Final = 8192
+"""The default size of a list node in Redis."""
+_PACKED_NODE: Final = 2
+_PLAIN_NODE: Final = 1
 
 
-def _encoding(db: Database, record: Record) -> bytes:
-    """Redis 7.2 uses a listpack as long as it fits into one node of a quicklist (list-max-listpack-size).
+class ListKind(Kind):
+    def encoding(self, db: Database, record: Record) -> bytes:
+        """Redis 7.2 uses a listpack as long as it fits into one node of a quicklist (list-max-listpack-size).
 
-    Redis converts a quicklist back only when it has shrunk to half of that; we return "listpack" at once.
-    """
-    opened = List(db, b"", record)
-    most = db.databases.limits.list_size
-    if most > 0 and opened.count > most:
-        return b"quicklist"
-    room = _NODE_BYTES[min(max(-most, 1), 5) - 1] if most < 0 else _SAFE_NODE_BYTES
-    if 2 * opened.count > room:
-        return b"quicklist"
-    room -= len(listpack.encode(()))
-    for element in opened:
-        room -= listpack.entry_size(element)
-        if room < 0:
+        Redis converts a quicklist back only when it has shrunk to half of that; we return "listpack" at once.
+        """
+        opened = List(db, b"", record)
+        most = db.databases.limits.list_size
+        if most > 0 and opened.count > most:
             return b"quicklist"
-    return b"listpack"
+        room = _NODE_BYTES[min(max(-most, 1), 5) - 1] if most < 0 else _SAFE_NODE_BYTES
+        if 2 * opened.count > room:
+            return b"quicklist"
+        room -= len(listpack.encode(()))
+        for element in opened:
+            room -= listpack.entry_size(element)
+            if room < 0:
+                return b"quicklist"
+        return b"listpack"
+
+    def load(self, db: Database, record: Record) -> Any:
+        return list(List(db, b"", record))
+
+    def save(self, db: Database, key: bytes, value: Any, deadline: int) -> None:
+        store_list(db, key, value, deadline)
+
+    def memory(self, db: Database, record: Record, samples: int) -> int:
+        return measured(db, record)  # there are few records, each with many elements
+
+    def rdb_parts(self, db: Database, record: Record, dialect: str) -> tuple[int, Iterable[Part]]:
+        opened = List(db, b"", record)
+        return 1, forms.counted(opened.count, map(forms.plain, opened))
+
+    def compact(self, encoding: bytes, value: Any, pause: Pause) -> bytes:
+        nodes: list[list[bytes]] = [[]]
+        room = _SAFE_NODE_BYTES
+        for element in value:
+            room -= len(element) + 11
+            if room < 0 and nodes[-1]:
+                nodes.append([])
+                room = _SAFE_NODE_BYTES - len(element) - 11
+            nodes[-1].append(element)
+        parts: list[Part] = [rdb.length(len(nodes))]
+        for node in nodes:
+            parts += [rdb.length(_PACKED_NODE), *rdb.string(listpack.encode(node))]
+            pause()
+        return rdb.framed(18, parts)
 
 
-KINDS[RecordType.LIST] = Kind(
-    encoding=_encoding,
-    count=lambda db, record: List(db, b"", record).count,
-    load=lambda db, record: list(List(db, b"", record)),
-    save=store_list,
-)
+def _read_quicklist(reader: Reader) -> Iterator[bytes]:
+    for _ in range(reader.length()):
+        yield from forms.read_ziplist(reader)
+
+
+def _read_quicklist_2(reader: Reader) -> Iterator[bytes]:
+    for _ in range(reader.length()):
+        container = reader.length()
+        if container == _PLAIN_NODE:
+            yield reader.string()
+        elif container == _PACKED_NODE:
+            yield from reader.listpack()
+        else:
+            raise BadFormat("a node of a list has an unknown form")
+
+
+_FORMS: Final[forms.Forms] = {
+    1: ("*s", forms.read_strings),
+    10: ("s", forms.read_ziplist),
+    14: ("*s", _read_quicklist),
+    18: ("*ls", _read_quicklist_2),
+}
+KIND: Final = ListKind(b"RPUSH", b"LLEN", _FORMS)

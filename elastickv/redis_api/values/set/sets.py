@@ -15,7 +15,6 @@ from elastickv.redis_api.codecs.arguments import string_to_integer
 from elastickv.redis_api.codecs.replies import Members
 from elastickv.redis_api.values import members, paced_draws
 from elastickv.redis_api.values.collections import (
-    ENCODINGS,
     HASHTABLE,
     INLINE,
     INTSET,
@@ -30,7 +29,6 @@ from elastickv.redis_api.values.collections import (
     unpack,
 )
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.kinds import KINDS, Kind
 from elastickv.redis_api.values.records import Record, RecordType
 from elastickv.redis_api.values.split_members import SplitMembers, split
 from elastickv.thresholds import THRESHOLDS
@@ -336,18 +334,3 @@ def loaded(limits: EncodingLimits, distinct: Sequence[bytes]) -> int:
 
 def _decode(payload: bytes) -> PackedMembers:
     return pack_members(unpack(payload))
-
-
-def _save(db: Database, key: bytes, distinct: Sequence[bytes], deadline: int) -> None:
-    if distinct:
-        store(db, key, distinct, loaded(db.databases.limits, distinct), deadline)
-    else:
-        db.delete(key)
-
-
-KINDS[RecordType.SET] = Kind(
-    encoding=lambda _, record: ENCODINGS[encoding_of(record)],
-    count=lambda db, record: len(opened(db, record)),
-    load=lambda db, record: list(opened(db, record).members()),
-    save=_save,
-)

@@ -22,6 +22,7 @@ from typing import Final, TypeVar
 from elastickv.redis_api.codecs import listpack, rdb
 from elastickv.redis_api.codecs.arguments import INT64_MAX
 from elastickv.redis_api.codecs.rdb import BadFormat, Reader
+from elastickv.redis_api.values.rdb_forms import WORDS_BETWEEN_PAUSES, Part, Pause
 from elastickv.redis_api.values.stream import ids
 from elastickv.redis_api.values.stream.entries import size_of_words, words_of
 from elastickv.redis_api.values.stream.groups import NEVER, UNKNOWN, Consumer, all_groups
@@ -36,7 +37,7 @@ from elastickv.redis_api.values.stream.values import (
 )
 
 T = TypeVar("T")
-Parts = list[bytes | memoryview]
+Parts = list[Part]
 
 WRITTEN: Final = 19
 OLD: Final = 15
@@ -58,10 +59,8 @@ _IDS_PER_MS: Final = 1 << 64
 
 # writing
 
-_BETWEEN_PAUSES: Final = 256
 
-
-def write(stream: StreamValue, pause: Callable[[], None] = lambda: None, kind: int = WRITTEN) -> Parts:
+def write(stream: StreamValue, pause: Pause = lambda: None, kind: int = WRITTEN) -> Parts:
     """Encode a stream as type WRITTEN, or as NEWEST, which can hold everything."""
     nodes = list(_nodes(stream.entries, lambda words: sum(map(len, words))))
     parts: Parts = [rdb.length(len(nodes))]
@@ -165,7 +164,7 @@ def _id(id: int) -> Parts:
     return [rdb.length(id >> 64), rdb.length(id & _64_BITS)]
 
 
-def _group(group: GroupValue, pause: Callable[[], None], kind: int) -> Parts:
+def _group(group: GroupValue, pause: Pause, kind: int) -> Parts:
     read = UNKNOWN if group.entries_read is None else group.entries_read
     parts: Parts = [*rdb.string(group.name), *_id(group.last), rdb.length(read & _64_BITS)]
     parts.append(rdb.length(len(group.pending)))
@@ -174,7 +173,7 @@ def _group(group: GroupValue, pause: Callable[[], None], kind: int) -> Parts:
         parts += [ids.key_of(one.id), _time(one.delivered_ms), rdb.length(one.count)]
         if one.consumer is not None:
             owned[one.consumer].append(ids.key_of(one.id))
-        if not number % _BETWEEN_PAUSES:
+        if not number % WORDS_BETWEEN_PAUSES:
             pause()
     consumers = group.consumers
     released = [ids.key_of(id) for id in group.released]
@@ -197,21 +196,21 @@ def _time(milliseconds: int) -> bytes:
 # reading
 
 
-class StreamReader:
-    """Reads a stream of one of the types in READ."""
-
-    __slots__ = ("_kind",)
-
-    def __init__(self, kind: int) -> None:
-        self._kind = kind
-
-    def __call__(self, reader: Reader) -> StreamValue:
-        entries = [entry for node in read_nodes(reader) for entry in node]
-        count, stream = read_rest(reader, self._kind)
-        if count != len(entries) or (entries and stream.last < entries[-1][0]):
-            raise BadFormat
-        stream.entries = entries
-        return stream
+def read(reader: Reader, kind: int, most_bytes: int) -> StreamValue:
+    """Read a stream of one of the types in READ."""
+    entries = [entry for node in read_nodes(reader) for entry in node]
+    count, stream = read_rest(reader, kind)
+    if count != len(entries) or (entries and stream.last < entries[-1][0]):
+        raise BadFormat
+    stream.entries = entries
+    # The entries of a node share the names of their fields, so they can be much larger than the node.
+    for number, (_, words) in enumerate(entries):
+        most_bytes -= sum(map(len, words))
+        if most_bytes < 0:
+            raise rdb.TooLarge
+        if not number % WORDS_BETWEEN_PAUSES:
+            reader.pause()
+    return stream
 
 
 def read_nodes(reader: Reader) -> Iterator[list[Entry]]:
@@ -251,7 +250,7 @@ def _read_group(reader: Reader, kind: int) -> GroupValue:
         group.entries_read = _signed(reader.length())
     pending: dict[int, PendingValue] = {}
     for number in range(reader.length()):
-        if not number % _BETWEEN_PAUSES:
+        if not number % WORDS_BETWEEN_PAUSES:
             reader.pause()
         id = ids.id_of(reader.take(16))
         pending[id] = PendingValue(id, None, max(_read_time(reader), 0), reader.length())
@@ -276,7 +275,7 @@ def _read_group(reader: Reader, kind: int) -> GroupValue:
 def _read_owned(reader: Reader, pending: dict[int, PendingValue]) -> Iterator[PendingValue]:
     """Read a list of IDs, and take their entries out of `pending`, so that each has one owner."""
     for number in range(reader.length()):
-        if not number % _BETWEEN_PAUSES:
+        if not number % WORDS_BETWEEN_PAUSES:
             reader.pause()
         one = pending.pop(ids.id_of(reader.take(16)), None)
         if one is None:

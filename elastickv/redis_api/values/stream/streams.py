@@ -25,12 +25,7 @@ from typing import Final
 
 from elastickv.kv.keyspace import ELEMENT, LONG_KEY, prefix_end, read_u32, read_u64, u32, u64
 from elastickv.redis_api.codecs.errors import RedisError
-from elastickv.redis_api.values.collections import (
-    SPLIT,
-    SPLIT_FIELDS,
-    EncodingLimits,
-    elements,
-)
+from elastickv.redis_api.values.collections import SPLIT, SPLIT_FIELDS, EncodingLimits, elements
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.records import Record, RecordType
 from elastickv.redis_api.values.stream import ids

@@ -14,14 +14,7 @@ from collections.abc import Sequence
 from itertools import accumulate
 from typing import Final, cast
 
-from elastickv.redis_api.values.tree.nodes import (
-    ID_BYTES,
-    Inner,
-    Leaf,
-    Node,
-    separator,
-    weight,
-)
+from elastickv.redis_api.values.tree.nodes import ID_BYTES, Inner, Leaf, Node, separator, weight
 from elastickv.redis_api.values.tree.store import LeafListener, NodeStore, Records
 from elastickv.thresholds import THRESHOLDS
 

@@ -16,7 +16,7 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from bisect import bisect_left, insort
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from elastickv.kv.keyspace import ELEMENT, LONG_KEY
@@ -30,12 +30,11 @@ from elastickv.redis_api.values.collections import (
     members_header,
 )
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.kinds import KINDS, Kind
 from elastickv.redis_api.values.paced_sorting import paced_sorted
 from elastickv.redis_api.values.records import Record, RecordType
 from elastickv.redis_api.values.tree.counted_tree import CountedTree
 from elastickv.redis_api.values.tree.nodes import pack_texts, read_texts
-from elastickv.redis_api.values.zset.score_keys import SCORE_BYTES, member_of, score_key, score_of
+from elastickv.redis_api.values.zset.score_keys import SCORE_BYTES
 from elastickv.thresholds import THRESHOLDS
 
 LISTPACK: Final = 0
@@ -399,21 +398,3 @@ def _split(db: Database, encoding: int, entries: Sequence[bytes]) -> bytes:
 
 def _split_payload(db: Database, incarnation: bytes, count: int, encoding: int, tree: CountedTree) -> bytes:
     return members_header(incarnation, count, encoding, db.databases.rng) + tree.state()
-
-
-def _load(db: Database, record: Record) -> list[tuple[bytes, float]]:
-    found = opened(db, b"", record)
-    return [(member_of(entry), score_of(entry)) for entry in db.view.paced(found.slice(0, len(found)))]
-
-
-def _save(db: Database, key: bytes, pairs: Iterable[tuple[bytes, float]], deadline: int) -> None:
-    entries = [score_key(score) + member for member, score in db.view.paced(pairs)]
-    store(db, key, paced_sorted(db.view, entries), deadline)
-
-
-KINDS[RecordType.ZSET] = Kind(
-    encoding=lambda db, record: ENCODINGS[opened(db, b"", record).encoding],
-    count=lambda db, record: len(opened(db, b"", record)),
-    load=_load,
-    save=_save,
-)

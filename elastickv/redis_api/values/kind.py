@@ -1,0 +1,167 @@
+"""All that code for any type needs to know about one data type. Each type has its `KIND` in its module `kind`.
+
+`load`, `save`, `restore`, `compact` and `same` use a plain form of the complete value, which the type chooses. The
+defaults fit a list of elements.
+"""
+
+from __future__ import annotations
+
+from abc import abstractmethod
+from collections.abc import Iterable, Iterator
+from functools import partial
+from typing import Any, Final
+
+from mypy_extensions import mypyc_attr
+
+from elastickv.kv.keyspace import prefix_end
+from elastickv.redis_api.codecs import rdb
+from elastickv.redis_api.codecs.rdb import BadFormat, Reader
+from elastickv.redis_api.values.collections import elements, incarnation_of, read_split, size_between
+from elastickv.redis_api.values.database import Database
+from elastickv.redis_api.values.pieces import Encoded, Piece
+from elastickv.redis_api.values.rdb_forms import Forms, Part, Pause, skip
+from elastickv.redis_api.values.records import Record
+
+RECORD_OVERHEAD: Final = 96
+"""The approximate overhead of a memtable entry in bytes: two bytes objects and a dict entry."""
+_LEAST_MEMBER_BYTES: Final = 16
+"""Each member of a large set, hash or sorted set is a record, which takes more than this."""
+_MOST_LENGTH_BYTES: Final = 5
+_MOST_FRAME_BYTES: Final = 16
+"""The type, the count and the footer of a payload."""
+
+
+@mypyc_attr(allow_interpreted_subclasses=True)
+class Kind:
+    def __init__(self, add: bytes, length: bytes, forms: Forms, valkey_forms: Forms | None = None) -> None:
+        """`add` and `length` are the commands that add and count elements. `forms` are the RDB types of Redis that can
+        be read, and those of Valkey unless it has others."""
+        self.add_command = add
+        self.length_command = length
+        self._forms = forms
+        self._valkey_forms = valkey_forms or forms
+
+    # stored values
+
+    @abstractmethod
+    def encoding(self, db: Database, record: Record) -> bytes:
+        """The reply to OBJECT ENCODING, as in Redis 7.2."""
+
+    @abstractmethod
+    def load(self, db: Database, record: Record) -> Any: ...
+
+    @abstractmethod
+    def save(self, db: Database, key: bytes, value: Any, deadline: int) -> None:
+        """Store a value from `restore`, whatever the key held before."""
+
+    def memory(self, db: Database, record: Record, samples: int) -> int:
+        """The bytes of the elements of a split record for MEMORY USAGE, estimated from `samples` (0: from all)."""
+        return estimated(db, record, samples) if samples else measured(db, record)
+
+    def due(self, db: Database, key: bytes, record: Record, time_ms: int) -> int:
+        """For a record with FIELD_DEADLINES: the number of elements whose deadline is not after this time."""
+        raise NotImplementedError
+
+    def remove_expired(self, db: Database, key: bytes, record: Record, limit: int) -> int:
+        """For the same: remove about `limit` expired elements at most, and return how many were removed."""
+        raise NotImplementedError
+
+    # writing RDB
+
+    @abstractmethod
+    def rdb_parts(self, db: Database, record: Record, dialect: str) -> tuple[int, Iterable[Part]]:
+        """The RDB type and the parts of a value of any size, which are read when they are needed (`rdb_saving`)."""
+
+    @abstractmethod
+    def compact(self, encoding: bytes, value: Any, pause: Pause) -> bytes:
+        """The DUMP payload, compressed and in the RDB type that Redis 7.0 chooses for this encoding."""
+
+    def dump_if_small(self, db: Database, record: Record, most_bytes: int) -> bytes | None:
+        """The `compact` payload, or None if only the `rdb_parts` can show that it has at most `most_bytes`."""
+        if record.field_deadlines or incarnation_of(record.raw) is not None:
+            return None
+        return self.compact(self.encoding(db, record), self.load(db, record), db.view.pause)
+
+    def _dump_few(self, db: Database, record: Record, elements: Iterable[Any], most_bytes: int) -> bytes | None:
+        """`dump_if_small` for a split record with these few elements."""
+        found = []
+        room = most_bytes - _MOST_FRAME_BYTES
+        for element in elements:
+            for word in self.words(element):
+                room -= len(word) + _MOST_LENGTH_BYTES
+            if room < 0:
+                return None
+            found.append(element)
+        return self.compact(self.encoding(db, record), found, db.view.pause)
+
+    # reading RDB, which raises BadFormat
+
+    def forms(self, valkey: bool) -> Forms:
+        return self._valkey_forms if valkey else self._forms
+
+    def has_deadlines(self, kind: int) -> bool:
+        """Whether the elements of this RDB type are (name, value, deadline or 0)."""
+        return False
+
+    def skip(self, kind: int, reader: Reader) -> None:
+        """Read a value to its end without decoding its strings."""
+        skip(self.forms(reader.valkey)[kind][0], reader)
+
+    def elements(self, kind: int, reader: Reader) -> Iterator[Any]:
+        read = self.forms(reader.valkey)[kind][1]
+        assert read is not None, "a type without elements has its own `restore` and `pieces`"
+        return read(reader)
+
+    def name_of(self, element: Any) -> bytes | None:
+        """What no two elements may have in common; None if they may be equal."""
+        return None
+
+    def restore(self, kind: int, reader: Reader, most_bytes: int) -> Any:
+        """Read the complete value. Raises TooLarge if it is far above `most_bytes`."""
+        value = []
+        names: set[bytes] = set()
+        for element in self.elements(kind, reader):
+            value.append(element)
+            name = self.name_of(element)
+            if name is not None:
+                names.add(name)
+                if len(names) != len(value):
+                    raise BadFormat("an element is there twice")
+                if len(names) * _LEAST_MEMBER_BYTES > most_bytes:
+                    raise rdb.TooLarge
+        if not value:
+            raise BadFormat("a collection is empty")
+        return value
+
+    # `elastickv import` and `export`
+
+    def words(self, element: Any) -> list[bytes]:
+        """The arguments of `add_command` for one element."""
+        return [element]
+
+    def pieces(self, value: Encoded) -> Iterator[Piece]:
+        """The commands that write the value to a key that does not exist."""
+        return _pieces(self, value)
+
+    def same(self, one: Any, other: Any, now_ms: int) -> bool:
+        """Whether two servers that have executed the same commands may have these values."""
+        return bool(one == other)
+
+
+def _pieces(kind: Kind, value: Encoded) -> Iterator[Piece]:
+    for batch in value.batches(partial(kind.elements, value.kind), kind.words):
+        yield Piece([kind.add_command, value.name, *[word for _, words in batch for word in words]], len(batch))
+
+
+def measured(db: Database, record: Record, start: bytes = b"", end: bytes = b"") -> int:
+    """The memory of the elements of a split record: of all, or of those whose subkeys are from `start` to `end`."""
+    prefix = elements(read_split(record.payload)[0])
+    records, size = size_between(db.view, prefix + start, prefix + end if end else prefix_end(prefix))
+    return size + records * RECORD_OVERHEAD
+
+
+def estimated(db: Database, record: Record, samples: int, each: int = 1) -> int:
+    """The same, judged by its first records. Each element has `each` records."""
+    incarnation, count, _ = read_split(record.payload)
+    sampled, size = size_between(db.view, elements(incarnation), prefix_end(elements(incarnation)), samples)
+    return (size + sampled * RECORD_OVERHEAD) * count * each // max(sampled, 1)

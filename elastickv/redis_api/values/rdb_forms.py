@@ -1,0 +1,70 @@
+"""The parts of which values consist in the RDB format, for the `Kind` of each type."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from itertools import chain
+from typing import Any, Final
+
+from elastickv.redis_api.codecs import rdb, ziplist
+from elastickv.redis_api.codecs.rdb import BadFormat, Reader
+
+Part = bytes | memoryview
+Pause = Callable[[], None]
+"""Called regularly, so that it can yield to other clients."""
+Forms = dict[int, tuple[str, Callable[[Reader], Iterator[Any]] | None]]
+"""RDB type -> (its layout for `skip`, the function that reads its elements if it consists of nothing else)."""
+
+WORDS_BETWEEN_PAUSES: Final = 256
+
+
+def plain(text: bytes) -> bytes:
+    """Encode a string without compression."""
+    return rdb.length(len(text)) + text
+
+
+def counted(count: int, parts: Iterable[bytes]) -> Iterator[bytes]:
+    return chain((rdb.length(count),), parts)
+
+
+def strings(count: int, words: Iterable[bytes], pause: Pause) -> list[Part]:
+    parts: list[Part] = [rdb.length(count)]
+    for number, one in enumerate(words):
+        parts += rdb.string(one)
+        if not number % WORDS_BETWEEN_PAUSES:
+            pause()
+    return parts
+
+
+def read_strings(reader: Reader, each: int = 1) -> Iterator[bytes]:
+    for _ in range(each * reader.length()):
+        yield reader.string()
+
+
+def read_ziplist(reader: Reader) -> Iterator[bytes]:
+    return reader.packed(ziplist.ziplist_items)
+
+
+def pairs(words: Iterator[bytes]) -> Iterator[tuple[bytes, bytes]]:
+    for first in words:
+        second = next(words, None)
+        if second is None:
+            raise BadFormat("a value is missing")
+        yield first, second
+
+
+def skip(layout: str, reader: Reader, times: int = 1) -> None:
+    """In the layout, s is a string, l a length, t a score as text, 8 eight bytes, and * the count of what follows."""
+    parts, _, repeated = layout.partition("*")
+    for _ in range(times):
+        for part in parts:
+            if part == "s":
+                reader.skip_string()
+            elif part == "l":
+                reader.length()
+            elif part == "8":
+                reader.take(8)
+            elif (size := reader.take(1)[0]) < 253:  # otherwise not a number, or infinite
+                reader.take(size)
+    if repeated:
+        skip(repeated, reader, reader.length())

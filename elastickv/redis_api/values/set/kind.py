@@ -1,0 +1,57 @@
+"""The `Kind` of sets. The plain form is [member, …]."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Any, Final, cast
+
+from elastickv.redis_api.codecs import rdb, ziplist
+from elastickv.redis_api.codecs.rdb import Reader
+from elastickv.redis_api.values import rdb_forms as forms
+from elastickv.redis_api.values.collections import ENCODINGS, encoding_of
+from elastickv.redis_api.values.database import Database
+from elastickv.redis_api.values.kind import Kind
+from elastickv.redis_api.values.rdb_forms import Part, Pause
+from elastickv.redis_api.values.records import Record
+from elastickv.redis_api.values.set.sets import SplitSet, loaded, opened, store
+from elastickv.thresholds import THRESHOLDS
+
+
+class SetKind(Kind):
+    def encoding(self, db: Database, record: Record) -> bytes:
+        return ENCODINGS[encoding_of(record)]
+
+    def load(self, db: Database, record: Record) -> Any:
+        return list(opened(db, record).members())
+
+    def save(self, db: Database, key: bytes, value: Any, deadline: int) -> None:
+        store(db, key, value, loaded(db.databases.limits, value), deadline)
+
+    def rdb_parts(self, db: Database, record: Record, dialect: str) -> tuple[int, Iterable[Part]]:
+        found = opened(db, record)
+        return 2, forms.counted(len(found), map(forms.plain, found.members()))
+
+    def compact(self, encoding: bytes, value: Any, pause: Pause) -> bytes:
+        if encoding == b"intset":
+            return rdb.framed(11, rdb.string(ziplist.encode_intset(sorted(map(int, value)))))
+        return rdb.framed(2, forms.strings(len(value), value, pause))
+
+    def dump_if_small(self, db: Database, record: Record, most_bytes: int) -> bytes | None:
+        found = opened(db, record)
+        if isinstance(found, SplitSet) and len(found) <= THRESHOLDS.dumped_members:
+            return self._dump_few(db, record, found.members(), most_bytes)
+        return super().dump_if_small(db, record, most_bytes)
+
+    def name_of(self, element: Any) -> bytes | None:
+        return cast(bytes, element)
+
+    def same(self, one: Any, other: Any, now_ms: int) -> bool:
+        return set(one) == set(other)
+
+
+def _read_intset(reader: Reader) -> Iterator[bytes]:
+    return reader.packed(lambda data: map(b"%d".__mod__, ziplist.intset_items(data)))
+
+
+_FORMS: Final[forms.Forms] = {2: ("*s", forms.read_strings), 11: ("s", _read_intset), 20: ("s", Reader.listpack)}
+KIND: Final = SetKind(b"SADD", b"SCARD", _FORMS)

@@ -1,0 +1,190 @@
+"""The `Kind` of streams. The plain form is `StreamValue`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+from functools import partial
+from itertools import chain
+from typing import Any, Final
+
+from elastickv.redis_api.codecs import rdb
+from elastickv.redis_api.codecs.rdb import BadFormat, Reader
+from elastickv.redis_api.values import rdb_forms as forms
+from elastickv.redis_api.values.database import Database
+from elastickv.redis_api.values.kind import RECORD_OVERHEAD, Kind, measured
+from elastickv.redis_api.values.pieces import Encoded, Piece
+from elastickv.redis_api.values.rdb_forms import Part, Pause
+from elastickv.redis_api.values.records import Record
+from elastickv.redis_api.values.stream import ids, rdb_streams
+from elastickv.redis_api.values.stream.groups import UNKNOWN, Group, Pending, all_groups, new_group
+from elastickv.redis_api.values.stream.producers import Producers, message_of
+from elastickv.redis_api.values.stream.streams import Stream, require_format_2
+from elastickv.redis_api.values.stream.values import (
+    ConsumerValue,
+    GroupValue,
+    PendingValue,
+    ProducersValue,
+    StreamValue,
+)
+
+PENDING_AT_ONCE = 5000
+"""So many pending entries of a stream are restored together with its groups."""
+_NODES: Final = "*ss"
+"""The layout of the entries, with which all RDB types of streams begin."""
+_PENDING_BYTES: Final = 92 + 2 * RECORD_OVERHEAD
+"""Both records of a pending entry of a stream."""
+
+
+class StreamKind(Kind):
+    def encoding(self, db: Database, record: Record) -> bytes:
+        return b"stream"
+
+    def load(self, db: Database, record: Record) -> StreamValue:
+        stream = Stream(db, b"", record)
+        groups = [_loaded(db, one) for one in all_groups(stream)]
+        entries = list(db.view.paced(stream.range(0, ids.LAST)))
+        return StreamValue(entries, stream.last, stream.max_deleted, stream.added, groups)
+
+    def save(self, db: Database, key: bytes, value: StreamValue, deadline: int) -> None:
+        if value.producers is not None or any(group.released for group in value.groups):
+            require_format_2(db, b"a stream with idempotent IDs or released entries")
+        stream = Stream(db, key, None)
+        for id, words in value.entries:
+            stream.append(id, words)
+        stream.last = value.last
+        stream.max_deleted = value.max_deleted
+        stream.added = len(value.entries) if value.added is None else value.added
+        for group in value.groups:
+            _save_group(stream, group)
+        if value.producers is not None:
+            _save_producers(stream, value.producers)
+        stream.save()
+        if deadline:
+            record = db.lookup(key)
+            assert record is not None, "it was just stored"
+            db.set_deadline(record, deadline)
+
+    def memory(self, db: Database, record: Record, samples: int) -> int:
+        if samples:
+            return super().memory(db, record, samples)
+        # The records "p" and "q" of pending entries are all alike.
+        stream, size = Stream(db, b"", record), partial(measured, db, record)
+        pending: int = sum(group.pending for group in all_groups(stream))
+        entries = stream.size_of_entries()
+        entries = size(b"e", b"f") if entries is None else entries + stream.count * RECORD_OVERHEAD
+        return size(b"", b"e") + entries + size(b"f", b"p") + size(b"r") + pending * _PENDING_BYTES
+
+    def rdb_parts(self, db: Database, record: Record, dialect: str) -> tuple[int, Iterable[Part]]:
+        return rdb_streams.WRITTEN, rdb_streams.stored_parts(Stream(db, b"", record))
+
+    def compact(self, encoding: bytes, value: Any, pause: Pause) -> bytes:
+        return rdb.framed(rdb_streams.WRITTEN, rdb_streams.write(value, pause))
+
+    def skip(self, kind: int, reader: Reader) -> None:
+        _after_nodes(kind, reader)
+
+    def restore(self, kind: int, reader: Reader, most_bytes: int) -> Any:
+        return rdb_streams.read(reader, kind, most_bytes)
+
+    def pieces(self, value: Encoded) -> Iterator[Piece]:
+        """The groups come first, with RESTORE: no other command can make an entry pending that was deleted."""
+        name = value.name
+        count, stream = _after_nodes(value.kind, value.reader())
+        is_new = stream.producers or any(group.released for group in stream.groups)
+        claims = _take_claims(value, stream)
+        empty = rdb_streams.write(replace(stream, last=0, max_deleted=0, added=0), kind=rdb_streams.NEWEST)
+        restore = [b"RESTORE", name, b"0", rdb.framed(rdb_streams.NEWEST, empty, rdb.NEWEST_VERSION)]
+        yield Piece(restore, needs_format_2="it has released entries or idempotent producers" if is_new else "")
+        missing = count
+        for id, words in _entries(value):
+            missing -= 1
+            yield Piece([b"XADD", name, ids.text(id), *words], 1)
+        if missing:
+            raise BadFormat("a stream has another length than it says")
+        added = b"%d" % (count if stream.added is None else stream.added)
+        counters = [b"ENTRIESADDED", added, b"MAXDELETEDID", ids.text(stream.max_deleted)]
+        yield Piece([b"XSETID", name, ids.text(stream.last), *counters])
+        for group, one in claims:
+            details = [b"TIME", b"%d" % one.delivered_ms, b"RETRYCOUNT", b"%d" % one.count, b"FORCE", b"JUSTID"]
+            yield Piece([b"XCLAIM", name, group, one.consumer, b"0", ids.text(one.id), *details])
+
+    def same(self, one: Any, other: Any, now_ms: int) -> bool:
+        return _without_times(one) == _without_times(other)
+
+
+def _loaded(db: Database, group: Group) -> GroupValue:
+    consumers = [ConsumerValue(one.name, one.seen_ms, one.active_ms) for one in group.consumers()]
+    pending = []
+    places = {}
+    for one in db.view.paced(group.all_pending(0, ids.LAST)):
+        owner = group.numbered(one.consumer).name if one.consumer else None
+        pending.append(PendingValue(one.id, owner, one.delivered_ms, one.count))
+        if owner is None:
+            places[one.id] = one.place
+    released = sorted(places, key=places.__getitem__)
+    return GroupValue(group.name, group.last, group.entries_read, consumers, pending, released)
+
+
+def _save_group(stream: Stream, value: GroupValue) -> None:
+    read = stream.distance(value.last) if value.entries_read is None else value.entries_read
+    group = new_group(stream, value.name, value.last, max(read, UNKNOWN))
+    consumers = {}
+    for one in value.consumers:
+        consumer = consumers[one.name] = group.new_consumer(one.name, one.seen_ms)
+        consumer.active_ms = one.active_ms
+    counts = {}
+    for pending in value.pending:
+        if pending.consumer is None:
+            counts[pending.id] = pending.count
+        else:
+            owner = consumers[pending.consumer]
+            group.add(owner, Pending(pending.id, owner.number, pending.delivered_ms, pending.count))
+    for id in value.released:
+        group.add(group.no_owner, Pending(id, 0, 0, counts[id]))
+    group.save_with_consumers()
+
+
+def _save_producers(stream: Stream, value: ProducersValue) -> None:
+    producers = Producers(stream)
+    producers.duration, producers.max_size = value.duration, value.max_size
+    for producer, idempotent_id, id in value.messages:
+        producers.remember(message_of(producer, idempotent_id), id)
+    producers.added, producers.duplicates = value.added, value.duplicates
+    producers.save()
+
+
+def _without_times(stream: StreamValue) -> object:
+    groups = {one.name: (one.last, {(each.id, each.consumer) for each in one.pending}) for one in stream.groups}
+    return stream.entries, stream.last, groups
+
+
+def _after_nodes(kind: int, reader: Reader) -> tuple[int, StreamValue]:
+    forms.skip(_NODES, reader)
+    return rdb_streams.read_rest(reader, kind)
+
+
+def _take_claims(value: Encoded, stream: StreamValue) -> list[tuple[bytes, Any]]:
+    """If there are many pending entries, remove those that XCLAIM can add later. Return them with their groups."""
+    if sum(len(group.pending) for group in stream.groups) <= PENDING_AT_ONCE:
+        return []
+    deleted = {one.id for group in stream.groups for one in group.pending}
+    for id, _ in _entries(value):
+        deleted.discard(id)
+    claims = []
+    for group in stream.groups:
+        pending, group.pending = group.pending, []
+        for one in pending:
+            if one.consumer is None or one.id in deleted:
+                group.pending.append(one)
+            else:
+                claims.append((group.name, one))
+    return claims
+
+
+def _entries(value: Encoded) -> Iterator[Any]:
+    return chain.from_iterable(value.each(rdb_streams.read_nodes))
+
+
+_FORMS: Final[forms.Forms] = dict.fromkeys(rdb_streams.READ, (_NODES, None))
+KIND: Final = StreamKind(b"XADD", b"XLEN", _FORMS, {kind: _FORMS[kind] for kind in _FORMS if kind <= rdb_streams.NEW})
