@@ -35,7 +35,7 @@ BACKUP_KEY: Final = META + b"backup"
 """When the newest verified backup was made, in milliseconds since 1970."""
 
 SIZE_PREFIX: Final = META + b"redis-size"
-"""The record of each Redis database that begins with its number of keys (`redis_api.values.sizes`)."""
+"""The record of each Redis database that begins with its number of keys (`redis_api.values.database`)."""
 
 USERS_KEY: Final = META + b"redis-users"
 """The Redis users (`redis_api.acl.users`)."""

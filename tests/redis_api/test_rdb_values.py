@@ -30,7 +30,7 @@ def strings(*words: bytes) -> list[bytes | memoryview]:
 
 @given(st.lists(ITEMS, max_size=40))
 def test_listpacks_round_trip(items: list[bytes]) -> None:
-    assert listpack.decode(listpack.encode(items)) == items
+    assert list(listpack.items_of(listpack.encode(items))) == items
 
 
 def test_a_listpack_byte_by_byte() -> None:

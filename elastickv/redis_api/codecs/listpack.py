@@ -82,13 +82,8 @@ def _backwards(size: int) -> bytes:
     return bytes((digits[-1], *[digit | 128 for digit in digits[-2::-1]]))
 
 
-def decode(data: bytes) -> list[bytes]:
-    """Decode all items as strings. ValueError when the listpack is damaged."""
-    return list(items_of(data))
-
-
 def items_of(data: bytes) -> Iterator[bytes]:
-    """Like `decode`, one item at a time."""
+    """Decode all items as strings, one at a time. ValueError when the listpack is damaged."""
     if len(data) <= _HEADER or int.from_bytes(data[:4], "little") != len(data):
         raise ValueError("wrong size of a listpack")
     count = int.from_bytes(data[4:6], "little")

@@ -79,11 +79,6 @@ def elements(incarnation: bytes) -> bytes:
     return ELEMENT + incarnation
 
 
-def split_header(incarnation: bytes, count: int, rest: bytes = b"") -> bytes:
-    """The payload of a split collection's record."""
-    return _HEADER.pack(SPLIT, incarnation, count) + rest
-
-
 def members_header(incarnation: bytes, count: int, encoding: int, rng: Random) -> bytes:
     return MEMBERS_HEADER.pack(SPLIT, incarnation, count, encoding, rng.getrandbits(64))
 
@@ -144,16 +139,18 @@ def size_between(view: View, start: bytes, end: bytes, most: int = 0) -> tuple[i
 # members in hash order
 
 
+def folded(name: bytes, most: int = LONG_KEY) -> bytes:
+    """A name as a key has it. A long one is shortened to its beginning and a digest.
+
+    The result is one byte longer than the longest complete name, so the two never collide. The digest is cryptographic,
+    so that nobody can construct names that collide.
+    """
+    return name if len(name) <= most else name[: most - 15] + blake2b(name, digest_size=16).digest()
+
+
 def member_key(view: View, prefix: bytes, member: bytes) -> bytes:
-    """The key of a member under `elements`. Shortened members are longer than all others, so they never collide."""
-    if len(member) <= LONG_KEY:
-        return prefix + xxh3_64_digest(member, view.hash_seed) + member
-    return (
-        prefix
-        + xxh3_64_digest(member, view.hash_seed)
-        + member[: LONG_KEY - 15]
-        + blake2b(member, digest_size=16).digest()
-    )
+    """The key of a member under `elements`."""
+    return prefix + xxh3_64_digest(member, view.hash_seed) + (member if len(member) <= LONG_KEY else folded(member))
 
 
 def member_value(member: bytes, value: bytes) -> bytes:

@@ -23,7 +23,7 @@ from __future__ import annotations
 import random
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
-from hashlib import blake2b
+from struct import Struct
 from typing import Final, Protocol, TypeVar
 
 from xxhash import xxh3_64_digest
@@ -49,7 +49,7 @@ from elastickv.redis_api.codecs.errors import OVERFLOW
 from elastickv.redis_api.values import events, string_chunks
 from elastickv.redis_api.values.accesses import Get
 from elastickv.redis_api.values.clearing import INDEXED_AT, Clearing, due_entries
-from elastickv.redis_api.values.collections import SPLIT, EncodingLimits, copy_elements, incarnation_of
+from elastickv.redis_api.values.collections import SPLIT, EncodingLimits, copy_elements, folded, incarnation_of
 from elastickv.redis_api.values.decoded import DecodedCache
 from elastickv.redis_api.values.eviction import Eviction
 from elastickv.redis_api.values.records import (
@@ -69,7 +69,6 @@ from elastickv.redis_api.values.records import (
     summary_of,
 )
 from elastickv.redis_api.values.reservoirs import Reservoirs
-from elastickv.redis_api.values.sizes import pack_sizes, read_sizes
 from elastickv.redis_api.values.string_chunks import Chunks
 from elastickv.redis_api.values.tree.cache import TreeCache
 from elastickv.thresholds import THRESHOLDS
@@ -78,6 +77,8 @@ FIRST_FREE_GENERATION: Final = 1 << 16
 """Lower generations belong to the numbers that were never flushed or swapped; --redisDatabases is always smaller."""
 _CATALOG_KEY: Final = META + b"redis"
 _SEED_KEY: Final = META + b"hash-seed"
+SIZE: Final = Struct(">QQ")
+"""The keys of a generation, and those with a deadline. The number of those with FIELD_DEADLINES follows, unless 0."""
 _KEPT_FLAGS: Final = EDITED | CHUNKED | FIELD_DEADLINES
 _LONGEST_INTEGER: Final = 20
 
@@ -92,6 +93,18 @@ class OpenCollection(Unwritten, Protocol):
 
 
 Kept = TypeVar("Kept", bound=OpenCollection)
+
+
+def pack_sizes(keys: int, expiring: int, with_field_deadlines: int) -> bytes:
+    packed = SIZE.pack(keys, expiring)
+    return packed + u64(with_field_deadlines) if with_field_deadlines else packed
+
+
+def read_sizes(packed: bytes | None) -> tuple[int, int, int]:
+    if not packed:
+        return 0, 0, 0
+    keys, expiring = SIZE.unpack_from(packed)
+    return keys, expiring, int.from_bytes(packed[SIZE.size :])
 
 
 def _sum(text: bytes, step: int) -> int:
@@ -184,16 +197,8 @@ class Database:
             self._get = get
 
     def physical(self, key: bytes) -> bytes:
-        """The physical key of the key's record.
-
-        A long key is shortened to its beginning and a digest. The result is one byte longer than the longest complete
-        key, so the two never collide. The digest is cryptographic, so that nobody can construct keys that collide.
-        """
-        if len(key) <= LONG_KEY:
-            return self.prefix + xxh3_64_digest(key, self.seed) + key
-        return (
-            self.prefix + xxh3_64_digest(key, self.seed) + key[: LONG_KEY - 15] + blake2b(key, digest_size=16).digest()
-        )
+        """The physical key of the key's record."""
+        return self.prefix + xxh3_64_digest(key, self.seed) + (key if len(key) <= LONG_KEY else folded(key))
 
     def lookup(self, key: bytes) -> Record | None:
         """The key's record; None when the key does not exist or has expired."""

@@ -19,12 +19,11 @@ from elastickv.kv.keyspace import SIZE_PREFIX, prefix_end, read_u32
 from elastickv.kv.view import View
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.codecs.crc64 import crc64
-from elastickv.redis_api.values.database import FIRST_FREE_GENERATION, Database, Databases
+from elastickv.redis_api.values.database import FIRST_FREE_GENERATION, Database, Databases, read_sizes
 from elastickv.redis_api.values.key_scans import records
 from elastickv.redis_api.values.kinds import KINDS
 from elastickv.redis_api.values.rdb_forms import Part, plain
 from elastickv.redis_api.values.records import Record
-from elastickv.redis_api.values.sizes import read_sizes
 from elastickv.thresholds import THRESHOLDS
 
 _VERSIONS: Final = {"valkey": rdb.VALKEY_VERSION, "redis": 12}

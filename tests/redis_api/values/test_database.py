@@ -21,7 +21,7 @@ from elastickv.kv.layers import Layer
 from elastickv.kv.view import NO_ATTEMPT, READING, View
 from elastickv.redis_api.values import database as database_module
 from elastickv.redis_api.values import events, field_expiry, key_scans
-from elastickv.redis_api.values.collections import SPLIT, elements, incarnation_of, read_split, split_header
+from elastickv.redis_api.values.collections import SPLIT, elements, incarnation_of, members_header, read_split
 from elastickv.redis_api.values.database import Database, Databases
 from elastickv.redis_api.values.decoded import DecodedCache
 from elastickv.redis_api.values.records import HAS_DEADLINE, Record, RecordType
@@ -79,7 +79,9 @@ class World:
         incarnation = self.databases.new_incarnation()
         for member in members:
             self.view.put(elements(incarnation) + member, b"v")
-        self[number].store(key, RecordType.SET, split_header(incarnation, len(members)), deadline)
+        self[number].store(
+            key, RecordType.SET, members_header(incarnation, len(members), 0, self.databases.rng), deadline
+        )
 
     def lose(self) -> None:
         """Lose the leadership, and with it all batches that are not committed."""
@@ -170,7 +172,7 @@ class AgainstADict(RuleBasedStateMachine):
                 payload = value + payload
             elif record.raw[record.start] == SPLIT and edited:
                 incarnation, count, _ = read_split(record.payload)
-                self.world[number].rewrite(record, split_header(incarnation, count, b"rest"))
+                self.world[number].rewrite(record, members_header(incarnation, count, 1, self.world.databases.rng))
             else:
                 self.world[number].rewrite(record, b"\0", value)
                 payload = b"\0" + value

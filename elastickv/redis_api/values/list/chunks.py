@@ -57,12 +57,7 @@ def lengths(chunk: bytes) -> tuple[int, ...]:
 
 def split(chunk: bytes) -> list[bytes]:
     """All elements of a chunk."""
-    at = _HEAD + chunk[0] * chunk[1]
-    found = []
-    for size in lengths(chunk):
-        found.append(chunk[at : at + size])
-        at += size
-    return found
+    return part(chunk, 0, chunk[1])
 
 
 def part(chunk: bytes, start: int, end: int) -> list[bytes]:

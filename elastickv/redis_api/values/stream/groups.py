@@ -22,12 +22,12 @@ whether it reports its acknowledgements to `backlog`.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from hashlib import blake2b
 from struct import Struct
 from typing import Final
 
 from elastickv.kv.keyspace import prefix_end, u32
 from elastickv.redis_api.codecs.arguments import INT64_MAX
+from elastickv.redis_api.values.collections import folded
 from elastickv.redis_api.values.stream import ids
 from elastickv.redis_api.values.stream.backlog import Backlog
 from elastickv.redis_api.values.stream.streams import Stream
@@ -44,13 +44,6 @@ _ORDERED: Final = Struct(">IQQQ")
 _FURTHER: Final = Struct(">Q16s16s")
 _HAS_FURTHER: Final = 1 << 31
 _REPORTS: Final = 1 << 30
-
-
-def _folded(name: bytes) -> bytes:
-    """The name in a key. A shortened name is longer than all complete names, so the two never collide."""
-    if len(name) <= _LONG_NAME:
-        return name
-    return name[: _LONG_NAME - 15] + blake2b(name, digest_size=16).digest()
 
 
 class Pending:
@@ -164,7 +157,7 @@ class Group:
     # consumers
 
     def _consumer_key(self, name: bytes) -> bytes:
-        return b"%bk%b%b" % (self._stream.prefix, u32(self._number), _folded(name))
+        return b"%bk%b%b" % (self._stream.prefix, u32(self._number), folded(name, _LONG_NAME))
 
     def _name_key(self, number: int) -> bytes:
         return b"%bn%b%b" % (self._stream.prefix, u32(self._number), u32(number))
@@ -385,7 +378,7 @@ class Group:
 
 
 def _group_key(stream: Stream, name: bytes) -> bytes:
-    return b"%bg%b" % (stream.prefix, _folded(name))
+    return b"%bg%b" % (stream.prefix, folded(name, _LONG_NAME))
 
 
 def _name_in(raw: bytes) -> bytes:

@@ -5,15 +5,15 @@
               [bytes of all fields and values:8], in format 2, unless the stream still has entries of format 1
     or        SPLIT incarnation:8 count:8  last ID:16 first ID:16 node bytes:4
               for a young stream: no entry was ever deleted, all fit into the first node, and there are no groups
-    entries   e <ID:16>  ->  see `entries`
+    entries   e <ID:16>  ->  node:4  number of words:4  their lengths:4 each  words, which are the fields and values
 
 Redis stores about a hundred entries in a node, and `XTRIM ~` removes only complete nodes. To remove the same entries
 here, each entry has the number of the node in which it would be in Redis. The header has the size of the first node, so
 an XADD with MAXLEN reads entries only when it removes some. It also has the first ID, so that scans skip deleted
 entries.
 
-Consumer groups are in `groups`, what XADD IDMP remembers in `producers`, and what trimming with ACKED
-remembers in `backlog`.
+Consumer groups are in `groups`, what XADD IDMP remembers in `producers`, and what trimming with ACKED remembers in
+`backlog`.
 """
 
 from __future__ import annotations
@@ -29,7 +29,6 @@ from elastickv.redis_api.values.collections import SPLIT, SPLIT_FIELDS, Encoding
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.records import Record, RecordType
 from elastickv.redis_api.values.stream import ids
-from elastickv.redis_api.values.stream.entries import ENTRY, packed_entry, size_of_words, words_of
 from elastickv.thresholds import THRESHOLDS
 
 _YOUNG: Final = Struct(f">{SPLIT_FIELDS}QQQQI")
@@ -46,6 +45,11 @@ _YOUNG_LENGTH: Final = 1 + _YOUNG.size
 _OLD_LENGTH: Final = _OLD_RECORD.size
 _TOTAL_LENGTH: Final = 8
 _UNLIMITED: Final = 1 << 61
+ENTRY: Final = b"e"
+"""Precedes the ID in the key of the record."""
+_ENTRY_HEADS: Final = [Struct(f">{2 + count}I").pack for count in range(64)]
+"""Pack the header of an entry with this number of words."""
+_LENGTHS: Final = tuple(Struct(f">{count}I") for count in range(64))
 
 Entry = tuple[int, list[bytes]]
 """(ID, [field, value, field, …])."""
@@ -414,6 +418,32 @@ class Stream:
             if id == self.first:
                 return self.added - self.count + 1
         return -1
+
+
+def packed_entry(node: int, words: Sequence[bytes]) -> bytes:
+    count = len(words)
+    head = [node, count]
+    for word in words:
+        head.append(len(word))
+    pack = _ENTRY_HEADS[count] if count < len(_ENTRY_HEADS) else Struct(f">{2 + count}I").pack
+    return pack(*head) + b"".join(words)
+
+
+def words_of(stored: bytes) -> list[bytes]:
+    count = int.from_bytes(stored[4:8])
+    lengths = (_LENGTHS[count] if count < len(_LENGTHS) else Struct(f">{count}I")).unpack_from(stored, 8)
+    at = 8 + 4 * count
+    words = []
+    for length in lengths:
+        words.append(stored[at : at + length])
+        at += length
+    return words
+
+
+def size_of_words(stored: bytes) -> int:
+    # Compiled, this is several times as fast as `int.from_bytes`.
+    count = ((stored[4] * 256 + stored[5]) * 256 + stored[6]) * 256 + stored[7]
+    return len(stored) - 8 - 4 * count
 
 
 def is_full(limits: EncodingLimits, entries: int, node_bytes: int) -> bool:
