@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
+from elastickv.kv.keyspace import ELEMENT, prefix_end
 from elastickv.redis_api.client.connection import Connection
 from elastickv.redis_api.codecs.errors import INTERNAL, RedisError
 from elastickv.redis_api.codecs.pieces import Pieces
@@ -121,6 +122,10 @@ class DirectClient:
     @property
     def now_ms(self) -> int:
         return self.store.view.now_ms
+
+    def stored_elements(self) -> int:
+        """The number of records that split collections have besides their headers."""
+        return sum(1 for _ in self.store.view.scan(ELEMENT, prefix_end(ELEMENT)))
 
     def sleep(self, milliseconds: int) -> None:
         """Move the time of the commands that go straight to the router."""

@@ -10,6 +10,9 @@ from elastickv.redis_api.codecs.resp import encode_command
 OK = b"+OK\r\n"
 QUEUED = b"+QUEUED\r\n"
 OOM = b"-OOM command not allowed when used memory > 'maxmemory'.\r\n"
+WRONG_TYPE = b"WRONGTYPE Operation against a key holding the wrong kind of value"
+SYNTAX = b"ERR syntax error"
+"""These two are texts, as `DirectClient.error` returns them."""
 
 Word = bytes | str | int
 

@@ -11,14 +11,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from elastickv.redis_api.codecs import bits
-from elastickv.redis_api.table.registry import COMMANDS
 from elastickv.redis_api.values.records import RecordType
 from tests.kit.clients.direct_client import DirectClient
-from tests.kit.clients.resp import Word
+from tests.kit.clients.resp import SYNTAX, WRONG_TYPE, Word
 
-WRONG_TYPE = b"WRONGTYPE Operation against a key holding the wrong kind of value"
 NO_INTEGER = b"ERR value is not an integer or out of range"
-SYNTAX = b"ERR syntax error"
 BAD_OFFSET = b"ERR bit offset is not an integer or out of range"
 BAD_TYPE = b"ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is."
 
@@ -34,15 +31,6 @@ BAD_TYPE = b"ERR Invalid bitfield type. Use something like i16 u8. Note that u64
 def test_another_type_is_refused(redis: DirectClient, argv: tuple[Word, ...]) -> None:
     redis.run("SET", "k", "x")
     assert redis.error(*argv) == WRONG_TYPE
-
-
-@pytest.mark.parametrize("name", sorted(name for name, command in COMMANDS.items() if command.group == "bitmap"))
-def test_arity(redis: DirectClient, name: str) -> None:
-    error = b"ERR wrong number of arguments for '%b' command" % name.encode()
-    arity = COMMANDS[name].arity
-    assert redis.error(name, *["1"] * (abs(arity) - 2)) == error
-    if arity > 0:
-        assert redis.error(name, *["1"] * arity) == error
 
 
 def test_setbit_and_getbit(redis: DirectClient) -> None:

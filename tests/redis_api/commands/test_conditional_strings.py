@@ -6,13 +6,13 @@ import pytest
 
 from elastickv.redis_api.codecs.resp import encode_command
 from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import SYNTAX
 from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.references.redis_server import Server, running_redis_server
 
 DIGEST_OF_3 = "7324dc1e7e9474f0"
 """The reply of Redis 8.8."""
-SYNTAX = b"ERR syntax error"
 
 
 @pytest.mark.parametrize(

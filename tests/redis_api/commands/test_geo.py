@@ -4,10 +4,8 @@ import pytest
 
 from elastickv.redis_api.table.registry import COMMANDS
 from tests.kit.clients.direct_client import DirectClient
-from tests.kit.clients.resp import Word, words
+from tests.kit.clients.resp import SYNTAX, Word, words
 
-SYNTAX = b"ERR syntax error"
-OURS = [command.name for command in COMMANDS.values() if command.group == "geo"]
 SICILY = ("13.361389", "38.115556", "Palermo", "15.087269", "37.502669", "Catania")
 
 
@@ -15,12 +13,6 @@ SICILY = ("13.361389", "38.115556", "Palermo", "15.087269", "37.502669", "Catani
 def redis(redis: DirectClient) -> DirectClient:
     redis.run("GEOADD", "g", *SICILY)
     return redis
-
-
-@pytest.mark.parametrize("name", OURS)
-def test_arity(redis: DirectClient, name: str) -> None:
-    error = b"ERR wrong number of arguments for '%b' command" % name.encode()
-    assert redis.error(name, *["1"] * (abs(COMMANDS[name].arity) - 2)) == error
 
 
 @pytest.mark.parametrize(

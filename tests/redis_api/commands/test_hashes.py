@@ -6,14 +6,12 @@ from collections import Counter
 
 import pytest
 
-from elastickv.kv.keyspace import ELEMENT, prefix_end
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.values import events
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
-from tests.kit.clients.resp import Word
+from tests.kit.clients.resp import WRONG_TYPE, Word
 
-WRONG_TYPE = b"WRONGTYPE Operation against a key holding the wrong kind of value"
 LONG = b"f" * 1000
 
 
@@ -32,10 +30,6 @@ def scan(redis: DirectClient, *argv: Word) -> tuple[bytes, list[bytes]]:
     return cursor, found
 
 
-def elements(redis: DirectClient) -> int:
-    return len(list(redis.store.view.scan(ELEMENT, prefix_end(ELEMENT))))
-
-
 def test_set_get_and_delete(hashes: DirectClient) -> None:
     run = hashes.run
     assert run("HSET", "h", "a", "1", "b", "2", "a", "3") == 2
@@ -52,7 +46,7 @@ def test_set_get_and_delete(hashes: DirectClient) -> None:
     assert run("HDEL", "h", "b", "c", LONG) == 3
     assert run("EXISTS", "h") == 0
     hashes.databases.purge(100)
-    assert elements(hashes) == 0
+    assert hashes.stored_elements() == 0
 
 
 def test_missing_hashes(redis: DirectClient) -> None:
@@ -151,7 +145,7 @@ def test_a_growing_hash_is_split_and_keeps_everything(redis: DirectClient) -> No
         field, value = b"field:%d" % number, b"v" * (number % 50)
         assert redis.run("HSET", "h", field, value) == 1
         expected[field] = value
-    assert elements(redis) == 600
+    assert redis.stored_elements() == 600
     assert redis.run("HGETALL", "h") == expected
     assert redis.run("COPY", "h", "copy") == 1
     redis.run("HSET", "copy", "field:0", "changed")
@@ -164,13 +158,13 @@ def test_a_growing_hash_is_split_and_keeps_everything(redis: DirectClient) -> No
     redis.run("DEL", "copy", "again")
     while redis.databases.purge(100):
         redis.store.settle()
-    assert elements(redis) == 600
+    assert redis.stored_elements() == 600
     assert redis.run("HGETALL", "moved") == expected
 
 
 def test_a_hash_with_one_large_value_is_split_at_once(redis: DirectClient) -> None:
     assert redis.run("HSET", "h", "f", b"x" * 100_000, "g", "1") == 2
-    assert elements(redis) == 2
+    assert redis.stored_elements() == 2
     assert redis.run("HSTRLEN", "h", "f") == 100_000
 
 

@@ -2,8 +2,8 @@
 
 from elastickv.redis_api.values import events
 from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import WRONG_TYPE
 
-WRONG_TYPE = b"WRONGTYPE Operation against a key holding the wrong kind of value"
 NO_SKETCH = b"WRONGTYPE Key is not a valid HyperLogLog string value."
 
 

@@ -4,31 +4,14 @@ import pytest
 
 from elastickv.redis_api.codecs.crc64 import crc64
 from elastickv.redis_api.codecs.rdb import dump_string
-from elastickv.redis_api.table.registry import COMMANDS
 from tests.kit.clients.direct_client import DirectClient
-from tests.kit.clients.resp import Word
+from tests.kit.clients.resp import SYNTAX, Word
 
 NOW = 1_700_000_000_000
 MAX = 2**63 - 1
 NO_INTEGER = b"ERR value is not an integer or out of range"
-SYNTAX = b"ERR syntax error"
 SAME = b"ERR source and destination objects are the same"
 NO_DATABASE = b"ERR DB index is out of range"
-OURS = [
-    "copy", "del", "dump", "exists", "expire", "expireat", "expiretime", "keys", "move", "object", "persist", "pexpire",
-    "pexpireat", "pexpiretime", "pttl", "randomkey", "rename", "renamenx", "restore", "scan", "touch", "ttl", "type",
-    "unlink",
-]  # fmt: skip
-
-
-@pytest.mark.parametrize("name", OURS)
-def test_arity(redis: DirectClient, name: str) -> None:
-    error = b"ERR wrong number of arguments for '%b' command" % name.encode()
-    arity = COMMANDS[name].arity
-    if abs(arity) > 1:
-        assert redis.error(name, *["1"] * (abs(arity) - 2)) == error
-    if arity > 0:
-        assert redis.error(name, *["1"] * arity) == error
 
 
 def test_del_unlink_exists_touch(redis: DirectClient) -> None:

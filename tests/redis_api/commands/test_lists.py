@@ -4,9 +4,7 @@ import pytest
 
 from elastickv.redis_api.codecs.replies import encode
 from tests.kit.clients.direct_client import DirectClient
-from tests.kit.clients.resp import words
-
-WRONG_TYPE = b"WRONGTYPE Operation against a key holding the wrong kind of value"
+from tests.kit.clients.resp import WRONG_TYPE, words
 
 
 def everything(redis: DirectClient, key: str = "l") -> object:

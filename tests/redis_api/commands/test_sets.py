@@ -6,14 +6,12 @@ from collections import Counter
 
 import pytest
 
-from elastickv.kv.keyspace import ELEMENT, prefix_end
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.values import events
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
-from tests.kit.clients.resp import Word
+from tests.kit.clients.resp import WRONG_TYPE, Word
 
-WRONG_TYPE = b"WRONGTYPE Operation against a key holding the wrong kind of value"
 LONG = b"m" * 1000
 
 
@@ -32,10 +30,6 @@ def members(redis: DirectClient, *argv: Word) -> set[bytes]:
     return set(reply)
 
 
-def elements(redis: DirectClient) -> int:
-    return len(list(redis.store.view.scan(ELEMENT, prefix_end(ELEMENT))))
-
-
 def test_adding_and_removing_members(sets: DirectClient) -> None:
     run = sets.run
     assert run("SADD", "s", "a", "b", "a", LONG) == 3
@@ -51,7 +45,7 @@ def test_adding_and_removing_members(sets: DirectClient) -> None:
     assert run("SREM", "s", "c", LONG) == 2
     assert (run("EXISTS", "s"), run("SREM", "s", "c"), run("SCARD", "s")) == (0, 0, 0)
     sets.databases.purge(100)
-    assert elements(sets) == 0
+    assert sets.stored_elements() == 0
 
 
 @pytest.mark.parametrize(
@@ -211,7 +205,7 @@ def test_dump_and_restore_keep_members(sets: DirectClient) -> None:
 
 def test_sscan_of_a_split_set_returns_every_member_that_is_not_removed(redis: DirectClient) -> None:
     redis.run("SADD", "s", *(f"stays:{number}" for number in range(2000)))
-    assert elements(redis) == 2000
+    assert redis.stored_elements() == 2000
     met: Counter[bytes] = Counter()
     cursor = b"0"
     step = 0

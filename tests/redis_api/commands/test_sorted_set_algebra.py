@@ -6,9 +6,7 @@ import pytest
 
 from elastickv.redis_api.table.registry import COMMANDS
 from tests.kit.clients.direct_client import DirectClient
-from tests.kit.clients.resp import Word, words
-
-SYNTAX = b"ERR syntax error"
+from tests.kit.clients.resp import SYNTAX, Word, words
 
 
 @pytest.fixture

@@ -4,9 +4,7 @@ import pytest
 
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
-from tests.kit.clients.resp import Word
-
-SYNTAX = b"ERR syntax error"
+from tests.kit.clients.resp import SYNTAX, Word
 
 
 @pytest.fixture(params=["inline", "split"])

@@ -4,9 +4,8 @@ import pytest
 
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
-from tests.kit.clients.resp import Word
+from tests.kit.clients.resp import SYNTAX, Word
 
-SYNTAX = b"ERR syntax error"
 NO_FLOATS = b"ERR min or max is not a float"
 NO_MEMBERS = b"ERR min or max not valid string range item"
 

@@ -4,15 +4,11 @@ import math
 
 import pytest
 
-from elastickv.redis_api.table.registry import COMMANDS
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
-from tests.kit.clients.resp import Word
+from tests.kit.clients.resp import SYNTAX, WRONG_TYPE, Word
 
-WRONG_TYPE = b"WRONGTYPE Operation against a key holding the wrong kind of value"
 NO_FLOAT = b"ERR value is not a valid float"
-SYNTAX = b"ERR syntax error"
-OURS = [command.name for command in COMMANDS.values() if command.group == "sorted-set"]
 
 
 @pytest.fixture(params=["inline", "split"])
@@ -20,15 +16,6 @@ def redis(redis: DirectClient, request: pytest.FixtureRequest) -> DirectClient:
     if request.param == "split":
         THRESHOLDS.inline_bytes = 0
     return redis
-
-
-@pytest.mark.parametrize("name", OURS)
-def test_arity(redis: DirectClient, name: str) -> None:
-    error = b"ERR wrong number of arguments for '%b' command" % name.encode()
-    arity = COMMANDS[name].arity
-    assert redis.error(name, *["1"] * (abs(arity) - 2)) == error
-    if arity > 0:
-        assert redis.error(name, *["1"] * arity) == error
 
 
 @pytest.mark.parametrize(

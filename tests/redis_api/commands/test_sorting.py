@@ -5,9 +5,7 @@ import pytest
 from elastickv.redis_api.table.registry import COMMANDS
 from elastickv.redis_api.values import events
 from tests.kit.clients.direct_client import DirectClient
-from tests.kit.clients.resp import Word
-
-WRONG_TYPE = b"WRONGTYPE Operation against a key holding the wrong kind of value"
+from tests.kit.clients.resp import WRONG_TYPE, Word
 
 
 @pytest.fixture

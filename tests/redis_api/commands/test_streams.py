@@ -6,9 +6,7 @@ from elastickv.kv.keyspace import prefix_end
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.values.collections import elements, incarnation_of
 from tests.kit.clients.direct_client import DirectClient
-from tests.kit.clients.resp import words
-
-WRONG_TYPE = b"WRONGTYPE Operation against a key holding the wrong kind of value"
+from tests.kit.clients.resp import WRONG_TYPE, words
 
 
 def fill(redis: DirectClient, *entry_ids: str) -> None:

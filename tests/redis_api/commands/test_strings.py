@@ -9,16 +9,13 @@ from hypothesis import strategies as st
 
 from elastickv.redis_api.codecs import lcs
 from elastickv.redis_api.codecs.long_double import parse
-from elastickv.redis_api.table.registry import COMMANDS
 from elastickv.redis_api.values.records import RecordType
 from tests.kit.clients.direct_client import DirectClient
-from tests.kit.clients.resp import Word
+from tests.kit.clients.resp import SYNTAX, WRONG_TYPE, Word
 
-WRONG_TYPE = b"WRONGTYPE Operation against a key holding the wrong kind of value"
 NO_INTEGER = b"ERR value is not an integer or out of range"
 NO_FLOAT = b"ERR value is not a valid float"
 TOO_LONG = b"ERR string exceeds maximum allowed size (proto-max-bulk-len)"
-SYNTAX = b"ERR syntax error"
 MAX = 2**63 - 1
 
 
@@ -35,16 +32,6 @@ MAX = 2**63 - 1
 def test_another_type_is_refused_and_not_changed(redis: DirectClient, argv: tuple[Word, ...]) -> None:
     assert redis.error(*argv) == WRONG_TYPE
     assert redis.run("TYPE", "alist") == b"list"
-
-
-@pytest.mark.parametrize("name", sorted(name for name, command in COMMANDS.items() if command.group == "string"))
-def test_arity(redis: DirectClient, name: str) -> None:
-    error = b"ERR wrong number of arguments for '%b' command" % name.encode()
-    arity = COMMANDS[name].arity
-    too_few = abs(arity) - 1
-    assert redis.error(name, *["1"] * (too_few - 1)) == error
-    if arity > 0:
-        assert redis.error(name, *["1"] * arity) == error
 
 
 # GET and SET

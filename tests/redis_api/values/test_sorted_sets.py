@@ -4,7 +4,6 @@ from random import Random
 
 import pytest
 
-from elastickv.kv.keyspace import ELEMENT, prefix_end
 from elastickv.redis_api.values.zset import sorted_sets
 from elastickv.redis_api.values.zset.sorted_sets import InlineSet, SplitSet
 from elastickv.thresholds import THRESHOLDS
@@ -31,10 +30,6 @@ def members(redis: DirectClient, key: str) -> list[bytes]:
     return reply
 
 
-def elements(redis: DirectClient) -> int:
-    return sum(1 for _ in redis.store.view.scan(ELEMENT, prefix_end(ELEMENT)))
-
-
 def layout(redis: DirectClient, key: bytes) -> type:
     return type(sorted_sets.find(redis.call.db, key))
 
@@ -42,7 +37,7 @@ def layout(redis: DirectClient, key: bytes) -> type:
 def test_a_small_sorted_set_is_one_record(redis: DirectClient) -> None:
     add(redis, "z", 20)
     assert layout(redis, b"z") is InlineSet
-    assert elements(redis) == 0
+    assert redis.stored_elements() == 0
     add(redis, "z", 100)
     assert layout(redis, b"z") is SplitSet
     assert redis.run("ZCARD", "z") == 100
@@ -72,21 +67,21 @@ def test_removing_the_last_member_deletes_the_key_and_its_elements(redis: Direct
     assert redis.run("EXISTS", "z") == 0
     while redis.databases.purge(50):
         pass
-    assert elements(redis) == 0
+    assert redis.stored_elements() == 0
 
 
 @pytest.mark.parametrize("command", ["DEL z", "SET z x", "ZREMRANGEBYRANK z 0 -1", "ZUNIONSTORE z 1 none", "FLUSHALL"])
 def test_every_way_to_delete_the_key_deletes_its_elements(redis: DirectClient, command: str) -> None:
     add(redis, "z", 200)
     redis.store.settle()
-    assert elements(redis) > 200
+    assert redis.stored_elements() > 200
     if command == "FLUSHALL":
         redis.databases.flush([0])
     else:
         redis.run(*command.split())
     while redis.databases.purge(1000):
         pass
-    assert elements(redis) == 0
+    assert redis.stored_elements() == 0
 
 
 def test_rename_and_copy(redis: DirectClient) -> None:

@@ -4,7 +4,6 @@ from random import Random
 
 import pytest
 
-from elastickv.kv.keyspace import ELEMENT, prefix_end
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 
@@ -56,4 +55,4 @@ def test_a_collection_that_was_emptied_leaves_nothing_to_purge(redis: DirectClie
     redis.run(remove, "k", *names)
     assert redis.run("EXISTS", "k") == 0
     assert redis.databases.clearing.waiting_for_purge(1) == 0
-    assert not list(redis.store.view.scan(ELEMENT, prefix_end(ELEMENT)))
+    assert redis.stored_elements() == 0
