@@ -79,6 +79,12 @@ MOVED: Final = {
 }
 """The new path of each module, or several if it was split. The modules of a package move with it."""
 
+_NOW_PACKAGES: Final = {
+    "redis_api.client.forwarding": "redis_api.client.forwarding.forwarder redis_api.client.format_1.forwarder "
+    "redis_api.client.format_1.unblocking",
+}
+"""Where the classes and constants of a module are, whose name a package has taken."""
+
 _PREFIX: Final = "elastickv."
 
 
@@ -92,6 +98,14 @@ def _new_paths(name: str) -> list[str]:
     if package in MOVED and find_spec(new := f"{_PREFIX}{MOVED[package]}.{module}"):
         return [new]
     return []
+
+
+def former_name(package: str, name: str) -> object:
+    """`__getattr__` for a package that was a module. Its own modules are left to the import system."""
+    for path in _NOW_PACKAGES[package.removeprefix(_PREFIX)].split() if name[0].isupper() else ():
+        if hasattr(module := import_module(_PREFIX + path), name):
+            return getattr(module, name)
+    raise AttributeError(f"module {package!r} has no attribute {name!r}")
 
 
 class _Importer:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import importlib
 import json
 import signal
+import subprocess
 import sys
 from pathlib import Path
 
@@ -13,7 +14,7 @@ import pytest
 from elastickv import __version__, cli
 from elastickv.config import load
 from elastickv.runtime.settings import GroupSettings
-from tests.kit.clusters.local_cluster import LocalCluster
+from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster
 from tests.kit.eventually import wait_until
 
 RUN_WITHOUT_LOAD = """
@@ -66,6 +67,8 @@ def test_a_node_runs_without_a_way_to_load_its_settings_and_members_have_their_s
         ("backups.command", "restore", "tools.restore"),
         ("backups.directories", "Contents", "tools.backups.directories"),
         ("drill.command", "REPORT_JSON", "tools.drill"),
+        ("redis_api.client.forwarding", "OLD_LEADER_SECONDS", "redis_api.client.format_1.forwarder"),
+        ("redis_api.values.hashes", "InlineHash", "redis_api.values.hash.plain"),
         ("redis_api.migration.command", "export_", "tools.export"),
         ("redis_api.migration.errors", "TransferError", "tools.migration.errors"),
         ("redis_api.migration.transfer", "import_file", "tools.migration.from_file"),
@@ -74,6 +77,20 @@ def test_a_node_runs_without_a_way_to_load_its_settings_and_members_have_their_s
 def test_a_moved_module_has_the_same_objects_at_its_old_path(old: str, name: str, new: str) -> None:
     found = getattr(importlib.import_module(f"elastickv.{old}"), name)
     assert found is getattr(importlib.import_module(f"elastickv.{new}"), name)
+
+
+def modules_of(commit: str) -> set[str]:
+    listing = ["git", "ls-tree", "-r", "--name-only", "--full-tree", commit, "elastickv"]
+    paths = subprocess.check_output(listing, cwd=REPOSITORY, text=True).split()
+    return {path[:-3].removesuffix("/__init__").replace("/", ".") for path in paths if path.endswith(".py")}
+
+
+@pytest.mark.slow
+def test_the_modules_of_released_commits_can_be_imported() -> None:
+    """This needs the history of the repository. Modules of eccaadb3 that 0.1.0 did not have any more are left out."""
+    gone = {"elastickv.redis_api.client.repeated"}  # a fast path that was deleted
+    for name in sorted((modules_of("9c6147a4") | modules_of("9de5d4c1")) - gone - {"elastickv.__main__"}):
+        importlib.import_module(name)
 
 
 def test_a_module_that_never_existed_is_not_found_in_a_moved_package() -> None:
