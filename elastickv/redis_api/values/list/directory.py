@@ -59,10 +59,6 @@ class Directory:
                 self.order.append(page)
                 self.totals.append(total)
 
-    @property
-    def elements(self) -> int:
-        return sum(self.totals)
-
     def page(self, page_index: int) -> list[Chunk]:
         """The chunks of the page at this index of `order`. Callers must change them only with `replace`."""
         page = self.order[page_index]

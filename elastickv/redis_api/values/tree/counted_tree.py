@@ -61,7 +61,7 @@ class CountedTree:
             at = bisect_right(node.separators, bound)
             rank += sum(node.counts[:at])
             node = node.children[at]
-        return rank + bisect_left(self._entries(node), bound)
+        return rank + bisect_left(self._store.entries(node), bound)
 
     def slice(self, start: int, stop: int) -> list[bytes]:
         """The entries from rank `start` to `stop`, which is excluded. Both must be within the tree."""
@@ -72,7 +72,7 @@ class CountedTree:
 
     def _collect(self, node: Node, start: int, stop: int, found: list[bytes]) -> None:
         if isinstance(node, Leaf):
-            found += self._entries(node)[start:stop]
+            found += self._store.entries(node)[start:stop]
             return
         if not node.children:
             self._store.load_inner(node)
@@ -92,7 +92,7 @@ class CountedTree:
             if not node.children:
                 self._store.load_inner(node)
             node = node.children[0]
-        return self._entries(node)[0]
+        return self._store.entries(node)[0]
 
     def last(self) -> bytes:
         """The largest entry; the tree must not be empty."""
@@ -101,10 +101,7 @@ class CountedTree:
             if not node.children:
                 self._store.load_inner(node)
             node = node.children[-1]
-        return self._entries(node)[-1]
-
-    def _entries(self, leaf: Leaf) -> list[bytes]:
-        return self._store.entries(leaf)
+        return self._store.entries(node)[-1]
 
     def _descend(self, entry: bytes) -> tuple[list[Inner], list[int], Leaf]:
         """Find the leaf for `entry`. Returns the inner nodes above it, the index of the child in each, and the leaf."""
@@ -148,7 +145,7 @@ class CountedTree:
             else:
                 nodes, indexes, leaf = self._descend(entry)
                 end = _end(nodes, indexes)
-            size = nodes[-1].counts[indexes[-1]] if nodes else len(self._entries(leaf))
+            size = nodes[-1].counts[indexes[-1]] if nodes else len(self._store.entries(leaf))
             if growth > 0 and (size >= most or len(entry) > _SHORT):
                 self._add(nodes, indexes, leaf, entry)
                 nodes = []
@@ -160,7 +157,7 @@ class CountedTree:
 
     def _add(self, nodes: list[Inner], indexes: list[int], leaf: Leaf, entry: bytes) -> None:
         """Add an entry that is long, or whose leaf is full."""
-        entries = self._entries(leaf)
+        entries = self._store.entries(leaf)
         if len(entries) >= THRESHOLDS.leaf_entries or (
             len(entries) >= _FEW and leaf.size_bytes + len(entry) > THRESHOLDS.leaf_bytes
         ):
@@ -234,7 +231,7 @@ class CountedTree:
 
     def _split_leaf(self, nodes: list[Inner], indexes: list[int], leaf: Leaf, entry: bytes) -> None:
         """Split a leaf to make room for `entry`. Leaves stay full if entries are added in sorted or reverse order."""
-        entries = self._entries(leaf)
+        entries = self._store.entries(leaf)
         if entry > entries[-1] and all(at == len(node.counts) - 1 for node, at in zip(nodes, indexes, strict=True)):
             self._add_child(nodes, indexes, leaf, self._store.new_leaf([]), separator(entries[-1], entry), after=True)
         elif entry < entries[0] and not any(indexes):
@@ -299,7 +296,7 @@ class CountedTree:
         """Remove an entry from a leaf that may become too small."""
         self._store.toggle(nodes, indexes, leaf, entry, -1)
         if nodes and nodes[-1].counts[indexes[-1]] < THRESHOLDS.leaf_entries // 4:
-            if self._entries(leaf):
+            if self._store.entries(leaf):
                 self._merge_leaf(nodes, indexes)
             else:
                 self._drop_child(nodes, indexes, leaf)
@@ -330,8 +327,8 @@ class CountedTree:
             one, other = parent.children[left], parent.children[left + 1]
             assert isinstance(one, Leaf)
             assert isinstance(other, Leaf)
-            entries = self._entries(one)
-            more = self._entries(other)
+            entries = self._store.entries(one)
+            more = self._store.entries(other)
             if one.size_bytes + other.size_bytes > THRESHOLDS.leaf_bytes:
                 continue
             entries += more
@@ -391,7 +388,7 @@ class CountedTree:
     # removing ranges
 
     def _cut_leaf(self, leaf: Leaf, start: int, stop: int, removed: list[bytes]) -> None:
-        entries = self._entries(leaf)
+        entries = self._store.entries(leaf)
         gone = entries[start:stop]
         removed += gone
         del entries[start:stop]
@@ -411,7 +408,7 @@ class CountedTree:
             child = node.children[at]
             if isinstance(child, Leaf):
                 if high - low == count:
-                    removed += self._entries(child)
+                    removed += self._store.entries(child)
                     self._store.free(child)
                     empty.append(at)
                 else:
@@ -435,7 +432,7 @@ class CountedTree:
         if not isinstance(root, Inner) or not 0 <= rank < sum(root.counts):
             return
         nodes, indexes, leaf = self._descend(self.slice(rank, rank + 1)[0])
-        if len(self._entries(leaf)) >= THRESHOLDS.leaf_entries // 4 or not self._merge_leaf(nodes, indexes):
+        if len(self._store.entries(leaf)) >= THRESHOLDS.leaf_entries // 4 or not self._merge_leaf(nodes, indexes):
             self._shrunk(nodes, indexes)
 
 

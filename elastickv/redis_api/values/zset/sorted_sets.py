@@ -19,14 +19,13 @@ from bisect import bisect_left, insort
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from elastickv.kv.keyspace import ELEMENT, LONG_KEY
+from elastickv.kv.keyspace import ELEMENT
 from elastickv.redis_api.values import members
 from elastickv.redis_api.values.collections import (
     INLINE,
     MEMBERS_HEADER,
     elements,
     member_key,
-    member_value,
     members_header,
 )
 from elastickv.redis_api.values.database import Database
@@ -230,13 +229,7 @@ class SplitSet(SortedSet):
         return self._count
 
     def key_of(self, member: bytes) -> bytes | None:
-        stored = self._view.get(self._physical_of(member))
-        if stored is None or len(member) <= LONG_KEY:
-            return stored
-        return stored[-SCORE_BYTES:]
-
-    def _physical_of(self, member: bytes) -> bytes:
-        return member_key(self._view, self._members, member)
+        return members.get(self._view, self._members, member)
 
     def _changes(self) -> None:
         self._db.databases.trees.forget(self._incarnation)
@@ -245,7 +238,7 @@ class SplitSet(SortedSet):
     def set(self, member: bytes, old: bytes | None, new: bytes) -> None:
         if not self._changed:
             self._changes()
-        self._view.put(self._physical_of(member), member_value(member, new))
+        members.put(self._view, self._members, member, new)
         if old is None:
             self._count += 1
         else:
@@ -255,7 +248,7 @@ class SplitSet(SortedSet):
     def drop(self, member: bytes, old: bytes) -> None:
         if not self._changed:
             self._changes()
-        self._view.delete(self._physical_of(member))
+        self._view.delete(member_key(self._view, self._members, member))
         self._count -= 1
         self._change_later(old + member, self._removed, self._added)
 
