@@ -29,12 +29,6 @@ def test_differences_are_found_and_matched_with_their_reasons() -> None:
     }
 
 
-def test_each_supported_command_is_described() -> None:
-    for declared in COMMANDS.values():
-        for command in (declared, *declared.subcommands.values()):
-            assert command.refusal or documentation()[command.name].summary.endswith("."), command.name
-
-
 def test_help_names_each_supported_subcommand() -> None:
     for name, container in COMMANDS.items():
         if "help" in container.subcommands and not container.refusal and name != "sentinel":

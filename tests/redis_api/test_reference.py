@@ -2,10 +2,13 @@
 
 from pathlib import Path
 
+import pytest
+
 from elastickv.redis_api.acl.categories import all_commands
 from elastickv.redis_api.commands import COMMANDS
 from elastickv.redis_api.reference import supported
-from elastickv.redis_api.table.documentation import documentation
+from elastickv.redis_api.table.documentation import documentation, documentation_of
+from elastickv.redis_api.table.syntax import parse_syntax
 
 PAGE = Path(__file__).resolve().parents[2] / "docs" / "redis.md"
 
@@ -22,4 +25,13 @@ def test_every_command_is_documented_and_nothing_else() -> None:
 
 
 def test_a_command_has_a_summary_unless_it_is_refused() -> None:
-    assert [one.name for one in all_commands() if bool(documentation()[one.name].summary) is bool(one.refusal)] == []
+    for one in all_commands():
+        assert documentation_of(one).summary[-1:] == ("" if one.refusal else "."), one.name
+
+
+@pytest.mark.parametrize(
+    "syntax", ["[NX", "NX]", "[NX | XX]", "[a b]", "<name: a | b c>", "a | b", "key..", "[]", "@1"]
+)
+def test_a_malformed_syntax_is_refused(syntax: str) -> None:
+    with pytest.raises(ValueError, match="malformed syntax"):
+        parse_syntax(syntax)

@@ -16,7 +16,7 @@ from elastickv.redis_api.codecs.errors import RedisError, subcommand_syntax
 from elastickv.redis_api.codecs.replies import OK, Members
 from elastickv.redis_api.commands.help import container
 from elastickv.redis_api.execution.session import Call
-from elastickv.redis_api.table.documentation import documentation_of
+from elastickv.redis_api.table.documentation import documentation_of, manual
 from elastickv.redis_api.table.registry import COMMANDS, Command, Flag, Handler, Reply
 
 _OPEN: Final = Flag.NOSCRIPT | Flag.LOADING | Flag.STALE | Flag.LOCAL
@@ -38,6 +38,45 @@ _MOST_SELECTORS: Final = 10_000
 _BAD_USERNAME: Final = RedisError(b"ERR Usernames can't contain spaces or null characters")
 
 
+manual("""
+    ACL
+    A container for Access List Control commands.
+    since: 6.0.0, complexity: Depends on subcommand.
+
+    ACL HELP
+    Returns helpful text about the different subcommands.
+    since: 6.0.0, complexity: O(1)
+    help:
+    ACL <subcommand> [<arg> [value] [opt] ...]. Subcommands are:
+    CAT [<category>]
+        List all commands that belong to <category>, or all command categories
+        when no category is specified.
+    DELUSER <username> [<username> ...]
+        Delete a list of users.
+    DRYRUN <username> <command> [<arg> ...]
+        Returns whether the user can execute the given command without executing the command.
+    GETUSER <username>
+        Get the user's details.
+    GENPASS [<bits>]
+        Generate a secure 256-bit user password. The optional `bits` argument can
+        be used to specify a different size.
+    LIST
+        Show users details in config file format.
+    LOAD
+        Not supported: there is no ACL file.
+    LOG [<count> | RESET]
+        Show the ACL log entries of this node.
+    SAVE
+        Not supported: every change to users is stored at once.
+    SETUSER <username> <attribute> [<attribute> ...]
+        Create or modify a user with the specified attributes.
+    USERS
+        List all the registered usernames.
+    WHOAMI
+        Return the current connection username.
+    HELP
+        Print this help.
+""")
 container("acl", group="server")
 
 
@@ -45,6 +84,13 @@ def _sub(name: str, arity: int, flags: Flag, *, refusal: str = "") -> Callable[[
     return COMMANDS.command(f"acl|{name}", arity=arity, flags=flags, group="server", refusal=refusal)
 
 
+@manual("""
+    ACL SETUSER username [rule...]
+    Creates and modifies an ACL user and its rules.
+    since: 6.0.0, complexity: O(N). Where N is the number of rules provided.
+    history: 6.2.0 Added Pub/Sub channel patterns.
+    history: 7.0.0 Added selectors and key based permissions.
+""")
 @_sub("setuser", -3, _AT_LEADER | Flag.AWAIT_COPY)
 def acl_setuser(call: Call) -> Reply:
     """Applies all rules or none."""
@@ -95,6 +141,11 @@ def _since(command: Command) -> tuple[int, ...]:
     return tuple(map(int, documentation_of(command).since.split(".")[:2]))
 
 
+@manual("""
+    ACL DELUSER username...
+    Deletes ACL users, and terminates their connections.
+    since: 6.0.0, complexity: O(1) amortized time considering the typical user.
+""")
 @_sub("deluser", -3, _AT_LEADER | Flag.AWAIT_COPY)
 def acl_deluser(call: Call) -> Reply:
     users = call.state.users
@@ -120,6 +171,14 @@ def _selector(selector: Selector) -> dict[bytes, object]:
     }
 
 
+@manual("""
+    ACL GETUSER username
+    Lists the ACL rules of a user.
+    since: 6.0.0, complexity: O(N). Where N is the number of password, command and pattern rules that the user has.
+    history: 6.2.0 Added Pub/Sub channel patterns.
+    history: 7.0.0 Added selectors and changed the format of key and channel patterns from a list to their rule
+        representation.
+""")
 @_sub("getuser", 3, _AT_LEADER)
 def acl_getuser(call: Call) -> Reply:
     user = call.state.users.get(call.argv[2])
@@ -133,21 +192,41 @@ def acl_getuser(call: Call) -> Reply:
     }
 
 
+@manual("""
+    ACL LIST
+    Dumps the effective rules in ACL file format.
+    since: 6.0.0, complexity: O(N). Where N is the number of configured users.
+""")
 @_sub("list", 2, _AT_LEADER)
 def acl_list(call: Call) -> Reply:
     return [user.describe() for user in call.state.users.all.values()]
 
 
+@manual("""
+    ACL USERS
+    Lists all ACL users.
+    since: 6.0.0, complexity: O(N). Where N is the number of configured users.
+""")
 @_sub("users", 2, _AT_LEADER)
 def acl_users(call: Call) -> Reply:
     return list(call.state.users.all)
 
 
+@manual("""
+    ACL WHOAMI
+    Returns the authenticated username of the current connection.
+    since: 6.0.0, complexity: O(1)
+""")
 @_sub("whoami", 2, _OPEN)
 def acl_whoami(call: Call) -> Reply:
     return call.session.user.name
 
 
+@manual("""
+    ACL CAT [category]
+    Lists the ACL categories, or the commands inside a category.
+    since: 6.0.0, complexity: O(1) since the categories and commands are a fixed set.
+""")
 @_sub("cat", -2, _OPEN)
 def acl_cat(call: Call) -> Reply:
     argv = call.argv
@@ -161,6 +240,11 @@ def acl_cat(call: Call) -> Reply:
     return [command.name.encode() for command in members(category)]
 
 
+@manual("""
+    ACL DRYRUN username command [arg...]
+    Simulates the execution of a command by a user, without executing the command.
+    since: 7.0.0, complexity: O(1).
+""")
 @_sub("dryrun", -4, _AT_LEADER)
 def acl_dryrun(call: Call) -> Reply:
     user = call.state.users.get(call.argv[2])
@@ -176,6 +260,11 @@ def acl_dryrun(call: Call) -> Reply:
     return OK if found is None else found.text(verbose=True)
 
 
+@manual("""
+    ACL GENPASS [bits:integer]
+    Generates a pseudorandom, secure password that can be used to identify ACL users.
+    since: 6.0.0, complexity: O(1)
+""")
 @_sub("genpass", -2, _OPEN)
 def acl_genpass(call: Call) -> Reply:
     argv = call.argv
@@ -188,6 +277,12 @@ def acl_genpass(call: Call) -> Reply:
     return secrets.token_hex((digits + 1) // 2).encode()[:digits]
 
 
+@manual("""
+    ACL LOG [operation: count | RESET]
+    Lists recent security events generated due to ACL rules.
+    since: 6.0.0, complexity: O(N) with N being the number of entries shown.
+    history: 7.2.0 Added entry ID, timestamp created, and timestamp last updated.
+""")
 @_sub("log", -2, _HERE)
 def acl_log(call: Call) -> Reply:
     argv = call.argv
@@ -216,11 +311,19 @@ def acl_log(call: Call) -> Reply:
     ]
 
 
+@manual("""
+    ACL LOAD
+    since: 6.0.0, complexity: O(1)
+""")
 @_sub("load", 2, _HERE, refusal="users are stored in the keyspace, and there is no ACL file")
 def acl_load(_: Call) -> Reply:
     raise _NO_FILE
 
 
+@manual("""
+    ACL SAVE
+    since: 6.0.0, complexity: O(1)
+""")
 @_sub("save", 2, _HERE, refusal="every change to users is stored at once")
 def acl_save(_: Call) -> Reply:
     raise _NO_FILE

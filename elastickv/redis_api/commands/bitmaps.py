@@ -17,6 +17,7 @@ from elastickv.redis_api.codecs.arguments import string_to_integer
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
 from elastickv.redis_api.commands.string_replies import cost_of, will_take
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
 from elastickv.redis_api.values import events, string_chunks
 from elastickv.redis_api.values.records import Record, RecordType
@@ -46,6 +47,11 @@ def bit_offset(text: bytes, limit: int, width: int = 0) -> int:
     return offset
 
 
+@manual("""
+    SETBIT key offset value:integer
+    Sets or clears a bit of the string stored at a key, and returns its previous value.
+    since: 2.2.0, complexity: O(1)
+""")
 @command("setbit", arity=4, flags=Flag.WRITE | Flag.DENYOOM | Flag.AT_ONCE, key_access=("RW ACCESS UPDATE",))
 def setbit(call: Call) -> Reply:
     _, name, offset_text, bit_text = call.argv
@@ -77,6 +83,11 @@ def setbit(call: Call) -> Reply:
     return 1 if byte & mask else 0
 
 
+@manual("""
+    GETBIT key offset
+    Returns a bit of the string stored at a key.
+    since: 2.2.0, complexity: O(1)
+""")
 @command("getbit", arity=3, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))
 def getbit(call: Call) -> Reply:
     _, name, offset_text = call.argv
@@ -109,6 +120,13 @@ def _parts(call: Call, record: Record, first: int, last: int) -> Iterator[tuple[
         at += 8 * len(part)
 
 
+@manual("""
+    BITCOUNT key [range: start:integer [end-unit-block: end:integer [unit: BYTE | BIT]@7.0.0]]
+    Counts the set bits in the string stored at a key, or in a range of it.
+    since: 2.6.0, complexity: O(N) for N bytes of the range
+    history: 7.0.0 Units BYTE and BIT.
+    history: 8.0.0 The end is optional.
+""")
 @command("bitcount", arity=-2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def bitcount(call: Call) -> Reply:
     argv = call.argv
@@ -130,6 +148,12 @@ def bitcount(call: Call) -> Reply:
     return ones
 
 
+@manual("""
+    BITPOS key bit:integer [range: start:integer [end-unit-block: end:integer [unit: BYTE | BIT]@7.0.0]]
+    Finds the first set or clear bit in the string stored at a key, or in a range of it.
+    since: 2.8.7, complexity: O(N) for N bytes of the range
+    history: 7.0.0 Units BYTE and BIT.
+""")
 @command("bitpos", arity=-3, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def bitpos(call: Call) -> Reply:
     """Finds the first one or zero in a string, or in a range of it.
@@ -159,6 +183,12 @@ def bitpos(call: Call) -> Reply:
     return last + 1 if not bit and len(argv) < 5 else -1
 
 
+@manual("""
+    BITOP <operation: AND | OR | XOR | NOT | DIFF@8.2.0 | DIFF1@8.2.0 | ANDOR@8.2.0 | ONE@8.2.0> destkey key#1...
+    Performs a bitwise operation on strings, stores the result, and returns its length.
+    since: 2.6.0, complexity: O(N) for N bytes of all strings
+    history: 8.2.0 Operations DIFF, DIFF1, ANDOR and ONE.
+""")
 @command(
     "bitop",
     arity=-4,
@@ -296,6 +326,13 @@ def _get(call: Call, operations: list[_Operation]) -> Reply:
     return [bits.read_field(data, one.offset, one.width, one.signed) for one in call.view.paced(operations)]
 
 
+@manual("""
+    BITFIELD key [operation: GET <get-block: encoding offset> | <write: [OVERFLOW <overflow-block: WRAP | SAT | FAIL>]
+        <write-operation: SET <set-block: encoding offset value:integer>
+        | INCRBY <incrby-block: encoding offset increment:integer>>>]...
+    Reads, sets and increments integers of any width in the string stored at a key.
+    since: 3.2.0, complexity: O(1) for each operation
+""")
 @command(
     "bitfield",
     arity=-2,
@@ -347,6 +384,11 @@ def _apply(call: Call, operations: list[_Operation], data: bits.Writable) -> tup
     return replies, changed
 
 
+@manual("""
+    BITFIELD_RO key [GET <get-block: encoding offset>]...
+    Reads integers of any width in the string stored at a key.
+    since: 6.0.0, complexity: O(1) for each operation
+""")
 @command("bitfield_ro", arity=-2, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))
 def bitfield_ro(call: Call) -> Reply:
     operations = _operations(call)

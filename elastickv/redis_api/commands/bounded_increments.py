@@ -19,6 +19,7 @@ from elastickv.redis_api.codecs.long_double import LongDouble
 from elastickv.redis_api.codecs.replies import Raw
 from elastickv.redis_api.commands.strings import EXPIRY_WORDS, deadline_of
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.records import Record, RecordType
@@ -153,6 +154,15 @@ def _options(words: list[bytes]) -> dict[bytes, bytes]:
     return options
 
 
+@manual("""
+    INCREX key [increment: BYFLOAT float:double | BYINT integer:integer] [SATURATE] [LBOUND lowerbound]
+        [UBOUND upperbound]
+        [expiration: EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST]
+        [ENX]
+    Increments the number at a key within bounds and sets its expiration time. Returns the number and the applied
+        increment.
+    since: 8.8.0, complexity: O(1)
+""")
 @COMMANDS.command(
     "increx", arity=-2, flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST, group="string", key_access=("RW ACCESS UPDATE",)
 )

@@ -24,6 +24,7 @@ from elastickv.redis_api.execution.session import Call, Later, Session
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages.pubsub import Nodes
 from elastickv.redis_api.messages.tracking import TrackingOptions
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Handler, Reply
 
 _COMMON: Final = Flag.NOSCRIPT | Flag.LOADING | Flag.STALE | Flag.LOCAL | Flag.SESSION
@@ -37,6 +38,74 @@ _NOT_TRACKING: Final = RedisError(
     b"ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled"
 )
 
+manual("""
+    CLIENT
+    A container for client connection commands.
+    since: 2.4.0, complexity: Depends on subcommand.
+
+    CLIENT HELP
+    Returns helpful text about the different subcommands.
+    since: 5.0.0, complexity: O(1)
+    help:
+    CLIENT <subcommand> [<arg> [value] [opt] ...]. Subcommands are:
+    CACHING (YES|NO)
+        Enable/disable tracking of the keys for next command in OPTIN/OPTOUT modes.
+    CAPA <capability> [<capability> ...]
+        Announce what the client can handle. CLIENT LIST shows REDIRECT.
+    IMPORT-SOURCE OFF
+        Accepted without effect. ON is refused, because import-mode is always off.
+    GETREDIR
+        Return the client ID we are redirecting to when tracking is enabled.
+    GETNAME
+        Return the name of the current connection.
+    ID
+        Return the ID of the current connection.
+    INFO
+        Return information about the current client connection.
+    KILL <ip:port>
+        Kill connection made from <ip:port>.
+    KILL <filter> <value> [<filter> <value> ...]
+        Close the connections that pass all filters.
+    LIST [<filter> <value> ...]
+        Describe the connections that pass all filters. The filters are:
+        * ID <client-id> [<client-id> ...]
+        * TYPE (NORMAL|PRIMARY|REPLICA|PUBSUB)
+        * USER <username>, NAME <name>, LIB-NAME <name>, LIB-VER <version>, DB <number>
+        * ADDR <ip:port>, LADDR <ip:port>, IP <ip>
+        * FLAGS <letters>, CAPA <letters>
+          The client has all of these.
+        * NOT-ID, NOT-TYPE, NOT-USER and so on
+          The opposite of a filter above.
+        * MAXAGE <seconds>, IDLE <seconds>
+          The client has been connected, or idle, for at least this long.
+        * SKIPME (YES|NO)
+          Whether the current connection is left out (default: yes for KILL, no for LIST).
+    UNPAUSE
+        Stop the current client pause, resuming traffic.
+    PAUSE <timeout> [WRITE|ALL]
+        Suspend all, or just write, clients for <timeout> milliseconds.
+    REPLY (ON|OFF|SKIP)
+        Control the replies sent to the current connection.
+    SETNAME <name>
+        Assign the name <name> to the current connection.
+    SETINFO <option> <value>
+        Set client meta attr. Options are:
+        * LIB-NAME: the client lib name.
+        * LIB-VER: the client lib version.
+    UNBLOCK <clientid> [TIMEOUT|ERROR]
+        Unblock the specified blocked client.
+    TRACKING (ON|OFF) [REDIRECT <id>] [BCAST] [PREFIX <prefix> [...]]
+             [OPTIN] [OPTOUT] [NOLOOP]
+        Control server assisted client side caching.
+    TRACKINGINFO
+        Report tracking status for the current connection.
+    NO-EVICT (ON|OFF)
+        Protect current client connection from eviction.
+    NO-TOUCH (ON|OFF)
+        Will not touch LRU/LFU stats when this mode is on.
+    HELP
+        Print this help.
+""")
 container("client", group="connection", help_categories=("connection",))
 
 
@@ -44,16 +113,38 @@ def _sub(name: str, arity: int, flags: Flag = _COMMON) -> Callable[[Handler], Ha
     return COMMANDS.command(f"client|{name}", arity=arity, flags=flags, group="connection", categories=("connection",))
 
 
+@manual("""
+    CLIENT ID
+    Returns the unique client ID of the connection.
+    since: 5.0.0, complexity: O(1)
+""")
 @_sub("id", 2, flags=_OWN)
 def client_id(call: Call) -> Reply:
     return call.session.id
 
 
+@manual("""
+    CLIENT INFO
+    Returns information about the connection.
+    since: 6.2.0, complexity: O(1)
+""")
 @_sub("info", 2)
 def client_info(call: Call) -> Reply:
     return Verbatim(b"txt", describe(call.session, call.argv))
 
 
+@manual("""
+    CLIENT LIST [ID client-id...]@6.2.0 [TYPE <client-type: NORMAL | MASTER | PRIMARY | SLAVE | REPLICA | PUBSUB>]@5.0.0
+        [USER username]@8.1.0 [ADDR addr]@8.1.0 [LADDR laddr]@8.1.0 [SKIPME <skipme: YES | NO>]@8.1.0
+        [MAXAGE maxage:integer]@8.1.0 [IDLE idle:integer]@9.0.0 [NAME name]@9.0.0 [FLAGS flags]@9.0.0
+        [LIB-NAME lib-name]@9.0.0 [LIB-VER lib-ver]@9.0.0 [DB db:integer]@9.0.0 [CAPA capa]@9.0.0 [IP ip]@9.0.0
+        [NOT-ID not-id:integer...]@9.0.0 [NOT-TYPE not-type]@9.0.0 [NOT-USER not-user]@9.0.0 [NOT-ADDR not-addr]@9.0.0
+        [NOT-LADDR not-laddr]@9.0.0 [NOT-NAME not-name]@9.0.0 [NOT-FLAGS not-flags]@9.0.0
+        [NOT-LIB-NAME not-lib-name]@9.0.0 [NOT-LIB-VER not-lib-ver]@9.0.0 [NOT-DB not-db:integer]@9.0.0
+        [NOT-CAPA not-capa]@9.0.0 [NOT-IP not-ip]@9.0.0
+    Lists open connections.
+    since: 2.4.0, complexity: O(N) where N is the number of client connections
+""")
 @_sub("list", -2, flags=_ADMIN)
 def client_list(call: Call) -> Reply:
     argv = call.argv
@@ -66,6 +157,18 @@ def client_list(call: Call) -> Reply:
     )
 
 
+@manual("""
+    CLIENT KILL <filter: ip:port | <new-format: [ID client-id...]@2.8.12
+        [TYPE <client-type: NORMAL | MASTER | PRIMARY | SLAVE | REPLICA | PUBSUB>]@2.8.12 [USER username]@6.0.0
+        [ADDR addr]@2.8.12 [LADDR laddr]@6.2.0 [SKIPME <skipme: YES | NO>]@2.8.12 [MAXAGE maxage:integer]@8.0.0
+        [IDLE idle:integer]@9.0.0 [NAME name]@9.0.0 [FLAGS flags]@9.0.0 [LIB-NAME lib-name]@9.0.0
+        [LIB-VER lib-ver]@9.0.0 [DB db:integer]@9.0.0 [CAPA capa]@9.0.0 [IP ip]@9.0.0 [NOT-ID not-id:integer...]@9.0.0
+        [NOT-TYPE not-type]@9.0.0 [NOT-USER not-user]@9.0.0 [NOT-ADDR not-addr]@9.0.0 [NOT-LADDR not-laddr]@9.0.0
+        [NOT-NAME not-name]@9.0.0 [NOT-FLAGS not-flags]@9.0.0 [NOT-LIB-NAME not-lib-name]@9.0.0
+        [NOT-LIB-VER not-lib-ver]@9.0.0 [NOT-DB not-db:integer]@9.0.0 [NOT-CAPA not-capa]@9.0.0 [NOT-IP not-ip]@9.0.0>>
+    Terminates open connections.
+    since: 2.4.0, complexity: O(N) where N is the number of client connections
+""")
 @_sub("kill", -3, flags=_ADMIN)
 def client_kill(call: Call) -> Reply:
     argv = call.argv
@@ -90,11 +193,21 @@ def _kill(session: Session, me: Session) -> None:
         session.link.abort()
 
 
+@manual("""
+    CLIENT GETNAME
+    Returns the name of the connection.
+    since: 2.6.9, complexity: O(1)
+""")
 @_sub("getname", 2, flags=_OWN)
 def client_getname(call: Call) -> Reply:
     return call.session.name or None
 
 
+@manual("""
+    CLIENT SETNAME connection-name
+    Sets the connection name.
+    since: 2.6.9, complexity: O(1)
+""")
 @_sub("setname", 3, flags=_OWN)
 def client_setname(call: Call) -> Reply:
     name = call.argv[2]
@@ -105,6 +218,11 @@ def client_setname(call: Call) -> Reply:
     return OK
 
 
+@manual("""
+    CLIENT SETINFO <attr: LIB-NAME libname | LIB-VER libver>
+    Sets information specific to the client or connection.
+    since: 7.2.0, complexity: O(1)
+""")
 @_sub("setinfo", 4, flags=_OWN)
 def client_setinfo(call: Call) -> Reply:
     _, _, option, value = call.argv
@@ -120,6 +238,11 @@ def client_setinfo(call: Call) -> Reply:
     return OK
 
 
+@manual("""
+    CLIENT CAPA capability...
+    Announces capabilities of the client. No node redirects clients, so only CLIENT LIST shows them.
+    since: 8.0.0, complexity: O(1)
+""")
 @_sub("capa", -3, flags=_OWN)
 def client_capa(call: Call) -> Reply:
     """A client may announce capabilities that the server does not know."""
@@ -128,6 +251,11 @@ def client_capa(call: Call) -> Reply:
     return OK
 
 
+@manual("""
+    CLIENT IMPORT-SOURCE <enabled: ON | OFF>
+    Accepts OFF. ON is refused, because the parameter import-mode is always off.
+    since: 8.1.0, complexity: O(1)
+""")
 @_sub("import-source", 3)
 def client_import_source(call: Call) -> Reply:
     """The parameter import-mode is always off."""
@@ -143,12 +271,22 @@ def _on_or_off(value: bytes) -> bool:
     return lowered == b"on"
 
 
+@manual("""
+    CLIENT NO-EVICT <enabled: ON | OFF>
+    Sets the client eviction mode of the connection.
+    since: 7.0.0, complexity: O(1)
+""")
 @_sub("no-evict", 3, flags=_OWN | Flag.ADMIN)
 def client_no_evict(call: Call) -> Reply:
     call.session.no_evict = _on_or_off(call.argv[2])
     return OK
 
 
+@manual("""
+    CLIENT NO-TOUCH <enabled: ON | OFF>
+    Controls whether commands affect the LRU/LFU of accessed keys.
+    since: 7.2.0, complexity: O(1)
+""")
 @_sub("no-touch", 3, flags=_OWN)
 def client_no_touch(call: Call) -> Reply:
     """Commands of this client do not count as accesses for the eviction of keys."""
@@ -158,6 +296,11 @@ def client_no_touch(call: Call) -> Reply:
     return OK
 
 
+@manual("""
+    CLIENT PAUSE timeout:integer [mode: WRITE | ALL]@6.2.0
+    Suspends commands processing.
+    since: 3.0.0, complexity: O(1)
+""")
 @_sub("pause", -3, flags=_ADMIN)
 def client_pause(call: Call) -> Reply:
     argv = call.argv
@@ -177,6 +320,11 @@ def _pause(state: ServerState, milliseconds: int, mode: bytes) -> None:
     state.some_wait = True
 
 
+@manual("""
+    CLIENT UNPAUSE
+    Resumes processing commands from paused clients.
+    since: 6.2.0, complexity: O(1)
+""")
 @_sub("unpause", 2, flags=_ADMIN)
 def client_unpause(call: Call) -> Reply:
     call.state.when_kept(partial(_unpause, call))
@@ -189,6 +337,11 @@ def _unpause(call: Call) -> None:
         session.link.wake()
 
 
+@manual("""
+    CLIENT REPLY <action: ON | OFF | SKIP>
+    Instructs the server whether to reply to commands.
+    since: 3.2.0, complexity: O(1)
+""")
 @_sub("reply", 3, flags=_OWN | Flag.NO_MULTI)
 def client_reply(call: Call) -> Reply:
     session = call.session
@@ -207,12 +360,22 @@ def client_reply(call: Call) -> Reply:
     return NO_REPLY
 
 
+@manual("""
+    CLIENT GETREDIR
+    Returns the client ID to which the connection's tracking notifications are redirected.
+    since: 6.0.0, complexity: O(1)
+""")
 @_sub("getredir", 2, flags=_OWN)
 def client_getredir(call: Call) -> Reply:
     mode = call.session.tracking
     return -1 if mode is None else mode.redirect
 
 
+@manual("""
+    CLIENT TRACKINGINFO
+    Returns information about server-assisted client-side caching for the connection.
+    since: 6.2.0, complexity: O(1)
+""")
 @_sub("trackinginfo", 2)
 def client_trackinginfo(call: Call) -> Reply:
     mode = call.session.tracking
@@ -232,6 +395,11 @@ def client_trackinginfo(call: Call) -> Reply:
     return {b"flags": Members(flags), b"redirect": mode.redirect, b"prefixes": list(mode.prefixes)}
 
 
+@manual("""
+    CLIENT TRACKING <status: ON | OFF> [REDIRECT client-id] [PREFIX prefix]... [BCAST] [OPTIN] [OPTOUT] [NOLOOP]
+    Controls server-assisted client-side caching for the connection.
+    since: 6.0.0, complexity: O(1). Some options may introduce additional complexity.
+""")
 @_sub("tracking", -3)
 def client_tracking(call: Call) -> Reply:
     """With ON, the reply is sent after the other nodes know that they must report changed keys to this node."""
@@ -340,6 +508,11 @@ def _check_overlaps(known: list[bytes], prefixes: list[bytes]) -> None:
                 )
 
 
+@manual("""
+    CLIENT CACHING <mode: YES | NO>
+    Instructs the server whether to track the keys in the next request.
+    since: 6.0.0, complexity: O(1)
+""")
 @_sub("caching", 3, flags=_OWN)
 def client_caching(call: Call) -> Reply:
     mode = call.session.tracking
@@ -358,6 +531,11 @@ def client_caching(call: Call) -> Reply:
     return OK
 
 
+@manual("""
+    CLIENT UNBLOCK client-id [unblock-type: TIMEOUT | ERROR]
+    Unblocks a client blocked by a blocking command from a different connection.
+    since: 5.0.0, complexity: O(log N) where N is the number of client connections
+""")
 @_sub("unblock", -3, flags=_ADMIN)
 def client_unblock(call: Call) -> Reply:
     argv = call.argv

@@ -22,6 +22,7 @@ from elastickv.redis_api.commands.keys import scan_keys
 from elastickv.redis_api.commands.scan_options import cursor, scan_options
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.execution.topology import Instance, Topology, run_id, topology, with_master
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Handler, KeySpec, Reply
 from elastickv.redis_api.values import key_scans
 
@@ -55,6 +56,106 @@ def _refuse(call: Call) -> Reply:
     raise RedisError(_MANAGED_BY_RAFT)
 
 
+manual("""
+    CLUSTER
+    A container for Redis Cluster commands.
+    since: 3.0.0, complexity: O(1)
+
+    CLUSTER HELP
+    Returns helpful text about the different subcommands.
+    since: 5.0.0, complexity: O(1)
+    help:
+    CLUSTER <subcommand> [<arg> [value] [opt] ...]. Subcommands are:
+    COUNTKEYSINSLOT <slot>
+        Return the number of keys in <slot>.
+    GETKEYSINSLOT <slot> <count>
+        Return the names of at most <count> keys in <slot>.
+    GETSLOTMIGRATIONS
+        Return an empty list, because slots are never moved.
+    INFO
+        Return information about the cluster.
+    KEYSLOT <key>
+        Return the hash slot for <key>.
+    MYID
+        Return the node id.
+    MYSHARDID
+        Return the id of the shard, to which all nodes belong.
+    NODES
+        Return cluster configuration seen by node. Output format:
+        <id> <ip:port> <flags> <master> <pings> <pongs> <epoch> <link> <slot> ...
+    REPLICAS <node-id>
+        Return the replicas of the master.
+    SHARDS
+        Return information about slot range mappings and the nodes associated with them.
+    SLOTS
+        Return information about slots range mappings. Each range is made of:
+        start, end, master and replicas IP addresses, ports and ids
+    HELP
+        Print this help.
+
+    CLUSTER ADDSLOTS
+    since: 3.0.0, complexity: O(1)
+
+    CLUSTER ADDSLOTSRANGE
+    since: 7.0.0, complexity: O(1)
+
+    CLUSTER BUMPEPOCH
+    since: 3.0.0, complexity: O(1)
+
+    CLUSTER CANCELSLOTMIGRATIONS
+    since: 9.0.0
+
+    CLUSTER COUNT-FAILURE-REPORTS
+    since: 3.0.0, complexity: O(1)
+
+    CLUSTER DELSLOTS
+    since: 3.0.0, complexity: O(1)
+
+    CLUSTER DELSLOTSRANGE
+    since: 7.0.0, complexity: O(1)
+
+    CLUSTER FAILOVER
+    since: 3.0.0, complexity: O(1)
+
+    CLUSTER FLUSHSLOTS
+    since: 3.0.0, complexity: O(1)
+
+    CLUSTER FORGET
+    since: 3.0.0, complexity: O(1)
+
+    CLUSTER LINKS
+    since: 7.0.0, complexity: O(1)
+
+    CLUSTER MEET
+    since: 3.0.0, complexity: O(1)
+
+    CLUSTER MIGRATESLOTS
+    since: 9.0.0
+
+    CLUSTER REPLICATE
+    since: 3.0.0, complexity: O(1)
+
+    CLUSTER RESET
+    since: 3.0.0, complexity: O(1)
+
+    CLUSTER SAVECONFIG
+    since: 3.0.0, complexity: O(1)
+
+    CLUSTER SET-CONFIG-EPOCH
+    since: 3.0.0, complexity: O(1)
+
+    CLUSTER SETSLOT
+    since: 3.0.0, complexity: O(1)
+
+    CLUSTER SLOT-STATS
+    since: 8.0.0
+
+    CLUSTER SYNCSLOTS
+    since: 9.0.0
+
+    CLUSTER FLUSHSLOT
+    since: 9.0.0
+""")
 command("cluster", -2, Flag.LOCAL)(_refuse)
 command("cluster|help", 2, _ASKS | Flag.LOADING)(help_lines)
 for _name, _arity, _flags in (
@@ -83,11 +184,20 @@ for _name, _arity, _flags in (
 command("cluster|flushslot", -3, _CHANGES, categories=("keyspace", "write"), refusal=_REFUSAL)(_refuse)
 
 
+@manual("""
+    CLUSTER GETSLOTMIGRATIONS
+    Returns an empty list, because slots are never moved.
+    since: 9.0.0, complexity: O(1)
+""")
 @command("cluster|getslotmigrations", 2, _CHANGES)
 def getslotmigrations(_: Call) -> Reply:
     return []
 
 
+@manual("""
+    RESTORE-ASKING
+    since: 3.0.0
+""")
 @COMMANDS.command(
     "restore-asking",
     arity=-4,
@@ -115,6 +225,13 @@ def _led(call: Call, answer: Callable[[Topology, Instance], Reply]) -> Reply:
     return with_master(call, check)
 
 
+@manual("""
+    CLUSTER SLOTS
+    Returns which node serves the slots, and its replicas.
+    since: 3.0.0, complexity: O(N) where N is the number of nodes
+    history: 4.0.0 Added node IDs.
+    history: 7.0.0 Added additional networking metadata field.
+""")
 @command("cluster|slots", 2, _ASKS | Flag.LOADING | Flag.SESSION)
 def slots(call: Call) -> Reply:
     return _led(call, lambda now, master: [[0, SLOTS - 1, *(_node(one) for one in now.instances if one.up)]])
@@ -124,6 +241,11 @@ def _node(one: Instance) -> Reply:
     return [one.host.encode(), one.port, one.id.encode(), {}]
 
 
+@manual("""
+    CLUSTER SHARDS
+    Returns the slots and the nodes of the cluster.
+    since: 7.0.0, complexity: O(N) where N is the number of nodes
+""")
 @command("cluster|shards", 2, _ASKS | Flag.LOADING | Flag.SESSION)
 def shards(call: Call) -> Reply:
     tls = call.state.facts.tls
@@ -160,6 +282,11 @@ def _lines(now: Topology, master: Instance) -> Iterator[str]:
         yield f"{line} 0-{SLOTS - 1}" if one is master else line
 
 
+@manual("""
+    CLUSTER NODES
+    Returns the nodes of the cluster, one per line.
+    since: 3.0.0, complexity: O(N) where N is the number of nodes
+""")
 @command("cluster|nodes", 2, _ASKS | Flag.LOADING | Flag.SESSION)
 def nodes(call: Call) -> Reply:
     def answer(now: Topology, master: Instance) -> Reply:
@@ -181,10 +308,24 @@ def replicas(call: Call) -> Reply:
     return _led(call, answer)
 
 
+manual("""
+    CLUSTER REPLICAS node-id
+    Lists the replicas of the master.
+    since: 5.0.0, complexity: O(N) where N is the number of nodes
+
+    CLUSTER SLAVES node-id
+    Lists the replicas of the master.
+    since: 3.0.0, complexity: O(N) where N is the number of nodes
+""")
 command("cluster|replicas", 3, _CHANGES | Flag.SESSION)(replicas)
 command("cluster|slaves", 3, _CHANGES | Flag.SESSION)(replicas)
 
 
+@manual("""
+    CLUSTER INFO
+    Returns information about the state of the cluster.
+    since: 3.0.0, complexity: O(1)
+""")
 @command("cluster|info", 2, _ASKS | Flag.LOADING)
 def info(call: Call) -> Reply:
     now = topology(call.state)
@@ -214,11 +355,21 @@ def info(call: Call) -> Reply:
     return Verbatim(b"txt", "".join(f"{name}:{value}\r\n" for name, value in fields.items()).encode())
 
 
+@manual("""
+    CLUSTER MYID
+    Returns the ID of this node.
+    since: 3.0.0, complexity: O(1)
+""")
 @command("cluster|myid", 2, _ASKS | Flag.LOADING)
 def myid(call: Call) -> Reply:
     return topology(call.state).me.encode()
 
 
+@manual("""
+    CLUSTER MYSHARDID
+    Returns the ID of the shard, to which all nodes belong.
+    since: 7.2.0, complexity: O(1)
+""")
 @command("cluster|myshardid", 2, _ASKS | Flag.LOADING)
 def myshardid(call: Call) -> Reply:
     """All nodes are in the same shard."""
@@ -235,6 +386,11 @@ def slot_of(key: bytes) -> int:
     return crc_hqx(tag if opened and closed and tag else key, 0) % SLOTS
 
 
+@manual("""
+    CLUSTER KEYSLOT key:string
+    Returns the hash slot of a key.
+    since: 3.0.0, complexity: O(N) where N is the number of bytes in the key
+""")
 @command("cluster|keyslot", 3)
 def keyslot(call: Call) -> Reply:
     return slot_of(call.argv[2])
@@ -248,6 +404,11 @@ def _keys_in(call: Call, slot: int) -> Iterator[bytes]:
 _READS_KEYS: Final = Flag.READS_DATA | Flag.STALE | Flag.REPEATABLE
 
 
+@manual("""
+    CLUSTER COUNTKEYSINSLOT slot
+    Returns the number of keys in a hash slot.
+    since: 3.0.0, complexity: O(N) where N is the number of keys in the database
+""")
 @command("cluster|countkeysinslot", 3, _READS_KEYS)
 def countkeysinslot(call: Call) -> Reply:
     slot = read_integer(call.argv[2])
@@ -256,6 +417,11 @@ def countkeysinslot(call: Call) -> Reply:
     return sum(1 for _ in _keys_in(call, slot))
 
 
+@manual("""
+    CLUSTER GETKEYSINSLOT slot count
+    Returns the key names in a hash slot.
+    since: 3.0.0, complexity: O(N) where N is the number of keys in the database
+""")
 @command("cluster|getkeysinslot", 4, _READS_KEYS)
 def getkeysinslot(call: Call) -> Reply:
     slot, most = read_integer(call.argv[2]), read_integer(call.argv[3])
@@ -269,6 +435,12 @@ _OUR_CURSOR: Final = b"0-{06S}-%d"
 """Clients send a cursor to the node that has the slot of its hash tag. The leader has all slots, so any tag will do."""
 
 
+@manual("""
+    CLUSTERSCAN cursor [MATCH pattern] [COUNT count] [TYPE type] [SLOT slot]
+    Iterates over the keys of all slots, or of one; the cursor 0 begins and ends the iteration.
+    since: 9.1.0, complexity: O(1) for every call. O(N) for a complete iteration, where N is the number of keys in all
+        slots.
+""")
 @COMMANDS.command(
     "clusterscan",
     arity=-2,
@@ -313,6 +485,19 @@ def _without_slot(words: list[bytes]) -> tuple[int | None, list[bytes]]:
 # connections
 
 
+@manual("""
+    READONLY
+    Accepted for clients in cluster mode; has no effect.
+    since: 3.0.0, complexity: O(1)
+
+    READWRITE
+    Accepted for clients in cluster mode; has no effect.
+    since: 3.0.0, complexity: O(1)
+
+    ASKING
+    Accepted for clients in cluster mode; has no effect.
+    since: 3.0.0, complexity: O(1)
+""")
 @command("readonly", 1, _ASKS | Flag.LOADING | Flag.FAST, categories=("connection",))
 @command("readwrite", 1, _ASKS | Flag.LOADING | Flag.FAST, categories=("connection",))
 @command("asking", 1, Flag.LOCAL | Flag.FAST, categories=("connection",))

@@ -11,6 +11,7 @@ from elastickv.redis_api.codecs.errors import RedisError, subcommand_syntax
 from elastickv.redis_api.codecs.replies import OK
 from elastickv.redis_api.commands.help import container
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.table.stats import CommandLog
 
@@ -19,6 +20,48 @@ command = partial(COMMANDS.command, group="server", flags=Flag.ADMIN | Flag.LOAD
 _BAD_COUNT: Final = RedisError(b"ERR count should be greater than or equal to -1")
 _BAD_TYPE: Final = RedisError(b"ERR type should be one of the following: slow, large-request, large-reply")
 
+manual("""
+    SLOWLOG
+    A container for slow log commands.
+    since: 2.2.12
+
+    SLOWLOG HELP
+    Returns helpful text about the different subcommands.
+    since: 6.2.0, complexity: O(1)
+    help:
+    SLOWLOG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:
+    GET [<count>]
+        Return top <count> entries from the slowlog (default: 10, -1 mean all).
+        Entries are made of:
+        id, timestamp, time in microseconds, arguments array, client IP and port,
+        client name
+    LEN
+        Return the length of the slowlog.
+    RESET
+        Reset the slowlog.
+    HELP
+        Print this help.
+
+    COMMANDLOG
+    A container for the logs of slow commands, large requests and large replies.
+    since: 8.1.0
+
+    COMMANDLOG HELP
+    Returns helpful text about the different subcommands.
+    since: 8.1.0, complexity: O(1)
+    help:
+    COMMANDLOG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:
+    GET <count> (SLOW|LARGE-REQUEST|LARGE-REPLY)
+        Return the newest <count> entries of a log, or all with -1. Each has an ID, a
+        Unix time, microseconds or bytes, the arguments, and the address and name of
+        the client.
+    LEN (SLOW|LARGE-REQUEST|LARGE-REPLY)
+        Return the number of entries in a log.
+    RESET (SLOW|LARGE-REQUEST|LARGE-REPLY)
+        Remove all entries of a log.
+    HELP
+        Print this help.
+""")
 container("slowlog", group="server")
 container("commandlog", group="server")
 
@@ -33,6 +76,11 @@ def _chosen(call: Call) -> CommandLog:
     return logs[name]
 
 
+@manual("""
+    COMMANDLOG GET count <type: SLOW | LARGE-REQUEST | LARGE-REPLY>
+    Returns the newest entries of a command log.
+    since: 8.1.0, complexity: O(N) where N is the number of entries returned
+""")
 @command("commandlog|get", arity=4)
 def get(call: Call) -> Reply:
     count = read_integer(call.argv[2], _BAD_COUNT) if len(call.argv) > 2 else 10
@@ -44,6 +92,11 @@ def get(call: Call) -> Reply:
     ]
 
 
+@manual("""
+    SLOWLOG GET [count]
+    Returns the slow log's entries.
+    since: 2.2.12, complexity: O(N) where N is the number of entries returned
+""")
 @command("slowlog|get", arity=-2)
 def slowlog_get(call: Call) -> Reply:
     if len(call.argv) > 3:
@@ -51,12 +104,30 @@ def slowlog_get(call: Call) -> Reply:
     return get(call)
 
 
+@manual("""
+    COMMANDLOG LEN <type: SLOW | LARGE-REQUEST | LARGE-REPLY>
+    Returns the number of entries in a command log.
+    since: 8.1.0, complexity: O(1)
+
+    SLOWLOG LEN
+    Returns the number of entries in the slow log.
+    since: 2.2.12, complexity: O(1)
+""")
 @command("commandlog|len", arity=3)
 @command("slowlog|len", arity=2)
 def length(call: Call) -> Reply:
     return len(_chosen(call).entries)
 
 
+@manual("""
+    COMMANDLOG RESET <type: SLOW | LARGE-REQUEST | LARGE-REPLY>
+    Removes all entries of a command log.
+    since: 8.1.0, complexity: O(N) where N is the number of entries in the log
+
+    SLOWLOG RESET
+    Clears all entries from the slow log.
+    since: 2.2.12, complexity: O(N) where N is the number of entries in the slowlog
+""")
 @command("commandlog|reset", arity=3)
 @command("slowlog|reset", arity=2)
 def reset(call: Call) -> Reply:

@@ -18,7 +18,7 @@ from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
 from elastickv.redis_api.codecs.replies import Members, Raw, Simple, encode
 from elastickv.redis_api.commands.help import help_lines
 from elastickv.redis_api.execution.session import Call, Later
-from elastickv.redis_api.table.documentation import documentation_of
+from elastickv.redis_api.table.documentation import documentation_of, manual
 from elastickv.redis_api.table.registry import COMMANDS, Command, Flag, Handler, KeySpec, Reply
 from elastickv.thresholds import THRESHOLDS
 
@@ -113,6 +113,11 @@ def _sub(name: str, arity: int) -> Callable[[Handler], Handler]:
     return COMMANDS.command(f"command|{name}", arity=arity, flags=_COMMON, group="server", categories=("connection",))
 
 
+@manual("""
+    COMMAND
+    Returns detailed information about all commands.
+    since: 2.8.13, complexity: O(N) where N is the total number of commands
+""")
 @COMMANDS.command("command", arity=-1, flags=_COMMON, group="server", categories=("connection",))
 def command(call: Call) -> Reply:
     return _of_all(call, b"*%d\r\n" % len(COMMANDS), _encoded_info)
@@ -146,11 +151,21 @@ def _of_all(call: Call, header: bytes, encoded: Callable[[str, int], bytes]) -> 
     return Raw(b"".join(parts))
 
 
+@manual("""
+    COMMAND COUNT
+    Returns a count of commands.
+    since: 2.8.13, complexity: O(N) where N is the number of commands to look up
+""")
 @_sub("count", 2)
 def command_count(_: Call) -> Reply:
     return len(COMMANDS)
 
 
+@manual("""
+    COMMAND INFO [command-name...]
+    Returns information about one, multiple or all commands.
+    since: 2.8.13, complexity: O(N) where N is the number of commands to look up
+""")
 @_sub("info", -2)
 def command_info(call: Call) -> Reply:
     names = call.argv[2:]
@@ -164,6 +179,11 @@ def command_info(call: Call) -> Reply:
     return [found.get(name) for name in names]
 
 
+@manual("""
+    COMMAND LIST [FILTERBY <filterby: MODULE module-name | ACLCAT category | PATTERN pattern>]
+    Returns a list of command names.
+    since: 7.0.0, complexity: O(N) where N is the number of commands to look up
+""")
 @_sub("list", -2)
 def command_list(call: Call) -> Reply:
     argv = call.argv
@@ -215,6 +235,11 @@ def document(one: Command) -> dict[bytes, object]:
     return shown
 
 
+@manual("""
+    COMMAND DOCS [command-name...]
+    Returns documentary information about one, multiple or all commands.
+    since: 7.0.0, complexity: O(N) where N is the number of commands to look up
+""")
 @_sub("docs", -2)
 def command_docs(call: Call) -> Reply:
     names = call.argv[2:]
@@ -245,11 +270,21 @@ def _keys(found: Command, argv: list[bytes]) -> list[bytes]:
     return keys
 
 
+@manual("""
+    COMMAND GETKEYS command [arg...]
+    Extracts the key names from an arbitrary command.
+    since: 2.8.13, complexity: O(N) where N is the number of commands to look up
+""")
 @_sub("getkeys", -3)
 def command_getkeys(call: Call) -> Reply:
     return _keys(*_parsed(call))
 
 
+@manual("""
+    COMMAND GETKEYSANDFLAGS command [arg...]
+    Extracts the key names and access flags for an arbitrary command.
+    since: 7.0.0, complexity: O(N) where N is the number of commands to look up
+""")
 @_sub("getkeysandflags", -3)
 def command_getkeysandflags(call: Call) -> Reply:
     found, argv = _parsed(call)
@@ -267,4 +302,27 @@ def command_getkeysandflags(call: Call) -> Reply:
     ]
 
 
+manual("""
+    COMMAND HELP
+    Returns helpful text about the different subcommands.
+    since: 5.0.0, complexity: O(N) where N is the number of commands to look up
+    help:
+    COMMAND <subcommand> [<arg> [value] [opt] ...]. Subcommands are:
+    (no subcommand)
+        Return details about all commands.
+    COUNT
+        Return the total number of commands in this server.
+    LIST [FILTERBY (MODULE <name>|ACLCAT <category>|PATTERN <pattern>)]
+        Return a list of all commands in this server.
+    INFO [<command-name> ...]
+        Return details about commands.
+    DOCS [<command-name> ...]
+        Return documentation details about commands.
+    GETKEYS <full-command>
+        Return the keys from a full command.
+    GETKEYSANDFLAGS <full-command>
+        Return the keys and the access flags from a full command.
+    HELP
+        Print this help.
+""")
 _sub("help", 2)(help_lines)

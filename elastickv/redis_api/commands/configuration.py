@@ -17,6 +17,7 @@ from elastickv.redis_api.commands.help import container
 from elastickv.redis_api.commands.parameters import PARAMETERS, Parameter
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.scripting.scripts import scripts_of
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 
 command = partial(COMMANDS.command, group="server")
@@ -26,9 +27,34 @@ log = logging.getLogger(__name__)
 _ADMIN: Final = Flag.ADMIN | Flag.NOSCRIPT | Flag.LOADING | Flag.STALE | Flag.LOCAL
 
 
+manual("""
+    CONFIG
+    A container for server configuration commands.
+    since: 2.0.0, complexity: Depends on subcommand.
+
+    CONFIG HELP
+    Returns helpful text about the different subcommands.
+    since: 5.0.0, complexity: O(1)
+    help:
+    CONFIG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:
+    GET <pattern>
+        Return parameters matching the glob-like <pattern> and their values.
+    SET <directive> <value>
+        Set the configuration <directive> to <value>, until the node stops.
+    RESETSTAT
+        Reset statistics reported by the INFO command.
+    HELP
+        Print this help.
+""")
 container("config", group="server")
 
 
+@manual("""
+    CONFIG GET parameter...
+    Returns the effective values of configuration parameters.
+    since: 2.0.0, complexity: O(N) when N is the number of configuration parameters provided
+    history: 7.0.0 Added the ability to pass multiple pattern parameters in one call
+""")
 @command("config|get", arity=-3, flags=_ADMIN)
 def config_get(call: Call) -> Reply:
     names: dict[bytes, list[str]] = {pattern.lower(): [] for pattern in call.argv[2:]}
@@ -63,6 +89,12 @@ def _refused(name: bytes, reason: str) -> RedisError:
     return RedisError(b"ERR CONFIG SET failed (possibly related to argument '%b') - %b" % (name, reason.encode()))
 
 
+@manual("""
+    CONFIG SET <data: parameter value>...
+    Sets configuration parameters in-flight.
+    since: 2.0.0, complexity: O(N) when N is the number of configuration parameters provided
+    history: 7.0.0 Added the ability to set multiple parameters in one call.
+""")
 @command("config|set", arity=-4, flags=_ADMIN | Flag.AWAIT_COPY, at_leader=_is_for_leader)
 def config_set(call: Call) -> Reply:  # noqa: C901
     """Sets all parameters or none: every value is parsed before the first one is stored."""
@@ -112,6 +144,11 @@ def config_set(call: Call) -> Reply:  # noqa: C901
     return OK
 
 
+@manual("""
+    CONFIG RESETSTAT
+    Resets the server's statistics.
+    since: 2.0.0, complexity: O(1)
+""")
 @command("config|resetstat", arity=2, flags=_ADMIN)
 def config_resetstat(call: Call) -> Reply:
     state = call.state
@@ -127,6 +164,10 @@ def config_resetstat(call: Call) -> Reply:
     return OK
 
 
+@manual("""
+    CONFIG REWRITE
+    since: 2.8.0, complexity: O(1)
+""")
 @command("config|rewrite", arity=2, flags=_ADMIN, refusal="settings come from flags, environment and file")
 def config_rewrite(_: Call) -> Reply:
     raise RedisError(b"ERR The configuration comes from flags, environment and file; the server does not write it")

@@ -10,6 +10,7 @@ from elastickv.redis_api.codecs.arguments import string_to_integer
 from elastickv.redis_api.codecs.replies import OK, PONG, Simple
 from elastickv.redis_api.execution.login import log_in
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 
 command = partial(COMMANDS.command, group="connection")
@@ -30,6 +31,11 @@ _HELLO_NO_AUTH = errors.RedisError(
 )
 
 
+@manual("""
+    PING [message]
+    Returns the server's liveliness response.
+    since: 1.0.0, complexity: O(1)
+""")
 @command("ping", arity=-1, flags=Flag.FAST | Flag.LOCAL | Flag.WHILE_SUBSCRIBED)
 def ping(call: Call) -> Reply:
     argv = call.argv
@@ -40,11 +46,22 @@ def ping(call: Call) -> Reply:
     return argv[1] if len(argv) == 2 else PONG
 
 
+@manual("""
+    ECHO message
+    Returns the given string.
+    since: 1.0.0, complexity: O(1)
+""")
 @command("echo", arity=2, flags=Flag.LOADING | Flag.STALE | Flag.FAST | Flag.LOCAL)
 def echo(call: Call) -> Reply:
     return call.argv[1]
 
 
+@manual("""
+    AUTH [username]@6.0.0 password
+    Authenticates the connection.
+    since: 1.0.0, complexity: O(N) where N is the number of passwords defined for the user
+    history: 6.0.0 Added ACL style (username and password).
+""")
 @command("auth", arity=-2, flags=_OPEN | Flag.SKIP_SLOWLOG)
 def auth(call: Call) -> Reply:
     argv = call.argv
@@ -61,6 +78,13 @@ def is_name(name: bytes) -> bool:
     return all(33 <= byte <= 126 for byte in name)
 
 
+@manual("""
+    HELLO [arguments: protover:integer [AUTH <auth: username password>] [SETNAME clientname]]
+    Handshakes with the Redis server.
+    since: 6.0.0, complexity: O(1)
+    history: 6.2.0 `protover` made optional; when called without arguments the command reports the current connection's
+        context.
+""")
 @command("hello", arity=-1, flags=_OPEN | Flag.SKIP_SLOWLOG)
 def hello(call: Call) -> Reply:
     argv = call.argv
@@ -114,6 +138,11 @@ def hello(call: Call) -> Reply:
     }
 
 
+@manual("""
+    SELECT index
+    Changes the selected database.
+    since: 1.0.0, complexity: O(1)
+""")
 @command("select", arity=2, flags=Flag.LOADING | Flag.STALE | Flag.FAST | Flag.ALLOW_BUSY | Flag.LOCAL | Flag.SESSION)
 def select(call: Call) -> Reply:
     number = string_to_integer(call.argv[1])
@@ -128,6 +157,11 @@ def select(call: Call) -> Reply:
     return OK
 
 
+@manual("""
+    RESET
+    Resets the connection.
+    since: 6.2.0, complexity: O(1)
+""")
 @command("reset", arity=1, flags=_OPEN | Flag.IMMEDIATE | Flag.WHILE_SUBSCRIBED)
 def reset(call: Call) -> Reply:
     call.session.reset()
@@ -135,6 +169,11 @@ def reset(call: Call) -> Reply:
     return Simple(b"RESET")
 
 
+@manual("""
+    QUIT
+    Closes the connection.
+    since: 1.0.0, complexity: O(1)
+""")
 @command("quit", arity=-1, flags=_OPEN | Flag.IMMEDIATE | Flag.WHILE_SUBSCRIBED)
 def quit(call: Call) -> Reply:
     call.session.closing = True

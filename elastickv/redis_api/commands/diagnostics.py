@@ -15,6 +15,7 @@ from elastickv.redis_api.commands import latency_report
 from elastickv.redis_api.commands.help import container
 from elastickv.redis_api.commands.info import counted, peak_bytes, resident_bytes
 from elastickv.redis_api.execution.session import Call, Later
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
 from elastickv.redis_api.values import string_chunks
 from elastickv.redis_api.values.collections import incarnation_of
@@ -32,9 +33,41 @@ _SAMPLES: Final = 5
 
 # LATENCY
 
+manual("""
+    LATENCY
+    A container for latency diagnostics commands.
+    since: 2.8.13
+
+    LATENCY HELP
+    Returns helpful text about the different subcommands.
+    since: 2.8.13, complexity: O(1)
+    help:
+    LATENCY <subcommand> [<arg> [value] [opt] ...]. Subcommands are:
+    DOCTOR
+        Return a human readable latency analysis report.
+    GRAPH <event>
+        Return an ASCII latency graph for the <event> class.
+    HISTORY <event>
+        Return time-latency samples for the <event> class.
+    LATEST
+        Return the latest latency samples for all events.
+    RESET [<event> ...]
+        Reset latency data of one or more <event> classes.
+        (default: reset all data for all event classes)
+    HISTOGRAM [COMMAND ...]
+        Return a cumulative distribution of latencies in the format of a histogram for the specified command names.
+        If no commands are specified then all histograms are replied.
+    HELP
+        Print this help.
+""")
 container("latency", group="server")
 
 
+@manual("""
+    LATENCY LATEST
+    Returns the latest latency samples for all events.
+    since: 2.8.13, complexity: O(1)
+""")
 @command("latency|latest", arity=2, flags=_ADMIN)
 def latency_latest(call: Call) -> Reply:
     monitor = call.state.latency
@@ -44,17 +77,32 @@ def latency_latest(call: Call) -> Reply:
     ]
 
 
+@manual("""
+    LATENCY HISTORY event
+    Returns timestamp-latency samples for an event.
+    since: 2.8.13, complexity: O(1)
+""")
 @command("latency|history", arity=3, flags=_ADMIN)
 def latency_history(call: Call) -> Reply:
     event = call.argv[2].decode("latin-1")
     return [list(sample) for sample in call.state.latency.events.get(event, ())]
 
 
+@manual("""
+    LATENCY RESET [event...]
+    Resets the latency data for one or more events.
+    since: 2.8.13, complexity: O(1)
+""")
 @command("latency|reset", arity=-2, flags=_ADMIN)
 def latency_reset(call: Call) -> Reply:
     return call.state.latency.reset([event.decode("latin-1") for event in call.argv[2:]])
 
 
+@manual("""
+    LATENCY HISTOGRAM [COMMAND:string...]
+    Returns the cumulative distribution of latencies of a subset or all commands.
+    since: 7.0.0, complexity: O(N) where N is the number of commands with latency information being retrieved.
+""")
 @command("latency|histogram", arity=-2, flags=_ADMIN)
 def latency_histogram(call: Call) -> Reply:
     commands = call.state.commands
@@ -77,6 +125,11 @@ def latency_histogram(call: Call) -> Reply:
     }
 
 
+@manual("""
+    LATENCY GRAPH event
+    Returns a latency graph for an event.
+    since: 2.8.13, complexity: O(1)
+""")
 @command("latency|graph", arity=3, flags=_ADMIN)
 def latency_graph(call: Call) -> Reply:
     event = call.argv[2].decode("latin-1")
@@ -86,11 +139,21 @@ def latency_graph(call: Call) -> Reply:
     return latency_report.graph(event, list(history), call.state.clock.wall_ms() // 1000).encode("latin-1")
 
 
+@manual("""
+    LATENCY DOCTOR
+    Returns a human-readable latency analysis report.
+    since: 2.8.13, complexity: O(1)
+""")
 @command("latency|doctor", arity=2, flags=_ADMIN)
 def latency_doctor(call: Call) -> Reply:
     return Verbatim(b"txt", latency_report.analysis(call.state.latency).encode())
 
 
+@manual("""
+    MONITOR
+    Listens for all requests received by the server in real-time.
+    since: 1.0.0
+""")
 @command("monitor", arity=1, flags=Flag.ADMIN | Flag.NOSCRIPT | Flag.LOADING | Flag.STALE | Flag.LOCAL | Flag.SESSION)
 def monitor(call: Call) -> Reply:
     """Shows the commands of this node's clients until RESET or the end of the connection."""
@@ -102,9 +165,37 @@ def monitor(call: Call) -> Reply:
 
 # MEMORY
 
+manual("""
+    MEMORY
+    A container for memory diagnostics commands.
+    since: 4.0.0
+
+    MEMORY HELP
+    Returns helpful text about the different subcommands.
+    since: 4.0.0, complexity: O(1)
+    help:
+    MEMORY <subcommand> [<arg> [value] [opt] ...]. Subcommands are:
+    DOCTOR
+        Return memory problems reports.
+    MALLOC-STATS
+        Return internal statistics report from the memory allocator.
+    PURGE
+        Attempt to give unused memory back.
+    STATS
+        Return information about the memory usage of the server.
+    USAGE <key> [SAMPLES <count>]
+        Return memory in bytes used by <key> and its value.
+    HELP
+        Print this help.
+""")
 container("memory", group="server")
 
 
+@manual("""
+    MEMORY USAGE key [SAMPLES count]
+    Estimates the memory usage of a key.
+    since: 4.0.0, complexity: O(N) for N samples
+""")
 @command("memory|usage", arity=-3, flags=Flag.READONLY, keys=KeySpan(2, 2, 1), key_access=("RO",))
 def memory_usage(call: Call) -> Reply:
     """Estimates the size of the key, its record and its elements in the memtable. They need less space on disk."""
@@ -121,6 +212,11 @@ def memory_usage(call: Call) -> Reply:
     return len(record.physical) + len(record.raw) + RECORD_OVERHEAD + elements
 
 
+@manual("""
+    MEMORY STATS
+    Returns details about memory usage.
+    since: 4.0.0, complexity: O(1)
+""")
 @command("memory|stats", arity=2, flags=_MEMORY)
 def memory_stats(call: Call) -> Reply:
     memory = call.state.memory
@@ -136,6 +232,11 @@ def memory_stats(call: Call) -> Reply:
     }
 
 
+@manual("""
+    MEMORY DOCTOR
+    Outputs a memory problems report.
+    since: 4.0.0, complexity: O(1)
+""")
 @command("memory|doctor", arity=2, flags=_MEMORY)
 def memory_doctor(call: Call) -> Reply:
     return Verbatim(b"txt", memory_report(call).encode())
@@ -159,11 +260,21 @@ def memory_report(call: Call) -> str:
     return "Possible memory problems on this node:\n\n" + "\n\n".join(found) + "\n"
 
 
+@manual("""
+    MEMORY MALLOC-STATS
+    Returns the allocator statistics.
+    since: 4.0.0, complexity: O(1)
+""")
 @command("memory|malloc-stats", arity=2, flags=_MEMORY | Flag.LOADING)
 def memory_malloc_stats(_: Call) -> Reply:
     return b"Stats not supported for the current allocator"
 
 
+@manual("""
+    MEMORY PURGE
+    Asks the allocator to release memory.
+    since: 4.0.0, complexity: O(N) where N is the number of live Python objects
+""")
 @command("memory|purge", arity=2, flags=_MEMORY | Flag.LOADING | Flag.SESSION)
 def memory_purge(call: Call) -> Reply:
     """Returns free memory to the operating system, on a thread unless the reply cannot wait."""
@@ -181,11 +292,21 @@ async def _trim_on_thread() -> Reply:
 _DEBUG: Final = Flag.ADMIN | Flag.NOSCRIPT | Flag.LOADING | Flag.STALE
 
 
+@manual("""
+    DEBUG
+    A container for debugging commands.
+    since: 1.0.0, complexity: Depends on subcommand.
+""")
 @command("debug", arity=-2, flags=_DEBUG)
 def debug(call: Call) -> Reply:
     raise unknown_subcommand(call.argv[0], call.argv[1])
 
 
+@manual("""
+    DEBUG SLEEP seconds:double
+    Replies after a number of seconds. Only this connection is blocked.
+    since: 1.0.0
+""")
 @command("debug|sleep", arity=3, flags=_DEBUG | Flag.LOCAL | Flag.SESSION)
 def debug_sleep(call: Call) -> Reply:
     seconds = string_to_float(call.argv[2])
@@ -201,6 +322,11 @@ async def _sleep(seconds: float) -> Reply:
     return OK
 
 
+@manual("""
+    DEBUG OBJECT key
+    Returns how the value of a key is stored.
+    since: 1.0.0
+""")
 @command("debug|object", arity=3, flags=_DEBUG | Flag.READONLY, keys=KeySpan(2, 2, 1), key_access=("RO",))
 def debug_object(call: Call) -> Reply:
     record = call.db.lookup(call.argv[2])
@@ -210,6 +336,11 @@ def debug_object(call: Call) -> Reply:
     return Simple(b"type:%d serializedlength:%d deadline:%d" % (record.type, size, record.deadline))
 
 
+@manual("""
+    DEBUG ERROR message
+    Returns the given error, for tests of client libraries.
+    since: 1.0.0
+""")
 @command("debug|error", arity=3, flags=_DEBUG | Flag.LOCAL)
 def debug_error(call: Call) -> Reply:
     raise RedisError(call.argv[2])

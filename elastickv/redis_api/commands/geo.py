@@ -20,6 +20,7 @@ from elastickv.redis_api.codecs.replies import NULL_ARRAY, Raw
 from elastickv.redis_api.commands.sorted_set_ranges import store_result
 from elastickv.redis_api.commands.sorted_sets import CH, NX, XX, add_members
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, ONE_KEY, Flag, Handler, KeySpan, KeySpec, Reply
 from elastickv.redis_api.values.paced_sorting import paced_sorted
 from elastickv.redis_api.values.zset import sorted_sets
@@ -76,6 +77,12 @@ def _shown_degrees(call: Call, degrees: float) -> Reply:
     return Raw(b",%b\r\n" % digits) if call.protocol == 3 else digits
 
 
+@manual("""
+    GEOADD key [condition: NX | XX]@6.2.0 [CH(change)]@6.2.0 <data: longitude latitude member>...
+    Adds members with coordinates to a geospatial index, and returns how many are new.
+    since: 3.2.0, complexity: O(log(N)) for each place, in a set of N
+    history: 6.2.0 Options CH, NX and XX.
+""")
 @command(
     "geoadd", arity=-5, flags=Flag.WRITE | Flag.DENYOOM | Flag.MANY_VALUES | Flag.AT_ONCE, key_access=("RW UPDATE",)
 )
@@ -98,6 +105,11 @@ def geoadd(call: Call) -> Reply:
     )
 
 
+@manual("""
+    GEODIST key member1 member2 [unit: M | KM | FT | MI]
+    Returns the distance between two members of a geospatial index.
+    since: 3.2.0, complexity: O(1)
+""")
 @command("geodist", arity=-4, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def geodist(call: Call) -> Reply:
     argv = call.argv
@@ -111,6 +123,11 @@ def geodist(call: Call) -> Reply:
     return shown_distance(geohash.distance(one, other) / metres)
 
 
+@manual("""
+    GEOHASH key [member...]
+    Returns members of a geospatial index as geohash strings.
+    since: 3.2.0, complexity: O(N) for N members requested
+""")
 @command("geohash", arity=-2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def geohash_(call: Call) -> Reply:
     found = sorted_sets.read(call.db, call.argv[1])
@@ -118,6 +135,11 @@ def geohash_(call: Call) -> Reply:
     return [None if location is None else geohash.text(location) for location in call.view.paced(locations)]
 
 
+@manual("""
+    GEOPOS key [member...]
+    Returns the longitude and latitude of members of a geospatial index.
+    since: 3.2.0, complexity: O(N) for N members requested
+""")
 @command("geopos", arity=-2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def geopos(call: Call) -> Reply:
     found = sorted_sets.read(call.db, call.argv[1])
@@ -336,6 +358,16 @@ def _shown(call: Call, search: _Search, hit: _Hit) -> Reply:
     return parts
 
 
+@manual("""
+    GEOSEARCH key [from: FROMMEMBER member | FROMLONLAT <fromlonlat: longitude latitude>]
+        <by: <circle: BYRADIUS radius <unit: M | KM | FT | MI>> | <box: BYBOX width height <unit: M | KM | FT | MI>>
+        | <polygon: BYPOLYGON num-vertices:integer <vertices: longitude latitude>...>@9.0.0> [order: ASC | DESC]
+        [count-block: COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]
+    Returns the members of a geospatial index within a circle, a box or a polygon.
+    since: 6.2.0, complexity: O(N+log(M)) for N members in the cells that cover the area, in a set of M
+    history: 7.0.0 Units in upper or lower case.
+    history: 9.0.0 Option BYPOLYGON.
+""")
 @command("geosearch", arity=-7, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def geosearch(call: Call) -> Reply:
     search = _Search(sorted_sets.read(call.db, call.argv[1]))
@@ -343,6 +375,17 @@ def geosearch(call: Call) -> Reply:
     return _reply(call, search, geosearch=True)
 
 
+@manual("""
+    GEOSEARCHSTORE destination source#1 [from: FROMMEMBER member | FROMLONLAT <fromlonlat: longitude latitude>]
+        <by: <circle: BYRADIUS radius <unit: M | KM | FT | MI>> | <box: BYBOX width height <unit: M | KM | FT | MI>>
+        | <polygon: BYPOLYGON num-vertices:integer <vertices: longitude latitude>...>@9.0.0> [order: ASC | DESC]
+        [count-block: COUNT count [ANY]] [STOREDIST]
+    Stores the members of a geospatial index within a circle, a box or a polygon at another key, and returns their
+        number.
+    since: 6.2.0, complexity: O(N+log(M)) for N members in the cells that cover the area, in a set of M
+    history: 7.0.0 Units in upper or lower case.
+    history: 9.0.0 Option BYPOLYGON.
+""")
 @command(
     "geosearchstore",
     arity=-8,
@@ -402,21 +445,51 @@ def _with_store(name: str, words: int) -> Callable[[Handler], Handler]:
     )
 
 
+@manual("""
+    GEORADIUS key longitude latitude radius <unit: M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH]
+        [count-block: COUNT count [ANY]@6.2.0] [order: ASC | DESC]
+        [store: STORE key(storekey)#1 | STOREDIST key(storedistkey)#2]
+    Returns the members of a geospatial index within a distance from a point, or stores them at another key.
+    since: 3.2.0, complexity: O(N+log(M)) for N members in the cells that cover the area, in a set of M
+    history: 6.2.0 Option ANY for COUNT.
+    history: 7.0.0 Units in upper or lower case.
+""")
 @_with_store("georadius", words=6)
 def georadius(call: Call) -> Reply:
     return _georadius(call, store=True)
 
 
+@manual("""
+    GEORADIUS_RO key longitude latitude radius <unit: M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH]
+        [count-block: COUNT count [ANY]@6.2.0] [order: ASC | DESC]
+    Returns the members of a geospatial index within a distance from a point.
+    since: 3.2.10, complexity: O(N+log(M)) for N members in the cells that cover the area, in a set of M
+    history: 6.2.0 Option ANY for COUNT.
+""")
 @command("georadius_ro", arity=-6, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def georadius_ro(call: Call) -> Reply:
     return _georadius(call, store=False)
 
 
+@manual("""
+    GEORADIUSBYMEMBER key member radius <unit: M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH]
+        [count-block: COUNT count [ANY]] [order: ASC | DESC]
+        [store: STORE key(storekey)#1 | STOREDIST key(storedistkey)#2]
+    Returns the members of a geospatial index within a distance from a member, or stores them at another key.
+    since: 3.2.0, complexity: O(N+log(M)) for N members in the cells that cover the area, in a set of M
+    history: 7.0.0 Units in upper or lower case.
+""")
 @_with_store("georadiusbymember", words=5)
 def georadiusbymember(call: Call) -> Reply:
     return _georadius_by_member(call, store=True)
 
 
+@manual("""
+    GEORADIUSBYMEMBER_RO key member radius <unit: M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH]
+        [count-block: COUNT count [ANY]] [order: ASC | DESC]
+    Returns the members of a geospatial index within a distance from a member.
+    since: 3.2.10, complexity: O(N+log(M)) for N members in the cells that cover the area, in a set of M
+""")
 @command("georadiusbymember_ro", arity=-5, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def georadiusbymember_ro(call: Call) -> Reply:
     return _georadius_by_member(call, store=False)

@@ -16,6 +16,7 @@ from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
 from elastickv.redis_api.commands.hashes import delete_fields
 from elastickv.redis_api.commands.keys import conditions_hold, expiry_conditions
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.hash import hashes
@@ -152,10 +153,32 @@ def _expire(unit: int, relative: bool, call: Call) -> Reply:
     return [_NO_FIELD] * len(fields) if found is None else _set_deadlines(call, found, fields, deadline, conditions)
 
 
+manual("""
+    HEXPIRE key seconds [condition: NX | XX | GT | LT] FIELDS <fields: numfields field...>
+    Sets the expiration time of fields of a hash in seconds.
+    since: 9.0.0, complexity: O(N log M) for N fields, in a hash with M fields that expire
+
+    HPEXPIRE key milliseconds [condition: NX | XX | GT | LT] FIELDS <fields: numfields field...>
+    Sets the expiration time of fields of a hash in milliseconds.
+    since: 9.0.0, complexity: O(N log M) for N fields, in a hash with M fields that expire
+
+    HEXPIREAT key unix-time-seconds:integer [condition: NX | XX | GT | LT] FIELDS <fields: numfields field...>
+    Sets the expiration time of fields of a hash as a Unix time in seconds.
+    since: 9.0.0, complexity: O(N log M) for N fields, in a hash with M fields that expire
+
+    HPEXPIREAT key unix-time-milliseconds:integer [condition: NX | XX | GT | LT] FIELDS <fields: numfields field...>
+    Sets the expiration time of fields of a hash as a Unix time in milliseconds.
+    since: 9.0.0, complexity: O(N log M) for N fields, in a hash with M fields that expire
+""")
 for _name, _option in (("hexpire", b"EX"), ("hpexpire", b"PX"), ("hexpireat", b"EXAT"), ("hpexpireat", b"PXAT")):
     command(_name, arity=-6, flags=_WRITE, key_access=("RW UPDATE",))(partial(_expire, *_TIMES[_option]))
 
 
+@manual("""
+    HPERSIST key FIELDS <fields: numfields field...>
+    Removes the expiration time of fields of a hash.
+    since: 9.0.0, complexity: O(N log M) for N fields, in a hash with M fields that expire
+""")
 @command("hpersist", arity=-5, flags=_WRITE, key_access=("RW UPDATE",))
 def hpersist(call: Call) -> Reply:
     fields = _fields(call.argv, 2)
@@ -176,6 +199,23 @@ def _times(unit: int, relative: bool, call: Call) -> Reply:
     ]
 
 
+manual("""
+    HTTL key FIELDS <fields: numfields field...>
+    Returns the remaining time of fields of a hash in seconds.
+    since: 9.0.0, complexity: O(N) for N fields
+
+    HPTTL key FIELDS <fields: numfields field...>
+    Returns the remaining time of fields of a hash in milliseconds.
+    since: 9.0.0, complexity: O(N) for N fields
+
+    HEXPIRETIME key FIELDS <fields: numfields field...>
+    Returns the expiration time of fields of a hash as a Unix time in seconds.
+    since: 9.0.0, complexity: O(N) for N fields
+
+    HPEXPIRETIME key FIELDS <fields: numfields field...>
+    Returns the expiration time of fields of a hash as a Unix time in milliseconds.
+    since: 9.0.0, complexity: O(N) for N fields
+""")
 for _name, _option in (("httl", b"EX"), ("hpttl", b"PX"), ("hexpiretime", b"EXAT"), ("hpexpiretime", b"PXAT")):
     command(_name, arity=-5, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))(
         partial(_times, *_TIMES[_option])
@@ -190,6 +230,13 @@ def _values(found: hashes.Hash, fields: Sequence[bytes], *, deleting: bool) -> l
     return [values.pop(name, None) for name in fields]
 
 
+@manual("""
+    HGETEX key
+        [expiration: EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST]
+        FIELDS <fields: numfields field...>
+    Returns the values of fields of a hash, and may set or remove their expiration time.
+    since: 9.0.0, complexity: O(N log M) for N fields, in a hash with M fields that expire
+""")
 @command("hgetex", arity=-5, flags=_WRITE, key_access=("RW ACCESS",))
 def hgetex(call: Call) -> Reply:
     argv = call.argv
@@ -208,6 +255,11 @@ def hgetex(call: Call) -> Reply:
     return values
 
 
+@manual("""
+    HGETDEL key FIELDS <fields: numfields field...>
+    Returns the values of fields of a hash, and deletes the fields. A hash without fields is deleted.
+    since: 9.1.0, complexity: O(N) for N fields
+""")
 @command("hgetdel", arity=-5, flags=_WRITE, key_access=("RW ACCESS DELETE",))
 def hgetdel(call: Call) -> Reply:
     fields = _fields(call.argv, 2)
@@ -219,6 +271,13 @@ def hgetdel(call: Call) -> Reply:
     return values
 
 
+@manual("""
+    HSETEX key [key-condition: NX | XX] [fields-condition: FNX | FXX]
+        [expiration: EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]
+        FIELDS <fields: numfields <data: field value>...>
+    Sets fields of a hash together with their expiration time, and returns whether it has set them.
+    since: 9.0.0, complexity: O(N log M) for N fields, in a hash with M fields that expire
+""")
 @command("hsetex", arity=-6, flags=_WRITE | Flag.DENYOOM | Flag.MANY_VALUES, key_access=("RW INSERT",))
 def hsetex(call: Call) -> Reply:
     db, argv = call.db, call.argv

@@ -12,6 +12,7 @@ from elastickv.redis_api.codecs.errors import NOT_A_FLOAT, OUT_OF_RANGE, OVERFLO
 from elastickv.redis_api.codecs.replies import OK
 from elastickv.redis_api.commands import scan_options
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.hash import hashes
@@ -33,6 +34,12 @@ def _set(call: Call, name: bytes, pairs: list[bytes]) -> int:
     return added
 
 
+@manual("""
+    HSET key <data: field value>...
+    Sets fields of a hash, and returns how many are new.
+    since: 2.0.0, complexity: O(N) for N fields
+    history: 4.0.0 Takes several fields.
+""")
 @command("hset", arity=-4, flags=_WRITE | Flag.MANY_VALUES, key_access=("RW UPDATE",))
 def hset(call: Call) -> Reply:
     argv = call.argv
@@ -41,6 +48,11 @@ def hset(call: Call) -> Reply:
     return _set(call, argv[1], argv[2:])
 
 
+@manual("""
+    HMSET key <data: field value>...
+    Sets fields of a hash.
+    since: 2.0.0, complexity: O(N) for N fields
+""")
 @command("hmset", arity=-4, flags=_WRITE | Flag.MANY_VALUES, key_access=("RW UPDATE",))
 def hmset(call: Call) -> Reply:
     argv = call.argv
@@ -50,6 +62,11 @@ def hmset(call: Call) -> Reply:
     return OK
 
 
+@manual("""
+    HSETNX key field value
+    Sets a field of a hash only when it does not exist.
+    since: 2.0.0, complexity: O(1)
+""")
 @command("hsetnx", arity=4, flags=_WRITE, key_access=("RW INSERT",))
 def hsetnx(call: Call) -> Reply:
     _, name, field, value = call.argv
@@ -65,6 +82,11 @@ def hsetnx(call: Call) -> Reply:
     return 1
 
 
+@manual("""
+    HGET key field
+    Returns the value of a field in a hash.
+    since: 2.0.0, complexity: O(1)
+""")
 @command("hget", arity=3, flags=_READ, key_access=("RO ACCESS",))
 def hget(call: Call) -> Reply:
     _, name, field = call.argv
@@ -72,6 +94,11 @@ def hget(call: Call) -> Reply:
     return None if found is None else found.get(field)
 
 
+@manual("""
+    HMGET key field...
+    Returns the values of fields in a hash; null for fields that do not exist.
+    since: 2.0.0, complexity: O(N) for N fields
+""")
 @command("hmget", arity=-3, flags=_READ, key_access=("RO ACCESS",))
 def hmget(call: Call) -> Reply:
     fields = call.argv[2:]
@@ -79,24 +106,45 @@ def hmget(call: Call) -> Reply:
     return [None] * len(fields) if found is None else [found.get(field) for field in fields]
 
 
+@manual("""
+    HGETALL key
+    Returns all fields and values of a hash.
+    since: 2.0.0, complexity: O(N) for a hash of N fields
+""")
 @command("hgetall", arity=2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def hgetall(call: Call) -> Reply:
     found = hashes.read(call.db, call.argv[1])
     return {} if found is None else found.all()
 
 
+@manual("""
+    HKEYS key
+    Returns all fields of a hash.
+    since: 2.0.0, complexity: O(N) for a hash of N fields
+""")
 @command("hkeys", arity=2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def hkeys(call: Call) -> Reply:
     found = hashes.read(call.db, call.argv[1])
     return [] if found is None else [field for field, _ in found.items()]
 
 
+@manual("""
+    HVALS key
+    Returns all values of a hash.
+    since: 2.0.0, complexity: O(N) for a hash of N fields
+""")
 @command("hvals", arity=2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def hvals(call: Call) -> Reply:
     found = hashes.read(call.db, call.argv[1])
     return [] if found is None else [value for _, value in found.items()]
 
 
+@manual("""
+    HDEL key field...
+    Deletes fields of a hash, and returns how many existed. A hash without fields is deleted.
+    since: 2.0.0, complexity: O(N) for N fields
+    history: 2.4.0 Takes several fields.
+""")
 @command("hdel", arity=-3, flags=Flag.WRITE | Flag.FAST, key_access=("RW DELETE",))
 def hdel(call: Call) -> Reply:
     found = hashes.find(call.db, call.argv[1])
@@ -115,18 +163,33 @@ def delete_fields(call: Call, found: Hash, fields: list[bytes]) -> int:
     return deleted
 
 
+@manual("""
+    HEXISTS key field
+    Returns whether a field exists in a hash.
+    since: 2.0.0, complexity: O(1)
+""")
 @command("hexists", arity=3, flags=_READ, key_access=("RO",))
 def hexists(call: Call) -> Reply:
     found = hashes.read(call.db, call.argv[1])
     return int(found is not None and found.get(call.argv[2]) is not None)
 
 
+@manual("""
+    HLEN key
+    Returns the number of fields in a hash.
+    since: 2.0.0, complexity: O(1)
+""")
 @command("hlen", arity=2, flags=_READ, key_access=("RO",))
 def hlen(call: Call) -> Reply:
     found = hashes.read(call.db, call.argv[1])
     return 0 if found is None else len(found)
 
 
+@manual("""
+    HSTRLEN key field
+    Returns the length of the value of a field in a hash.
+    since: 3.2.0, complexity: O(1)
+""")
 @command("hstrlen", arity=3, flags=_READ, key_access=("RO",))
 def hstrlen(call: Call) -> Reply:
     found = hashes.read(call.db, call.argv[1])
@@ -149,6 +212,11 @@ def _put(call: Call, found: Hash | None, field: bytes, value: bytes, event: byte
     call.db.notify(events.HASH, event, name)
 
 
+@manual("""
+    HINCRBY key field increment:integer
+    Increments the integer value of a field in a hash; a missing field counts as 0.
+    since: 2.0.0, complexity: O(1)
+""")
 @command("hincrby", arity=4, flags=_WRITE, key_access=("RW ACCESS UPDATE",))
 def hincrby(call: Call) -> Reply:
     _, name, field, increment = call.argv
@@ -163,6 +231,11 @@ def hincrby(call: Call) -> Reply:
     return number
 
 
+@manual("""
+    HINCRBYFLOAT key field increment:double
+    Increments the floating-point value of a field in a hash; a missing field counts as 0.
+    since: 2.6.0, complexity: O(1)
+""")
 @command("hincrbyfloat", arity=4, flags=_WRITE, key_access=("RW ACCESS UPDATE",))
 def hincrbyfloat(call: Call) -> Reply:
     _, name, field, increment = call.argv
@@ -184,6 +257,11 @@ def hincrbyfloat(call: Call) -> Reply:
     return text
 
 
+@manual("""
+    HRANDFIELD key [options: count [WITHVALUES]]
+    Returns random fields of a hash; with a negative count, fields may repeat.
+    since: 6.2.0, complexity: O(N) for N fields in the reply
+""")
 @command("hrandfield", arity=-2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def hrandfield(call: Call) -> Reply:
     argv = call.argv
@@ -206,6 +284,11 @@ def hrandfield(call: Call) -> Reply:
     return [word for pair in pairs for word in pair]
 
 
+@manual("""
+    HSCAN key cursor:integer [MATCH pattern] [COUNT count] [NOVALUES]
+    Iterates over the fields and values of a hash; the cursor 0 begins and ends the iteration.
+    since: 2.8.0, complexity: O(1) for a call, O(N) for a complete iteration over N fields
+""")
 @command("hscan", arity=-3, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def hscan(call: Call) -> Reply:
     argv = call.argv

@@ -21,6 +21,6 @@ def _refuse(call: Call) -> Reply:
 
 
 def help_lines(call: Call) -> Reply:
-    """The text from the documentation of the command (`table/docs`)."""
+    """The text from the manual of the command."""
     command = COMMANDS[call.argv[0].decode().lower()].subcommands["help"]
     return [Simple(line.encode()) for line in documentation_of(command).help.splitlines()]

@@ -16,6 +16,7 @@ from elastickv.redis_api.codecs.hyperloglog import Corrupted, HyperLogLog, NotAH
 from elastickv.redis_api.codecs.replies import OK, Simple
 from elastickv.redis_api.commands.string_replies import will_take
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import ALL_KEYS, COMMANDS, Flag, Handler, KeySpan, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.records import Record, RecordType
@@ -88,6 +89,11 @@ def _store(call: Call, name: bytes, record: Record | None, sketch: HyperLogLog) 
     call.databases.decoded.put(physical, raw, sketch, sketch.kept_bytes)
 
 
+@manual("""
+    PFADD key [element...]
+    Adds elements to a HyperLogLog, and returns whether its estimate may have changed.
+    since: 2.8.9, complexity: O(1) for each element
+""")
 @command("pfadd", arity=-2, flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST, key_access=("RW INSERT",))
 @_checked
 def pfadd(call: Call) -> Reply:
@@ -120,6 +126,11 @@ def pfadd(call: Call) -> Reply:
     return int(changed)
 
 
+@manual("""
+    PFCOUNT key...
+    Returns the estimated number of distinct elements in one or more HyperLogLogs.
+    since: 2.8.9, complexity: O(1) for one key, O(N) for N keys, with a large constant
+""")
 @command(
     "pfcount",
     arity=-2,
@@ -144,6 +155,11 @@ def pfcount(call: Call) -> Reply:
     return sketch.count()
 
 
+@manual("""
+    PFMERGE destkey [sourcekey:key#1...]
+    Merges HyperLogLogs, and stores the result at the destination, which is also a source.
+    since: 2.8.9, complexity: O(N) for N sketches, with a large constant
+""")
 @command(
     "pfmerge",
     arity=-2,
@@ -175,6 +191,11 @@ def pfmerge(call: Call) -> Reply:
     return OK
 
 
+@manual("""
+    PFDEBUG subcommand key
+    Returns the registers, runs or encoding of a HyperLogLog, for debugging.
+    since: 2.8.9, complexity: O(N) for N registers
+""")
 @command(
     "pfdebug", arity=3, flags=Flag.WRITE | Flag.DENYOOM | Flag.ADMIN, keys=KeySpan(2, 2, 1), key_access=("RW ACCESS",)
 )
@@ -204,6 +225,11 @@ def pfdebug(call: Call) -> Reply:
     return list(sketch.registers()) if wanted == b"GETREG" else int(converted)
 
 
+@manual("""
+    PFSELFTEST
+    Tests the HyperLogLog implementation: adds elements and checks the estimates.
+    since: 2.8.9, complexity: O(N) for N elements that are added
+""")
 @command("pfselftest", arity=1, flags=Flag.ADMIN | Flag.READS_DATA)
 def pfselftest(call: Call) -> Reply:
     sketch, dense = HyperLogLog(), HyperLogLog()

@@ -26,6 +26,7 @@ from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.execution.topology import run_id
 from elastickv.redis_api.messages.pubsub import Kind
 from elastickv.redis_api.scripting.scripts import scripts_of
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.table.stats import CommandStats
 from elastickv.redis_api.values import key_scans
@@ -462,6 +463,12 @@ _SECTIONS: Final[dict[str, Callable[[Call], Lines]]] = {
 _NOT_DEFAULT: Final = {"Commandstats", "Latencystats"}
 
 
+@manual("""
+    INFO [section...]
+    Returns information and statistics about the server.
+    since: 1.0.0, complexity: O(1)
+    history: 7.0.0 Added support for taking multiple section arguments.
+""")
 @COMMANDS.command(
     "info", arity=-1, flags=Flag.LOADING | Flag.STALE | Flag.LOCAL, group="server", categories=("dangerous",)
 )

@@ -20,6 +20,7 @@ from elastickv.redis_api.codecs.replies import OK
 from elastickv.redis_api.commands.help import container
 from elastickv.redis_api.commands.keys import replacing
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
 from elastickv.redis_api.values import events, rdb_saving, rdb_values
 from elastickv.redis_api.values.accesses import Frequency, LastUse
@@ -46,20 +47,58 @@ _SWITCH: Final = (
 )
 
 
+manual("""
+    OBJECT
+    A container for object introspection commands.
+    since: 2.2.3, complexity: depends on the subcommand
+
+    OBJECT HELP
+    Lists the subcommands.
+    since: 6.2.0, complexity: O(1)
+    help:
+    OBJECT <subcommand> [<arg> [value] [opt] ...]. Subcommands are:
+    ENCODING <key>
+        Return how the value at <key> is represented.
+    FREQ <key>
+        Return the access frequency index of the key <key>. The returned integer is
+        proportional to the logarithm of the recent access frequency of the key.
+    HELP
+        Print this help.
+    IDLETIME <key>
+        Return the idle time of the key <key>, that is the approximated number of
+        seconds elapsed since the last access to the key.
+    REFCOUNT <key>
+        Return the number of references to the value at <key>.
+""")
 container("object", group="generic")
 
 
+@manual("""
+    OBJECT ENCODING key
+    Returns the internal encoding of the value stored at a key.
+    since: 2.2.3, complexity: O(1)
+""")
 @command("object|encoding", arity=3, flags=Flag.READONLY, keys=_SECOND, key_access=("RO",))
 def object_encoding(call: Call) -> Reply:
     record = call.db.peek(call.argv[2])
     return None if record is None else KINDS[record.type].encoding(call.db, record)
 
 
+@manual("""
+    OBJECT REFCOUNT key
+    Returns the number of references to the value stored at a key.
+    since: 2.2.3, complexity: O(1)
+""")
 @command("object|refcount", arity=3, flags=Flag.READONLY, keys=_SECOND, key_access=("RO",))
 def object_refcount(call: Call) -> Reply:
     return None if call.db.peek(call.argv[2]) is None else 1
 
 
+@manual("""
+    OBJECT IDLETIME key
+    Returns the time in seconds since the last access to a key. It requires an eviction policy other than LFU.
+    since: 2.2.3, complexity: O(1)
+""")
 @command("object|idletime", arity=3, flags=Flag.READONLY | Flag.AT_ONCE, keys=_SECOND, key_access=("RO",))
 def object_idletime(call: Call) -> Reply:
     if call.db.peek(call.argv[2]) is None:
@@ -70,6 +109,11 @@ def object_idletime(call: Call) -> Reply:
     raise _NO_TIMES if accesses is None else RedisError(b"ERR An LFU maxmemory policy is selected, idle time" + _SWITCH)
 
 
+@manual("""
+    OBJECT FREQ key
+    Returns the logarithmic access frequency counter of a key. It requires an LFU eviction policy.
+    since: 4.0.0, complexity: O(1)
+""")
 @command("object|freq", arity=3, flags=Flag.READONLY | Flag.AT_ONCE, keys=_SECOND, key_access=("RO",))
 def object_freq(call: Call) -> Reply:
     if call.db.peek(call.argv[2]) is None:
@@ -80,6 +124,11 @@ def object_freq(call: Call) -> Reply:
     raise RedisError(b"ERR An LFU maxmemory policy is not selected, access frequency" + _SWITCH)
 
 
+@manual("""
+    DUMP key
+    Returns the value stored at a key in the serialization format of Redis.
+    since: 2.6.0, complexity: O(N) for a value of N bytes
+""")
 @command("dump", arity=2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def dump(call: Call) -> Reply:
     record = call.db.read(call.argv[1])
@@ -97,6 +146,15 @@ def dump(call: Call) -> Reply:
     return rdb_values.dump(record.type, kind.encoding(call.db, record), kind.load(call.db, record), call.view.pause)
 
 
+@manual("""
+    RESTORE key ttl:integer serialized-value [REPLACE]@3.0.0 [ABSTTL]@5.0.0 [IDLETIME seconds]@5.0.0
+        [FREQ frequency:integer]@5.0.0
+    Creates a key from a value that DUMP returned, on this server or on a Redis server.
+    since: 2.6.0, complexity: O(N) for a value of N bytes
+    history: 3.0.0 Option REPLACE.
+    history: 5.0.0 Option ABSTTL.
+    history: 5.0.0 Options IDLETIME and FREQ.
+""")
 @command(
     "restore",
     arity=-4,

@@ -19,6 +19,7 @@ from elastickv.redis_api.codecs.errors import DB_OUT_OF_RANGE, NO_SUCH_KEY, SAME
 from elastickv.redis_api.codecs.replies import OK, Simple
 from elastickv.redis_api.commands import scan_options
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import ALL_KEYS, COMMANDS, NO_KEYS, Flag, KeySpan, Reply
 from elastickv.redis_api.values import events, key_scans
 from elastickv.redis_api.values.database import Database
@@ -31,6 +32,15 @@ _TYPES: Final = {type: Simple(name) for type, name in TYPE_NAMES.items()}
 _NO_TYPE: Final = Simple(b"none")
 
 
+@manual("""
+    DEL key...
+    Deletes keys, and returns how many existed.
+    since: 1.0.0, complexity: O(N) for N keys; large values are removed in the background
+
+    UNLINK key...
+    Deletes keys, as DEL does, and returns how many existed.
+    since: 4.0.0, complexity: O(N) for N keys
+""")
 @command("del", arity=-2, flags=Flag.WRITE | Flag.AT_ONCE, keys=ALL_KEYS, key_access=("RM DELETE",))
 @command("unlink", arity=-2, flags=Flag.WRITE | Flag.FAST, keys=ALL_KEYS, key_access=("RM DELETE",))
 def delete(call: Call) -> Reply:
@@ -43,24 +53,45 @@ def delete(call: Call) -> Reply:
     return deleted
 
 
+@manual("""
+    EXISTS key...
+    Returns how many of the keys exist; a key that is given twice counts twice.
+    since: 1.0.0, complexity: O(N) for N keys
+    history: 3.0.3 Takes several keys.
+""")
 @command("exists", arity=-2, flags=Flag.READONLY | Flag.FAST, keys=ALL_KEYS, key_access=("RO",))
 def exists(call: Call) -> Reply:
     peek = call.db.peek
     return sum(peek(name) is not None for name in call.argv[1:])
 
 
+@manual("""
+    TOUCH key...
+    Returns how many of the keys exist, and updates their time of last access.
+    since: 3.2.1, complexity: O(N) for N keys
+""")
 @command("touch", arity=-2, flags=Flag.READONLY | Flag.FAST | Flag.AT_ONCE, keys=ALL_KEYS, key_access=("RO",))
 def touch(call: Call) -> Reply:
     read = call.db.read
     return sum(read(name) is not None for name in call.argv[1:])
 
 
+@manual("""
+    TYPE key
+    Returns the type of the value stored at a key.
+    since: 1.0.0, complexity: O(1)
+""")
 @command("type", arity=2, flags=Flag.READONLY | Flag.FAST, key_access=("RO",))
 def type_(call: Call) -> Reply:
     record = call.db.peek(call.argv[1])
     return _TYPES[record.type] if record is not None else _NO_TYPE
 
 
+@manual("""
+    RENAME key newkey#1
+    Renames a key, and overwrites the destination.
+    since: 1.0.0, complexity: O(1)
+""")
 @command(
     "rename", arity=3, flags=Flag.WRITE | Flag.AT_ONCE, keys=_TWO_KEYS, key_access=("RW ACCESS DELETE", "OW UPDATE")
 )
@@ -92,6 +123,12 @@ def _rename(db: Database, record: Record, old: bytes, new: bytes) -> None:
     db.notify(events.GENERIC, b"rename_to", new)
 
 
+@manual("""
+    RENAMENX key newkey#1
+    Renames a key only when the new name does not exist.
+    since: 1.0.0, complexity: O(1)
+    history: 3.2.0 Renaming a key to its own name is not an error any more.
+""")
 @command(
     "renamenx", arity=3, flags=Flag.WRITE | Flag.FAST, keys=_TWO_KEYS, key_access=("RW ACCESS DELETE", "OW INSERT")
 )
@@ -116,6 +153,11 @@ def _database(call: Call, text: bytes) -> Database:
     return call.databases.numbered[number]
 
 
+@manual("""
+    COPY source destination#1 [DB destination-db:integer] [REPLACE]
+    Copies the value and expiration time of a key to another key.
+    since: 6.2.0, complexity: O(N) for a collection of N elements, or a string of N bytes
+""")
 @command(
     "copy",
     arity=-3,
@@ -150,6 +192,11 @@ def copy(call: Call) -> Reply:
     return 1
 
 
+@manual("""
+    MOVE key db:integer
+    Moves a key to another database, unless it exists there.
+    since: 1.0.0, complexity: O(1)
+""")
 @command("move", arity=3, flags=Flag.WRITE | Flag.FAST, key_access=("RW ACCESS UPDATE",))
 def move(call: Call) -> Reply:
     _, name, number = call.argv
@@ -166,6 +213,11 @@ def move(call: Call) -> Reply:
     return 1
 
 
+@manual("""
+    KEYS pattern
+    Returns all keys that match a pattern.
+    since: 1.0.0, complexity: O(N) for N keys in the database
+""")
 @command("keys", arity=2, flags=Flag.READONLY, keys=NO_KEYS, categories=("dangerous",))
 def keys(call: Call) -> Reply:
     pattern = call.argv[1]
@@ -179,6 +231,12 @@ def keys(call: Call) -> Reply:
     return [name for name, _ in key_scans.records(call.db, matches=glob.matcher(pattern))]
 
 
+@manual("""
+    SCAN cursor:integer [MATCH pattern] [COUNT count] [TYPE type]@6.0.0
+    Iterates over the keys of the database; the cursor 0 begins and ends the iteration.
+    since: 2.8.0, complexity: O(1) for a call, O(N) for a complete iteration over N keys
+    history: 6.0.0 Option TYPE.
+""")
 @command("scan", arity=-2, flags=Flag.READONLY, keys=NO_KEYS)
 def scan(call: Call) -> Reply:
     """Returns some of the keys and the next cursor. The cursor 0 begins and ends the iteration.
@@ -199,6 +257,11 @@ def scan_keys(call: Call, at: int, options: scan_options.ScanOptions) -> tuple[i
     return following, [name for name, _ in found]
 
 
+@manual("""
+    RANDOMKEY
+    Returns a random key of the database.
+    since: 1.0.0, complexity: O(1)
+""")
 @command("randomkey", arity=1, flags=Flag.READONLY, keys=NO_KEYS)
 def randomkey(call: Call) -> Reply:
     return key_scans.random_key(call.db)
@@ -256,6 +319,27 @@ def conditions_hold(conditions: set[bytes], present: int, deadline: int) -> bool
     return not (b"LT" in conditions and present and deadline >= present)
 
 
+manual("""
+    EXPIRE key seconds [condition: NX | XX | GT | LT]@7.0.0
+    Sets the expiration time of a key in seconds.
+    since: 1.0.0, complexity: O(1)
+    history: 7.0.0 Options NX, XX, GT and LT.
+
+    PEXPIRE key milliseconds [condition: NX | XX | GT | LT]@7.0.0
+    Sets the expiration time of a key in milliseconds.
+    since: 2.6.0, complexity: O(1)
+    history: 7.0.0 Options NX, XX, GT and LT.
+
+    EXPIREAT key unix-time-seconds [condition: NX | XX | GT | LT]@7.0.0
+    Sets the expiration time of a key to a Unix timestamp in seconds.
+    since: 1.2.0, complexity: O(1)
+    history: 7.0.0 Options NX, XX, GT and LT.
+
+    PEXPIREAT key unix-time-milliseconds [condition: NX | XX | GT | LT]@7.0.0
+    Sets the expiration time of a key to a Unix timestamp in milliseconds.
+    since: 2.6.0, complexity: O(1)
+    history: 7.0.0 Options NX, XX, GT and LT.
+""")
 for _name, _unit, _relative in (
     ("expire", 1000, True),
     ("pexpire", 1, True),
@@ -267,6 +351,11 @@ for _name, _unit, _relative in (
     )
 
 
+@manual("""
+    PERSIST key
+    Removes the expiration time of a key.
+    since: 2.2.0, complexity: O(1)
+""")
 @command("persist", arity=2, flags=Flag.WRITE | Flag.FAST, key_access=("RW UPDATE",))
 def persist(call: Call) -> Reply:
     record = call.db.lookup(call.argv[1])
@@ -288,6 +377,27 @@ def _time(seconds: bool, relative: bool, call: Call) -> int:
     return (time + 500) // 1000 if seconds else time
 
 
+manual("""
+    TTL key
+    Returns the remaining time of a key in seconds; -1 when it does not expire, -2 when it does not exist.
+    since: 1.0.0, complexity: O(1)
+    history: 2.8.0 -2 for a key that does not exist.
+
+    PTTL key
+    Returns the remaining time of a key in milliseconds; -1 when it does not expire, -2 when it does not exist.
+    since: 2.6.0, complexity: O(1)
+    history: 2.8.0 -2 for a key that does not exist.
+
+    EXPIRETIME key
+    Returns the expiration time of a key as a Unix timestamp in seconds; -1 when it does not expire, -2 when it does not
+        exist.
+    since: 7.0.0, complexity: O(1)
+
+    PEXPIRETIME key
+    Returns the expiration time of a key as a Unix timestamp in milliseconds; -1 when it does not expire, -2 when it
+        does not exist.
+    since: 7.0.0, complexity: O(1)
+""")
 for _name, _seconds, _relative in (
     ("ttl", True, True),
     ("pttl", False, True),

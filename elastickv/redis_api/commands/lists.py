@@ -11,6 +11,7 @@ from elastickv.redis_api.codecs.arguments import positive, timeout_seconds
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, OK
 from elastickv.redis_api.commands import counted_pops
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.database import Database
@@ -60,6 +61,27 @@ def _push(left: bool, create: bool, call: Call) -> int:
     return opened.count
 
 
+manual("""
+    LPUSH key element...
+    Prepends elements to a list, creates the list if it does not exist, and returns its length.
+    since: 1.0.0, complexity: O(1) for each element; O(N) for N of them
+    history: 2.4.0 Takes several elements.
+
+    RPUSH key element...
+    Appends elements to a list, creates the list if it does not exist, and returns its length.
+    since: 1.0.0, complexity: O(1) for each element; O(N) for N of them
+    history: 2.4.0 Takes several elements.
+
+    LPUSHX key element...
+    Prepends elements to a list only when it exists, and returns its length.
+    since: 2.2.0, complexity: O(1) for each element; O(N) for N of them
+    history: 4.0.0 Takes several elements.
+
+    RPUSHX key element...
+    Appends elements to a list only when it exists, and returns its length.
+    since: 2.2.0, complexity: O(1) for each element; O(N) for N of them
+    history: 4.0.0 Takes several elements.
+""")
 for _name, _left, _create in (
     ("lpush", True, True),
     ("rpush", False, True),
@@ -101,6 +123,17 @@ def _take(db: Database, name: bytes, ends: OpenEnds, count: int, left: bool) -> 
     return taken
 
 
+manual("""
+    LPOP key [count]@6.2.0
+    Removes and returns the first elements of a list.
+    since: 1.0.0, complexity: O(N) for N elements returned
+    history: 6.2.0 Takes a count.
+
+    RPOP key [count]@6.2.0
+    Removes and returns the last elements of a list.
+    since: 1.0.0, complexity: O(N) for N elements returned
+    history: 6.2.0 Takes a count.
+""")
 for _name, _left in (("lpop", True), ("rpop", False)):
     command(
         _name,
@@ -110,12 +143,22 @@ for _name, _left in (("lpop", True), ("rpop", False)):
     )(partial(_pop, _left))
 
 
+@manual("""
+    LLEN key
+    Returns the length of a list.
+    since: 1.0.0, complexity: O(1)
+""")
 @command("llen", arity=2, flags=Flag.READONLY | Flag.FAST, key_access=("RO",))
 def llen(call: Call) -> Reply:
     opened = read_list(call.db, call.argv[1])
     return opened.count if opened is not None else 0
 
 
+@manual("""
+    LINDEX key index
+    Returns the element at an index of a list; negative indexes count from the end.
+    since: 1.0.0, complexity: O(log N) for a list of N elements; O(1) at its ends
+""")
 @command("lindex", arity=3, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def lindex(call: Call) -> Reply:
     opened = read_list(call.db, call.argv[1])
@@ -136,6 +179,11 @@ def _bounds(start: int, stop: int, count: int) -> tuple[int, int]:
     return (start, stop + 1) if start <= stop else (0, 0)
 
 
+@manual("""
+    LRANGE key start:integer stop:integer
+    Returns a range of elements of a list; negative indexes count from the end.
+    since: 1.0.0, complexity: O(log N + M) for a list of N elements of which M are returned
+""")
 @command("lrange", arity=4, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def lrange(call: Call) -> Reply:
     _, name, first, last = call.argv
@@ -147,6 +195,11 @@ def lrange(call: Call) -> Reply:
     return opened.between(start, stop) if start < stop else []
 
 
+@manual("""
+    LINSERT key <where: BEFORE | AFTER> pivot element
+    Inserts an element before or after the pivot, and returns the length of the list; -1 when there is no pivot.
+    since: 2.2.0, complexity: O(N) for N elements before the pivot
+""")
 @command("linsert", arity=5, flags=Flag.WRITE | Flag.DENYOOM, key_access=("RW INSERT",))
 def linsert(call: Call) -> Reply:
     _, name, where, pivot, element = call.argv
@@ -164,6 +217,12 @@ def linsert(call: Call) -> Reply:
     return opened.count
 
 
+@manual("""
+    LREM key count element
+    Removes elements that equal a value: the first ones, the last ones (negative count) or all (0). Returns how many
+        were removed.
+    since: 1.0.0, complexity: O(N) for a list of N elements
+""")
 @command("lrem", arity=4, flags=Flag.WRITE, key_access=("RW DELETE",))
 def lrem(call: Call) -> Reply:
     _, name, many, element = call.argv
@@ -179,6 +238,11 @@ def lrem(call: Call) -> Reply:
     return removed
 
 
+@manual("""
+    LSET key index element
+    Sets the element at an index of a list.
+    since: 1.0.0, complexity: O(log N) for a list of N elements; O(1) at its ends
+""")
 @command("lset", arity=4, flags=Flag.WRITE | Flag.DENYOOM | Flag.AT_ONCE, key_access=("RW UPDATE",))
 def lset(call: Call) -> Reply:
     _, name, position, element = call.argv
@@ -195,6 +259,11 @@ def lset(call: Call) -> Reply:
     return OK
 
 
+@manual("""
+    LTRIM key start:integer stop:integer
+    Removes all elements of a list outside a range.
+    since: 1.0.0, complexity: O(N) for N elements removed, with a small constant
+""")
 @command("ltrim", arity=4, flags=Flag.WRITE | Flag.AT_ONCE, key_access=("RW DELETE",))
 def ltrim(call: Call) -> Reply:
     _, name, first, last = call.argv
@@ -207,6 +276,11 @@ def ltrim(call: Call) -> Reply:
     return OK
 
 
+@manual("""
+    LPOS key element [RANK rank:integer] [COUNT num-matches:integer] [MAXLEN len:integer]
+    Returns the index of an element in a list, or several indexes with COUNT.
+    since: 6.0.6, complexity: O(N) for N elements compared
+""")
 @command("lpos", arity=-3, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def lpos(call: Call) -> Reply:  # noqa: C901
     argv = call.argv
@@ -275,12 +349,22 @@ def _move(call: Call, source: bytes, destination: bytes, *, from_left: bool, to_
     return element
 
 
+@manual("""
+    LMOVE source destination#1 <wherefrom: LEFT | RIGHT> <whereto: LEFT | RIGHT>
+    Removes an element from one end of a list, adds it to one end of another list, and returns it.
+    since: 6.2.0, complexity: O(1)
+""")
 @_move_command("lmove", arity=5, flags=Flag.WRITE | Flag.DENYOOM | Flag.AT_ONCE)
 def lmove(call: Call) -> Reply:
     _, source, destination, where_from, where_to = call.argv
     return _move(call, source, destination, from_left=_is_left(where_from), to_left=_is_left(where_to))
 
 
+@manual("""
+    RPOPLPUSH source destination#1
+    Removes the last element of a list, prepends it to another list, and returns it.
+    since: 1.2.0, complexity: O(1)
+""")
 @_move_command("rpoplpush", arity=3, flags=Flag.WRITE | Flag.DENYOOM | Flag.AT_ONCE)
 def rpoplpush(call: Call) -> Reply:
     _, source, destination = call.argv
@@ -296,12 +380,24 @@ def _blocking_move(call: Call, *, from_left: bool, to_left: bool) -> Reply:
     return element
 
 
+@manual("""
+    BLMOVE source destination#1 <wherefrom: LEFT | RIGHT> <whereto: LEFT | RIGHT> timeout:double
+    Removes an element from one end of a list, adds it to one end of another list, and returns it. Blocks until there is
+        one.
+    since: 6.2.0, complexity: O(1)
+""")
 @_move_command("blmove", arity=6, flags=_BLOCKING | Flag.DENYOOM | Flag.AT_ONCE)
 def blmove(call: Call) -> Reply:
     _, _, _, where_from, where_to, _ = call.argv
     return _blocking_move(call, from_left=_is_left(where_from), to_left=_is_left(where_to))
 
 
+@manual("""
+    BRPOPLPUSH source destination#1 timeout:double
+    Removes the last element of a list, prepends it to another list, and returns it. Blocks until there is one.
+    since: 2.2.0, complexity: O(1)
+    history: 6.0.0 The timeout may be a fraction.
+""")
 @_move_command("brpoplpush", arity=4, flags=_BLOCKING | Flag.DENYOOM | Flag.AT_ONCE)
 def brpoplpush(call: Call) -> Reply:
     return _blocking_move(call, from_left=False, to_left=True)
@@ -328,9 +424,29 @@ def _blocking_pop(left: bool, call: Call) -> Reply:
     return [name, element]
 
 
+manual("""
+    BLPOP key... timeout:double
+    Removes and returns the first element of the first list that is not empty. Blocks until there is one.
+    since: 2.0.0, complexity: O(N) for N keys
+    history: 6.0.0 The timeout may be a fraction.
+
+    BRPOP key... timeout:double
+    Removes and returns the last element of the first list that is not empty. Blocks until there is one.
+    since: 2.0.0, complexity: O(N) for N keys
+    history: 6.0.0 The timeout may be a fraction.
+""")
 for _name, _left in (("blpop", True), ("brpop", False)):
     command(_name, arity=-3, flags=_BLOCKING | Flag.AT_ONCE, keys=KeySpan(1, -2, 1), key_access=("RW ACCESS DELETE",))(
         partial(_blocking_pop, _left)
     )
 
+manual("""
+    LMPOP numkeys key... <where: LEFT | RIGHT> [COUNT count]
+    Removes and returns elements from one end of the first list that is not empty.
+    since: 7.0.0, complexity: O(N+M) for N keys and M elements returned
+
+    BLMPOP timeout:double numkeys key... <where: LEFT | RIGHT> [COUNT count]
+    Removes and returns elements from one end of the first list that is not empty. Blocks until there is one.
+    since: 7.0.0, complexity: O(N+M) for N keys and M elements returned
+""")
 counted_pops.declare("lmpop", "list", RecordType.LIST, _SIDES, _pop_first)

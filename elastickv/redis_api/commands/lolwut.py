@@ -7,6 +7,7 @@ from typing import Final
 
 from elastickv.redis_api.codecs.replies import Verbatim
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 
 _WIDTH: Final = 66
@@ -14,6 +15,11 @@ _WATER: Final = "~~ ~~~ ~ ~~~~ ~~ ~"
 _RAFT: Final = ("      |\\      ", "      |_\\     ", "   ___|____   ", "   (______)   ")
 
 
+@manual("""
+    LOLWUT [VERSION version:integer]
+    Displays a picture and the Redis version with which this server is compatible.
+    since: 5.0.0, complexity: O(1)
+""")
 @COMMANDS.command("lolwut", arity=-1, flags=Flag.READONLY | Flag.FAST | Flag.LOCAL, group="server")
 def lolwut(call: Call) -> Reply:
     """A raft at a random place on the sea. The options of Redis have no effect."""

@@ -15,6 +15,7 @@ from elastickv.redis_api.codecs.replies import Push, Raw, encode
 from elastickv.redis_api.commands.help import container
 from elastickv.redis_api.execution.session import Call, Later, Session
 from elastickv.redis_api.messages.pubsub import Kind
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import ALL_KEYS, COMMANDS, ONE_KEY, Flag, Handler, Reply
 from elastickv.thresholds import THRESHOLDS
 
@@ -102,32 +103,62 @@ def _remove(session: Session, what: bytes, kind: Kind, names: list[bytes]) -> by
     return b"".join(parts)
 
 
+@manual("""
+    SUBSCRIBE channel...
+    Listens for messages published to channels.
+    since: 2.0.0, complexity: O(N) where N is the number of channels to subscribe to.
+""")
 @command("subscribe", arity=-2, flags=_LISTEN, channels=ALL_KEYS)
 def subscribe(call: Call) -> Reply:
     return _subscribe(call, b"subscribe", Kind.CHANNEL)
 
 
+@manual("""
+    UNSUBSCRIBE [channel...]
+    Stops listening to messages posted to channels.
+    since: 2.0.0, complexity: O(N) where N is the number of channels to unsubscribe.
+""")
 @command("unsubscribe", arity=-1, flags=_LISTEN)
 def unsubscribe(call: Call) -> Reply:
     return _unsubscribe(call, b"unsubscribe", Kind.CHANNEL)
 
 
+@manual("""
+    PSUBSCRIBE <pattern: pattern>...
+    Listens for messages published to channels that match one or more patterns.
+    since: 2.0.0, complexity: O(N) where N is the number of patterns to subscribe to.
+""")
 @command("psubscribe", arity=-2, flags=_LISTEN, channels=ALL_KEYS, channel_patterns=True)
 def psubscribe(call: Call) -> Reply:
     return _subscribe(call, b"psubscribe", Kind.PATTERN)
 
 
+@manual("""
+    PUNSUBSCRIBE [pattern...]
+    Stops listening to messages published to channels that match one or more patterns.
+    since: 2.0.0, complexity: O(N) where N is the number of patterns to unsubscribe.
+""")
 @command("punsubscribe", arity=-1, flags=_LISTEN)
 def punsubscribe(call: Call) -> Reply:
     return _unsubscribe(call, b"punsubscribe", Kind.PATTERN)
 
 
+@manual("""
+    SSUBSCRIBE shardchannel...
+    Listens for messages published to shard channels.
+    since: 7.0.0, complexity: O(N) where N is the number of shard channels to subscribe to.
+""")
 @command("ssubscribe", arity=-2, flags=_LISTEN, keys=ALL_KEYS, key_access=("NOT_KEY",), channels=ALL_KEYS)
 def ssubscribe(call: Call) -> Reply:
     """Shard channels are a separate namespace, and otherwise work as normal channels: every node serves all slots."""
     return _subscribe(call, b"ssubscribe", Kind.SHARD)
 
 
+@manual("""
+    SUNSUBSCRIBE [shardchannel...]
+    Stops listening to messages posted to shard channels.
+    since: 7.0.0, complexity: O(N) where N is the number of shard channels to unsubscribe.
+""")
 @command("sunsubscribe", arity=-1, flags=_LISTEN, keys=ALL_KEYS, key_access=("NOT_KEY",))
 def sunsubscribe(call: Call) -> Reply:
     return _unsubscribe(call, b"sunsubscribe", Kind.SHARD)
@@ -141,16 +172,51 @@ def _publish(call: Call, kind: Kind) -> Reply:
     return state.pubsub.receivers(kind, channel)
 
 
+@manual("""
+    PUBLISH channel message
+    Posts a message to a channel.
+    since: 2.0.0, complexity: O(N+M) where N is the number of clients subscribed to the receiving channel and M is the
+        total number of subscribed patterns (by any client).
+""")
 @command("publish", arity=3, flags=_PUBLISH, channels=ONE_KEY)
 def publish(call: Call) -> Reply:
     return _publish(call, Kind.CHANNEL)
 
 
+@manual("""
+    SPUBLISH shardchannel message
+    Post a message to a shard channel.
+    since: 7.0.0, complexity: O(N) where N is the number of clients subscribed to the receiving shard channel.
+""")
 @command("spublish", arity=3, flags=_PUBLISH, key_access=("NOT_KEY",), channels=ONE_KEY)
 def spublish(call: Call) -> Reply:
     return _publish(call, Kind.SHARD)
 
 
+manual("""
+    PUBSUB
+    A container for Pub/Sub commands.
+    since: 2.8.0, complexity: Depends on subcommand.
+
+    PUBSUB HELP
+    Returns helpful text about the different subcommands.
+    since: 6.2.0, complexity: O(1)
+    help:
+    PUBSUB <subcommand> [<arg> [value] [opt] ...]. Subcommands are:
+    CHANNELS [<pattern>]
+        Return the currently active channels matching a <pattern> (default: '*').
+    NUMPAT
+        Return number of subscriptions to patterns.
+    NUMSUB [<channel> ...]
+        Return the number of subscribers for the specified channels, excluding
+        pattern subscriptions(default: no channels).
+    SHARDCHANNELS [<pattern>]
+        Return the currently active shard level channels matching a <pattern> (default: '*').
+    SHARDNUMSUB [<shardchannel> ...]
+        Return the number of subscribers for the specified shard level channel(s)
+    HELP
+        Print this help.
+""")
 container("pubsub", group="pubsub")
 
 
@@ -176,26 +242,53 @@ def _numbers(call: Call, kind: Kind) -> Reply:
     return found
 
 
+@manual("""
+    PUBSUB CHANNELS [pattern]
+    Returns the active channels.
+    since: 2.8.0, complexity: O(N) where N is the number of active channels, and assuming constant time pattern matching
+        (relatively short channels and patterns)
+""")
 @_sub("channels", -2)
 def pubsub_channels(call: Call) -> Reply:
     return _active(call, Kind.CHANNEL)
 
 
+@manual("""
+    PUBSUB NUMSUB [channel...]
+    Returns a count of subscribers to channels.
+    since: 2.8.0, complexity: O(N) for the NUMSUB subcommand, where N is the number of requested channels
+""")
 @_sub("numsub", -2)
 def pubsub_numsub(call: Call) -> Reply:
     return _numbers(call, Kind.CHANNEL)
 
 
+@manual("""
+    PUBSUB NUMPAT
+    Returns a count of unique pattern subscriptions.
+    since: 2.8.0, complexity: O(1)
+""")
 @_sub("numpat", 2)
 def pubsub_numpat(call: Call) -> Reply:
     return call.state.pubsub.pattern_count()
 
 
+@manual("""
+    PUBSUB SHARDCHANNELS [pattern]
+    Returns the active shard channels.
+    since: 7.0.0, complexity: O(N) where N is the number of active shard channels, and assuming constant time pattern
+        matching (relatively short shard channels).
+""")
 @_sub("shardchannels", -2)
 def pubsub_shardchannels(call: Call) -> Reply:
     return _active(call, Kind.SHARD)
 
 
+@manual("""
+    PUBSUB SHARDNUMSUB [shardchannel...]
+    Returns the count of subscribers of shard channels.
+    since: 7.0.0, complexity: O(N) for the SHARDNUMSUB subcommand, where N is the number of requested shard channels
+""")
 @_sub("shardnumsub", -2)
 def pubsub_shardnumsub(call: Call) -> Reply:
     return _numbers(call, Kind.SHARD)

@@ -17,6 +17,7 @@ from elastickv.redis_api.scripting.functions import LibraryFunction
 from elastickv.redis_api.scripting.payload import dump_functions, restore_functions
 from elastickv.redis_api.scripting.scripts import scripts_of
 from elastickv.redis_api.scripting.store import Script
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Handler, KeySpec, Reply, counted_keys
 
 command = partial(COMMANDS.command, group="scripting")
@@ -90,12 +91,22 @@ def _declare(name: str, read_only: bool) -> Callable[[Handler], Handler]:
     )
 
 
+@manual("""
+    EVAL script numkeys [key...] [arg...]
+    Executes a server-side Lua script.
+    since: 2.6.0, complexity: Depends on the script that is executed.
+""")
 @_declare("eval", False)
 def evaluate(call: Call, *, read_only: bool = False) -> Reply:
     count = key_count(call.argv)
     return _run(call, scripts_of(call.state).store.evaluated(call.argv[1]), count, read_only=read_only)
 
 
+@manual("""
+    EVAL_RO script numkeys [key...] [arg...]
+    Executes a read-only server-side Lua script.
+    since: 7.0.0, complexity: Depends on the script that is executed.
+""")
 @_declare("eval_ro", True)
 def evaluate_read_only(call: Call) -> Reply:
     return evaluate(call, read_only=True)  # type: ignore[call-arg]  # a handler with one more parameter
@@ -108,16 +119,55 @@ def _known(call: Call, *, read_only: bool) -> Reply:
     return _run(call, script, key_count(call.argv), read_only=read_only)
 
 
+@manual("""
+    EVALSHA sha1 numkeys [key...] [arg...]
+    Executes a server-side Lua script by SHA1 digest.
+    since: 2.6.0, complexity: Depends on the script that is executed.
+""")
 @_declare("evalsha", False)
 def evaluate_sha(call: Call) -> Reply:
     return _known(call, read_only=False)
 
 
+@manual("""
+    EVALSHA_RO sha1 numkeys [key...] [arg...]
+    Executes a read-only server-side Lua script by SHA1 digest.
+    since: 7.0.0, complexity: Depends on the script that is executed.
+""")
 @_declare("evalsha_ro", True)
 def evaluate_sha_read_only(call: Call) -> Reply:
     return _known(call, read_only=True)
 
 
+manual("""
+    SCRIPT
+    A container for Lua scripts management commands.
+    since: 2.6.0, complexity: Depends on subcommand.
+
+    SCRIPT HELP
+    Returns helpful text about the different subcommands.
+    since: 5.0.0, complexity: O(1)
+    help:
+    SCRIPT <subcommand> [<arg> [value] [opt] ...]. Subcommands are:
+    DEBUG (YES|SYNC|NO) [LUA]
+        Set the debug mode for subsequent scripts executed.
+    EXISTS <sha1> [<sha1> ...]
+        Return information about the existence of the scripts in the script cache.
+    FLUSH [ASYNC|SYNC]
+        Flush the Lua scripts cache. Very dangerous on replicas.
+        When called without the optional mode argument, the behavior is determined by the
+        lazyfree-lazy-user-flush configuration directive. Valid modes are:
+        * ASYNC: Asynchronously flush the scripts cache.
+        * SYNC: Synchronously flush the scripts cache.
+    KILL
+        Kill the currently executing Lua script.
+    LOAD <script>
+        Load a script into the scripts cache without executing it.
+    SHOW <sha1>
+        Return the source of a script in the cache.
+    HELP
+        Prints this help.
+""")
 container("script", group="scripting")
 
 
@@ -125,17 +175,33 @@ def _script(name: str, arity: int, flags: Flag) -> Callable[[Handler], Handler]:
     return command(f"script|{name}", arity=arity, flags=Flag.NOSCRIPT | flags)
 
 
+@manual("""
+    SCRIPT LOAD script
+    Loads a server-side Lua script to the script cache.
+    since: 2.6.0, complexity: O(N) with N being the length in bytes of the script body.
+""")
 @_script("load", 3, Flag.STALE)
 def script_load(call: Call) -> Reply:
     return scripts_of(call.state).store.load(call.argv[2]).sha
 
 
+@manual("""
+    SCRIPT EXISTS sha1...
+    Determines whether server-side Lua scripts exist in the script cache.
+    since: 2.6.0, complexity: O(N) with N being the number of scripts to check (so checking a single script is an O(1)
+        operation).
+""")
 @_script("exists", -3, Flag.STALE)
 def script_exists(call: Call) -> Reply:
     store = scripts_of(call.state).store
     return [int(store.exists(sha)) for sha in call.argv[2:]]
 
 
+@manual("""
+    SCRIPT SHOW sha1
+    Returns the source of a script in the script cache.
+    since: 8.0.0, complexity: O(1)
+""")
 @_script("show", 3, Flag.STALE | Flag.REPEATABLE)
 def script_show(call: Call) -> Reply:
     source = scripts_of(call.state).store.source(call.argv[2])
@@ -144,6 +210,11 @@ def script_show(call: Call) -> Reply:
     return source
 
 
+@manual("""
+    SCRIPT FLUSH [flush-type: ASYNC | SYNC]@6.2.0
+    Removes all server-side Lua scripts from the script cache.
+    since: 2.6.0, complexity: O(N) with N being the number of scripts in cache
+""")
 @_script("flush", -2, Flag.STALE)
 def script_flush(call: Call) -> Reply:
     options = call.argv[2:]
@@ -153,12 +224,22 @@ def script_flush(call: Call) -> Reply:
     return OK
 
 
+@manual("""
+    SCRIPT KILL
+    Terminates a server-side Lua script during execution.
+    since: 2.6.0, complexity: O(1)
+""")
 @_script("kill", 2, Flag.ALLOW_BUSY)
 def script_kill(call: Call) -> Reply:
     scripts_of(call.state).engine.kill(is_function=False)
     return OK
 
 
+@manual("""
+    SCRIPT DEBUG <mode: YES | SYNC | NO> [engine-name]@9.1.0
+    Sets the debug mode of server-side Lua scripts.
+    since: 3.2.0, complexity: O(1)
+""")
 @_script("debug", -3, Flag.NONE)
 def script_debug(call: Call) -> Reply:
     if len(call.argv) > 4:
@@ -202,16 +283,75 @@ def _call(call: Call, *, read_only: bool) -> Reply:
     )
 
 
+@manual("""
+    FCALL function numkeys [key...] [arg...]
+    Invokes a function.
+    since: 7.0.0, complexity: Depends on the function that is executed.
+""")
 @command("fcall", arity=-3, flags=RUNS_SCRIPT, find_keys=find_keys, key_specs=(WRITES_KEYS,))
 def fcall(call: Call) -> Reply:
     return _call(call, read_only=False)
 
 
+@manual("""
+    FCALL_RO function numkeys [key...] [arg...]
+    Invokes a read-only function.
+    since: 7.0.0, complexity: Depends on the function that is executed.
+""")
 @command("fcall_ro", arity=-3, flags=READS_SCRIPT, find_keys=find_keys, key_specs=(READS_KEYS,))
 def fcall_read_only(call: Call) -> Reply:
     return _call(call, read_only=True)
 
 
+manual("""
+    FUNCTION
+    A container for function commands.
+    since: 7.0.0, complexity: Depends on subcommand.
+
+    FUNCTION HELP
+    Returns helpful text about the different subcommands.
+    since: 7.0.0, complexity: O(1)
+    help:
+    FUNCTION <subcommand> [<arg> [value] [opt] ...]. Subcommands are:
+    LOAD [REPLACE] <FUNCTION CODE>
+        Create a new library with the given library name and code.
+    DELETE <LIBRARY NAME>
+        Delete the given library.
+    LIST [LIBRARYNAME PATTERN] [WITHCODE]
+        Return general information on all the libraries:
+        * Library name
+        * The engine used to run the Library
+        * Functions list
+        * Library code (if WITHCODE is given)
+        It also possible to get only function that matches a pattern using LIBRARYNAME argument.
+    STATS
+        Return information about the current function running:
+        * Function name
+        * Command used to run the function
+        * Duration in MS that the function is running
+        If no function is running, return nil
+        In addition, returns a list of available engines.
+    KILL
+        Kill the current running function.
+    FLUSH [ASYNC|SYNC]
+        Delete all the libraries.
+        When called without the optional mode argument, the behavior is determined by the
+        lazyfree-lazy-user-flush configuration directive. Valid modes are:
+        * ASYNC: Asynchronously flush the libraries.
+        * SYNC: Synchronously flush the libraries.
+    DUMP
+        Return a serialized payload representing the current libraries, can be restored using FUNCTION RESTORE command
+    RESTORE <PAYLOAD> [FLUSH|APPEND|REPLACE]
+        Restore the libraries represented by the given payload, it is possible to give a restore policy to
+        control how to handle existing libraries (default APPEND):
+        * FLUSH: delete all existing libraries.
+        * APPEND: appends the restored libraries to the existing libraries. On collision, abort.
+        * REPLACE: appends the restored libraries to the existing libraries, On collision, replace the old
+          libraries with the new libraries (notice that even on this option there is a chance of failure
+          in case of functions name collision with another library).
+    HELP
+        Prints this help.
+""")
 container("function", group="scripting")
 
 
@@ -229,6 +369,11 @@ def _no_keys(argv: object) -> list[bytes]:
     return []
 
 
+@manual("""
+    FUNCTION LOAD [REPLACE] function-code
+    Creates a library.
+    since: 7.0.0, complexity: O(1) (considering compilation time is redundant)
+""")
 @_function("load", -3, Flag.WRITE | Flag.DENYOOM)
 def function_load(call: Call) -> Reply:
     *options, code = call.argv[2:]
@@ -241,6 +386,11 @@ def function_load(call: Call) -> Reply:
     return name
 
 
+@manual("""
+    FUNCTION DELETE library-name
+    Deletes a library and its functions.
+    since: 7.0.0, complexity: O(1)
+""")
 @_function("delete", 3, Flag.WRITE)
 def function_delete(call: Call) -> Reply:
     if not scripts_of(call.state).functions.delete(call.argv[2]):
@@ -248,6 +398,11 @@ def function_delete(call: Call) -> Reply:
     return OK
 
 
+@manual("""
+    FUNCTION FLUSH [flush-type: ASYNC | SYNC]
+    Deletes all libraries and functions.
+    since: 7.0.0, complexity: O(N) where N is the number of functions deleted
+""")
 @_function("flush", -2, Flag.WRITE)
 def function_flush(call: Call) -> Reply:
     options = call.argv[2:]
@@ -267,6 +422,11 @@ def _shown(function: LibraryFunction) -> dict[bytes, object]:
     }
 
 
+@manual("""
+    FUNCTION LIST [LIBRARYNAME library-name-pattern] [WITHCODE]
+    Returns information about all libraries.
+    since: 7.0.0, complexity: O(N) where N is the number of functions
+""")
 @_function("list", -2, Flag.NONE)
 def function_list(call: Call) -> Reply:
     pattern: bytes | None = None
@@ -299,6 +459,11 @@ def function_list(call: Call) -> Reply:
     return found
 
 
+@manual("""
+    FUNCTION STATS
+    Returns information about a function during execution.
+    since: 7.0.0, complexity: O(1)
+""")
 @_function("stats", 2, Flag.ALLOW_BUSY)
 def function_stats(call: Call) -> Reply:
     scripts = scripts_of(call.state)
@@ -314,12 +479,22 @@ def function_stats(call: Call) -> Reply:
     return {b"running_script": shown, b"engines": {b"LUA": engine}}
 
 
+@manual("""
+    FUNCTION KILL
+    Terminates a function during execution.
+    since: 7.0.0, complexity: O(1)
+""")
 @_function("kill", 2, Flag.ALLOW_BUSY)
 def function_kill(call: Call) -> Reply:
     scripts_of(call.state).engine.kill(is_function=True)
     return OK
 
 
+@manual("""
+    FUNCTION DUMP
+    Dumps all libraries into a serialized binary payload.
+    since: 7.0.0, complexity: O(N) where N is the number of functions
+""")
 @_function("dump", 2, Flag.NONE)
 def function_dump(call: Call) -> Reply:
     functions = scripts_of(call.state).functions
@@ -327,6 +502,11 @@ def function_dump(call: Call) -> Reply:
     return dump_functions([library.code for library in functions.libraries.values()])
 
 
+@manual("""
+    FUNCTION RESTORE serialized-value [policy: FLUSH | APPEND | REPLACE]
+    Restores all libraries from a payload.
+    since: 7.0.0, complexity: O(N) where N is the number of functions in the payload
+""")
 @_function("restore", -3, Flag.WRITE | Flag.DENYOOM)
 def function_restore(call: Call) -> Reply:
     if len(call.argv) > 4:

@@ -14,6 +14,7 @@ from elastickv.redis_api.codecs.replies import NULL_ARRAY, Simple
 from elastickv.redis_api.commands.help import container
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.execution.topology import Instance, Topology, topology, with_master
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 
 # Unlike the commands of a real sentinel, these are not in the ACL categories @admin and @dangerous: they only read, and
@@ -24,6 +25,36 @@ command = partial(
 
 _UNKNOWN_MASTER: Final = RedisError(b"ERR No such master with that name")
 
+manual("""
+    SENTINEL
+    A container for Redis Sentinel commands, with which clients find the leader.
+    since: 2.8.4, complexity: Depends on subcommand.
+
+    SENTINEL HELP
+    Returns helpful text about the different subcommands.
+    since: 6.2.0, complexity: O(1)
+    help:
+    SENTINEL <subcommand> [<arg> [value] [opt] ...]. Subcommands are:
+    CKQUORUM <master-name>
+        Check if this node can reach a majority of the voters, which is needed to
+        elect a leader.
+    GET-MASTER-ADDR-BY-NAME <master-name>
+        Return the ip and port number of the leader.
+    MASTER <master-name>
+        Show the state and info of the leader.
+    MASTERS
+        Show the same for each master name.
+    GET-PRIMARY-ADDR-BY-NAME, PRIMARY, PRIMARIES
+        Other names of the three subcommands above.
+    MYID
+        Return the ID of this node.
+    REPLICAS <master-name>
+        Show a list of the other nodes and their state.
+    SENTINELS <master-name>
+        Show a list of the nodes that answer as sentinels, without this one.
+    HELP
+        Print this help.
+""")
 container("sentinel", group="sentinel")
 
 
@@ -78,6 +109,15 @@ def _master(call: Call, name: str, now: Topology) -> Reply:
     )
 
 
+@manual("""
+    SENTINEL PRIMARIES
+    Does the same as SENTINEL MASTERS.
+    since: 8.0.0, complexity: O(N) where N is the number of nodes
+
+    SENTINEL MASTERS
+    Returns the state of the leader, once for each name.
+    since: 2.8.4, complexity: O(N) where N is the number of nodes
+""")
 @command("sentinel|primaries", arity=2)
 @command("sentinel|masters", arity=2)
 def masters(call: Call) -> Reply:
@@ -86,12 +126,30 @@ def masters(call: Call) -> Reply:
     return with_master(call, lambda now: [_master(call, name, now) for name in names if now.master is not None])
 
 
+@manual("""
+    SENTINEL PRIMARY primary-name
+    Does the same as SENTINEL MASTER.
+    since: 8.0.0, complexity: O(N) where N is the number of nodes
+
+    SENTINEL MASTER master-name
+    Returns the state of the leader.
+    since: 2.8.4, complexity: O(N) where N is the number of nodes
+""")
 @command("sentinel|primary", arity=3)
 @command("sentinel|master", arity=3)
 def master(call: Call) -> Reply:
     return with_master(call, partial(_master, call, _named(call)))
 
 
+@manual("""
+    SENTINEL GET-PRIMARY-ADDR-BY-NAME primary-name
+    Does the same as SENTINEL GET-MASTER-ADDR-BY-NAME.
+    since: 8.0.0, complexity: O(N) where N is the number of nodes
+
+    SENTINEL GET-MASTER-ADDR-BY-NAME master-name
+    Returns the address of the leader.
+    since: 2.8.4, complexity: O(1)
+""")
 @command("sentinel|get-primary-addr-by-name", arity=3)
 @command("sentinel|get-master-addr-by-name", arity=3)
 def get_master_addr_by_name(call: Call) -> Reply:
@@ -104,6 +162,15 @@ def _address(now: Topology) -> Reply:
     return NULL_ARRAY if now.master is None else [now.master.host.encode(), b"%d" % now.master.port]
 
 
+@manual("""
+    SENTINEL REPLICAS master-name
+    Returns the state of the other nodes than the leader.
+    since: 5.0.0, complexity: O(N) where N is the number of nodes
+
+    SENTINEL SLAVES master-name
+    Returns the state of the other nodes than the leader.
+    since: 2.8.0, complexity: O(N) where N is the number of nodes
+""")
 @command("sentinel|replicas", arity=3)
 @command("sentinel|slaves", arity=3)
 def replicas(call: Call) -> Reply:
@@ -129,6 +196,11 @@ def _replica(one: Instance, master: Instance | None) -> Reply:
     )
 
 
+@manual("""
+    SENTINEL SENTINELS master-name
+    Returns the other nodes, all of which answer as sentinels.
+    since: 2.8.4, complexity: O(N) where N is the number of nodes
+""")
 @command("sentinel|sentinels", arity=3)
 def sentinels(call: Call) -> Reply:
     """The other nodes."""
@@ -144,11 +216,21 @@ def sentinels(call: Call) -> Reply:
     ]
 
 
+@manual("""
+    SENTINEL MYID
+    Returns the ID of this node.
+    since: 6.2.0, complexity: O(1)
+""")
 @command("sentinel|myid", arity=2)
 def myid(call: Call) -> Reply:
     return topology(call.state).me.encode()
 
 
+@manual("""
+    SENTINEL CKQUORUM master-name
+    Checks whether this node can reach a majority of the voters.
+    since: 2.8.4, complexity: O(N) where N is the number of nodes
+""")
 @command("sentinel|ckquorum", arity=3)
 def ckquorum(call: Call) -> Reply:
     """Whether this node can reach a majority, which is necessary to elect a leader."""

@@ -29,6 +29,7 @@ from elastickv.redis_api.execution.session import Call, Later, Session
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.execution.topology import topology
 from elastickv.redis_api.messages.tracking import FLUSHED
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, NO_KEYS, Flag, Reply
 
 command = partial(COMMANDS.command, group="server")
@@ -42,6 +43,11 @@ _background: set[asyncio.Task[None]] = set()
 """Running snapshots. The event loop keeps only weak references to tasks, so they must be referenced here."""
 
 
+@manual("""
+    DBSIZE
+    Returns the number of keys in the database.
+    since: 1.0.0, complexity: O(1)
+""")
 @command("dbsize", arity=1, flags=Flag.READONLY | Flag.FAST, categories=("keyspace",))
 def dbsize(call: Call) -> Reply:
     return call.db.sizes()[0]
@@ -54,6 +60,11 @@ def _flush_option(call: Call) -> None:
         raise SYNTAX
 
 
+@manual("""
+    FLUSHDB [flush-type: ASYNC@4.0.0 | SYNC@6.2.0]
+    Removes all keys from the current database.
+    since: 1.0.0, complexity: O(1); the keys are purged in the background
+""")
 @command("flushdb", arity=-1, flags=Flag.WRITE | Flag.AT_ONCE, keys=NO_KEYS, categories=("keyspace", "dangerous"))
 def flushdb(call: Call) -> Reply:
     _flush_option(call)
@@ -63,6 +74,11 @@ def flushdb(call: Call) -> Reply:
     return OK
 
 
+@manual("""
+    FLUSHALL [flush-type: ASYNC@4.0.0 | SYNC@6.2.0]
+    Removes all keys from all databases.
+    since: 1.0.0, complexity: O(1) for each database; the keys are purged in the background
+""")
 @command("flushall", arity=-1, flags=Flag.WRITE, keys=NO_KEYS, categories=("keyspace", "dangerous"))
 def flushall(call: Call) -> Reply:
     _flush_option(call)
@@ -72,6 +88,11 @@ def flushall(call: Call) -> Reply:
     return OK
 
 
+@manual("""
+    SWAPDB index1:integer index2:integer
+    Swaps two Redis databases.
+    since: 4.0.0, complexity: O(1)
+""")
 @command("swapdb", arity=3, flags=Flag.WRITE | Flag.FAST, keys=NO_KEYS, categories=("keyspace", "dangerous"))
 def swapdb(call: Call) -> Reply:
     first = string_to_integer(call.argv[1])
@@ -89,6 +110,11 @@ def swapdb(call: Call) -> Reply:
     return OK
 
 
+@manual("""
+    TIME
+    Returns the server time.
+    since: 2.6.0, complexity: O(1)
+""")
 @command("time", arity=1, flags=Flag.LOADING | Flag.STALE | Flag.FAST | Flag.LOCAL)
 def time(call: Call) -> Reply:
     """The cluster's time. In a script it is always the time at which the script began."""
@@ -111,6 +137,11 @@ def replicas(state: ServerState) -> list[MemberStatus]:
     return [member for member in members if member.id != state.facts.id and member.connected and not member.refused]
 
 
+@manual("""
+    ROLE
+    Returns the replication role.
+    since: 2.8.12, complexity: O(1)
+""")
 @command(
     "role",
     arity=1,
@@ -133,6 +164,11 @@ def role(call: Call) -> Reply:
     return [b"slave", host.encode(), port, b"connected", status.applied_index]
 
 
+@manual("""
+    WAIT numreplicas:integer timeout:integer
+    Blocks until the asynchronous replication of all preceding write commands sent by the connection is completed.
+    since: 3.0.0, complexity: O(1)
+""")
 @command("wait", arity=3, flags=Flag.BLOCKING | Flag.REPEATABLE, group="generic", categories=("connection",))
 def wait(call: Call) -> Reply:
     """Waits until more members have the client's writes, and returns their number. A majority has them already."""
@@ -145,6 +181,12 @@ def wait(call: Call) -> Reply:
     return Later(_wait(call.session, number, _rest_of(call, timeout)))
 
 
+@manual("""
+    WAITAOF numlocal:integer numreplicas:integer timeout:integer
+    Blocks until all of the preceding write commands sent by the connection are written to the append-only file of the
+        master and/or replicas.
+    since: 7.2.0, complexity: O(1)
+""")
 @command("waitaof", arity=4, flags=Flag.BLOCKING, group="generic", categories=("connection",))
 def waitaof(call: Call) -> Reply:
     """Waits until more members have synced the client's writes. This is the same as WAIT, because a member acknowledges
@@ -221,6 +263,11 @@ async def _save_in_background(state: ServerState) -> None:
         state.last_save_seconds = round(state.clock.monotonic() - started)
 
 
+@manual("""
+    SAVE
+    Flushes the data of this node to disk and truncates the log.
+    since: 1.0.0, complexity: O(N) where N is the total number of keys in all databases
+""")
 @command("save", arity=1, flags=Flag.ADMIN | Flag.NOSCRIPT | Flag.NO_MULTI | Flag.LOCAL | Flag.SESSION)
 def save(call: Call) -> Reply:
     if call.state.saving:
@@ -236,6 +283,11 @@ def _start_background_save(state: ServerState) -> None:
     task.add_done_callback(_background.discard)
 
 
+@manual("""
+    BGSAVE [operation: SCHEDULE@3.2.2 | CANCEL@8.1.0]
+    Does the same as SAVE in the background.
+    since: 1.0.0, complexity: O(1)
+""")
 @command("bgsave", arity=-1, flags=Flag.ADMIN | Flag.NOSCRIPT | Flag.LOCAL)
 def bgsave(call: Call) -> Reply:
     argv = call.argv
@@ -249,12 +301,22 @@ def bgsave(call: Call) -> Reply:
     return Simple(b"Background saving started")
 
 
+@manual("""
+    BGREWRITEAOF
+    Flushes the data of this node to disk and truncates the log in the background.
+    since: 1.0.0, complexity: O(1)
+""")
 @command("bgrewriteaof", arity=1, flags=Flag.ADMIN | Flag.NOSCRIPT | Flag.LOCAL)
 def bgrewriteaof(call: Call) -> Reply:
     _start_background_save(call.state)
     return Simple(b"Background append only file rewriting started")
 
 
+@manual("""
+    LASTSAVE
+    Returns the Unix timestamp of the last successful save to disk.
+    since: 1.0.0, complexity: O(1)
+""")
 @command(
     "lastsave", arity=1, flags=Flag.LOADING | Flag.STALE | Flag.FAST | Flag.LOCAL, categories=("admin", "dangerous")
 )
@@ -265,6 +327,11 @@ def lastsave(call: Call) -> Reply:
 # the node
 
 
+@manual("""
+    SHUTDOWN [save-selector: NOSAVE | SAVE] [NOW]@7.0.0 [FORCE]@7.0.0 [SAFE]@9.0.0 [FAILOVER]@9.0.0 [ABORT]@7.0.0
+    Transfers leadership if this node is the leader, waits for current requests, and stops this node.
+    since: 1.0.0, complexity: O(1)
+""")
 @command("shutdown", arity=-1, flags=_ADMIN | Flag.NO_MULTI | Flag.ALLOW_BUSY | Flag.LOCAL | Flag.SESSION)
 def shutdown(call: Call) -> Reply:
     """Stops this node. SAVE and NOSAVE make no difference, because acknowledged writes are always on disk. Nor does

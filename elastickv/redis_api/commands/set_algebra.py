@@ -11,6 +11,7 @@ from elastickv.redis_api.codecs.arguments import INT64_MAX, string_to_integer
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
 from elastickv.redis_api.codecs.replies import Members
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import ALL_KEYS, COMMANDS, Flag, KeySpec, Reply, counted_keys
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.collections import HASHTABLE, INTSET, EncodingLimits
@@ -110,17 +111,32 @@ def _encoding_of_intersection(limits: EncodingLimits, smallest: Set | None, memb
     return sets.grown(limits, smallest.encoding, 0, members, ()) if members else HASHTABLE
 
 
+@manual("""
+    SINTER key...
+    Returns the intersection of sets.
+    since: 1.0.0, complexity: O(N*M) at most, for M sets, the smallest of N members
+""")
 @command("sinter", arity=-2, flags=Flag.READONLY, keys=ALL_KEYS, key_access=("RO ACCESS",))
 def sinter(call: Call) -> Reply:
     return Members(_intersection(call.view, _sources(call, call.argv[1:]))[1])
 
 
+@manual("""
+    SINTERSTORE destination key#1...
+    Stores the intersection of sets at a key, and returns its number of members.
+    since: 1.0.0, complexity: O(N*M) at most, for M sets, the smallest of N members
+""")
 @command("sinterstore", arity=-3, flags=_STORE, keys=ALL_KEYS, key_access=("OW UPDATE", "RO ACCESS"))
 def sinterstore(call: Call) -> Reply:
     smallest, members = _intersection(call.view, _sources(call, call.argv[2:]))
     return _store(call, members, _encoding_of_intersection(call.databases.limits, smallest, members), b"sinterstore")
 
 
+@manual("""
+    SINTERCARD numkeys key... [LIMIT limit]
+    Returns the number of members in the intersection of sets, up to a limit.
+    since: 7.0.0, complexity: O(N*M) at most, for M sets, the smallest of N members
+""")
 @command(
     "sintercard",
     arity=-3,
@@ -149,22 +165,42 @@ def _between(word: bytes, low: int, error: RedisError) -> int:
     return number
 
 
+@manual("""
+    SUNION key...
+    Returns the union of sets.
+    since: 1.0.0, complexity: O(N) for N members in all sets
+""")
 @command("sunion", arity=-2, flags=Flag.READONLY, keys=ALL_KEYS, key_access=("RO ACCESS",))
 def sunion(call: Call) -> Reply:
     return Members(_union(call.view, _sources(call, call.argv[1:])))
 
 
+@manual("""
+    SUNIONSTORE destination key#1...
+    Stores the union of sets at a key, and returns its number of members.
+    since: 1.0.0, complexity: O(N) for N members in all sets
+""")
 @command("sunionstore", arity=-3, flags=_STORE, keys=ALL_KEYS, key_access=("OW UPDATE", "RO ACCESS"))
 def sunionstore(call: Call) -> Reply:
     members = _union(call.view, _sources(call, call.argv[2:]))
     return _store(call, members, _encoding_from_intset(call.databases.limits, members), b"sunionstore")
 
 
+@manual("""
+    SDIFF key...
+    Returns the difference of sets: the members of the first set that are in no other set.
+    since: 1.0.0, complexity: O(N) for N members in all sets
+""")
 @command("sdiff", arity=-2, flags=Flag.READONLY, keys=ALL_KEYS, key_access=("RO ACCESS",))
 def sdiff(call: Call) -> Reply:
     return Members(_difference(call.view, _sources(call, call.argv[1:]))[0])
 
 
+@manual("""
+    SDIFFSTORE destination key#1...
+    Stores the difference of sets at a key, and returns its number of members.
+    since: 1.0.0, complexity: O(N) for N members in all sets
+""")
 @command("sdiffstore", arity=-3, flags=_STORE, keys=ALL_KEYS, key_access=("OW UPDATE", "RO ACCESS"))
 def sdiffstore(call: Call) -> Reply:
     members, initial = _difference(call.view, _sources(call, call.argv[2:]))

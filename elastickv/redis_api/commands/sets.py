@@ -10,6 +10,7 @@ from elastickv.redis_api.codecs.errors import OUT_OF_RANGE, SYNTAX
 from elastickv.redis_api.codecs.replies import Members
 from elastickv.redis_api.commands import scan_options
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.set import sets
@@ -19,6 +20,12 @@ command = partial(COMMANDS.command, group="set")
 _READ: Final = Flag.READONLY | Flag.FAST
 
 
+@manual("""
+    SADD key member...
+    Adds members to a set, and returns how many are new.
+    since: 1.0.0, complexity: O(N) for N members
+    history: 2.4.0 Takes several members.
+""")
 @command("sadd", arity=-3, flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST | Flag.MANY_VALUES, key_access=("RW INSERT",))
 def sadd(call: Call) -> Reply:
     _, name, *members = call.argv
@@ -29,6 +36,12 @@ def sadd(call: Call) -> Reply:
     return added
 
 
+@manual("""
+    SREM key member...
+    Removes members of a set, and returns how many existed. A set without members is deleted.
+    since: 1.0.0, complexity: O(N) for N members
+    history: 2.4.0 Takes several members.
+""")
 @command("srem", arity=-3, flags=Flag.WRITE | Flag.FAST, key_access=("RW DELETE",))
 def srem(call: Call) -> Reply:
     _, name, *members = call.argv
@@ -44,6 +57,11 @@ def srem(call: Call) -> Reply:
     return removed
 
 
+@manual("""
+    SMOVE source destination#1 member
+    Moves a member from one set to another, and returns whether it existed.
+    since: 1.0.0, complexity: O(1)
+""")
 @command(
     "smove", arity=4, flags=Flag.WRITE | Flag.FAST, keys=KeySpan(1, 2, 1), key_access=("RW ACCESS DELETE", "RW INSERT")
 )
@@ -67,30 +85,56 @@ def smove(call: Call) -> Reply:
     return 1
 
 
+@manual("""
+    SISMEMBER key member
+    Returns whether a value is a member of a set.
+    since: 1.0.0, complexity: O(1)
+""")
 @command("sismember", arity=3, flags=_READ, key_access=("RO",))
 def sismember(call: Call) -> Reply:
     found = sets.read(call.db, call.argv[1])
     return int(found is not None and call.argv[2] in found)
 
 
+@manual("""
+    SMISMEMBER key member...
+    Returns for each value whether it is a member of a set.
+    since: 6.2.0, complexity: O(N) for N members
+""")
 @command("smismember", arity=-3, flags=_READ, key_access=("RO ACCESS",))
 def smismember(call: Call) -> Reply:
     found = sets.read(call.db, call.argv[1])
     return [int(found is not None and member in found) for member in call.argv[2:]]
 
 
+@manual("""
+    SCARD key
+    Returns the number of members in a set.
+    since: 1.0.0, complexity: O(1)
+""")
 @command("scard", arity=2, flags=_READ, key_access=("RO",))
 def scard(call: Call) -> Reply:
     found = sets.read(call.db, call.argv[1])
     return 0 if found is None else len(found)
 
 
+@manual("""
+    SMEMBERS key
+    Returns all members of a set.
+    since: 1.0.0, complexity: O(N) for a set of N members
+""")
 @command("smembers", arity=2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def smembers(call: Call) -> Reply:
     found = sets.read(call.db, call.argv[1])
     return Members() if found is None else found.all()
 
 
+@manual("""
+    SPOP key [count]@3.2.0
+    Removes and returns random members of a set.
+    since: 1.0.0, complexity: O(1), or O(N) with a count of N
+    history: 3.2.0 Option count.
+""")
 @command(
     "spop",
     arity=-2,
@@ -129,6 +173,12 @@ def _notify(call: Call, *, emptied: bool) -> None:
         call.db.notify(events.GENERIC, b"del", name)
 
 
+@manual("""
+    SRANDMEMBER key [count]@2.6.0
+    Returns random members of a set; with a negative count, members may repeat.
+    since: 1.0.0, complexity: O(1), or O(N) with a count of N
+    history: 2.6.0 Option count.
+""")
 @command("srandmember", arity=-2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def srandmember(call: Call) -> Reply:
     argv = call.argv
@@ -149,6 +199,11 @@ def srandmember(call: Call) -> Reply:
     return drawn
 
 
+@manual("""
+    SSCAN key cursor:integer [MATCH pattern] [COUNT count]
+    Iterates over the members of a set; the cursor 0 begins and ends the iteration.
+    since: 2.8.0, complexity: O(1) for a call, O(N) for a complete iteration over N members
+""")
 @command("sscan", arity=-3, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def sscan(call: Call) -> Reply:
     argv = call.argv

@@ -11,6 +11,7 @@ from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import SYNTAX, WRONG_TYPE, RedisError
 from elastickv.redis_api.commands.sorted_set_ranges import members_of, scored, store_result
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, ONE_KEY, Flag, KeySpec, Reply, counted_keys
 from elastickv.redis_api.values.paced_sorting import paced_sorted
 from elastickv.redis_api.values.records import RecordType
@@ -216,6 +217,35 @@ def _stored(call: Call, *, name: str, combine: Callable[[Call, _Request], Scores
     return store_result(call, call.argv[1], _entries(call, combine(call, request)), name.encode())
 
 
+manual("""
+    ZUNION numkeys key... [WEIGHTS weight...] [AGGREGATE <aggregate: SUM | MIN | MAX | COUNT@8.8.0>] [WITHSCORES]
+    Returns the union of sorted sets.
+    since: 6.2.0, complexity: O(N)+O(M*log(M)) for N members in all and M in the result
+    history: 8.8.0 AGGREGATE COUNT.
+
+    ZUNIONSTORE destination numkeys key#1... [WEIGHTS weight...] [AGGREGATE <aggregate: SUM | MIN | MAX | COUNT@8.8.0>]
+    Stores the union of sorted sets at a key, and returns its number of members.
+    since: 2.0.0, complexity: O(N)+O(M*log(M)) for N members in all and M in the result
+    history: 8.8.0 AGGREGATE COUNT.
+
+    ZINTER numkeys key... [WEIGHTS weight...] [AGGREGATE <aggregate: SUM | MIN | MAX | COUNT@8.8.0>] [WITHSCORES]
+    Returns the intersection of sorted sets.
+    since: 6.2.0, complexity: O(N*K)+O(M*log(M)) for K sets, the smallest of N members, and M members in the result
+    history: 8.8.0 AGGREGATE COUNT.
+
+    ZINTERSTORE destination numkeys key#1... [WEIGHTS weight...] [AGGREGATE <aggregate: SUM | MIN | MAX | COUNT@8.8.0>]
+    Stores the intersection of sorted sets at a key, and returns its number of members.
+    since: 2.0.0, complexity: O(N*K)+O(M*log(M)) for K sets, the smallest of N members, and M members in the result
+    history: 8.8.0 AGGREGATE COUNT.
+
+    ZDIFF numkeys key... [WITHSCORES]
+    Returns the difference of sorted sets: the members of the first one that are in no other one.
+    since: 6.2.0, complexity: O(N*K)+O(M*log(M)) for K sets, the first of N members, and M members in the result
+
+    ZDIFFSTORE destination numkeys key#1...
+    Stores the difference of sorted sets at a key, and returns its number of members.
+    since: 6.2.0, complexity: O(N*K)+O(M*log(M)) for K sets, the first of N members, and M members in the result
+""")
 _reads = partial(command, arity=-3, flags=Flag.READONLY, find_keys=counted_keys(1), key_specs=_SPECS)
 _stores = partial(
     command,
@@ -234,6 +264,11 @@ for _name, _combine, _is_weighted in (
     _stores(f"{_name}store")(partial(_stored, name=f"{_name}store", combine=_combine, weighted=_is_weighted))
 
 
+@manual("""
+    ZINTERCARD numkeys key... [LIMIT limit]
+    Returns the number of members in the intersection of sorted sets, up to a limit.
+    since: 7.0.0, complexity: O(N*K) at most, for K sets, the smallest of N members
+""")
 @_reads("zintercard")
 def zintercard(call: Call) -> Reply:
     request = _request(call, "zintercard", 1, weighted=False, store=False, card=True)

@@ -11,6 +11,7 @@ from elastickv.redis_api.commands import counted_pops, scan_options
 from elastickv.redis_api.commands.sorted_set_ranges import scored
 from elastickv.redis_api.commands.sorted_sets import close_set
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
 from elastickv.redis_api.values import paced_draws
 from elastickv.redis_api.values.records import RecordType
@@ -53,6 +54,15 @@ def _pop(highest: bool, call: Call) -> Reply:
     return scored(call, entries)
 
 
+manual("""
+    ZPOPMIN key [count]
+    Removes the members of a sorted set that have the lowest scores, and returns them with their scores.
+    since: 5.0.0, complexity: O(log(N)*M) for M members of a set of N
+
+    ZPOPMAX key [count]
+    Removes the members of a sorted set that have the highest scores, and returns them with their scores.
+    since: 5.0.0, complexity: O(log(N)*M) for M members of a set of N
+""")
 for _name, _highest in (("zpopmin", False), ("zpopmax", True)):
     command(
         _name,
@@ -83,6 +93,17 @@ def _blocking_pop(highest: bool, call: Call) -> Reply:
     return [name, member_of(entry), score_of(entry)]
 
 
+manual("""
+    BZPOPMIN key... timeout:double
+    Removes the member with the lowest score from the first sorted set that has one; waits if none has.
+    since: 5.0.0, complexity: O(log(N)) in a set of N members
+    history: 6.0.0 The timeout may be a fraction.
+
+    BZPOPMAX key... timeout:double
+    Removes the member with the highest score from the first sorted set that has one; waits if none has.
+    since: 5.0.0, complexity: O(log(N)) in a set of N members
+    history: 6.0.0 The timeout may be a fraction.
+""")
 for _name, _highest in (("bzpopmin", False), ("bzpopmax", True)):
     command(
         _name,
@@ -101,9 +122,23 @@ def _pop_counted(call: Call, names: list[bytes], count: int, highest: bool) -> R
     return [name, [[member_of(entry), score_of(entry)] for entry in call.view.paced(entries)]]
 
 
+manual("""
+    ZMPOP numkeys key... <where: MIN | MAX> [COUNT count]
+    Removes members with the lowest or highest scores from the first sorted set that has any.
+    since: 7.0.0, complexity: O(K) + O(M*log(N)) for K keys, and M members of a set of N
+
+    BZMPOP timeout:double numkeys key... <where: MIN | MAX> [COUNT count]
+    Removes members with the lowest or highest scores from the first sorted set that has any; waits if none has.
+    since: 7.0.0, complexity: O(K) + O(M*log(N)) for K keys, and M members of a set of N
+""")
 counted_pops.declare("zmpop", "sorted-set", RecordType.ZSET, {b"MIN": False, b"MAX": True}, _pop_counted)
 
 
+@manual("""
+    ZRANDMEMBER key [options: count [WITHSCORES]]
+    Returns random members of a sorted set; with a negative count, members may repeat.
+    since: 6.2.0, complexity: O(N*log(M)) for N members in the reply, of a set of M
+""")
 @command("zrandmember", arity=-2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def zrandmember(call: Call) -> Reply:
     argv = call.argv
@@ -138,6 +173,12 @@ def zrandmember(call: Call) -> Reply:
     return scored(call, entries) if with_scores else list(map(member_of, call.view.paced(entries)))
 
 
+@manual("""
+    ZSCAN key cursor:integer [MATCH pattern] [COUNT count] [NOSCORES]@8.0.0
+    Iterates over the members and scores of a sorted set; the cursor 0 begins and ends the iteration.
+    since: 2.8.0, complexity: O(1) for a call, O(N) for a complete iteration over N members
+    history: 8.0.0 Option NOSCORES.
+""")
 @command("zscan", arity=-3, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def zscan(call: Call) -> Reply:
     argv = call.argv

@@ -10,6 +10,7 @@ from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
 from elastickv.redis_api.commands.score_ranges import Range, RankRange, lex_range, score_range
 from elastickv.redis_api.commands.sorted_sets import close_set
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.zset import sorted_sets
@@ -119,6 +120,35 @@ def _range(by: bytes, reverse: bool | None, call: Call) -> Reply:
     return scored(call, entries) if query.with_scores else members_of(call, entries)
 
 
+manual("""
+    ZRANGE key start stop [sortby: BYSCORE | BYLEX]@6.2.0 [REV]@6.2.0 [LIMIT <limit: offset count>]@6.2.0 [WITHSCORES]
+    Returns the members of a sorted set within a range of ranks, scores or members.
+    since: 1.2.0, complexity: O(log(N)+M) for M members of a set of N
+    history: 6.2.0 Options REV, BYSCORE, BYLEX and LIMIT.
+
+    ZREVRANGE key start:integer stop:integer [WITHSCORES]
+    Returns the members of a sorted set within a range of ranks, in descending order of scores.
+    since: 1.2.0, complexity: O(log(N)+M) for M members of a set of N
+
+    ZRANGEBYSCORE key min:double max:double [WITHSCORES]@2.0.0 [LIMIT <limit: offset count>]
+    Returns the members of a sorted set within a range of scores.
+    since: 1.0.5, complexity: O(log(N)+M) for M members of a set of N
+    history: 2.0.0 Option WITHSCORES.
+
+    ZREVRANGEBYSCORE key max:double min:double [WITHSCORES] [LIMIT <limit: offset count>]
+    Returns the members of a sorted set within a range of scores, in descending order.
+    since: 2.2.0, complexity: O(log(N)+M) for M members of a set of N
+    history: 2.1.6 Exclusive bounds.
+
+    ZRANGEBYLEX key min max [LIMIT <limit: offset count>]
+    Returns the members of a sorted set within a lexicographical range. All members must have the same score.
+    since: 2.8.9, complexity: O(log(N)+M) for M members of a set of N
+
+    ZREVRANGEBYLEX key max min [LIMIT <limit: offset count>]
+    Returns the members of a sorted set within a lexicographical range, in reverse order. All members must have the same
+        score.
+    since: 2.8.9, complexity: O(log(N)+M) for M members of a set of N
+""")
 for _name, _by, _reverse in (
     ("zrange", b"", None),
     ("zrevrange", _RANK, True),
@@ -130,6 +160,11 @@ for _name, _by, _reverse in (
     command(_name, arity=-4, flags=Flag.READONLY, key_access=("RO ACCESS",))(partial(_range, _by, _reverse))
 
 
+@manual("""
+    ZRANGESTORE dst:key src:key#1 min max [sortby: BYSCORE | BYLEX] [REV] [LIMIT <limit: offset count>]
+    Stores a range of a sorted set at another key, and returns its number of members.
+    since: 6.2.0, complexity: O(log(N)+M) for M members of a set of N
+""")
 @command(
     "zrangestore",
     arity=-5,
@@ -155,11 +190,21 @@ def store_result(call: Call, destination: bytes, entries: list[bytes], event: by
     return len(entries)
 
 
+@manual("""
+    ZCOUNT key min:double max:double
+    Returns the number of members in a sorted set within a range of scores.
+    since: 2.0.0, complexity: O(log(N)) in a set of N members
+""")
 @command("zcount", arity=4, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))
 def zcount(call: Call) -> Reply:
     return _count(call, score_range(call.argv[2], call.argv[3]))
 
 
+@manual("""
+    ZLEXCOUNT key min max
+    Returns the number of members in a sorted set within a lexicographical range. All members must have the same score.
+    since: 2.8.9, complexity: O(log(N)) in a set of N members
+""")
 @command("zlexcount", arity=4, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))
 def zlexcount(call: Call) -> Reply:
     return _count(call, lex_range(*call.argv[2:]))
@@ -173,17 +218,33 @@ def _count(call: Call, bounds: Range) -> Reply:
     return max(stop - start, 0)
 
 
+@manual("""
+    ZREMRANGEBYRANK key start:integer stop:integer
+    Removes the members of a sorted set within a range of ranks, and returns their number.
+    since: 2.0.0, complexity: O(log(N)+M) for M members of a set of N
+""")
 @command("zremrangebyrank", arity=4, flags=Flag.WRITE, key_access=("RW DELETE",))
 def zremrangebyrank(call: Call) -> Reply:
     first, last = read_integer(call.argv[2]), read_integer(call.argv[3])
     return _remove(call, RankRange(first, last), b"zremrangebyrank")
 
 
+@manual("""
+    ZREMRANGEBYSCORE key min:double max:double
+    Removes the members of a sorted set within a range of scores, and returns their number.
+    since: 1.2.0, complexity: O(log(N)+M) for M members of a set of N
+""")
 @command("zremrangebyscore", arity=4, flags=Flag.WRITE, key_access=("RW DELETE",))
 def zremrangebyscore(call: Call) -> Reply:
     return _remove(call, score_range(*call.argv[2:]), b"zremrangebyscore")
 
 
+@manual("""
+    ZREMRANGEBYLEX key min max
+    Removes the members of a sorted set within a lexicographical range, and returns their number. All members must have
+        the same score.
+    since: 2.8.9, complexity: O(log(N)+M) for M members of a set of N
+""")
 @command("zremrangebylex", arity=4, flags=Flag.WRITE, key_access=("RW DELETE",))
 def zremrangebylex(call: Call) -> Reply:
     return _remove(call, lex_range(*call.argv[2:]), b"zremrangebylex")

@@ -12,6 +12,7 @@ from elastickv.redis_api.codecs.arguments import double, string_to_float
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError, wrong_arity
 from elastickv.redis_api.codecs.replies import NULL_ARRAY
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.zset import sorted_sets
@@ -147,17 +148,37 @@ def _increment(call: Call, name: bytes, step: float, member: bytes, flags: int) 
     return score
 
 
+@manual("""
+    ZADD key [condition: NX | XX]@3.0.2 [comparison: GT | LT]@6.2.0 [CH(change)]@3.0.2 [INCR(increment)]@3.0.2
+        <data: score member>...
+    Adds members to a sorted set or updates their scores, and returns how many are new.
+    since: 1.2.0, complexity: O(log(N)) for each member, in a set of N members
+    history: 2.4.0 Takes several members.
+    history: 3.0.2 Options XX, NX, CH and INCR.
+    history: 6.2.0 Options GT and LT.
+""")
 @command("zadd", arity=-4, flags=_ADD | Flag.MANY_VALUES, key_access=("RW UPDATE",))
 def zadd(call: Call) -> Reply:
     return _add(call, 0)
 
 
+@manual("""
+    ZINCRBY key increment:integer member
+    Increments the score of a member in a sorted set, and returns the new score.
+    since: 1.2.0, complexity: O(log(N)) in a set of N members
+""")
 @command("zincrby", arity=4, flags=_ADD, key_access=("RW ACCESS UPDATE",))
 def zincrby(call: Call) -> Reply:
     # Redis parses options here, too, so "nx" as the increment is a syntax error.
     return _add(call, _INCR)
 
 
+@manual("""
+    ZREM key member...
+    Removes members of a sorted set, and returns how many existed. A sorted set without members is deleted.
+    since: 1.2.0, complexity: O(M*log(N)) for M members of a set of N
+    history: 2.4.0 Takes several members.
+""")
 @command("zrem", arity=-3, flags=Flag.WRITE | Flag.FAST, key_access=("RW DELETE",))
 def zrem(call: Call) -> Reply:
     _, name, *members = call.argv
@@ -177,6 +198,11 @@ def zrem(call: Call) -> Reply:
     return removed
 
 
+@manual("""
+    ZCARD key
+    Returns the number of members in a sorted set.
+    since: 1.2.0, complexity: O(1)
+""")
 @command("zcard", arity=2, flags=_READ, key_access=("RO",))
 def zcard(call: Call) -> Reply:
     found = sorted_sets.read(call.db, call.argv[1])
@@ -188,12 +214,22 @@ def _score(found: SortedSet, member: bytes) -> float | None:
     return None if stored is None else score_of(stored)
 
 
+@manual("""
+    ZSCORE key member
+    Returns the score of a member in a sorted set.
+    since: 1.2.0, complexity: O(1)
+""")
 @command("zscore", arity=3, flags=_READ, key_access=("RO ACCESS",))
 def zscore(call: Call) -> Reply:
     found = sorted_sets.read(call.db, call.argv[1])
     return None if found is None else _score(found, call.argv[2])
 
 
+@manual("""
+    ZMSCORE key member...
+    Returns the scores of members in a sorted set; null for members that do not exist.
+    since: 6.2.0, complexity: O(N) for N members requested
+""")
 @command("zmscore", arity=-3, flags=_READ, key_access=("RO ACCESS",))
 def zmscore(call: Call) -> Reply:
     members = call.argv[2:]
@@ -218,11 +254,23 @@ def _rank(call: Call, *, reverse: bool) -> Reply:
     return [rank, score_of(stored)] if with_score else rank
 
 
+@manual("""
+    ZRANK key member [WITHSCORE]@7.2.0
+    Returns the rank of a member in a sorted set, in ascending order of scores.
+    since: 2.0.0, complexity: O(log(N)) in a set of N members
+    history: 7.2.0 Option WITHSCORE.
+""")
 @command("zrank", arity=-3, flags=_READ, key_access=("RO ACCESS",))
 def zrank(call: Call) -> Reply:
     return _rank(call, reverse=False)
 
 
+@manual("""
+    ZREVRANK key member [WITHSCORE]@7.2.0
+    Returns the rank of a member in a sorted set, in descending order of scores.
+    since: 2.0.0, complexity: O(log(N)) in a set of N members
+    history: 7.2.0 Option WITHSCORE.
+""")
 @command("zrevrank", arity=-3, flags=_READ, key_access=("RO ACCESS",))
 def zrevrank(call: Call) -> Reply:
     return _rank(call, reverse=True)

@@ -1,7 +1,5 @@
 """SORT and SORT_RO: sort the elements of a list, set or sorted set, by themselves or by the values of other keys.
 
-    SORT key [BY pattern] [LIMIT offset count] [GET pattern …] [ASC|DESC] [ALPHA] [STORE destination]
-
 A pattern is the name of a key in which `*` is replaced by the element; `key*->field` is a field of a hash. `#` in GET
 is the element itself. BY with a pattern without `*` means: do not sort.
 """
@@ -19,6 +17,7 @@ from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.arguments import string_to_float
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, ONE_KEY, Flag, KeySpec, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.hash import hashes
@@ -188,6 +187,12 @@ def _sort(call: Call, *, may_store: bool) -> Reply:
     return len(found)
 
 
+@manual("""
+    SORT key [BY by-pattern:pattern#1] [LIMIT <limit: offset count>] [GET get-pattern:pattern#1]... [order: ASC | DESC]
+        [ALPHA(sorting)] [STORE destination#2]
+    Sorts the elements of a list, set or sorted set, and returns or stores them.
+    since: 1.0.0, complexity: O(N+M*log(M)) for N elements, M of them returned; O(N) without sorting
+""")
 @COMMANDS.command(
     "sort",
     arity=-2,
@@ -202,6 +207,12 @@ def sort(call: Call) -> Reply:
     return _sort(call, may_store=True)
 
 
+@manual("""
+    SORT_RO key [BY by-pattern:pattern#1] [LIMIT <limit: offset count>] [GET get-pattern:pattern#1]...
+        [order: ASC | DESC] [ALPHA(sorting)]
+    Sorts the elements of a list, set or sorted set, and returns them.
+    since: 7.0.0, complexity: O(N+M*log(M)) for N elements, M of them returned; O(N) without sorting
+""")
 @COMMANDS.command(
     "sort_ro",
     arity=-2,

@@ -9,6 +9,7 @@ from elastickv.redis_api.codecs.arguments import INT64_MAX, integer_between
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
 from elastickv.redis_api.commands.streams import ON_REFERENCES, parsed_ids
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.stream.groups import Group, References, find_group
@@ -74,6 +75,12 @@ def _delete(call: Call, stream: Stream, group: Group | None, on_references: byte
     return results
 
 
+@manual("""
+    XDELEX key [condition: KEEPREF | DELREF | ACKED] IDS <ids: numids id...>
+    Deletes entries of a stream, optionally with their pending IDs, or only if all consumer groups have acknowledged
+        them.
+    since: 8.2.0, complexity: O(1) for each ID; with DELREF or ACKED, for each ID and consumer group
+""")
 @command("xdelex", arity=-5, key_access=("RW DELETE",))
 def xdelex(call: Call) -> Reply:
     stream = open_stream(call.db, call.argv[1])
@@ -81,6 +88,11 @@ def xdelex(call: Call) -> Reply:
     return [_MISSING] * len(words) if stream is None else _delete(call, stream, None, on_references, words)
 
 
+@manual("""
+    XACKDEL key group [condition: KEEPREF | DELREF | ACKED] IDS <ids: numids id...>
+    Acknowledges pending entries of a consumer group, and deletes them as XDELEX does.
+    since: 8.2.0, complexity: O(1) for each ID; with DELREF or ACKED, for each ID and consumer group
+""")
 @command("xackdel", arity=-6, key_access=("RW UPDATE DELETE",))
 def xackdel(call: Call) -> Reply:
     stream = open_stream(call.db, call.argv[1])

@@ -13,6 +13,7 @@ from elastickv.redis_api.codecs.replies import OK
 from elastickv.redis_api.commands.help import container
 from elastickv.redis_api.commands.streams import shown
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.stream import ids
@@ -39,6 +40,33 @@ def no_group_of_key(group: bytes, name: bytes) -> RedisError:
     return RedisError(b"NOGROUP No such consumer group '%b' for key name '%b'" % (c_string(group), c_string(name)))
 
 
+manual("""
+    XGROUP
+    A container for consumer groups commands.
+    since: 5.0.0, complexity: Depends on subcommand.
+
+    XGROUP HELP
+    Lists the subcommands.
+    since: 5.0.0, complexity: O(1)
+    help:
+    XGROUP <subcommand> [<arg> [value] [opt] ...]. Subcommands are:
+    CREATE <key> <groupname> <id|$> [option]
+        Create a new consumer group. Options are:
+        * MKSTREAM
+          Create the empty stream if it does not exist.
+        * ENTRIESREAD entries_read
+          Set the group's entries_read counter (internal use).
+    CREATECONSUMER <key> <groupname> <consumer>
+        Create a new consumer in the specified group.
+    DELCONSUMER <key> <groupname> <consumer>
+        Remove the specified consumer.
+    DESTROY <key> <groupname>
+        Remove the specified group.
+    SETID <key> <groupname> <id|$> [ENTRIESREAD entries_read]
+        Set the current group ID and entries_read counter.
+    HELP
+        Print this help.
+""")
 container("xgroup", group="stream")
 
 
@@ -77,6 +105,12 @@ def _group(call: Call, stream: Stream) -> Group:
     return group
 
 
+@manual("""
+    XGROUP CREATE key group <id-selector: id | $(new-id)> [MKSTREAM] [ENTRIESREAD entries-read:integer]
+    Creates a consumer group.
+    since: 5.0.0, complexity: O(1)
+    history: 7.0.0 ENTRIESREAD.
+""")
 @command("xgroup|create", arity=-5, flags=Flag.WRITE | Flag.DENYOOM, keys=_SECOND, key_access=("RW INSERT",))
 def xgroup_create(call: Call) -> Reply:
     argv = call.argv
@@ -100,6 +134,12 @@ def xgroup_create(call: Call) -> Reply:
     return OK
 
 
+@manual("""
+    XGROUP SETID key group <id-selector: id | $(new-id)> [ENTRIESREAD entries-read:integer]
+    Sets the last delivered ID of a consumer group.
+    since: 5.0.0, complexity: O(1)
+    history: 7.0.0 ENTRIESREAD.
+""")
 @command("xgroup|setid", arity=-5, flags=Flag.WRITE, keys=_SECOND, key_access=("RW UPDATE",))
 def xgroup_setid(call: Call) -> Reply:
     argv = call.argv
@@ -118,6 +158,11 @@ def xgroup_setid(call: Call) -> Reply:
     return OK
 
 
+@manual("""
+    XGROUP DESTROY key group
+    Destroys a consumer group with its pending entries, and returns whether it existed.
+    since: 5.0.0, complexity: O(N) for N pending entries, O(1) for more than 1000
+""")
 @command("xgroup|destroy", arity=4, flags=Flag.WRITE, keys=_SECOND, key_access=("RW DELETE",))
 def xgroup_destroy(call: Call) -> Reply:
     stream = _stream(call)
@@ -130,6 +175,11 @@ def xgroup_destroy(call: Call) -> Reply:
     return 1
 
 
+@manual("""
+    XGROUP CREATECONSUMER key group consumer
+    Creates a consumer in a consumer group, and returns whether it is new.
+    since: 6.2.0, complexity: O(1)
+""")
 @command("xgroup|createconsumer", arity=5, flags=Flag.WRITE | Flag.DENYOOM, keys=_SECOND, key_access=("RW INSERT",))
 def xgroup_createconsumer(call: Call) -> Reply:
     group = _group(call, _stream(call))
@@ -142,6 +192,11 @@ def xgroup_createconsumer(call: Call) -> Reply:
     return 1
 
 
+@manual("""
+    XGROUP DELCONSUMER key group consumer
+    Deletes a consumer from a consumer group, and returns the number of its pending entries.
+    since: 5.0.0, complexity: O(N) for N entries pending for the consumer
+""")
 @command("xgroup|delconsumer", arity=5, flags=Flag.WRITE, keys=_SECOND, key_access=("RW DELETE",))
 def xgroup_delconsumer(call: Call) -> Reply:
     group = _group(call, _stream(call))
@@ -158,6 +213,25 @@ _SHOWN: Final = 10
 """The default COUNT of XINFO STREAM FULL."""
 
 
+manual("""
+    XINFO
+    A container for stream introspection commands.
+    since: 5.0.0, complexity: Depends on subcommand.
+
+    XINFO HELP
+    Lists the subcommands.
+    since: 5.0.0, complexity: O(1)
+    help:
+    XINFO <subcommand> [<arg> [value] [opt] ...]. Subcommands are:
+    CONSUMERS <key> <groupname>
+        Show consumers of <groupname>.
+    GROUPS <key>
+        Show the stream consumer groups.
+    STREAM <key> [FULL [COUNT <count>]
+        Show information about the stream.
+    HELP
+        Print this help.
+""")
 container("xinfo", group="stream")
 
 
@@ -168,6 +242,13 @@ def _read_stream(call: Call) -> Stream:
     return stream
 
 
+@manual("""
+    XINFO STREAM key [FULL <full-block: [COUNT count]>]
+    Returns information about a stream; with FULL also its entries, consumer groups and pending entries.
+    since: 5.0.0, complexity: O(1), or O(N) for N entries and pending entries shown with FULL
+    history: 6.0.0 FULL.
+    history: 7.0.0 Counters and IDs that show the lag of groups.
+""")
 @command("xinfo|stream", arity=-3, flags=Flag.READONLY, keys=_SECOND, key_access=("RO ACCESS",))
 def xinfo_stream(call: Call) -> Reply:
     argv = call.argv
@@ -262,6 +343,12 @@ def _lag(stream: Stream, group: Group) -> int | None:
     return None if read == UNKNOWN else wrapped(stream.added - read)
 
 
+@manual("""
+    XINFO GROUPS key
+    Returns information about the consumer groups of a stream.
+    since: 5.0.0, complexity: O(N) for N groups
+    history: 7.0.0 The number of entries read, and the lag.
+""")
 @command("xinfo|groups", arity=3, flags=Flag.READONLY, keys=_SECOND, key_access=("RO ACCESS",))
 def xinfo_groups(call: Call) -> Reply:
     stream = _read_stream(call)
@@ -278,6 +365,12 @@ def xinfo_groups(call: Call) -> Reply:
     ]
 
 
+@manual("""
+    XINFO CONSUMERS key group
+    Returns information about the consumers of a consumer group.
+    since: 5.0.0, complexity: O(N) for N consumers
+    history: 7.2.0 The time since a consumer was last active.
+""")
 @command("xinfo|consumers", arity=4, flags=Flag.READONLY, keys=_SECOND, key_access=("RO ACCESS",))
 def xinfo_consumers(call: Call) -> Reply:
     stream = _read_stream(call)

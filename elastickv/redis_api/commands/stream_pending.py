@@ -13,6 +13,7 @@ from elastickv.redis_api.codecs.replies import NULL_ARRAY
 from elastickv.redis_api.commands.stream_groups import no_group
 from elastickv.redis_api.commands.streams import parsed_ids
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.stream import ids
@@ -55,6 +56,11 @@ def _save_and_wake(call: Call, group: Group) -> None:
         call.state.wake(call.db, call.argv[1])
 
 
+@manual("""
+    XACK key group id...
+    Acknowledges entries, and returns how many of them were pending.
+    since: 5.0.0, complexity: O(1) for each ID
+""")
 @command("xack", arity=-4, flags=Flag.WRITE | Flag.FAST, key_access=("RW UPDATE",))
 def xack(call: Call) -> Reply:
     opened = _open_group(call)
@@ -97,6 +103,11 @@ def _nack_options(argv: list[bytes]) -> tuple[list[bytes], int | None, bool]:
     return words, retries, force
 
 
+@manual("""
+    XNACK key group <mode: SILENT | FAIL | FATAL> IDS <ids: numids id...> [RETRYCOUNT count] [FORCE]
+    Takes pending entries away from their consumers, so that others can claim them at once, and returns their number.
+    since: 8.8.0, complexity: O(1) for each ID
+""")
 @command("xnack", arity=-7, flags=Flag.WRITE | Flag.FAST, key_access=("RW UPDATE",))
 def xnack(call: Call) -> Reply:
     require_format_2(call.db, b"XNACK")
@@ -124,6 +135,12 @@ def xnack(call: Call) -> Reply:
     return released
 
 
+@manual("""
+    XPENDING key group [filters: [IDLE min-idle-time:integer]@6.2.0 start end count [consumer]]
+    Returns a summary of the pending entries of a consumer group, or a list of them.
+    since: 5.0.0, complexity: O(N) for N entries returned or, with IDLE, compared; O(C) for C consumers in the summary
+    history: 6.2.0 IDLE and exclusive intervals.
+""")
 @command("xpending", arity=-3, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def xpending(call: Call) -> Reply:  # noqa: C901
     argv = call.argv
@@ -195,6 +212,12 @@ def _claimant(call: Call, group: Group) -> Consumer:
     return consumer
 
 
+@manual("""
+    XCLAIM key group consumer min-idle-time id... [IDLE ms:integer] [TIME unix-time-milliseconds] [RETRYCOUNT count]
+        [FORCE] [JUSTID] [LASTID lastid]
+    Changes the owner of pending entries that have been idle for a minimum time.
+    since: 5.0.0, complexity: O(1) for each ID
+""")
 @command("xclaim", arity=-6, flags=Flag.WRITE | Flag.FAST, key_access=("RW UPDATE",))
 def xclaim(call: Call) -> Reply:  # noqa: C901
     argv = call.argv
@@ -267,6 +290,12 @@ def xclaim(call: Call) -> Reply:  # noqa: C901
     return claimed
 
 
+@manual("""
+    XAUTOCLAIM key group consumer min-idle-time start [COUNT count] [JUSTID]
+    Finds pending entries that have been idle for a minimum time, and changes their owner.
+    since: 6.2.0, complexity: O(1) if COUNT is small
+    history: 7.0.0 A third element in the reply: IDs of deleted entries.
+""")
 @command("xautoclaim", arity=-6, flags=Flag.WRITE | Flag.FAST, key_access=("RW DELETE",))
 def xautoclaim(call: Call) -> Reply:
     call.view.before_change(THRESHOLDS.many_elements + 1)  # Redis calls it fast, but it may read many large entries

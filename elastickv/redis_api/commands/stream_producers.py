@@ -9,6 +9,7 @@ from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import NO_SUCH_KEY, SYNTAX, RedisError
 from elastickv.redis_api.codecs.replies import OK
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values.stream import ids
 from elastickv.redis_api.values.stream.producers import LARGEST_SIZE, LONGEST_DURATION, Producers, message_of
@@ -27,6 +28,11 @@ def _stream(call: Call) -> Stream:
     return stream
 
 
+@manual("""
+    XCFGSET key [IDMP-DURATION idmp-duration:integer] [IDMP-MAXSIZE idmp-maxsize:integer]
+    Sets how long and how many idempotent IDs a stream remembers. After a change, it has none.
+    since: 8.6.0, complexity: O(1)
+""")
 @command("xcfgset", arity=-2, flags=Flag.WRITE | Flag.FAST)
 def xcfgset(call: Call) -> Reply:
     argv = call.argv
@@ -52,6 +58,11 @@ def xcfgset(call: Call) -> Reply:
     return OK
 
 
+@manual("""
+    XIDMPRECORD key pid iid stream-id
+    Records the idempotent ID of an existing entry, for tools that copy streams.
+    since: 8.6.2, complexity: O(1)
+""")
 @command("xidmprecord", arity=5, flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST)
 def xidmprecord(call: Call) -> Reply:
     _, _, producer, idempotent_id, text = call.argv

@@ -12,6 +12,7 @@ from elastickv.redis_api.codecs.errors import SYNTAX, RedisError, c_string
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, Raw, encode
 from elastickv.redis_api.commands.streams import ELEMENTS_PER_ENTRY, shown, shown_range
 from elastickv.redis_api.execution.session import Block, Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpec, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.records import RecordType
@@ -127,6 +128,12 @@ def _by_stream(found: list[tuple[bytes, list[object]]], protocol: int) -> Reply:
     return Raw(b"%%%d\r\n" % len(found) + b"".join([encode(name, 3) + encode(entries, 3) for name, entries in found]))
 
 
+@manual("""
+    XREAD [COUNT count] [BLOCK milliseconds] STREAMS <streams: key... id...>
+    Returns entries with greater IDs than the given ones, from one or more streams. With BLOCK, it waits for them.
+    since: 5.0.0, complexity: O(N) for N entries returned
+    history: 7.4.0 The ID + for the last entry.
+""")
 @COMMANDS.command(
     "xread",
     arity=-4,
@@ -166,6 +173,13 @@ def xread(call: Call) -> Reply:
     return call.block(request.keys, RecordType.STREAM, request.timeout_ms, argv=argv)
 
 
+@manual("""
+    XREADGROUP GROUP <group-block: group consumer> [COUNT count] [BLOCK milliseconds]
+        [CLAIM min-idle-time:integer]@8.4.0 [NOACK] STREAMS <streams: key... id...>
+    Delivers new entries to a consumer of a group, or returns its pending entries. With BLOCK, it waits for new entries.
+    since: 5.0.0, complexity: O(N) for N entries returned
+    history: 8.4.0 CLAIM.
+""")
 @COMMANDS.command(
     "xreadgroup",
     arity=-7,

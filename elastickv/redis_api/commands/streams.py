@@ -10,6 +10,7 @@ from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import NO_SUCH_KEY, SYNTAX, RedisError, wrong_arity
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, OK
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.stream import ids
@@ -192,6 +193,18 @@ def _idempotence(found: _Options, argv: list[bytes], at: int) -> int:
     return at + 2
 
 
+@manual("""
+    XADD key [NOMKSTREAM]@6.2.0 [condition: KEEPREF | DELREF | ACKED]@8.2.0
+        [idmp: IDMPAUTO pid | IDMP <idmp: pid iid>]@8.6.0
+        [trim: <strategy: MAXLEN | MINID@6.2.0> [operator: =(equal) | ~(approximately)] threshold [LIMIT count]@6.2.0]
+        <id-selector: *(auto-id) | id> <data: field value>...
+    Appends an entry to a stream, and returns its ID.
+    since: 5.0.0, complexity: O(1); O(N) when N entries are trimmed, or are pending and kept by ACKED
+    history: 6.2.0 NOMKSTREAM, MINID and LIMIT.
+    history: 7.0.0 IDs of the form <ms>-*.
+    history: 8.2.0 KEEPREF, DELREF and ACKED.
+    history: 8.6.0 IDMP and IDMPAUTO.
+""")
 @command(
     "xadd",
     arity=-5,
@@ -262,6 +275,11 @@ def _next_id(stream: Stream, given: tuple[int, bool] | None, now_ms: int) -> int
     return id
 
 
+@manual("""
+    XLEN key
+    Returns the number of entries in a stream.
+    since: 5.0.0, complexity: O(1)
+""")
 @command("xlen", arity=2, flags=Flag.READONLY | Flag.FAST, key_access=("RO",))
 def xlen(call: Call) -> Reply:
     stream = read_stream(call.db, call.argv[1])
@@ -287,16 +305,33 @@ def _range(call: Call, *, reverse: bool) -> Reply:
     return shown_range(stream, start, end, count or 0, reverse=reverse)
 
 
+@manual("""
+    XRANGE key start end [COUNT count]
+    Returns the entries of a stream within a range of IDs.
+    since: 5.0.0, complexity: O(N) for N entries returned
+    history: 6.2.0 Exclusive ranges.
+""")
 @command("xrange", arity=-4, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def xrange(call: Call) -> Reply:
     return _range(call, reverse=False)
 
 
+@manual("""
+    XREVRANGE key end start [COUNT count]
+    Returns the entries of a stream within a range of IDs, in reverse order.
+    since: 5.0.0, complexity: O(N) for N entries returned
+    history: 6.2.0 Exclusive ranges.
+""")
 @command("xrevrange", arity=-4, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def xrevrange(call: Call) -> Reply:
     return _range(call, reverse=True)
 
 
+@manual("""
+    XDEL key id...
+    Deletes entries of a stream, and returns how many existed.
+    since: 5.0.0, complexity: O(1) for each ID
+""")
 @command("xdel", arity=-3, flags=Flag.WRITE | Flag.FAST, key_access=("RW DELETE",))
 def xdel(call: Call) -> Reply:
     argv = call.argv
@@ -310,6 +345,14 @@ def xdel(call: Call) -> Reply:
     return deleted
 
 
+@manual("""
+    XTRIM key <trim: <strategy: MAXLEN | MINID@6.2.0> [operator: =(equal) | ~(approximately)] threshold
+        [LIMIT count]@6.2.0 [condition: KEEPREF | DELREF | ACKED]@8.2.0>
+    Deletes the oldest entries of a stream, down to a length or up to an ID, and returns their number.
+    since: 5.0.0, complexity: O(N) for N entries that are removed, or are pending and kept by ACKED
+    history: 6.2.0 MINID and LIMIT.
+    history: 8.2.0 KEEPREF, DELREF and ACKED.
+""")
 @command("xtrim", arity=-4, flags=Flag.WRITE, key_access=("RW DELETE",))
 def xtrim(call: Call) -> Reply:
     options = _options(call.argv, adding=False)
@@ -323,6 +366,12 @@ def xtrim(call: Call) -> Reply:
     return removed
 
 
+@manual("""
+    XSETID key last-id [ENTRIESADDED entries-added:integer]@7.0.0 [MAXDELETEDID max-deleted-id]@7.0.0
+    Sets the last ID of a stream, for tools that copy streams.
+    since: 5.0.0, complexity: O(1)
+    history: 7.0.0 ENTRIESADDED and MAXDELETEDID.
+""")
 @command("xsetid", arity=-3, flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST, key_access=("RW UPDATE",))
 def xsetid(call: Call) -> Reply:  # noqa: C901
     argv = call.argv

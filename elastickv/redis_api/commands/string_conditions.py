@@ -14,6 +14,7 @@ from xxhash import xxh3_64, xxh3_64_hexdigest
 from elastickv.redis_api.codecs.errors import RedisError, wrong_arity
 from elastickv.redis_api.commands.string_replies import cost_of, will_take
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.records import Record, RecordType
@@ -71,12 +72,22 @@ def _delete(call: Call, record: Record) -> int:
     return 1
 
 
+@manual("""
+    DIGEST key
+    Returns the 64-bit XXH3 hash of the string stored at a key in hexadecimal, for IFDEQ and IFDNE.
+    since: 8.4.0, complexity: O(N) for a string of N bytes
+""")
 @command("digest", arity=2, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))
 def digest(call: Call) -> Reply:
     record = call.db.read_typed(call.argv[1], RecordType.STRING)
     return None if record is None else _digest(call, record)
 
 
+@manual("""
+    DELIFEQ key value
+    Deletes a key only when its string is equal to a value.
+    since: 9.0.0, complexity: O(N) for a value of N bytes
+""")
 @command("delifeq", arity=3, flags=Flag.WRITE | Flag.FAST, key_access=("RM DELETE",))
 def delifeq(call: Call) -> Reply:
     _, name, value = call.argv
@@ -84,6 +95,11 @@ def delifeq(call: Call) -> Reply:
     return _delete(call, record) if record is not None and holds(call, b"IFEQ", value, record) else 0
 
 
+@manual("""
+    DELEX key [condition: IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest]
+    Deletes a key; with a condition, only when its string or the digest of it is equal, or not equal, to a value.
+    since: 8.4.0, complexity: O(1) without a condition, otherwise O(N) for a string of N bytes
+""")
 @command("delex", arity=-2, flags=Flag.WRITE | Flag.FAST, key_access=("RW DELETE VARIABLE_FLAGS",))
 def delex(call: Call) -> Reply:
     argv = call.argv

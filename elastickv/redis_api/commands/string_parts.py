@@ -10,6 +10,7 @@ from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import STRING_TOO_LONG, SYNTAX, RedisError
 from elastickv.redis_api.commands.string_replies import cost_of, part_reply, will_take
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.records import Record, RecordType
@@ -44,6 +45,11 @@ def _write(call: Call, record: Record | None, offset: int, value: bytes) -> None
         db.rewrite(record, old[:offset], bytes(max(offset - len(old), 0)), value, old[end:], edited=True)
 
 
+@manual("""
+    APPEND key value
+    Appends to the string stored at a key, and returns its new length.
+    since: 2.0.0, complexity: O(1), apart from copying the argument
+""")
 @command("append", arity=3, flags=_EDITS | Flag.FAST, key_access=("RW INSERT",))
 def append(call: Call) -> Reply:
     _, name, tail = call.argv
@@ -57,12 +63,26 @@ def append(call: Call) -> Reply:
     return length + len(tail)
 
 
+@manual("""
+    STRLEN key
+    Returns the length of the string stored at a key.
+    since: 2.2.0, complexity: O(1)
+""")
 @command("strlen", arity=2, flags=Flag.READONLY | Flag.FAST, key_access=("RO",))
 def strlen(call: Call) -> Reply:
     record = call.db.read_typed(call.argv[1], RecordType.STRING)
     return strings.length_of(record) if record is not None else 0
 
 
+@manual("""
+    GETRANGE key start:integer end:integer
+    Returns a part of the string stored at a key; negative offsets count from the end.
+    since: 2.4.0, complexity: O(N) for N bytes returned
+
+    SUBSTR key start:integer end:integer
+    Returns a part of the string stored at a key. This is the old name of GETRANGE.
+    since: 1.0.0, complexity: O(N) for N bytes returned
+""")
 @command("getrange", arity=4, flags=Flag.READONLY, key_access=("RO ACCESS",))
 @command("substr", arity=4, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def getrange(call: Call) -> Reply:
@@ -78,6 +98,11 @@ def getrange(call: Call) -> Reply:
     return part_reply(call, record, start, end) if record.chunked else strings.part_of(call.view, record, start, end)
 
 
+@manual("""
+    SETRANGE key offset value
+    Overwrites a part of the string stored at a key. The string is padded with zero bytes if it is too short.
+    since: 2.2.0, complexity: O(1), apart from copying the argument
+""")
 @command("setrange", arity=4, flags=_EDITS | Flag.AT_ONCE, key_access=("RW UPDATE",))
 def setrange(call: Call) -> Reply:
     _, name, offset_text, value = call.argv
@@ -93,6 +118,11 @@ def setrange(call: Call) -> Reply:
     return max(offset + len(value), length)
 
 
+@manual("""
+    LCS key1:key key2:key [LEN] [IDX] [MINMATCHLEN min-match-len:integer] [WITHMATCHLEN]
+    Returns the longest common subsequence of two strings, its length, or its positions.
+    since: 7.0.0, complexity: O(N*M) for strings of N and M bytes
+""")
 @command("lcs", arity=-3, flags=Flag.READONLY, keys=KeySpan(1, 2, 1), key_access=("RO ACCESS",))
 def lcs_(call: Call) -> Reply:  # noqa: C901
     argv = call.argv

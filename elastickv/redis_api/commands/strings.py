@@ -20,6 +20,7 @@ from elastickv.redis_api.codecs.replies import OK
 from elastickv.redis_api.commands.string_conditions import CONDITIONS, holds
 from elastickv.redis_api.commands.string_replies import list_reply, whole_reply
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import ALL_KEYS, COMMANDS, Flag, KeySpan, KeySpec, Reply, counted_keys
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.database import Database
@@ -123,12 +124,30 @@ def _set(call: Call, key: bytes, value: bytes) -> None:
         call.db.notify(events.STRING, b"set", key)
 
 
+@manual("""
+    GET key
+    Returns the string stored at a key.
+    since: 1.0.0, complexity: O(1)
+""")
 @command("get", arity=2, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))
 def get(call: Call) -> Reply:
     found = call.db.string_or_record(call.argv[1])
     return whole_reply(call, found) if type(found) is Record else found
 
 
+@manual("""
+    SET key value [condition: NX | XX | IFEQ ifeq-value@8.1.0 | IFNE ifne-value@8.4.0 | IFDEQ ifdeq-digest@8.4.0
+        | IFDNE ifdne-digest@8.4.0]@2.6.12 [GET]@6.2.0 [expiration: EX seconds@2.6.12 | PX milliseconds@2.6.12
+        | EXAT unix-time-seconds@6.2.0 | PXAT unix-time-milliseconds@6.2.0 | KEEPTTL@6.0.0]
+    Sets the string value of a key, whatever its type was.
+    since: 1.0.0, complexity: O(1)
+    history: 2.6.12 Options EX, PX, NX and XX.
+    history: 6.0.0 Option KEEPTTL.
+    history: 6.2.0 Options GET, EXAT and PXAT.
+    history: 7.0.0 NX and GET may be used together.
+    history: 8.1.0 Option IFEQ.
+    history: 8.4.0 Options IFNE, IFDEQ and IFDNE.
+""")
 @command("set", arity=-3, flags=_STORES | Flag.AT_ONCE, key_access=("RW ACCESS UPDATE VARIABLE_FLAGS",))
 def set_(call: Call) -> Reply:
     argv = call.argv
@@ -162,6 +181,11 @@ def set_(call: Call) -> Reply:
     return previous if b"GET" in flags else OK
 
 
+@manual("""
+    SETNX key value
+    Sets the string value of a key only when the key does not exist.
+    since: 1.0.0, complexity: O(1)
+""")
 @command("setnx", arity=3, flags=_STORES | Flag.FAST, key_access=("OW INSERT",))
 def setnx(call: Call) -> Reply:
     _, name, value = call.argv
@@ -171,6 +195,11 @@ def setnx(call: Call) -> Reply:
     return 1
 
 
+@manual("""
+    SETEX key seconds value
+    Sets the string value and the expiration time in seconds of a key.
+    since: 2.0.0, complexity: O(1)
+""")
 @command("setex", arity=4, flags=_STORES | Flag.AT_ONCE, key_access=("OW UPDATE",))
 def setex(call: Call) -> Reply:
     _, name, seconds, value = call.argv
@@ -178,6 +207,11 @@ def setex(call: Call) -> Reply:
     return OK
 
 
+@manual("""
+    PSETEX key milliseconds value
+    Sets the string value and the expiration time in milliseconds of a key.
+    since: 2.6.0, complexity: O(1)
+""")
 @command("psetex", arity=4, flags=_STORES | Flag.AT_ONCE, key_access=("OW UPDATE",))
 def psetex(call: Call) -> Reply:
     _, name, milliseconds, value = call.argv
@@ -185,6 +219,11 @@ def psetex(call: Call) -> Reply:
     return OK
 
 
+@manual("""
+    GETSET key value
+    Sets the string value of a key, and returns the previous value.
+    since: 1.0.0, complexity: O(1)
+""")
 @command("getset", arity=3, flags=_STORES | Flag.FAST, key_access=("RW ACCESS UPDATE",))
 def getset(call: Call) -> Reply:
     _, name, value = call.argv
@@ -193,6 +232,11 @@ def getset(call: Call) -> Reply:
     return previous
 
 
+@manual("""
+    GETDEL key
+    Returns the string stored at a key and deletes the key.
+    since: 6.2.0, complexity: O(1)
+""")
 @command("getdel", arity=2, flags=Flag.WRITE | Flag.FAST, key_access=("RW ACCESS DELETE",))
 def getdel(call: Call) -> Reply:
     name = call.argv[1]
@@ -203,6 +247,12 @@ def getdel(call: Call) -> Reply:
     return value
 
 
+@manual("""
+    GETEX key
+        [expiration: EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST]
+    Returns the string stored at a key, and sets or removes its expiration time.
+    since: 6.2.0, complexity: O(1)
+""")
 @command("getex", arity=-2, flags=Flag.WRITE | Flag.FAST, key_access=("RW ACCESS UPDATE",))
 def getex(call: Call) -> Reply:
     name = call.argv[1]
@@ -221,6 +271,11 @@ def getex(call: Call) -> Reply:
     return value
 
 
+@manual("""
+    MGET key...
+    Returns the strings stored at several keys; null for keys that have none.
+    since: 1.0.0, complexity: O(N) for N keys
+""")
 @command("mget", arity=-2, flags=Flag.READONLY | Flag.FAST, keys=ALL_KEYS, key_access=("RO ACCESS",))
 def mget(call: Call) -> Reply:
     records: list[Record | None] = []
@@ -242,6 +297,11 @@ def _string_or_none(db: Database, name: bytes) -> Record | None:
     return record if record is not None and record.type is RecordType.STRING else None
 
 
+@manual("""
+    MSET <data: key value>...
+    Sets the string values of several keys.
+    since: 1.0.1, complexity: O(N) for N keys
+""")
 @command("mset", arity=-3, flags=_STORES | Flag.MANY_VALUES | Flag.AT_ONCE, keys=_PAIRS, key_access=("OW UPDATE",))
 def mset(call: Call) -> Reply:
     argv = call.argv
@@ -252,6 +312,11 @@ def mset(call: Call) -> Reply:
     return OK
 
 
+@manual("""
+    MSETNX <data: key value>...
+    Sets the string values of several keys only when none of them exists.
+    since: 1.0.1, complexity: O(N) for N keys
+""")
 @command("msetnx", arity=-3, flags=_STORES | Flag.MANY_VALUES | Flag.AT_ONCE, keys=_PAIRS, key_access=("OW INSERT",))
 def msetnx(call: Call) -> Reply:
     argv = call.argv
@@ -264,6 +329,12 @@ def msetnx(call: Call) -> Reply:
     return 1
 
 
+@manual("""
+    MSETEX numkeys <data: key value>... [condition: NX | XX]
+        [expiration: EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]
+    Sets the string values of several keys and one expiration time for them; with NX or XX, all of them or none.
+    since: 9.1.0, complexity: O(N) for N keys
+""")
 @command(
     "msetex",
     arity=-4,
@@ -304,21 +375,41 @@ def _add(call: Call, step: int) -> int:
     return number
 
 
+@manual("""
+    INCR key
+    Increments the integer value of a key by one; a missing key counts as 0.
+    since: 1.0.0, complexity: O(1)
+""")
 @command("incr", arity=2, flags=_FLAGS, key_access=("RW ACCESS UPDATE",))
 def incr(call: Call) -> Reply:
     return _add(call, 1)
 
 
+@manual("""
+    DECR key
+    Decrements the integer value of a key by one; a missing key counts as 0.
+    since: 1.0.0, complexity: O(1)
+""")
 @command("decr", arity=2, flags=_FLAGS, key_access=("RW ACCESS UPDATE",))
 def decr(call: Call) -> Reply:
     return _add(call, -1)
 
 
+@manual("""
+    INCRBY key increment:integer
+    Increments the integer value of a key by a number; a missing key counts as 0.
+    since: 1.0.0, complexity: O(1)
+""")
 @command("incrby", arity=3, flags=_FLAGS, key_access=("RW ACCESS UPDATE",))
 def incrby(call: Call) -> Reply:
     return _add(call, read_integer(call.argv[2]))
 
 
+@manual("""
+    DECRBY key decrement:integer
+    Decrements the integer value of a key by a number; a missing key counts as 0.
+    since: 1.0.0, complexity: O(1)
+""")
 @command("decrby", arity=3, flags=_FLAGS, key_access=("RW ACCESS UPDATE",))
 def decrby(call: Call) -> Reply:
     step = read_integer(call.argv[2])
@@ -327,6 +418,11 @@ def decrby(call: Call) -> Reply:
     return _add(call, -step)
 
 
+@manual("""
+    INCRBYFLOAT key increment:double
+    Increments the floating-point value of a key by a number; a missing key counts as 0.
+    since: 2.6.0, complexity: O(1)
+""")
 @command("incrbyfloat", arity=3, flags=_FLAGS, key_access=("RW ACCESS UPDATE",))
 def incrbyfloat(call: Call) -> Reply:
     _, name, increment = call.argv

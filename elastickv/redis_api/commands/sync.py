@@ -37,6 +37,7 @@ from elastickv.redis_api.execution.rdb_request import RdbRequest
 from elastickv.redis_api.execution.session import Call, Later, Session
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.scripting import functions
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import rdb_saving
 from elastickv.thresholds import THRESHOLDS
@@ -55,6 +56,11 @@ _ADMIN: Final = Flag.ADMIN | Flag.NOSCRIPT | Flag.LOCAL | Flag.SESSION
 _OF_REPLICAS: Final = (b"listening-port", b"ip-address", b"ack", b"getack", b"version", b"rdb-channel")
 
 
+@manual("""
+    REPLCONF
+    Chooses what SYNC sends.
+    since: 3.0.0, complexity: O(1)
+""")
 @command("replconf", arity=-1, flags=_ADMIN | Flag.LOADING | Flag.STALE | Flag.ALLOW_BUSY)
 def replconf(call: Call) -> Reply:
     argv, request = call.argv, call.session.rdb_request
@@ -86,6 +92,11 @@ def replconf(call: Call) -> Reply:
     return OK
 
 
+@manual("""
+    SYNC
+    Sends an RDB file of one moment to redis-cli --rdb.
+    since: 1.0.0, complexity: O(N) where N is the size of all values.
+""")
 @command("sync", arity=1, flags=_ADMIN | Flag.NO_MULTI)
 def sync(call: Call) -> Reply:
     session = call.session

@@ -19,6 +19,7 @@ from elastickv.redis_api.codecs.replies import NULL_ARRAY, OK
 from elastickv.redis_api.execution import footprint
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.execution.transaction import run_queue
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import ALL_KEYS, COMMANDS, Flag, Reply
 
 command = partial(COMMANDS.command, group="transactions")
@@ -27,6 +28,11 @@ command = partial(COMMANDS.command, group="transactions")
 _COMMON = Flag.NOSCRIPT | Flag.LOADING | Flag.STALE | Flag.FAST | Flag.ALLOW_BUSY | Flag.SESSION
 
 
+@manual("""
+    MULTI
+    Starts a transaction.
+    since: 1.2.0, complexity: O(1)
+""")
 @command("multi", arity=1, flags=_COMMON | Flag.LOCAL | Flag.IMMEDIATE)
 def multi(call: Call) -> Reply:
     session = call.session
@@ -39,6 +45,11 @@ def multi(call: Call) -> Reply:
     return OK
 
 
+@manual("""
+    EXEC
+    Executes all commands in a transaction.
+    since: 1.2.0, complexity: Depends on commands in the transaction
+""")
 @command(
     "exec", arity=1, flags=Flag.NOSCRIPT | Flag.LOADING | Flag.STALE | Flag.SKIP_SLOWLOG | Flag.SESSION | Flag.IMMEDIATE
 )
@@ -67,6 +78,11 @@ def is_dirty(call: Call) -> bool:
     return any(watched.has_expired_since() for watched in session.watched.values())
 
 
+@manual("""
+    DISCARD
+    Discards a transaction.
+    since: 2.0.0, complexity: O(N), when N is the number of queued commands
+""")
 @command("discard", arity=1, flags=_COMMON | Flag.LOCAL | Flag.IMMEDIATE)
 def discard(call: Call) -> Reply:
     if call.session.queue is None:
@@ -75,6 +91,11 @@ def discard(call: Call) -> Reply:
     return OK
 
 
+@manual("""
+    WATCH key...
+    Monitors changes to keys to determine the execution of a transaction.
+    since: 2.2.0, complexity: O(1) for every key.
+""")
 @command("watch", arity=-2, flags=_COMMON | Flag.IMMEDIATE | Flag.REPEATABLE, keys=ALL_KEYS, key_access=("RO",))
 def watch(call: Call) -> Reply:
     session = call.session
@@ -93,6 +114,11 @@ def watch(call: Call) -> Reply:
     return OK
 
 
+@manual("""
+    UNWATCH
+    Removes all watches of the connection.
+    since: 2.2.0, complexity: O(1)
+""")
 @command("unwatch", arity=1, flags=_COMMON | Flag.LOCAL | Flag.REPEATABLE)
 def unwatch(call: Call) -> Reply:
     call.session.unwatch()

@@ -7,6 +7,7 @@ from typing import Final
 
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.execution.session import Call
+from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, NO_KEYS, Flag, KeyFinder, KeySpan, Reply
 
 _COMMON: Final = Flag.LOADING | Flag.STALE | Flag.LOCAL
@@ -43,6 +44,19 @@ def _refuse(
         raise error
 
 
+manual("""
+    REPLICAOF
+    since: 5.0.0, complexity: O(1)
+
+    SLAVEOF
+    since: 1.0.0, complexity: O(1)
+
+    PSYNC
+    since: 2.8.0, complexity: O(1)
+
+    FAILOVER
+    since: 6.2.0, complexity: O(1)
+""")
 _BY_RAFT: Final = b"ERR replication is managed by Raft; members are changed with RaftAdmin, not with this command"
 _refuse("replicaof", 3, _BY_RAFT)
 _refuse("slaveof", 3, _BY_RAFT)
@@ -53,6 +67,22 @@ NO_REPLICAS: Final = (
 _refuse("psync", -3, NO_REPLICAS)
 _refuse("failover", -1, b"ERR leadership is transferred with RaftAdmin (LeadershipTransfer), not with FAILOVER")
 
+manual("""
+    MODULE
+    since: 4.0.0, complexity: O(1)
+
+    MODULE HELP
+    since: 5.0.0, complexity: O(1)
+
+    MODULE LOAD
+    since: 4.0.0, complexity: O(1)
+
+    MODULE LOADEX
+    since: 7.0.0, complexity: O(1)
+
+    MODULE UNLOAD
+    since: 4.0.0, complexity: O(1)
+""")
 _NO_MODULES: Final = b"ERR this server has no modules"
 _refuse("module", -2, _NO_MODULES, flags=Flag.LOCAL)
 _refuse("module|help", 2, _NO_MODULES, flags=_COMMON)
@@ -61,6 +91,11 @@ _refuse("module|loadex", -3, _NO_MODULES, flags=Flag.ADMIN | Flag.NOSCRIPT | Fla
 _refuse("module|unload", 3, _NO_MODULES, flags=Flag.ADMIN | Flag.NOSCRIPT | Flag.LOCAL)
 
 
+@manual("""
+    MODULE LIST
+    Returns the loaded modules, which is always an empty list.
+    since: 4.0.0, complexity: O(1)
+""")
 @COMMANDS.command("module|list", arity=2, flags=Flag.ADMIN | Flag.NOSCRIPT | Flag.LOCAL, group="server")
 def module_list(_: Call) -> Reply:
     return []
@@ -77,6 +112,10 @@ def _find_migrated(argv: Sequence[bytes]) -> list[bytes]:
     return [argv[3]]
 
 
+manual("""
+    MIGRATE
+    since: 2.6.0, complexity: O(1)
+""")
 _refuse(
     "migrate",
     -6,

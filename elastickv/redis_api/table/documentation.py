@@ -1,65 +1,87 @@
-"""The documentation of each command, for COMMAND DOCS, HELP and docs/redis-commands.md.
+"""The manual of each command, for COMMAND DOCS, HELP, docs/redis-commands.md and the tests of all commands.
 
-`docs/*.toml` has one file for each group of commands, with the fields of COMMAND DOCS. Arguments may omit two of them:
-`display_text` defaults to the name, and `key_spec_index` to 0.
+It stands above the declaration, and is parsed when it is needed first:
+
+    GETEX key [expiration: EX seconds | PERSIST]            the syntax (see `syntax`)
+    Returns the string stored at a key.                     the summary; a refused command has none
+    since: 6.2.0, complexity: O(1)
+    history: 7.0.0 Option PERSIST.                          one line for each change
+
+A line that is indented further continues the one before. In the entry of a subcommand HELP, the reply follows the line
+`help:`. An empty line separates the entries of several commands.
 """
 
 from __future__ import annotations
 
-import tomllib
-from collections.abc import Mapping
+import re
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import cache
-from importlib import resources
-from typing import Any, Final
+from textwrap import dedent
+from typing import Final
 
-from elastickv.redis_api.table.registry import Command
+from elastickv.redis_api.table.registry import COMMANDS, Command, Handler
+from elastickv.redis_api.table.syntax import Argument, parse_syntax
+
+_TEXTS: Final[list[str]] = []
+_ENTRY: Final = (
+    r"(?P<syntax>.+)\n(?:(?P<summary>[A-Z].*)\n)?since: (?P<since>[\d.]+)(?:, complexity: (?P<complexity>.+))?\n"
+    r"(?P<history>(?:history: .+\n)*)"
+)
 
 
 @dataclass(frozen=True, slots=True)
 class Documentation:
-    summary: str = ""
-    since: str = ""
-    complexity: str = ""
-    history: tuple[tuple[str, str], ...] = ()
+    summary: str
+    since: str
+    complexity: str
+    history: list[tuple[str, str]]
     """(version, change) of each version that changed the command."""
-    arguments: tuple[Mapping[str, Any], ...] = ()
-    """The argument tree of COMMAND DOCS."""
-    help: str = ""
-    """The reply to HELP, for commands with subcommands."""
+    arguments: list[Argument]
+    help: str
 
 
-_FILES: Final = resources.files("elastickv.redis_api.table") / "docs"
+def manual(text: str) -> Callable[[Handler], Handler]:
+    """Add entries to the manual. The result may decorate the handler; compiled modules have no docstrings."""
+    _TEXTS.append(text)
+    return lambda handler: handler
 
 
-@cache
 def documentation() -> Mapping[str, Documentation]:
-    """The documentation by full name ("container|sub"). Reading all of it takes too long for the event loop."""
-    groups = [file.name.removesuffix(".toml") for file in _FILES.iterdir() if file.name.endswith(".toml")]
-    return {name: documented for group in groups for name, documented in _of_group(group).items()}
+    """The documentation by full name ("container|sub"). Parsing all of it takes too long for the event loop."""
+    return {name: _parsed(name) for name in _entries()}
 
 
 def documentation_of(command: Command) -> Documentation:
-    return _of_group(command.group)[command.name]
+    return _parsed(command.name)
 
 
 @cache
-def _of_group(group: str) -> Mapping[str, Documentation]:
-    found: dict[str, Documentation] = {}
-    for name, members in tomllib.loads((_FILES / f"{group}.toml").read_text(encoding="utf-8")).items():
-        members["history"] = tuple((version, text) for version, text in members.get("history", ()))
-        members["arguments"] = tuple(map(_argument, members.get("arguments", ())))
-        found[name] = Documentation(**members)
+def _entries() -> dict[str, str]:
+    found: dict[str, str] = {}
+    for text in _TEXTS:
+        for entry in text.strip("\n").split("\n\n"):
+            syntax = entry.partition("\n")[0]
+            command = COMMANDS.find(syntax.encode().split()[:2])
+            if command is None or command.name in found:
+                raise ValueError(f"{syntax.strip()}: the command is not declared, or is in the manual twice")
+            found[command.name] = entry
     return found
 
 
-def _argument(given: dict[str, Any]) -> dict[str, Any]:
-    argument = {"name": given.pop("name"), "type": given.pop("type")}
-    if argument["type"] not in ("oneof", "block"):
-        argument["display_text"] = argument["name"]
-    if argument["type"] == "key":
-        argument["key_spec_index"] = 0
-    argument |= given
-    if "arguments" in argument:
-        argument["arguments"] = list(map(_argument, argument["arguments"]))
-    return argument
+@cache
+def _parsed(name: str) -> Documentation:
+    if name not in _entries():
+        raise ValueError(f"{name}: the command is not in the manual")
+    text, _, help = dedent(_entries()[name] + "\n").partition("help:\n")
+    entry = re.fullmatch(_ENTRY, re.sub(r"\n +", " ", text))
+    if entry is None:
+        raise ValueError(f"{name}: the entry in the manual lacks a line, or has an unknown one")
+    return Documentation(
+        summary=entry["summary"] or "",
+        since=entry["since"],
+        complexity=entry["complexity"] or "",
+        history=re.findall(r"history: (\S+) (.+)", entry["history"]),
+        arguments=parse_syntax(entry["syntax"][len(name) :]),
+        help=help,
+    )

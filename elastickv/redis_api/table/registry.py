@@ -1,7 +1,7 @@
 """The command table: each command is declared once, with its name, arity, flags, keys, group and handler.
 
 The router, MULTI, COMMAND INFO, COMMAND GETKEYS, ACL categories and CLIENT TRACKING all use these declarations. The
-texts for COMMAND DOCS and HELP are in `documentation`.
+texts for COMMAND DOCS and HELP stand beside them (`documentation`).
 """
 
 from __future__ import annotations

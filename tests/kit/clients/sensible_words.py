@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
-from elastickv.redis_api.table.documentation import documentation
+from elastickv.redis_api.table.documentation import documentation_of
 from elastickv.redis_api.table.registry import Command
 
 Words = list[bytes]
@@ -50,7 +50,7 @@ def filler(command: Command, key: bytes, group: str = "") -> list[Words]:
 def sensible_words(command: Command) -> Words:
     """Return the command with valid arguments."""
     words: Words = [part.encode() for part in command.name.upper().split("|")]
-    words += _words(documentation()[command.name].arguments, key_of(command))
+    words += _words(documentation_of(command).arguments, key_of(command))
     missing = abs(command.arity) - len(words)
     return words + [_OTHERS] * missing
 
