@@ -10,7 +10,7 @@ from tests.bench.growth import many_cases, redis_cases
 from tests.bench.growth.__main__ import all_cases
 from tests.bench.growth.accepted import ACCEPTED, is_accepted
 from tests.bench.growth.cases import Cost, Growth, missed_marks
-from tests.kit.clients.large_calls import all_commands, large_calls
+from tests.kit.clients.examples import all_commands, calls, examples
 
 
 def test_every_command_that_is_supported_has_a_case() -> None:
@@ -23,7 +23,7 @@ def test_every_command_with_repeated_arguments_has_a_case_with_many() -> None:
         return any("multiple" in one.get("flags", ()) or repeats(one.get("arguments", ())) for one in arguments)
 
     wanted = {one.name for one in all_commands() if not one.refusal and repeats(documentation_of(one).arguments)}
-    large = {name for name, calls in large_calls(1000).items() if any(len(call) > 700 for call in calls)}
+    large = {one.command.name for one in examples("large") if max(map(len, calls(one.text, 1000))) > 700}
     many = {case.command for case in many_cases.cases() if "[" in case.title.rpartition(" => ")[2]}
     assert wanted - large - many == set()
 

@@ -19,9 +19,10 @@ from elastickv.kv.layers import Layer
 from elastickv.kv.ports import Ticket
 from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.redis_api.codecs.resp import encode_command
+from elastickv.redis_api.table.documentation import documentation_of
 from elastickv.redis_api.table.registry import Flag
 from elastickv.thresholds import THRESHOLDS
-from tests.kit.clients.large_calls import Words, all_commands, large_calls, large_keys
+from tests.kit.clients.examples import Words, all_commands, calls, examples, large_keys
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.fakes.engine import DictEngine
 from tests.kit.fakes.store import FakeStore
@@ -149,7 +150,7 @@ class Client:
 
 
 def encoded(words: Words) -> bytes:
-    return encode_command([str(word).encode() for word in words])
+    return encode_command([word.encode() for word in words])
 
 
 @pytest.fixture(autouse=True)
@@ -181,10 +182,10 @@ async def client(store: MeasuredStore) -> AsyncIterator[Client]:
         writer.close()
 
 
-def test_every_command_has_an_entry_in_large_calls() -> None:
-    """A new command needs an entry that lets it process many elements."""
-    with_data = {command.name for command in all_commands() if command.flags & (Flag.WRITE | Flag.READONLY)}
-    assert with_data == large_calls(10).keys()
+def test_every_command_that_uses_data_has_a_large_example() -> None:
+    for command in all_commands():
+        uses_data = bool(command.flags & (Flag.WRITE | Flag.READONLY)) and not command.refusal
+        assert uses_data == any(kind == "large" for kind, _, _ in documentation_of(command).examples), command.name
 
 
 def count_to(number: int) -> float:
@@ -197,8 +198,8 @@ def count_to(number: int) -> float:
 async def test_no_command_blocks_the_event_loop(client: Client, store: MeasuredStore, report_time) -> None:
     meter = Meter(store)
     too_much, times = [], []
-    for calls in large_calls(ELEMENTS).values():
-        for words in calls:
+    for example in examples("large"):
+        for words in calls(example.text, ELEMENTS):
             wire, name = encoded(words), str(words[:4])[:80]
             await asyncio.sleep(0)
             meter.most = [0, 0, 0.0]

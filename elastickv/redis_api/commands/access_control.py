@@ -90,6 +90,13 @@ def _sub(name: str, arity: int, flags: Flag, *, refusal: str = "") -> Callable[[
     since: 6.0.0, complexity: O(N). Where N is the number of rules provided.
     history: 6.2.0 Added Pub/Sub channel patterns.
     history: 7.0.0 Added selectors and key based permissions.
+    example: ACL SETUSER u on nopass ~m{i}
+    many: ACL SETUSER u [~t:{j}:*:x]
+    many: ACL SETUSER u [&t:{j}:*:x]
+    many: ACL SETUSER u [>p{j}]
+    many: ACL SETUSER u [+@read]
+    many: ACL SETUSER u [+select|{j}]
+    many: ACL SETUSER u [(~k{j} +get)]
 """)
 @_sub("setuser", -3, _AT_LEADER | Flag.AWAIT_COPY)
 def acl_setuser(call: Call) -> Reply:
@@ -145,6 +152,7 @@ def _since(command: Command) -> tuple[int, ...]:
     ACL DELUSER username...
     Deletes ACL users, and terminates their connections.
     since: 6.0.0, complexity: O(1) amortized time considering the typical user.
+    example: ACL SETUSER u on ; ACL DELUSER u
 """)
 @_sub("deluser", -3, _AT_LEADER | Flag.AWAIT_COPY)
 def acl_deluser(call: Call) -> Reply:
@@ -178,6 +186,7 @@ def _selector(selector: Selector) -> dict[bytes, object]:
     history: 6.2.0 Added Pub/Sub channel patterns.
     history: 7.0.0 Added selectors and changed the format of key and channel patterns from a list to their rule
         representation.
+    example: ACL GETUSER default
 """)
 @_sub("getuser", 3, _AT_LEADER)
 def acl_getuser(call: Call) -> Reply:
@@ -196,6 +205,7 @@ def acl_getuser(call: Call) -> Reply:
     ACL LIST
     Dumps the effective rules in ACL file format.
     since: 6.0.0, complexity: O(N). Where N is the number of configured users.
+    example: ACL LIST
 """)
 @_sub("list", 2, _AT_LEADER)
 def acl_list(call: Call) -> Reply:
@@ -206,6 +216,7 @@ def acl_list(call: Call) -> Reply:
     ACL USERS
     Lists all ACL users.
     since: 6.0.0, complexity: O(N). Where N is the number of configured users.
+    example: ACL USERS
 """)
 @_sub("users", 2, _AT_LEADER)
 def acl_users(call: Call) -> Reply:
@@ -216,6 +227,7 @@ def acl_users(call: Call) -> Reply:
     ACL WHOAMI
     Returns the authenticated username of the current connection.
     since: 6.0.0, complexity: O(1)
+    example: ACL WHOAMI
 """)
 @_sub("whoami", 2, _OPEN)
 def acl_whoami(call: Call) -> Reply:
@@ -226,6 +238,7 @@ def acl_whoami(call: Call) -> Reply:
     ACL CAT [category]
     Lists the ACL categories, or the commands inside a category.
     since: 6.0.0, complexity: O(1) since the categories and commands are a fixed set.
+    example: ACL CAT
 """)
 @_sub("cat", -2, _OPEN)
 def acl_cat(call: Call) -> Reply:
@@ -244,6 +257,8 @@ def acl_cat(call: Call) -> Reply:
     ACL DRYRUN username command [arg...]
     Simulates the execution of a command by a user, without executing the command.
     since: 7.0.0, complexity: O(1).
+    example: ACL DRYRUN default GET m1
+    many: ACL SETUSER u +mget [~k{j}] => ACL DRYRUN u MGET [k{j}]
 """)
 @_sub("dryrun", -4, _AT_LEADER)
 def acl_dryrun(call: Call) -> Reply:
@@ -264,6 +279,7 @@ def acl_dryrun(call: Call) -> Reply:
     ACL GENPASS [bits:integer]
     Generates a pseudorandom, secure password that can be used to identify ACL users.
     since: 6.0.0, complexity: O(1)
+    example: ACL GENPASS
 """)
 @_sub("genpass", -2, _OPEN)
 def acl_genpass(call: Call) -> Reply:
@@ -282,6 +298,7 @@ def acl_genpass(call: Call) -> Reply:
     Lists recent security events generated due to ACL rules.
     since: 6.0.0, complexity: O(N) with N being the number of entries shown.
     history: 7.2.0 Added entry ID, timestamp created, and timestamp last updated.
+    example: ACL LOG
 """)
 @_sub("log", -2, _HERE)
 def acl_log(call: Call) -> Reply:

@@ -51,6 +51,8 @@ def bit_offset(text: bytes, limit: int, width: int = 0) -> int:
     SETBIT key offset value:integer
     Sets or clears a bit of the string stored at a key, and returns its previous value.
     since: 2.2.0, complexity: O(1)
+    example: SETBIT string {i}00 1
+    large: SETBIT string {8*length} 1
 """)
 @command("setbit", arity=4, flags=Flag.WRITE | Flag.DENYOOM | Flag.AT_ONCE, key_access=("RW ACCESS UPDATE",))
 def setbit(call: Call) -> Reply:
@@ -87,6 +89,8 @@ def setbit(call: Call) -> Reply:
     GETBIT key offset
     Returns a bit of the string stored at a key.
     since: 2.2.0, complexity: O(1)
+    example: GETBIT string {middle}
+    large: GETBIT string 9
 """)
 @command("getbit", arity=3, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))
 def getbit(call: Call) -> Reply:
@@ -126,6 +130,8 @@ def _parts(call: Call, record: Record, first: int, last: int) -> Iterator[tuple[
     since: 2.6.0, complexity: O(N) for N bytes of the range
     history: 7.0.0 Units BYTE and BIT.
     history: 8.0.0 The end is optional.
+    example: BITCOUNT string 100 200
+    large: BITCOUNT string
 """)
 @command("bitcount", arity=-2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def bitcount(call: Call) -> Reply:
@@ -153,6 +159,8 @@ def bitcount(call: Call) -> Reply:
     Finds the first set or clear bit in the string stored at a key, or in a range of it.
     since: 2.8.7, complexity: O(N) for N bytes of the range
     history: 7.0.0 Units BYTE and BIT.
+    example: BITPOS string 1 1000
+    large: BITPOS string 0 3
 """)
 @command("bitpos", arity=-3, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def bitpos(call: Call) -> Reply:
@@ -188,6 +196,10 @@ def bitpos(call: Call) -> Reply:
     Performs a bitwise operation on strings, stores the result, and returns its length.
     since: 2.6.0, complexity: O(N) for N bytes of all strings
     history: 8.2.0 Operations DIFF, DIFF1, ANDOR and ONE.
+    example: BITOP AND new m11 m12
+    large: BITOP XOR new string other-string
+    large: BITOP NOT new string
+    many: MSET [k{j} x] => BITOP OR new [k{j}]
 """)
 @command(
     "bitop",
@@ -332,6 +344,8 @@ def _get(call: Call, operations: list[_Operation]) -> Reply:
         | INCRBY <incrby-block: encoding offset increment:integer>>>]...
     Reads, sets and increments integers of any width in the string stored at a key.
     since: 3.2.0, complexity: O(1) for each operation
+    example: BITFIELD string INCRBY u8 800 1
+    large: BITFIELD string [SET u8 8 1]*{n//4}
 """)
 @command(
     "bitfield",
@@ -388,6 +402,8 @@ def _apply(call: Call, operations: list[_Operation], data: bits.Writable) -> tup
     BITFIELD_RO key [GET <get-block: encoding offset>]...
     Reads integers of any width in the string stored at a key.
     since: 6.0.0, complexity: O(1) for each operation
+    example: BITFIELD_RO string GET u8 800
+    large: BITFIELD_RO string [GET u8 8]*{n//4}
 """)
 @command("bitfield_ro", arity=-2, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))
 def bitfield_ro(call: Call) -> Reply:

@@ -162,6 +162,7 @@ def _options(words: list[bytes]) -> dict[bytes, bytes]:
     Increments the number at a key within bounds and sets its expiration time. Returns the number and the applied
         increment.
     since: 8.8.0, complexity: O(1)
+    large (Redis 8): INCREX new BYFLOAT 1e4900 UBOUND 1e-4900 SATURATE
 """)
 @COMMANDS.command(
     "increx", arity=-2, flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST, group="string", key_access=("RW ACCESS UPDATE",)

@@ -117,6 +117,7 @@ def _sub(name: str, arity: int, flags: Flag = _COMMON) -> Callable[[Handler], Ha
     CLIENT ID
     Returns the unique client ID of the connection.
     since: 5.0.0, complexity: O(1)
+    example: CLIENT ID
 """)
 @_sub("id", 2, flags=_OWN)
 def client_id(call: Call) -> Reply:
@@ -127,6 +128,7 @@ def client_id(call: Call) -> Reply:
     CLIENT INFO
     Returns information about the connection.
     since: 6.2.0, complexity: O(1)
+    example: CLIENT INFO
 """)
 @_sub("info", 2)
 def client_info(call: Call) -> Reply:
@@ -144,6 +146,8 @@ def client_info(call: Call) -> Reply:
         [NOT-CAPA not-capa]@9.0.0 [NOT-IP not-ip]@9.0.0
     Lists open connections.
     since: 2.4.0, complexity: O(N) where N is the number of client connections
+    example: CLIENT LIST
+    many: CLIENT LIST ID [1{j}] NOT-ID [2{j}]
 """)
 @_sub("list", -2, flags=_ADMIN)
 def client_list(call: Call) -> Reply:
@@ -168,6 +172,8 @@ def client_list(call: Call) -> Reply:
         [NOT-LIB-VER not-lib-ver]@9.0.0 [NOT-DB not-db:integer]@9.0.0 [NOT-CAPA not-capa]@9.0.0 [NOT-IP not-ip]@9.0.0>>
     Terminates open connections.
     since: 2.4.0, complexity: O(N) where N is the number of client connections
+    example: CLIENT KILL ID 999999
+    many: CLIENT KILL ID [99999{j}] NOT-ID [2{j}]
 """)
 @_sub("kill", -3, flags=_ADMIN)
 def client_kill(call: Call) -> Reply:
@@ -197,6 +203,7 @@ def _kill(session: Session, me: Session) -> None:
     CLIENT GETNAME
     Returns the name of the connection.
     since: 2.6.9, complexity: O(1)
+    example: CLIENT GETNAME
 """)
 @_sub("getname", 2, flags=_OWN)
 def client_getname(call: Call) -> Reply:
@@ -207,6 +214,7 @@ def client_getname(call: Call) -> Reply:
     CLIENT SETNAME connection-name
     Sets the connection name.
     since: 2.6.9, complexity: O(1)
+    example: CLIENT SETNAME x
 """)
 @_sub("setname", 3, flags=_OWN)
 def client_setname(call: Call) -> Reply:
@@ -222,6 +230,7 @@ def client_setname(call: Call) -> Reply:
     CLIENT SETINFO <attr: LIB-NAME libname | LIB-VER libver>
     Sets information specific to the client or connection.
     since: 7.2.0, complexity: O(1)
+    example: CLIENT SETINFO LIB-NAME x
 """)
 @_sub("setinfo", 4, flags=_OWN)
 def client_setinfo(call: Call) -> Reply:
@@ -242,6 +251,8 @@ def client_setinfo(call: Call) -> Reply:
     CLIENT CAPA capability...
     Announces capabilities of the client. No node redirects clients, so only CLIENT LIST shows them.
     since: 8.0.0, complexity: O(1)
+    example: CLIENT CAPA redirect
+    many: CLIENT CAPA [c{j}]
 """)
 @_sub("capa", -3, flags=_OWN)
 def client_capa(call: Call) -> Reply:
@@ -255,6 +266,7 @@ def client_capa(call: Call) -> Reply:
     CLIENT IMPORT-SOURCE <enabled: ON | OFF>
     Accepts OFF. ON is refused, because the parameter import-mode is always off.
     since: 8.1.0, complexity: O(1)
+    example: CLIENT IMPORT-SOURCE OFF
 """)
 @_sub("import-source", 3)
 def client_import_source(call: Call) -> Reply:
@@ -275,6 +287,7 @@ def _on_or_off(value: bytes) -> bool:
     CLIENT NO-EVICT <enabled: ON | OFF>
     Sets the client eviction mode of the connection.
     since: 7.0.0, complexity: O(1)
+    example: CLIENT NO-EVICT ON
 """)
 @_sub("no-evict", 3, flags=_OWN | Flag.ADMIN)
 def client_no_evict(call: Call) -> Reply:
@@ -286,6 +299,7 @@ def client_no_evict(call: Call) -> Reply:
     CLIENT NO-TOUCH <enabled: ON | OFF>
     Controls whether commands affect the LRU/LFU of accessed keys.
     since: 7.2.0, complexity: O(1)
+    example: CLIENT NO-TOUCH ON
 """)
 @_sub("no-touch", 3, flags=_OWN)
 def client_no_touch(call: Call) -> Reply:
@@ -300,6 +314,7 @@ def client_no_touch(call: Call) -> Reply:
     CLIENT PAUSE timeout:integer [mode: WRITE | ALL]@6.2.0
     Suspends commands processing.
     since: 3.0.0, complexity: O(1)
+    example: CLIENT PAUSE 0
 """)
 @_sub("pause", -3, flags=_ADMIN)
 def client_pause(call: Call) -> Reply:
@@ -324,6 +339,7 @@ def _pause(state: ServerState, milliseconds: int, mode: bytes) -> None:
     CLIENT UNPAUSE
     Resumes processing commands from paused clients.
     since: 6.2.0, complexity: O(1)
+    example: CLIENT UNPAUSE
 """)
 @_sub("unpause", 2, flags=_ADMIN)
 def client_unpause(call: Call) -> Reply:
@@ -341,6 +357,7 @@ def _unpause(call: Call) -> None:
     CLIENT REPLY <action: ON | OFF | SKIP>
     Instructs the server whether to reply to commands.
     since: 3.2.0, complexity: O(1)
+    example: CLIENT REPLY ON
 """)
 @_sub("reply", 3, flags=_OWN | Flag.NO_MULTI)
 def client_reply(call: Call) -> Reply:
@@ -364,6 +381,7 @@ def client_reply(call: Call) -> Reply:
     CLIENT GETREDIR
     Returns the client ID to which the connection's tracking notifications are redirected.
     since: 6.0.0, complexity: O(1)
+    example: CLIENT GETREDIR
 """)
 @_sub("getredir", 2, flags=_OWN)
 def client_getredir(call: Call) -> Reply:
@@ -375,6 +393,7 @@ def client_getredir(call: Call) -> Reply:
     CLIENT TRACKINGINFO
     Returns information about server-assisted client-side caching for the connection.
     since: 6.2.0, complexity: O(1)
+    example: CLIENT TRACKINGINFO
 """)
 @_sub("trackinginfo", 2)
 def client_trackinginfo(call: Call) -> Reply:
@@ -399,6 +418,10 @@ def client_trackinginfo(call: Call) -> Reply:
     CLIENT TRACKING <status: ON | OFF> [REDIRECT client-id] [PREFIX prefix]... [BCAST] [OPTIN] [OPTOUT] [NOLOOP]
     Controls server-assisted client-side caching for the connection.
     since: 6.0.0, complexity: O(1). Some options may introduce additional complexity.
+    example: CLIENT TRACKING ON
+    many: CLIENT TRACKING ON BCAST [PREFIX p{j}:]
+    many: CLIENT TRACKING ON BCAST [PREFIX p{j}:] => CLIENT TRACKING ON BCAST [PREFIX q{j}:]
+    many: CLIENT TRACKING ON BCAST [PREFIX p{j}:] => CLIENT TRACKING OFF
 """)
 @_sub("tracking", -3)
 def client_tracking(call: Call) -> Reply:
@@ -512,6 +535,7 @@ def _check_overlaps(known: list[bytes], prefixes: list[bytes]) -> None:
     CLIENT CACHING <mode: YES | NO>
     Instructs the server whether to track the keys in the next request.
     since: 6.0.0, complexity: O(1)
+    example: CLIENT TRACKING ON OPTIN => CLIENT CACHING YES
 """)
 @_sub("caching", 3, flags=_OWN)
 def client_caching(call: Call) -> Reply:
@@ -535,6 +559,7 @@ def client_caching(call: Call) -> Reply:
     CLIENT UNBLOCK client-id [unblock-type: TIMEOUT | ERROR]
     Unblocks a client blocked by a blocking command from a different connection.
     since: 5.0.0, complexity: O(log N) where N is the number of client connections
+    example: CLIENT UNBLOCK 999999
 """)
 @_sub("unblock", -3, flags=_ADMIN)
 def client_unblock(call: Call) -> Reply:

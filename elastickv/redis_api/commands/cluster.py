@@ -188,6 +188,7 @@ command("cluster|flushslot", -3, _CHANGES, categories=("keyspace", "write"), ref
     CLUSTER GETSLOTMIGRATIONS
     Returns an empty list, because slots are never moved.
     since: 9.0.0, complexity: O(1)
+    example: CLUSTER GETSLOTMIGRATIONS
 """)
 @command("cluster|getslotmigrations", 2, _CHANGES)
 def getslotmigrations(_: Call) -> Reply:
@@ -231,6 +232,7 @@ def _led(call: Call, answer: Callable[[Topology, Instance], Reply]) -> Reply:
     since: 3.0.0, complexity: O(N) where N is the number of nodes
     history: 4.0.0 Added node IDs.
     history: 7.0.0 Added additional networking metadata field.
+    example: CLUSTER SLOTS
 """)
 @command("cluster|slots", 2, _ASKS | Flag.LOADING | Flag.SESSION)
 def slots(call: Call) -> Reply:
@@ -245,6 +247,7 @@ def _node(one: Instance) -> Reply:
     CLUSTER SHARDS
     Returns the slots and the nodes of the cluster.
     since: 7.0.0, complexity: O(N) where N is the number of nodes
+    example: CLUSTER SHARDS
 """)
 @command("cluster|shards", 2, _ASKS | Flag.LOADING | Flag.SESSION)
 def shards(call: Call) -> Reply:
@@ -286,6 +289,7 @@ def _lines(now: Topology, master: Instance) -> Iterator[str]:
     CLUSTER NODES
     Returns the nodes of the cluster, one per line.
     since: 3.0.0, complexity: O(N) where N is the number of nodes
+    example: CLUSTER NODES
 """)
 @command("cluster|nodes", 2, _ASKS | Flag.LOADING | Flag.SESSION)
 def nodes(call: Call) -> Reply:
@@ -312,10 +316,12 @@ manual("""
     CLUSTER REPLICAS node-id
     Lists the replicas of the master.
     since: 5.0.0, complexity: O(N) where N is the number of nodes
+    example: CLUSTER REPLICAS {node}
 
     CLUSTER SLAVES node-id
     Lists the replicas of the master.
     since: 3.0.0, complexity: O(N) where N is the number of nodes
+    example: CLUSTER SLAVES {node}
 """)
 command("cluster|replicas", 3, _CHANGES | Flag.SESSION)(replicas)
 command("cluster|slaves", 3, _CHANGES | Flag.SESSION)(replicas)
@@ -325,6 +331,7 @@ command("cluster|slaves", 3, _CHANGES | Flag.SESSION)(replicas)
     CLUSTER INFO
     Returns information about the state of the cluster.
     since: 3.0.0, complexity: O(1)
+    example: CLUSTER INFO
 """)
 @command("cluster|info", 2, _ASKS | Flag.LOADING)
 def info(call: Call) -> Reply:
@@ -359,6 +366,7 @@ def info(call: Call) -> Reply:
     CLUSTER MYID
     Returns the ID of this node.
     since: 3.0.0, complexity: O(1)
+    example: CLUSTER MYID
 """)
 @command("cluster|myid", 2, _ASKS | Flag.LOADING)
 def myid(call: Call) -> Reply:
@@ -369,6 +377,7 @@ def myid(call: Call) -> Reply:
     CLUSTER MYSHARDID
     Returns the ID of the shard, to which all nodes belong.
     since: 7.2.0, complexity: O(1)
+    example: CLUSTER MYSHARDID
 """)
 @command("cluster|myshardid", 2, _ASKS | Flag.LOADING)
 def myshardid(call: Call) -> Reply:
@@ -390,6 +399,7 @@ def slot_of(key: bytes) -> int:
     CLUSTER KEYSLOT key:string
     Returns the hash slot of a key.
     since: 3.0.0, complexity: O(N) where N is the number of bytes in the key
+    example: CLUSTER KEYSLOT m1
 """)
 @command("cluster|keyslot", 3)
 def keyslot(call: Call) -> Reply:
@@ -408,6 +418,7 @@ _READS_KEYS: Final = Flag.READS_DATA | Flag.STALE | Flag.REPEATABLE
     CLUSTER COUNTKEYSINSLOT slot
     Returns the number of keys in a hash slot.
     since: 3.0.0, complexity: O(N) where N is the number of keys in the database
+    example (linear): CLUSTER COUNTKEYSINSLOT 1
 """)
 @command("cluster|countkeysinslot", 3, _READS_KEYS)
 def countkeysinslot(call: Call) -> Reply:
@@ -421,6 +432,7 @@ def countkeysinslot(call: Call) -> Reply:
     CLUSTER GETKEYSINSLOT slot count
     Returns the key names in a hash slot.
     since: 3.0.0, complexity: O(N) where N is the number of keys in the database
+    example (linear): CLUSTER GETKEYSINSLOT 1 1000
 """)
 @command("cluster|getkeysinslot", 4, _READS_KEYS)
 def getkeysinslot(call: Call) -> Reply:
@@ -440,6 +452,8 @@ _OUR_CURSOR: Final = b"0-{06S}-%d"
     Iterates over the keys of all slots, or of one; the cursor 0 begins and ends the iteration.
     since: 9.1.0, complexity: O(1) for every call. O(N) for a complete iteration, where N is the number of keys in all
         slots.
+    example: CLUSTERSCAN 0
+    large: none
 """)
 @COMMANDS.command(
     "clusterscan",
@@ -489,14 +503,17 @@ def _without_slot(words: list[bytes]) -> tuple[int | None, list[bytes]]:
     READONLY
     Accepted for clients in cluster mode; has no effect.
     since: 3.0.0, complexity: O(1)
+    example: READONLY
 
     READWRITE
     Accepted for clients in cluster mode; has no effect.
     since: 3.0.0, complexity: O(1)
+    example: READWRITE
 
     ASKING
     Accepted for clients in cluster mode; has no effect.
     since: 3.0.0, complexity: O(1)
+    example: ASKING
 """)
 @command("readonly", 1, _ASKS | Flag.LOADING | Flag.FAST, categories=("connection",))
 @command("readwrite", 1, _ASKS | Flag.LOADING | Flag.FAST, categories=("connection",))

@@ -80,6 +80,7 @@ def _chosen(call: Call) -> CommandLog:
     COMMANDLOG GET count <type: SLOW | LARGE-REQUEST | LARGE-REPLY>
     Returns the newest entries of a command log.
     since: 8.1.0, complexity: O(N) where N is the number of entries returned
+    example: COMMANDLOG GET 10 slow
 """)
 @command("commandlog|get", arity=4)
 def get(call: Call) -> Reply:
@@ -96,6 +97,7 @@ def get(call: Call) -> Reply:
     SLOWLOG GET [count]
     Returns the slow log's entries.
     since: 2.2.12, complexity: O(N) where N is the number of entries returned
+    example: SLOWLOG GET
 """)
 @command("slowlog|get", arity=-2)
 def slowlog_get(call: Call) -> Reply:
@@ -108,10 +110,12 @@ def slowlog_get(call: Call) -> Reply:
     COMMANDLOG LEN <type: SLOW | LARGE-REQUEST | LARGE-REPLY>
     Returns the number of entries in a command log.
     since: 8.1.0, complexity: O(1)
+    example: COMMANDLOG LEN slow
 
     SLOWLOG LEN
     Returns the number of entries in the slow log.
     since: 2.2.12, complexity: O(1)
+    example: SLOWLOG LEN
 """)
 @command("commandlog|len", arity=3)
 @command("slowlog|len", arity=2)
@@ -123,10 +127,12 @@ def length(call: Call) -> Reply:
     COMMANDLOG RESET <type: SLOW | LARGE-REQUEST | LARGE-REPLY>
     Removes all entries of a command log.
     since: 8.1.0, complexity: O(N) where N is the number of entries in the log
+    example: COMMANDLOG RESET slow
 
     SLOWLOG RESET
     Clears all entries from the slow log.
     since: 2.2.12, complexity: O(N) where N is the number of entries in the slowlog
+    example: SLOWLOG RESET
 """)
 @command("commandlog|reset", arity=3)
 @command("slowlog|reset", arity=2)

@@ -155,6 +155,7 @@ def _of_all(call: Call, header: bytes, encoded: Callable[[str, int], bytes]) -> 
     COMMAND COUNT
     Returns a count of commands.
     since: 2.8.13, complexity: O(N) where N is the number of commands to look up
+    example: COMMAND COUNT
 """)
 @_sub("count", 2)
 def command_count(_: Call) -> Reply:
@@ -165,6 +166,9 @@ def command_count(_: Call) -> Reply:
     COMMAND INFO [command-name...]
     Returns information about one, multiple or all commands.
     since: 2.8.13, complexity: O(N) where N is the number of commands to look up
+    example: COMMAND INFO
+    example: COMMAND INFO get
+    many: COMMAND INFO [get]
 """)
 @_sub("info", -2)
 def command_info(call: Call) -> Reply:
@@ -183,6 +187,7 @@ def command_info(call: Call) -> Reply:
     COMMAND LIST [FILTERBY <filterby: MODULE module-name | ACLCAT category | PATTERN pattern>]
     Returns a list of command names.
     since: 7.0.0, complexity: O(N) where N is the number of commands to look up
+    example: COMMAND LIST
 """)
 @_sub("list", -2)
 def command_list(call: Call) -> Reply:
@@ -239,6 +244,9 @@ def document(one: Command) -> dict[bytes, object]:
     COMMAND DOCS [command-name...]
     Returns documentary information about one, multiple or all commands.
     since: 7.0.0, complexity: O(N) where N is the number of commands to look up
+    example: COMMAND DOCS
+    example: COMMAND DOCS get
+    many: COMMAND DOCS [get]
 """)
 @_sub("docs", -2)
 def command_docs(call: Call) -> Reply:
@@ -274,6 +282,8 @@ def _keys(found: Command, argv: list[bytes]) -> list[bytes]:
     COMMAND GETKEYS command [arg...]
     Extracts the key names from an arbitrary command.
     since: 2.8.13, complexity: O(N) where N is the number of commands to look up
+    example: COMMAND GETKEYS GET m1
+    many: COMMAND GETKEYS MGET [k{j}]
 """)
 @_sub("getkeys", -3)
 def command_getkeys(call: Call) -> Reply:
@@ -284,6 +294,8 @@ def command_getkeys(call: Call) -> Reply:
     COMMAND GETKEYSANDFLAGS command [arg...]
     Extracts the key names and access flags for an arbitrary command.
     since: 7.0.0, complexity: O(N) where N is the number of commands to look up
+    example: COMMAND GETKEYSANDFLAGS GET m1
+    many: COMMAND GETKEYSANDFLAGS MGET [k{j}]
 """)
 @_sub("getkeysandflags", -3)
 def command_getkeysandflags(call: Call) -> Reply:

@@ -54,6 +54,9 @@ container("config", group="server")
     Returns the effective values of configuration parameters.
     since: 2.0.0, complexity: O(N) when N is the number of configuration parameters provided
     history: 7.0.0 Added the ability to pass multiple pattern parameters in one call
+    example: CONFIG GET maxmemory
+    example: CONFIG GET *
+    many: CONFIG GET [a*{j}]
 """)
 @command("config|get", arity=-3, flags=_ADMIN)
 def config_get(call: Call) -> Reply:
@@ -94,6 +97,7 @@ def _refused(name: bytes, reason: str) -> RedisError:
     Sets configuration parameters in-flight.
     since: 2.0.0, complexity: O(N) when N is the number of configuration parameters provided
     history: 7.0.0 Added the ability to set multiple parameters in one call.
+    example: CONFIG SET slowlog-max-len 128
 """)
 @command("config|set", arity=-4, flags=_ADMIN | Flag.AWAIT_COPY, at_leader=_is_for_leader)
 def config_set(call: Call) -> Reply:  # noqa: C901
@@ -148,6 +152,7 @@ def config_set(call: Call) -> Reply:  # noqa: C901
     CONFIG RESETSTAT
     Resets the server's statistics.
     since: 2.0.0, complexity: O(1)
+    example: CONFIG RESETSTAT
 """)
 @command("config|resetstat", arity=2, flags=_ADMIN)
 def config_resetstat(call: Call) -> Reply:

@@ -35,6 +35,7 @@ _HELLO_NO_AUTH = errors.RedisError(
     PING [message]
     Returns the server's liveliness response.
     since: 1.0.0, complexity: O(1)
+    example: PING
 """)
 @command("ping", arity=-1, flags=Flag.FAST | Flag.LOCAL | Flag.WHILE_SUBSCRIBED)
 def ping(call: Call) -> Reply:
@@ -50,6 +51,7 @@ def ping(call: Call) -> Reply:
     ECHO message
     Returns the given string.
     since: 1.0.0, complexity: O(1)
+    example: ECHO x
 """)
 @command("echo", arity=2, flags=Flag.LOADING | Flag.STALE | Flag.FAST | Flag.LOCAL)
 def echo(call: Call) -> Reply:
@@ -61,6 +63,7 @@ def echo(call: Call) -> Reply:
     Authenticates the connection.
     since: 1.0.0, complexity: O(N) where N is the number of passwords defined for the user
     history: 6.0.0 Added ACL style (username and password).
+    example: AUTH default any
 """)
 @command("auth", arity=-2, flags=_OPEN | Flag.SKIP_SLOWLOG)
 def auth(call: Call) -> Reply:
@@ -84,6 +87,7 @@ def is_name(name: bytes) -> bool:
     since: 6.0.0, complexity: O(1)
     history: 6.2.0 `protover` made optional; when called without arguments the command reports the current connection's
         context.
+    example: HELLO 2
 """)
 @command("hello", arity=-1, flags=_OPEN | Flag.SKIP_SLOWLOG)
 def hello(call: Call) -> Reply:
@@ -142,6 +146,7 @@ def hello(call: Call) -> Reply:
     SELECT index
     Changes the selected database.
     since: 1.0.0, complexity: O(1)
+    example: SELECT 0
 """)
 @command("select", arity=2, flags=Flag.LOADING | Flag.STALE | Flag.FAST | Flag.ALLOW_BUSY | Flag.LOCAL | Flag.SESSION)
 def select(call: Call) -> Reply:
@@ -161,6 +166,8 @@ def select(call: Call) -> Reply:
     RESET
     Resets the connection.
     since: 6.2.0, complexity: O(1)
+    example: RESET
+    many: PSUBSCRIBE [t:{j}:*:x] => RESET
 """)
 @command("reset", arity=1, flags=_OPEN | Flag.IMMEDIATE | Flag.WHILE_SUBSCRIBED)
 def reset(call: Call) -> Reply:
@@ -173,6 +180,7 @@ def reset(call: Call) -> Reply:
     QUIT
     Closes the connection.
     since: 1.0.0, complexity: O(1)
+    example (once): QUIT
 """)
 @command("quit", arity=-1, flags=_OPEN | Flag.IMMEDIATE | Flag.WHILE_SUBSCRIBED)
 def quit(call: Call) -> Reply:

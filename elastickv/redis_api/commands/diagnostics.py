@@ -67,6 +67,7 @@ container("latency", group="server")
     LATENCY LATEST
     Returns the latest latency samples for all events.
     since: 2.8.13, complexity: O(1)
+    example: LATENCY LATEST
 """)
 @command("latency|latest", arity=2, flags=_ADMIN)
 def latency_latest(call: Call) -> Reply:
@@ -81,6 +82,7 @@ def latency_latest(call: Call) -> Reply:
     LATENCY HISTORY event
     Returns timestamp-latency samples for an event.
     since: 2.8.13, complexity: O(1)
+    example: LATENCY HISTORY command
 """)
 @command("latency|history", arity=3, flags=_ADMIN)
 def latency_history(call: Call) -> Reply:
@@ -92,6 +94,8 @@ def latency_history(call: Call) -> Reply:
     LATENCY RESET [event...]
     Resets the latency data for one or more events.
     since: 2.8.13, complexity: O(1)
+    example: LATENCY RESET
+    many: LATENCY RESET [e{j}]
 """)
 @command("latency|reset", arity=-2, flags=_ADMIN)
 def latency_reset(call: Call) -> Reply:
@@ -102,6 +106,8 @@ def latency_reset(call: Call) -> Reply:
     LATENCY HISTOGRAM [COMMAND:string...]
     Returns the cumulative distribution of latencies of a subset or all commands.
     since: 7.0.0, complexity: O(N) where N is the number of commands with latency information being retrieved.
+    example: LATENCY HISTOGRAM get
+    many: LATENCY HISTOGRAM [c{j} get]
 """)
 @command("latency|histogram", arity=-2, flags=_ADMIN)
 def latency_histogram(call: Call) -> Reply:
@@ -129,6 +135,7 @@ def latency_histogram(call: Call) -> Reply:
     LATENCY GRAPH event
     Returns a latency graph for an event.
     since: 2.8.13, complexity: O(1)
+    example (may fail): LATENCY GRAPH none
 """)
 @command("latency|graph", arity=3, flags=_ADMIN)
 def latency_graph(call: Call) -> Reply:
@@ -143,6 +150,7 @@ def latency_graph(call: Call) -> Reply:
     LATENCY DOCTOR
     Returns a human-readable latency analysis report.
     since: 2.8.13, complexity: O(1)
+    example: LATENCY DOCTOR
 """)
 @command("latency|doctor", arity=2, flags=_ADMIN)
 def latency_doctor(call: Call) -> Reply:
@@ -153,6 +161,7 @@ def latency_doctor(call: Call) -> Reply:
     MONITOR
     Listens for all requests received by the server in real-time.
     since: 1.0.0
+    example (once): MONITOR
 """)
 @command("monitor", arity=1, flags=Flag.ADMIN | Flag.NOSCRIPT | Flag.LOADING | Flag.STALE | Flag.LOCAL | Flag.SESSION)
 def monitor(call: Call) -> Reply:
@@ -195,6 +204,9 @@ container("memory", group="server")
     MEMORY USAGE key [SAMPLES count]
     Estimates the memory usage of a key.
     since: 4.0.0, complexity: O(N) for N samples
+    example (varies): MEMORY USAGE string
+    example (varies): MEMORY USAGE hash
+    large (varies): MEMORY USAGE <set|hash|zset|list|stream> SAMPLES 0
 """)
 @command("memory|usage", arity=-3, flags=Flag.READONLY, keys=KeySpan(2, 2, 1), key_access=("RO",))
 def memory_usage(call: Call) -> Reply:
@@ -216,6 +228,7 @@ def memory_usage(call: Call) -> Reply:
     MEMORY STATS
     Returns details about memory usage.
     since: 4.0.0, complexity: O(1)
+    example: MEMORY STATS
 """)
 @command("memory|stats", arity=2, flags=_MEMORY)
 def memory_stats(call: Call) -> Reply:
@@ -236,6 +249,7 @@ def memory_stats(call: Call) -> Reply:
     MEMORY DOCTOR
     Outputs a memory problems report.
     since: 4.0.0, complexity: O(1)
+    example: MEMORY DOCTOR
 """)
 @command("memory|doctor", arity=2, flags=_MEMORY)
 def memory_doctor(call: Call) -> Reply:
@@ -264,6 +278,7 @@ def memory_report(call: Call) -> str:
     MEMORY MALLOC-STATS
     Returns the allocator statistics.
     since: 4.0.0, complexity: O(1)
+    example: MEMORY MALLOC-STATS
 """)
 @command("memory|malloc-stats", arity=2, flags=_MEMORY | Flag.LOADING)
 def memory_malloc_stats(_: Call) -> Reply:
@@ -274,6 +289,7 @@ def memory_malloc_stats(_: Call) -> Reply:
     MEMORY PURGE
     Asks the allocator to release memory.
     since: 4.0.0, complexity: O(N) where N is the number of live Python objects
+    example (linear): MEMORY PURGE
 """)
 @command("memory|purge", arity=2, flags=_MEMORY | Flag.LOADING | Flag.SESSION)
 def memory_purge(call: Call) -> Reply:
@@ -306,6 +322,7 @@ def debug(call: Call) -> Reply:
     DEBUG SLEEP seconds:double
     Replies after a number of seconds. Only this connection is blocked.
     since: 1.0.0
+    example: DEBUG SLEEP 0
 """)
 @command("debug|sleep", arity=3, flags=_DEBUG | Flag.LOCAL | Flag.SESSION)
 def debug_sleep(call: Call) -> Reply:
@@ -326,6 +343,7 @@ async def _sleep(seconds: float) -> Reply:
     DEBUG OBJECT key
     Returns how the value of a key is stored.
     since: 1.0.0
+    large (varies): DEBUG OBJECT hash
 """)
 @command("debug|object", arity=3, flags=_DEBUG | Flag.READONLY, keys=KeySpan(2, 2, 1), key_access=("RO",))
 def debug_object(call: Call) -> Reply:
@@ -340,6 +358,7 @@ def debug_object(call: Call) -> Reply:
     DEBUG ERROR message
     Returns the given error, for tests of client libraries.
     since: 1.0.0
+    example (may fail): DEBUG ERROR x
 """)
 @command("debug|error", arity=3, flags=_DEBUG | Flag.LOCAL)
 def debug_error(call: Call) -> Reply:

@@ -82,6 +82,8 @@ def _shown_degrees(call: Call, degrees: float) -> Reply:
     Adds members with coordinates to a geospatial index, and returns how many are new.
     since: 3.2.0, complexity: O(log(N)) for each place, in a set of N
     history: 6.2.0 Options CH, NX and XX.
+    example: GEOADD geo 1 2 new{i}
+    large: GEOADD new [1 2 m{j}]
 """)
 @command(
     "geoadd", arity=-5, flags=Flag.WRITE | Flag.DENYOOM | Flag.MANY_VALUES | Flag.AT_ONCE, key_access=("RW UPDATE",)
@@ -109,6 +111,7 @@ def geoadd(call: Call) -> Reply:
     GEODIST key member1 member2 [unit: M | KM | FT | MI]
     Returns the distance between two members of a geospatial index.
     since: 3.2.0, complexity: O(1)
+    large: GEODIST geo m1 m2
 """)
 @command("geodist", arity=-4, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def geodist(call: Call) -> Reply:
@@ -127,6 +130,8 @@ def geodist(call: Call) -> Reply:
     GEOHASH key [member...]
     Returns members of a geospatial index as geohash strings.
     since: 3.2.0, complexity: O(N) for N members requested
+    example: GEOHASH geo m1
+    large: GEOHASH geo [m{j}]
 """)
 @command("geohash", arity=-2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def geohash_(call: Call) -> Reply:
@@ -139,6 +144,8 @@ def geohash_(call: Call) -> Reply:
     GEOPOS key [member...]
     Returns the longitude and latitude of members of a geospatial index.
     since: 3.2.0, complexity: O(N) for N members requested
+    example: GEOPOS geo m1
+    large: GEOPOS geo [m{j}]
 """)
 @command("geopos", arity=-2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def geopos(call: Call) -> Reply:
@@ -367,6 +374,11 @@ def _shown(call: Call, search: _Search, hit: _Hit) -> Reply:
     since: 6.2.0, complexity: O(N+log(M)) for N members in the cells that cover the area, in a set of M
     history: 7.0.0 Units in upper or lower case.
     history: 9.0.0 Option BYPOLYGON.
+    example: GEOSEARCH geo FROMMEMBER m1 BYRADIUS 10 km ASC WITHDIST
+    example: GEOSEARCH geo FROMLONLAT 1 1 BYBOX 10 10 km
+    example: GEOSEARCH geo FROMMEMBER m1 BYRADIUS 20000 km COUNT 10 ANY
+    large: GEOSEARCH geo FROMMEMBER m1 BYRADIUS 20000 km ASC WITHDIST
+    large: GEOSEARCH geo BYPOLYGON 1500 [0 0 30 0 0 30]*500
 """)
 @command("geosearch", arity=-7, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def geosearch(call: Call) -> Reply:
@@ -385,6 +397,9 @@ def geosearch(call: Call) -> Reply:
     since: 6.2.0, complexity: O(N+log(M)) for N members in the cells that cover the area, in a set of M
     history: 7.0.0 Units in upper or lower case.
     history: 9.0.0 Option BYPOLYGON.
+    example: GEOSEARCHSTORE new geo FROMMEMBER m1 BYRADIUS 10 km
+    large: GEOSEARCHSTORE new geo FROMMEMBER m1 BYRADIUS 20000 km
+    many: GEOADD g 1 1 m => GEOSEARCHSTORE new g BYPOLYGON {n} [1.{j} 2.{j}]
 """)
 @command(
     "geosearchstore",
@@ -453,6 +468,8 @@ def _with_store(name: str, words: int) -> Callable[[Handler], Handler]:
     since: 3.2.0, complexity: O(N+log(M)) for N members in the cells that cover the area, in a set of M
     history: 6.2.0 Option ANY for COUNT.
     history: 7.0.0 Units in upper or lower case.
+    example: GEORADIUS geo 1 1 10 km
+    large: GEORADIUS geo 1 1 20000 km STORE new
 """)
 @_with_store("georadius", words=6)
 def georadius(call: Call) -> Reply:
@@ -465,6 +482,8 @@ def georadius(call: Call) -> Reply:
     Returns the members of a geospatial index within a distance from a point.
     since: 3.2.10, complexity: O(N+log(M)) for N members in the cells that cover the area, in a set of M
     history: 6.2.0 Option ANY for COUNT.
+    example: GEORADIUS_RO geo 1 1 10 km
+    large: GEORADIUS_RO geo 1 1 20000 km WITHDIST ASC
 """)
 @command("georadius_ro", arity=-6, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def georadius_ro(call: Call) -> Reply:
@@ -478,6 +497,8 @@ def georadius_ro(call: Call) -> Reply:
     Returns the members of a geospatial index within a distance from a member, or stores them at another key.
     since: 3.2.0, complexity: O(N+log(M)) for N members in the cells that cover the area, in a set of M
     history: 7.0.0 Units in upper or lower case.
+    example: GEORADIUSBYMEMBER geo m1 10 km
+    large: GEORADIUSBYMEMBER geo m1 20000 km STORE new
 """)
 @_with_store("georadiusbymember", words=5)
 def georadiusbymember(call: Call) -> Reply:
@@ -489,6 +510,8 @@ def georadiusbymember(call: Call) -> Reply:
         [count-block: COUNT count [ANY]] [order: ASC | DESC]
     Returns the members of a geospatial index within a distance from a member.
     since: 3.2.10, complexity: O(N+log(M)) for N members in the cells that cover the area, in a set of M
+    example: GEORADIUSBYMEMBER_RO geo m1 10 km
+    large: GEORADIUSBYMEMBER_RO geo m1 20000 km
 """)
 @command("georadiusbymember_ro", arity=-5, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def georadiusbymember_ro(call: Call) -> Reply:

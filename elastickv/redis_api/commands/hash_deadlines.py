@@ -157,18 +157,29 @@ manual("""
     HEXPIRE key seconds [condition: NX | XX | GT | LT] FIELDS <fields: numfields field...>
     Sets the expiration time of fields of a hash in seconds.
     since: 9.0.0, complexity: O(N log M) for N fields, in a hash with M fields that expire
+    example: HEXPIRE hash 1000 FIELDS 1 m{i}
+    large: HEXPIRE hash 1000 FIELDS {n} [m{j}] ; HGETALL hash ; HEXPIRE hash 0 FIELDS {n} [m{j}]
 
     HPEXPIRE key milliseconds [condition: NX | XX | GT | LT] FIELDS <fields: numfields field...>
     Sets the expiration time of fields of a hash in milliseconds.
     since: 9.0.0, complexity: O(N log M) for N fields, in a hash with M fields that expire
+    example: HPEXPIRE hash 1000000 FIELDS 1 m{i}
+    large: none
+    many: HSETEX h EX 999 FIELDS {n} [f{j} v] => HPEXPIRE h 999999 FIELDS {n} [f{j}]
 
     HEXPIREAT key unix-time-seconds:integer [condition: NX | XX | GT | LT] FIELDS <fields: numfields field...>
     Sets the expiration time of fields of a hash as a Unix time in seconds.
     since: 9.0.0, complexity: O(N log M) for N fields, in a hash with M fields that expire
+    example: HEXPIREAT hash 4000000000 FIELDS 1 m{i}
+    large: none
+    many: HSETEX h EX 999 FIELDS {n} [f{j} v] => HEXPIREAT h 4000000000 FIELDS {n} [f{j}]
 
     HPEXPIREAT key unix-time-milliseconds:integer [condition: NX | XX | GT | LT] FIELDS <fields: numfields field...>
     Sets the expiration time of fields of a hash as a Unix time in milliseconds.
     since: 9.0.0, complexity: O(N log M) for N fields, in a hash with M fields that expire
+    example: HPEXPIREAT hash 4000000000000 FIELDS 1 m{i}
+    large: none
+    many: HSETEX h EX 999 FIELDS {n} [f{j} v] => HPEXPIREAT h 4000000000000 FIELDS {n} [f{j}]
 """)
 for _name, _option in (("hexpire", b"EX"), ("hpexpire", b"PX"), ("hexpireat", b"EXAT"), ("hpexpireat", b"PXAT")):
     command(_name, arity=-6, flags=_WRITE, key_access=("RW UPDATE",))(partial(_expire, *_TIMES[_option]))
@@ -178,6 +189,9 @@ for _name, _option in (("hexpire", b"EX"), ("hpexpire", b"PX"), ("hexpireat", b"
     HPERSIST key FIELDS <fields: numfields field...>
     Removes the expiration time of fields of a hash.
     since: 9.0.0, complexity: O(N log M) for N fields, in a hash with M fields that expire
+    example: HEXPIRE hash 1000 FIELDS {n} [m{j}] => HPERSIST hash FIELDS 1 m{i}
+    large: none
+    many: HSETEX h EX 999 FIELDS {n} [f{j} v] => HPERSIST h FIELDS {n} [f{j}]
 """)
 @command("hpersist", arity=-5, flags=_WRITE, key_access=("RW UPDATE",))
 def hpersist(call: Call) -> Reply:
@@ -203,18 +217,29 @@ manual("""
     HTTL key FIELDS <fields: numfields field...>
     Returns the remaining time of fields of a hash in seconds.
     since: 9.0.0, complexity: O(N) for N fields
+    example: HEXPIRE hash 1000 FIELDS {n} [m{j}] => HTTL hash FIELDS 1 m{i}
+    large: HTTL hash FIELDS {n} [m{j}]
 
     HPTTL key FIELDS <fields: numfields field...>
     Returns the remaining time of fields of a hash in milliseconds.
     since: 9.0.0, complexity: O(N) for N fields
+    example: HPTTL hash FIELDS 1 m1
+    large: none
+    many: HSETEX h EX 999 FIELDS {n} [f{j} v] => HPTTL h FIELDS {n} [f{j}]
 
     HEXPIRETIME key FIELDS <fields: numfields field...>
     Returns the expiration time of fields of a hash as a Unix time in seconds.
     since: 9.0.0, complexity: O(N) for N fields
+    example: HEXPIRETIME hash FIELDS 1 m1
+    large: none
+    many: HSETEX h EX 999 FIELDS {n} [f{j} v] => HEXPIRETIME h FIELDS {n} [f{j}]
 
     HPEXPIRETIME key FIELDS <fields: numfields field...>
     Returns the expiration time of fields of a hash as a Unix time in milliseconds.
     since: 9.0.0, complexity: O(N) for N fields
+    example: HPEXPIRETIME hash FIELDS 1 m1
+    large: none
+    many: HSETEX h EX 999 FIELDS {n} [f{j} v] => HPEXPIRETIME h FIELDS {n} [f{j}]
 """)
 for _name, _option in (("httl", b"EX"), ("hpttl", b"PX"), ("hexpiretime", b"EXAT"), ("hpexpiretime", b"PXAT")):
     command(_name, arity=-5, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))(
@@ -236,6 +261,9 @@ def _values(found: hashes.Hash, fields: Sequence[bytes], *, deleting: bool) -> l
         FIELDS <fields: numfields field...>
     Returns the values of fields of a hash, and may set or remove their expiration time.
     since: 9.0.0, complexity: O(N log M) for N fields, in a hash with M fields that expire
+    example: HGETEX hash EX 1000 FIELDS 1 m{i}
+    large: HGETEX hash FIELDS {n} [m{j}]
+    large: HGETEX hash [PERSIST]*{12*n} FIELDS 1 m1
 """)
 @command("hgetex", arity=-5, flags=_WRITE, key_access=("RW ACCESS",))
 def hgetex(call: Call) -> Reply:
@@ -259,6 +287,8 @@ def hgetex(call: Call) -> Reply:
     HGETDEL key FIELDS <fields: numfields field...>
     Returns the values of fields of a hash, and deletes the fields. A hash without fields is deleted.
     since: 9.1.0, complexity: O(N) for N fields
+    example: HGETDEL hash FIELDS 1 m{i}
+    large: HGETDEL hash FIELDS {n} [m{j}]
 """)
 @command("hgetdel", arity=-5, flags=_WRITE, key_access=("RW ACCESS DELETE",))
 def hgetdel(call: Call) -> Reply:
@@ -277,6 +307,8 @@ def hgetdel(call: Call) -> Reply:
         FIELDS <fields: numfields <data: field value>...>
     Sets fields of a hash together with their expiration time, and returns whether it has set them.
     since: 9.0.0, complexity: O(N log M) for N fields, in a hash with M fields that expire
+    example: HSETEX hash EX 1000 FIELDS 1 m{i} x
+    large: HSETEX new EX 1000 FIELDS {n} [m{j} v{j}] ; HPERSIST new FIELDS {n} [m{j}]
 """)
 @command("hsetex", arity=-6, flags=_WRITE | Flag.DENYOOM | Flag.MANY_VALUES, key_access=("RW INSERT",))
 def hsetex(call: Call) -> Reply:

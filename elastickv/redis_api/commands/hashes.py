@@ -39,6 +39,10 @@ def _set(call: Call, name: bytes, pairs: list[bytes]) -> int:
     Sets fields of a hash, and returns how many are new.
     since: 2.0.0, complexity: O(N) for N fields
     history: 4.0.0 Takes several fields.
+    example: HSET hash new{i} x
+    example: HEXPIRE hash 1000 FIELDS {n} [m{j}] => HSET hash m{i} x
+    large: HSET new [m{j} v{j}]
+    large: HSET hash [m{j} v{j}]
 """)
 @command("hset", arity=-4, flags=_WRITE | Flag.MANY_VALUES, key_access=("RW UPDATE",))
 def hset(call: Call) -> Reply:
@@ -52,6 +56,8 @@ def hset(call: Call) -> Reply:
     HMSET key <data: field value>...
     Sets fields of a hash.
     since: 2.0.0, complexity: O(N) for N fields
+    example: HMSET hash new{i} x
+    large: HMSET new [m{j} v{j}]
 """)
 @command("hmset", arity=-4, flags=_WRITE | Flag.MANY_VALUES, key_access=("RW UPDATE",))
 def hmset(call: Call) -> Reply:
@@ -66,6 +72,7 @@ def hmset(call: Call) -> Reply:
     HSETNX key field value
     Sets a field of a hash only when it does not exist.
     since: 2.0.0, complexity: O(1)
+    large: HSETNX hash new 1
 """)
 @command("hsetnx", arity=4, flags=_WRITE, key_access=("RW INSERT",))
 def hsetnx(call: Call) -> Reply:
@@ -86,6 +93,8 @@ def hsetnx(call: Call) -> Reply:
     HGET key field
     Returns the value of a field in a hash.
     since: 2.0.0, complexity: O(1)
+    example: HGET hash m{i}
+    large: HGET hash m1
 """)
 @command("hget", arity=3, flags=_READ, key_access=("RO ACCESS",))
 def hget(call: Call) -> Reply:
@@ -98,6 +107,8 @@ def hget(call: Call) -> Reply:
     HMGET key field...
     Returns the values of fields in a hash; null for fields that do not exist.
     since: 2.0.0, complexity: O(N) for N fields
+    example: HMGET hash m1 m2
+    large: HMGET hash [m{j}]
 """)
 @command("hmget", arity=-3, flags=_READ, key_access=("RO ACCESS",))
 def hmget(call: Call) -> Reply:
@@ -110,6 +121,7 @@ def hmget(call: Call) -> Reply:
     HGETALL key
     Returns all fields and values of a hash.
     since: 2.0.0, complexity: O(N) for a hash of N fields
+    large: HGETALL hash
 """)
 @command("hgetall", arity=2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def hgetall(call: Call) -> Reply:
@@ -121,6 +133,7 @@ def hgetall(call: Call) -> Reply:
     HKEYS key
     Returns all fields of a hash.
     since: 2.0.0, complexity: O(N) for a hash of N fields
+    large: HKEYS hash
 """)
 @command("hkeys", arity=2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def hkeys(call: Call) -> Reply:
@@ -132,6 +145,7 @@ def hkeys(call: Call) -> Reply:
     HVALS key
     Returns all values of a hash.
     since: 2.0.0, complexity: O(N) for a hash of N fields
+    large: HVALS hash
 """)
 @command("hvals", arity=2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def hvals(call: Call) -> Reply:
@@ -144,6 +158,8 @@ def hvals(call: Call) -> Reply:
     Deletes fields of a hash, and returns how many existed. A hash without fields is deleted.
     since: 2.0.0, complexity: O(N) for N fields
     history: 2.4.0 Takes several fields.
+    example: HDEL hash m{i}
+    large: HDEL hash [m{j}]
 """)
 @command("hdel", arity=-3, flags=Flag.WRITE | Flag.FAST, key_access=("RW DELETE",))
 def hdel(call: Call) -> Reply:
@@ -167,6 +183,7 @@ def delete_fields(call: Call, found: Hash, fields: list[bytes]) -> int:
     HEXISTS key field
     Returns whether a field exists in a hash.
     since: 2.0.0, complexity: O(1)
+    large: HEXISTS hash m1
 """)
 @command("hexists", arity=3, flags=_READ, key_access=("RO",))
 def hexists(call: Call) -> Reply:
@@ -178,6 +195,8 @@ def hexists(call: Call) -> Reply:
     HLEN key
     Returns the number of fields in a hash.
     since: 2.0.0, complexity: O(1)
+    example: HEXPIRE hash 1000 FIELDS {n} [m{j}] => HLEN hash
+    large: HLEN hash
 """)
 @command("hlen", arity=2, flags=_READ, key_access=("RO",))
 def hlen(call: Call) -> Reply:
@@ -189,6 +208,7 @@ def hlen(call: Call) -> Reply:
     HSTRLEN key field
     Returns the length of the value of a field in a hash.
     since: 3.2.0, complexity: O(1)
+    large: HSTRLEN hash m1
 """)
 @command("hstrlen", arity=3, flags=_READ, key_access=("RO",))
 def hstrlen(call: Call) -> Reply:
@@ -216,6 +236,7 @@ def _put(call: Call, found: Hash | None, field: bytes, value: bytes, event: byte
     HINCRBY key field increment:integer
     Increments the integer value of a field in a hash; a missing field counts as 0.
     since: 2.0.0, complexity: O(1)
+    large: HINCRBY hash new 1
 """)
 @command("hincrby", arity=4, flags=_WRITE, key_access=("RW ACCESS UPDATE",))
 def hincrby(call: Call) -> Reply:
@@ -235,6 +256,7 @@ def hincrby(call: Call) -> Reply:
     HINCRBYFLOAT key field increment:double
     Increments the floating-point value of a field in a hash; a missing field counts as 0.
     since: 2.6.0, complexity: O(1)
+    large: HINCRBYFLOAT hash new 1
 """)
 @command("hincrbyfloat", arity=4, flags=_WRITE, key_access=("RW ACCESS UPDATE",))
 def hincrbyfloat(call: Call) -> Reply:
@@ -261,6 +283,9 @@ def hincrbyfloat(call: Call) -> Reply:
     HRANDFIELD key [options: count [WITHVALUES]]
     Returns random fields of a hash; with a negative count, fields may repeat.
     since: 6.2.0, complexity: O(N) for N fields in the reply
+    example: HRANDFIELD hash
+    example: HRANDFIELD hash 10 WITHVALUES
+    large: HRANDFIELD hash <{n//2}|{n}|-{n}> WITHVALUES
 """)
 @command("hrandfield", arity=-2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def hrandfield(call: Call) -> Reply:
@@ -288,6 +313,9 @@ def hrandfield(call: Call) -> Reply:
     HSCAN key cursor:integer [MATCH pattern] [COUNT count] [NOVALUES]
     Iterates over the fields and values of a hash; the cursor 0 begins and ends the iteration.
     since: 2.8.0, complexity: O(1) for a call, O(N) for a complete iteration over N fields
+    example: HSCAN hash 0
+    example (varies): HSCAN hash 0 MATCH m1* COUNT 100
+    large (varies): HSCAN hash 0 COUNT {n}
 """)
 @command("hscan", arity=-3, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def hscan(call: Call) -> Reply:

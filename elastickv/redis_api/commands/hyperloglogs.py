@@ -93,6 +93,8 @@ def _store(call: Call, name: bytes, record: Record | None, sketch: HyperLogLog) 
     PFADD key [element...]
     Adds elements to a HyperLogLog, and returns whether its estimate may have changed.
     since: 2.8.9, complexity: O(1) for each element
+    example: PFADD hll new{i}
+    large: PFADD hll [m{j}]
 """)
 @command("pfadd", arity=-2, flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST, key_access=("RW INSERT",))
 @_checked
@@ -130,6 +132,11 @@ def pfadd(call: Call) -> Reply:
     PFCOUNT key...
     Returns the estimated number of distinct elements in one or more HyperLogLogs.
     since: 2.8.9, complexity: O(1) for one key, O(N) for N keys, with a large constant
+    example: PFCOUNT hll
+    example: PFCOUNT hll other-hll
+    large: PFCOUNT hll
+    large: PFCOUNT [hll other-hll]*50
+    many: [PFADD k{j} {j}] => PFCOUNT [k{j}]
 """)
 @command(
     "pfcount",
@@ -159,6 +166,9 @@ def pfcount(call: Call) -> Reply:
     PFMERGE destkey [sourcekey:key#1...]
     Merges HyperLogLogs, and stores the result at the destination, which is also a source.
     since: 2.8.9, complexity: O(N) for N sketches, with a large constant
+    example: PFMERGE new{i} hll other-hll
+    large: PFMERGE new [hll other-hll]*50
+    many: [PFADD k{j} {j}] => PFMERGE new [k{j}]
 """)
 @command(
     "pfmerge",
@@ -195,6 +205,7 @@ def pfmerge(call: Call) -> Reply:
     PFDEBUG subcommand key
     Returns the registers, runs or encoding of a HyperLogLog, for debugging.
     since: 2.8.9, complexity: O(N) for N registers
+    large: PFDEBUG GETREG hll
 """)
 @command(
     "pfdebug", arity=3, flags=Flag.WRITE | Flag.DENYOOM | Flag.ADMIN, keys=KeySpan(2, 2, 1), key_access=("RW ACCESS",)
@@ -229,6 +240,7 @@ def pfdebug(call: Call) -> Reply:
     PFSELFTEST
     Tests the HyperLogLog implementation: adds elements and checks the estimates.
     since: 2.8.9, complexity: O(N) for N elements that are added
+    example (once): PFSELFTEST
 """)
 @command("pfselftest", arity=1, flags=Flag.ADMIN | Flag.READS_DATA)
 def pfselftest(call: Call) -> Reply:

@@ -468,6 +468,10 @@ _NOT_DEFAULT: Final = {"Commandstats", "Latencystats"}
     Returns information and statistics about the server.
     since: 1.0.0, complexity: O(1)
     history: 7.0.0 Added support for taking multiple section arguments.
+    example: INFO
+    example: INFO everything
+    example: INFO replication
+    many: INFO [s{j}]
 """)
 @COMMANDS.command(
     "info", arity=-1, flags=Flag.LOADING | Flag.STALE | Flag.LOCAL, group="server", categories=("dangerous",)

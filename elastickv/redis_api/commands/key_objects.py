@@ -77,6 +77,8 @@ container("object", group="generic")
     OBJECT ENCODING key
     Returns the internal encoding of the value stored at a key.
     since: 2.2.3, complexity: O(1)
+    example: OBJECT ENCODING string
+    large (varies): OBJECT ENCODING hash
 """)
 @command("object|encoding", arity=3, flags=Flag.READONLY, keys=_SECOND, key_access=("RO",))
 def object_encoding(call: Call) -> Reply:
@@ -88,6 +90,7 @@ def object_encoding(call: Call) -> Reply:
     OBJECT REFCOUNT key
     Returns the number of references to the value stored at a key.
     since: 2.2.3, complexity: O(1)
+    large: OBJECT REFCOUNT hash
 """)
 @command("object|refcount", arity=3, flags=Flag.READONLY, keys=_SECOND, key_access=("RO",))
 def object_refcount(call: Call) -> Reply:
@@ -98,6 +101,8 @@ def object_refcount(call: Call) -> Reply:
     OBJECT IDLETIME key
     Returns the time in seconds since the last access to a key. It requires an eviction policy other than LFU.
     since: 2.2.3, complexity: O(1)
+    example (may fail, varies): OBJECT IDLETIME hash
+    large (varies): OBJECT IDLETIME hash
 """)
 @command("object|idletime", arity=3, flags=Flag.READONLY | Flag.AT_ONCE, keys=_SECOND, key_access=("RO",))
 def object_idletime(call: Call) -> Reply:
@@ -113,6 +118,8 @@ def object_idletime(call: Call) -> Reply:
     OBJECT FREQ key
     Returns the logarithmic access frequency counter of a key. It requires an LFU eviction policy.
     since: 4.0.0, complexity: O(1)
+    example (may fail, varies): OBJECT FREQ hash
+    large (varies): OBJECT FREQ hash
 """)
 @command("object|freq", arity=3, flags=Flag.READONLY | Flag.AT_ONCE, keys=_SECOND, key_access=("RO",))
 def object_freq(call: Call) -> Reply:
@@ -128,6 +135,8 @@ def object_freq(call: Call) -> Reply:
     DUMP key
     Returns the value stored at a key in the serialization format of Redis.
     since: 2.6.0, complexity: O(N) for a value of N bytes
+    example: DUMP m1
+    large: DUMP <set|hash|zset|list|stream|string>
 """)
 @command("dump", arity=2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def dump(call: Call) -> Reply:
@@ -154,6 +163,8 @@ def dump(call: Call) -> Reply:
     history: 3.0.0 Option REPLACE.
     history: 5.0.0 Option ABSTTL.
     history: 5.0.0 Options IDLETIME and FREQ.
+    large: EVAL "return redis.call('RESTORE', KEYS[2], 0, redis.call('DUMP', KEYS[1]))" 2
+        <set|hash|zset|list|stream|string> new
 """)
 @command(
     "restore",

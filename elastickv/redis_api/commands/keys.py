@@ -36,10 +36,20 @@ _NO_TYPE: Final = Simple(b"none")
     DEL key...
     Deletes keys, and returns how many existed.
     since: 1.0.0, complexity: O(N) for N keys; large values are removed in the background
+    example: DEL m{i}
+    example (once): DEL string
+    example (once): DEL hash
+    example (once): DEL zset
+    example (once): DEL stream
+    large: DEL [m{j}]
+    large: DEL hash
 
     UNLINK key...
     Deletes keys, as DEL does, and returns how many existed.
     since: 4.0.0, complexity: O(N) for N keys
+    example: UNLINK m{i}
+    example (once): UNLINK list
+    large: UNLINK [m{j}]
 """)
 @command("del", arity=-2, flags=Flag.WRITE | Flag.AT_ONCE, keys=ALL_KEYS, key_access=("RM DELETE",))
 @command("unlink", arity=-2, flags=Flag.WRITE | Flag.FAST, keys=ALL_KEYS, key_access=("RM DELETE",))
@@ -58,6 +68,8 @@ def delete(call: Call) -> Reply:
     Returns how many of the keys exist; a key that is given twice counts twice.
     since: 1.0.0, complexity: O(N) for N keys
     history: 3.0.3 Takes several keys.
+    example: EXISTS string
+    large: EXISTS [m{j}]
 """)
 @command("exists", arity=-2, flags=Flag.READONLY | Flag.FAST, keys=ALL_KEYS, key_access=("RO",))
 def exists(call: Call) -> Reply:
@@ -69,6 +81,8 @@ def exists(call: Call) -> Reply:
     TOUCH key...
     Returns how many of the keys exist, and updates their time of last access.
     since: 3.2.1, complexity: O(N) for N keys
+    example: TOUCH m1
+    large: TOUCH [m{j}]
 """)
 @command("touch", arity=-2, flags=Flag.READONLY | Flag.FAST | Flag.AT_ONCE, keys=ALL_KEYS, key_access=("RO",))
 def touch(call: Call) -> Reply:
@@ -80,6 +94,8 @@ def touch(call: Call) -> Reply:
     TYPE key
     Returns the type of the value stored at a key.
     since: 1.0.0, complexity: O(1)
+    example: TYPE string
+    large: TYPE hash
 """)
 @command("type", arity=2, flags=Flag.READONLY | Flag.FAST, key_access=("RO",))
 def type_(call: Call) -> Reply:
@@ -91,6 +107,8 @@ def type_(call: Call) -> Reply:
     RENAME key newkey#1
     Renames a key, and overwrites the destination.
     since: 1.0.0, complexity: O(1)
+    example: RENAME string new ; RENAME new string
+    large: RENAME hash new
 """)
 @command(
     "rename", arity=3, flags=Flag.WRITE | Flag.AT_ONCE, keys=_TWO_KEYS, key_access=("RW ACCESS DELETE", "OW UPDATE")
@@ -128,6 +146,7 @@ def _rename(db: Database, record: Record, old: bytes, new: bytes) -> None:
     Renames a key only when the new name does not exist.
     since: 1.0.0, complexity: O(1)
     history: 3.2.0 Renaming a key to its own name is not an error any more.
+    large: RENAMENX hash new
 """)
 @command(
     "renamenx", arity=3, flags=Flag.WRITE | Flag.FAST, keys=_TWO_KEYS, key_access=("RW ACCESS DELETE", "OW INSERT")
@@ -157,6 +176,8 @@ def _database(call: Call, text: bytes) -> Database:
     COPY source destination#1 [DB destination-db:integer] [REPLACE]
     Copies the value and expiration time of a key to another key.
     since: 6.2.0, complexity: O(N) for a collection of N elements, or a string of N bytes
+    example: COPY m1 new{i}
+    large: COPY <set|hash|zset|list|stream|string> new
 """)
 @command(
     "copy",
@@ -196,6 +217,8 @@ def copy(call: Call) -> Reply:
     MOVE key db:integer
     Moves a key to another database, unless it exists there.
     since: 1.0.0, complexity: O(1)
+    example: MOVE string 1 ; SELECT 1 ; MOVE string 0 ; SELECT 0
+    large: MOVE hash 1
 """)
 @command("move", arity=3, flags=Flag.WRITE | Flag.FAST, key_access=("RW ACCESS UPDATE",))
 def move(call: Call) -> Reply:
@@ -217,6 +240,9 @@ def move(call: Call) -> Reply:
     KEYS pattern
     Returns all keys that match a pattern.
     since: 1.0.0, complexity: O(N) for N keys in the database
+    example: KEYS m1
+    large: KEYS *
+    large: KEYS *a*b*c*d*
 """)
 @command("keys", arity=2, flags=Flag.READONLY, keys=NO_KEYS, categories=("dangerous",))
 def keys(call: Call) -> Reply:
@@ -236,6 +262,12 @@ def keys(call: Call) -> Reply:
     Iterates over the keys of the database; the cursor 0 begins and ends the iteration.
     since: 2.8.0, complexity: O(1) for a call, O(N) for a complete iteration over N keys
     history: 6.0.0 Option TYPE.
+    example: SCAN 0
+    example (varies): SCAN 0 MATCH m1* COUNT 100
+    example (varies): SCAN 0 TYPE string COUNT 100
+    example (varies): SCAN 0 TYPE STRING COUNT 100
+    large (varies): SCAN 0 COUNT {n}
+    large (varies): SCAN 0 COUNT {n} MATCH none
 """)
 @command("scan", arity=-2, flags=Flag.READONLY, keys=NO_KEYS)
 def scan(call: Call) -> Reply:
@@ -261,6 +293,8 @@ def scan_keys(call: Call, at: int, options: scan_options.ScanOptions) -> tuple[i
     RANDOMKEY
     Returns a random key of the database.
     since: 1.0.0, complexity: O(1)
+    example: RANDOMKEY
+    large: RANDOMKEY
 """)
 @command("randomkey", arity=1, flags=Flag.READONLY, keys=NO_KEYS)
 def randomkey(call: Call) -> Reply:
@@ -324,21 +358,29 @@ manual("""
     Sets the expiration time of a key in seconds.
     since: 1.0.0, complexity: O(1)
     history: 7.0.0 Options NX, XX, GT and LT.
+    example: EXPIRE string 100{i}
+    large: EXPIRE hash 100
 
     PEXPIRE key milliseconds [condition: NX | XX | GT | LT]@7.0.0
     Sets the expiration time of a key in milliseconds.
     since: 2.6.0, complexity: O(1)
     history: 7.0.0 Options NX, XX, GT and LT.
+    example: PEXPIRE string 100000{i}
+    large: PEXPIRE hash 99999
 
     EXPIREAT key unix-time-seconds [condition: NX | XX | GT | LT]@7.0.0
     Sets the expiration time of a key to a Unix timestamp in seconds.
     since: 1.2.0, complexity: O(1)
     history: 7.0.0 Options NX, XX, GT and LT.
+    example: EXPIREAT string 400000000{i}
+    large: EXPIREAT hash 1
 
     PEXPIREAT key unix-time-milliseconds [condition: NX | XX | GT | LT]@7.0.0
     Sets the expiration time of a key to a Unix timestamp in milliseconds.
     since: 2.6.0, complexity: O(1)
     history: 7.0.0 Options NX, XX, GT and LT.
+    example: PEXPIREAT string 400000000000{i}
+    large: PEXPIREAT hash 1
 """)
 for _name, _unit, _relative in (
     ("expire", 1000, True),
@@ -355,6 +397,8 @@ for _name, _unit, _relative in (
     PERSIST key
     Removes the expiration time of a key.
     since: 2.2.0, complexity: O(1)
+    example: EXPIRE string 1000 ; PERSIST string
+    large: PERSIST hash
 """)
 @command("persist", arity=2, flags=Flag.WRITE | Flag.FAST, key_access=("RW UPDATE",))
 def persist(call: Call) -> Reply:
@@ -382,21 +426,26 @@ manual("""
     Returns the remaining time of a key in seconds; -1 when it does not expire, -2 when it does not exist.
     since: 1.0.0, complexity: O(1)
     history: 2.8.0 -2 for a key that does not exist.
+    example: TTL string
+    large: TTL hash
 
     PTTL key
     Returns the remaining time of a key in milliseconds; -1 when it does not expire, -2 when it does not exist.
     since: 2.6.0, complexity: O(1)
     history: 2.8.0 -2 for a key that does not exist.
+    large: PTTL hash
 
     EXPIRETIME key
     Returns the expiration time of a key as a Unix timestamp in seconds; -1 when it does not expire, -2 when it does not
         exist.
     since: 7.0.0, complexity: O(1)
+    large: EXPIRETIME hash
 
     PEXPIRETIME key
     Returns the expiration time of a key as a Unix timestamp in milliseconds; -1 when it does not expire, -2 when it
         does not exist.
     since: 7.0.0, complexity: O(1)
+    large: PEXPIRETIME hash
 """)
 for _name, _seconds, _relative in (
     ("ttl", True, True),

@@ -66,21 +66,29 @@ manual("""
     Prepends elements to a list, creates the list if it does not exist, and returns its length.
     since: 1.0.0, complexity: O(1) for each element; O(N) for N of them
     history: 2.4.0 Takes several elements.
+    example: LPUSH list x
+    large: LPUSH list [m{j}]
 
     RPUSH key element...
     Appends elements to a list, creates the list if it does not exist, and returns its length.
     since: 1.0.0, complexity: O(1) for each element; O(N) for N of them
     history: 2.4.0 Takes several elements.
+    example: RPUSH list x
+    large: RPUSH new [m{j}]
 
     LPUSHX key element...
     Prepends elements to a list only when it exists, and returns its length.
     since: 2.2.0, complexity: O(1) for each element; O(N) for N of them
     history: 4.0.0 Takes several elements.
+    example: LPUSHX list x
+    large: LPUSHX list [m{j}]
 
     RPUSHX key element...
     Appends elements to a list only when it exists, and returns its length.
     since: 2.2.0, complexity: O(1) for each element; O(N) for N of them
     history: 4.0.0 Takes several elements.
+    example: RPUSHX list x
+    large: RPUSHX list [m{j}]
 """)
 for _name, _left, _create in (
     ("lpush", True, True),
@@ -128,11 +136,15 @@ manual("""
     Removes and returns the first elements of a list.
     since: 1.0.0, complexity: O(N) for N elements returned
     history: 6.2.0 Takes a count.
+    example: LPOP list
+    large: LPOP list {n}
 
     RPOP key [count]@6.2.0
     Removes and returns the last elements of a list.
     since: 1.0.0, complexity: O(N) for N elements returned
     history: 6.2.0 Takes a count.
+    example: RPOP list
+    large: RPOP list {n}
 """)
 for _name, _left in (("lpop", True), ("rpop", False)):
     command(
@@ -147,6 +159,7 @@ for _name, _left in (("lpop", True), ("rpop", False)):
     LLEN key
     Returns the length of a list.
     since: 1.0.0, complexity: O(1)
+    large: LLEN list
 """)
 @command("llen", arity=2, flags=Flag.READONLY | Flag.FAST, key_access=("RO",))
 def llen(call: Call) -> Reply:
@@ -158,6 +171,8 @@ def llen(call: Call) -> Reply:
     LINDEX key index
     Returns the element at an index of a list; negative indexes count from the end.
     since: 1.0.0, complexity: O(log N) for a list of N elements; O(1) at its ends
+    example: LINDEX list {middle}
+    large: LINDEX list {n//2}
 """)
 @command("lindex", arity=3, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def lindex(call: Call) -> Reply:
@@ -183,6 +198,9 @@ def _bounds(start: int, stop: int, count: int) -> tuple[int, int]:
     LRANGE key start:integer stop:integer
     Returns a range of elements of a list; negative indexes count from the end.
     since: 1.0.0, complexity: O(log N + M) for a list of N elements of which M are returned
+    example: LRANGE list {middle} {middle}
+    example: LRANGE list 0 99
+    large: LRANGE list 0 -1
 """)
 @command("lrange", arity=4, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def lrange(call: Call) -> Reply:
@@ -199,6 +217,8 @@ def lrange(call: Call) -> Reply:
     LINSERT key <where: BEFORE | AFTER> pivot element
     Inserts an element before or after the pivot, and returns the length of the list; -1 when there is no pivot.
     since: 2.2.0, complexity: O(N) for N elements before the pivot
+    example: LINSERT list BEFORE m{i} x
+    large: LINSERT list AFTER m{n-1} x
 """)
 @command("linsert", arity=5, flags=Flag.WRITE | Flag.DENYOOM, key_access=("RW INSERT",))
 def linsert(call: Call) -> Reply:
@@ -222,6 +242,9 @@ def linsert(call: Call) -> Reply:
     Removes elements that equal a value: the first ones, the last ones (negative count) or all (0). Returns how many
         were removed.
     since: 1.0.0, complexity: O(N) for a list of N elements
+    example: LREM list 1 m{i}
+    large: LREM list 0 none
+    large: LREM list -1 m1
 """)
 @command("lrem", arity=4, flags=Flag.WRITE, key_access=("RW DELETE",))
 def lrem(call: Call) -> Reply:
@@ -242,6 +265,8 @@ def lrem(call: Call) -> Reply:
     LSET key index element
     Sets the element at an index of a list.
     since: 1.0.0, complexity: O(log N) for a list of N elements; O(1) at its ends
+    example: LSET list {middle} x
+    large: LSET list {n//2} x
 """)
 @command("lset", arity=4, flags=Flag.WRITE | Flag.DENYOOM | Flag.AT_ONCE, key_access=("RW UPDATE",))
 def lset(call: Call) -> Reply:
@@ -263,6 +288,8 @@ def lset(call: Call) -> Reply:
     LTRIM key start:integer stop:integer
     Removes all elements of a list outside a range.
     since: 1.0.0, complexity: O(N) for N elements removed, with a small constant
+    example: LTRIM list 1 -1
+    large: LTRIM list {n//3} {n//2}
 """)
 @command("ltrim", arity=4, flags=Flag.WRITE | Flag.AT_ONCE, key_access=("RW DELETE",))
 def ltrim(call: Call) -> Reply:
@@ -280,6 +307,9 @@ def ltrim(call: Call) -> Reply:
     LPOS key element [RANK rank:integer] [COUNT num-matches:integer] [MAXLEN len:integer]
     Returns the index of an element in a list, or several indexes with COUNT.
     since: 6.0.6, complexity: O(N) for N elements compared
+    example: LPOS list m10
+    large: LPOS list none
+    large: LPOS list m1 COUNT 0
 """)
 @command("lpos", arity=-3, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def lpos(call: Call) -> Reply:  # noqa: C901
@@ -353,6 +383,7 @@ def _move(call: Call, source: bytes, destination: bytes, *, from_left: bool, to_
     LMOVE source destination#1 <wherefrom: LEFT | RIGHT> <whereto: LEFT | RIGHT>
     Removes an element from one end of a list, adds it to one end of another list, and returns it.
     since: 6.2.0, complexity: O(1)
+    large: LMOVE list new LEFT RIGHT
 """)
 @_move_command("lmove", arity=5, flags=Flag.WRITE | Flag.DENYOOM | Flag.AT_ONCE)
 def lmove(call: Call) -> Reply:
@@ -364,6 +395,7 @@ def lmove(call: Call) -> Reply:
     RPOPLPUSH source destination#1
     Removes the last element of a list, prepends it to another list, and returns it.
     since: 1.2.0, complexity: O(1)
+    large: RPOPLPUSH list new
 """)
 @_move_command("rpoplpush", arity=3, flags=Flag.WRITE | Flag.DENYOOM | Flag.AT_ONCE)
 def rpoplpush(call: Call) -> Reply:
@@ -385,6 +417,7 @@ def _blocking_move(call: Call, *, from_left: bool, to_left: bool) -> Reply:
     Removes an element from one end of a list, adds it to one end of another list, and returns it. Blocks until there is
         one.
     since: 6.2.0, complexity: O(1)
+    large: BLMOVE list list LEFT RIGHT 0
 """)
 @_move_command("blmove", arity=6, flags=_BLOCKING | Flag.DENYOOM | Flag.AT_ONCE)
 def blmove(call: Call) -> Reply:
@@ -397,6 +430,7 @@ def blmove(call: Call) -> Reply:
     Removes the last element of a list, prepends it to another list, and returns it. Blocks until there is one.
     since: 2.2.0, complexity: O(1)
     history: 6.0.0 The timeout may be a fraction.
+    large: BRPOPLPUSH list list 0
 """)
 @_move_command("brpoplpush", arity=4, flags=_BLOCKING | Flag.DENYOOM | Flag.AT_ONCE)
 def brpoplpush(call: Call) -> Reply:
@@ -429,11 +463,15 @@ manual("""
     Removes and returns the first element of the first list that is not empty. Blocks until there is one.
     since: 2.0.0, complexity: O(N) for N keys
     history: 6.0.0 The timeout may be a fraction.
+    example: BLPOP list 0
+    large: BLPOP [m{j}] list 0
 
     BRPOP key... timeout:double
     Removes and returns the last element of the first list that is not empty. Blocks until there is one.
     since: 2.0.0, complexity: O(N) for N keys
     history: 6.0.0 The timeout may be a fraction.
+    large: BRPOP list 0
+    many: BRPOP [k{j}] 0.001
 """)
 for _name, _left in (("blpop", True), ("brpop", False)):
     command(_name, arity=-3, flags=_BLOCKING | Flag.AT_ONCE, keys=KeySpan(1, -2, 1), key_access=("RW ACCESS DELETE",))(
@@ -444,9 +482,15 @@ manual("""
     LMPOP numkeys key... <where: LEFT | RIGHT> [COUNT count]
     Removes and returns elements from one end of the first list that is not empty.
     since: 7.0.0, complexity: O(N+M) for N keys and M elements returned
+    example: LMPOP 1 list LEFT
+    large: LMPOP 1 list LEFT COUNT {n}
+    many: LMPOP {n} [k{j}] LEFT
 
     BLMPOP timeout:double numkeys key... <where: LEFT | RIGHT> [COUNT count]
     Removes and returns elements from one end of the first list that is not empty. Blocks until there is one.
     since: 7.0.0, complexity: O(N+M) for N keys and M elements returned
+    example: BLMPOP 0 1 list LEFT
+    large: BLMPOP 0 1 list LEFT COUNT {n}
+    many: BLMPOP 0.001 {n} [k{j}] LEFT
 """)
 counted_pops.declare("lmpop", "list", RecordType.LIST, _SIDES, _pop_first)

@@ -19,6 +19,7 @@ _RAFT: Final = ("      |\\      ", "      |_\\     ", "   ___|____   ", "   (___
     LOLWUT [VERSION version:integer]
     Displays a picture and the Redis version with which this server is compatible.
     since: 5.0.0, complexity: O(1)
+    large (varies): LOLWUT
 """)
 @COMMANDS.command("lolwut", arity=-1, flags=Flag.READONLY | Flag.FAST | Flag.LOCAL, group="server")
 def lolwut(call: Call) -> Reply:

@@ -107,6 +107,8 @@ def _remove(session: Session, what: bytes, kind: Kind, names: list[bytes]) -> by
     SUBSCRIBE channel...
     Listens for messages published to channels.
     since: 2.0.0, complexity: O(N) where N is the number of channels to subscribe to.
+    example: SUBSCRIBE c{i}
+    many: SUBSCRIBE [c{j}]
 """)
 @command("subscribe", arity=-2, flags=_LISTEN, channels=ALL_KEYS)
 def subscribe(call: Call) -> Reply:
@@ -117,6 +119,8 @@ def subscribe(call: Call) -> Reply:
     UNSUBSCRIBE [channel...]
     Stops listening to messages posted to channels.
     since: 2.0.0, complexity: O(N) where N is the number of channels to unsubscribe.
+    example: UNSUBSCRIBE c
+    many: SUBSCRIBE [c{j}] => UNSUBSCRIBE [c{j}]
 """)
 @command("unsubscribe", arity=-1, flags=_LISTEN)
 def unsubscribe(call: Call) -> Reply:
@@ -127,6 +131,8 @@ def unsubscribe(call: Call) -> Reply:
     PSUBSCRIBE <pattern: pattern>...
     Listens for messages published to channels that match one or more patterns.
     since: 2.0.0, complexity: O(N) where N is the number of patterns to subscribe to.
+    example: PSUBSCRIBE c{i}*
+    many: PSUBSCRIBE [t:{j}:*:x]
 """)
 @command("psubscribe", arity=-2, flags=_LISTEN, channels=ALL_KEYS, channel_patterns=True)
 def psubscribe(call: Call) -> Reply:
@@ -137,6 +143,8 @@ def psubscribe(call: Call) -> Reply:
     PUNSUBSCRIBE [pattern...]
     Stops listening to messages published to channels that match one or more patterns.
     since: 2.0.0, complexity: O(N) where N is the number of patterns to unsubscribe.
+    example: PUNSUBSCRIBE c*
+    many: PSUBSCRIBE [t:{j}:*:x] => PUNSUBSCRIBE [t:{j}:*:x]
 """)
 @command("punsubscribe", arity=-1, flags=_LISTEN)
 def punsubscribe(call: Call) -> Reply:
@@ -147,6 +155,8 @@ def punsubscribe(call: Call) -> Reply:
     SSUBSCRIBE shardchannel...
     Listens for messages published to shard channels.
     since: 7.0.0, complexity: O(N) where N is the number of shard channels to subscribe to.
+    example: SSUBSCRIBE c{i}
+    many: SSUBSCRIBE [c{j}]
 """)
 @command("ssubscribe", arity=-2, flags=_LISTEN, keys=ALL_KEYS, key_access=("NOT_KEY",), channels=ALL_KEYS)
 def ssubscribe(call: Call) -> Reply:
@@ -158,6 +168,8 @@ def ssubscribe(call: Call) -> Reply:
     SUNSUBSCRIBE [shardchannel...]
     Stops listening to messages posted to shard channels.
     since: 7.0.0, complexity: O(N) where N is the number of shard channels to unsubscribe.
+    example: SUNSUBSCRIBE c
+    many: SSUBSCRIBE [c{j}] => SUNSUBSCRIBE [c{j}]
 """)
 @command("sunsubscribe", arity=-1, flags=_LISTEN, keys=ALL_KEYS, key_access=("NOT_KEY",))
 def sunsubscribe(call: Call) -> Reply:
@@ -177,6 +189,7 @@ def _publish(call: Call, kind: Kind) -> Reply:
     Posts a message to a channel.
     since: 2.0.0, complexity: O(N+M) where N is the number of clients subscribed to the receiving channel and M is the
         total number of subscribed patterns (by any client).
+    example: PUBLISH c x
 """)
 @command("publish", arity=3, flags=_PUBLISH, channels=ONE_KEY)
 def publish(call: Call) -> Reply:
@@ -187,6 +200,7 @@ def publish(call: Call) -> Reply:
     SPUBLISH shardchannel message
     Post a message to a shard channel.
     since: 7.0.0, complexity: O(N) where N is the number of clients subscribed to the receiving shard channel.
+    example: SPUBLISH c x
 """)
 @command("spublish", arity=3, flags=_PUBLISH, key_access=("NOT_KEY",), channels=ONE_KEY)
 def spublish(call: Call) -> Reply:
@@ -247,6 +261,7 @@ def _numbers(call: Call, kind: Kind) -> Reply:
     Returns the active channels.
     since: 2.8.0, complexity: O(N) where N is the number of active channels, and assuming constant time pattern matching
         (relatively short channels and patterns)
+    example: PUBSUB CHANNELS
 """)
 @_sub("channels", -2)
 def pubsub_channels(call: Call) -> Reply:
@@ -257,6 +272,8 @@ def pubsub_channels(call: Call) -> Reply:
     PUBSUB NUMSUB [channel...]
     Returns a count of subscribers to channels.
     since: 2.8.0, complexity: O(N) for the NUMSUB subcommand, where N is the number of requested channels
+    example: PUBSUB NUMSUB c
+    many: PUBSUB NUMSUB [c{j}]
 """)
 @_sub("numsub", -2)
 def pubsub_numsub(call: Call) -> Reply:
@@ -267,6 +284,7 @@ def pubsub_numsub(call: Call) -> Reply:
     PUBSUB NUMPAT
     Returns a count of unique pattern subscriptions.
     since: 2.8.0, complexity: O(1)
+    example: PUBSUB NUMPAT
 """)
 @_sub("numpat", 2)
 def pubsub_numpat(call: Call) -> Reply:
@@ -278,6 +296,7 @@ def pubsub_numpat(call: Call) -> Reply:
     Returns the active shard channels.
     since: 7.0.0, complexity: O(N) where N is the number of active shard channels, and assuming constant time pattern
         matching (relatively short shard channels).
+    example: PUBSUB SHARDCHANNELS
 """)
 @_sub("shardchannels", -2)
 def pubsub_shardchannels(call: Call) -> Reply:
@@ -288,6 +307,8 @@ def pubsub_shardchannels(call: Call) -> Reply:
     PUBSUB SHARDNUMSUB [shardchannel...]
     Returns the count of subscribers of shard channels.
     since: 7.0.0, complexity: O(N) for the SHARDNUMSUB subcommand, where N is the number of requested shard channels
+    example: PUBSUB SHARDNUMSUB c
+    many: PUBSUB SHARDNUMSUB [c{j}]
 """)
 @_sub("shardnumsub", -2)
 def pubsub_shardnumsub(call: Call) -> Reply:

@@ -95,6 +95,8 @@ def _declare(name: str, read_only: bool) -> Callable[[Handler], Handler]:
     EVAL script numkeys [key...] [arg...]
     Executes a server-side Lua script.
     since: 2.6.0, complexity: Depends on the script that is executed.
+    example: EVAL {script} 1 hash
+    many: EVAL return(1) {n} [k{j}] [a{j}]
 """)
 @_declare("eval", False)
 def evaluate(call: Call, *, read_only: bool = False) -> Reply:
@@ -106,6 +108,9 @@ def evaluate(call: Call, *, read_only: bool = False) -> Reply:
     EVAL_RO script numkeys [key...] [arg...]
     Executes a read-only server-side Lua script.
     since: 7.0.0, complexity: Depends on the script that is executed.
+    example: EVAL_RO {script} 1 hash
+    large: EVAL_RO "return #redis.call('hgetall', KEYS[1])" 1 hash
+    many: EVAL_RO return(1) {n} [k{j}] [a{j}]
 """)
 @_declare("eval_ro", True)
 def evaluate_read_only(call: Call) -> Reply:
@@ -123,6 +128,8 @@ def _known(call: Call, *, read_only: bool) -> Reply:
     EVALSHA sha1 numkeys [key...] [arg...]
     Executes a server-side Lua script by SHA1 digest.
     since: 2.6.0, complexity: Depends on the script that is executed.
+    example: SCRIPT LOAD {script} => EVALSHA {script_sha} 1 hash
+    many: SCRIPT LOAD return(1) => EVALSHA {sha} {n} [k{j}] [a{j}]
 """)
 @_declare("evalsha", False)
 def evaluate_sha(call: Call) -> Reply:
@@ -133,6 +140,9 @@ def evaluate_sha(call: Call) -> Reply:
     EVALSHA_RO sha1 numkeys [key...] [arg...]
     Executes a read-only server-side Lua script by SHA1 digest.
     since: 7.0.0, complexity: Depends on the script that is executed.
+    example: SCRIPT LOAD {script} => EVALSHA_RO {script_sha} 1 hash
+    large: none
+    many: SCRIPT LOAD return(1) => EVALSHA_RO {sha} {n} [k{j}] [a{j}]
 """)
 @_declare("evalsha_ro", True)
 def evaluate_sha_read_only(call: Call) -> Reply:
@@ -179,6 +189,7 @@ def _script(name: str, arity: int, flags: Flag) -> Callable[[Handler], Handler]:
     SCRIPT LOAD script
     Loads a server-side Lua script to the script cache.
     since: 2.6.0, complexity: O(N) with N being the length in bytes of the script body.
+    example: SCRIPT LOAD {script}
 """)
 @_script("load", 3, Flag.STALE)
 def script_load(call: Call) -> Reply:
@@ -190,6 +201,8 @@ def script_load(call: Call) -> Reply:
     Determines whether server-side Lua scripts exist in the script cache.
     since: 2.6.0, complexity: O(N) with N being the number of scripts to check (so checking a single script is an O(1)
         operation).
+    example: SCRIPT EXISTS {script_sha}
+    many: SCRIPT EXISTS [{sha}]
 """)
 @_script("exists", -3, Flag.STALE)
 def script_exists(call: Call) -> Reply:
@@ -201,6 +214,7 @@ def script_exists(call: Call) -> Reply:
     SCRIPT SHOW sha1
     Returns the source of a script in the script cache.
     since: 8.0.0, complexity: O(1)
+    example: SCRIPT LOAD {script} => SCRIPT SHOW {script_sha}
 """)
 @_script("show", 3, Flag.STALE | Flag.REPEATABLE)
 def script_show(call: Call) -> Reply:
@@ -214,6 +228,7 @@ def script_show(call: Call) -> Reply:
     SCRIPT FLUSH [flush-type: ASYNC | SYNC]@6.2.0
     Removes all server-side Lua scripts from the script cache.
     since: 2.6.0, complexity: O(N) with N being the number of scripts in cache
+    example: SCRIPT LOAD {script} ; SCRIPT FLUSH
 """)
 @_script("flush", -2, Flag.STALE)
 def script_flush(call: Call) -> Reply:
@@ -228,6 +243,7 @@ def script_flush(call: Call) -> Reply:
     SCRIPT KILL
     Terminates a server-side Lua script during execution.
     since: 2.6.0, complexity: O(1)
+    example (may fail): SCRIPT KILL
 """)
 @_script("kill", 2, Flag.ALLOW_BUSY)
 def script_kill(call: Call) -> Reply:
@@ -239,6 +255,7 @@ def script_kill(call: Call) -> Reply:
     SCRIPT DEBUG <mode: YES | SYNC | NO> [engine-name]@9.1.0
     Sets the debug mode of server-side Lua scripts.
     since: 3.2.0, complexity: O(1)
+    example: SCRIPT DEBUG NO
 """)
 @_script("debug", -3, Flag.NONE)
 def script_debug(call: Call) -> Reply:
@@ -287,6 +304,8 @@ def _call(call: Call, *, read_only: bool) -> Reply:
     FCALL function numkeys [key...] [arg...]
     Invokes a function.
     since: 7.0.0, complexity: Depends on the function that is executed.
+    example: FUNCTION LOAD REPLACE {library} => FCALL f0 0
+    many: FUNCTION LOAD {library} => FCALL f0 {n} [k{j}] [a{j}]
 """)
 @command("fcall", arity=-3, flags=RUNS_SCRIPT, find_keys=find_keys, key_specs=(WRITES_KEYS,))
 def fcall(call: Call) -> Reply:
@@ -297,6 +316,9 @@ def fcall(call: Call) -> Reply:
     FCALL_RO function numkeys [key...] [arg...]
     Invokes a read-only function.
     since: 7.0.0, complexity: Depends on the function that is executed.
+    example: FUNCTION LOAD REPLACE {library} => FCALL_RO f0 0
+    large: none
+    many: FUNCTION LOAD {library} => FCALL_RO f0 {n} [k{j}] [a{j}]
 """)
 @command("fcall_ro", arity=-3, flags=READS_SCRIPT, find_keys=find_keys, key_specs=(READS_KEYS,))
 def fcall_read_only(call: Call) -> Reply:
@@ -373,6 +395,8 @@ def _no_keys(argv: object) -> list[bytes]:
     FUNCTION LOAD [REPLACE] function-code
     Creates a library.
     since: 7.0.0, complexity: O(1) (considering compilation time is redundant)
+    example: FUNCTION LOAD REPLACE {library}
+    large: FUNCTION LOAD {long_library}
 """)
 @_function("load", -3, Flag.WRITE | Flag.DENYOOM)
 def function_load(call: Call) -> Reply:
@@ -390,6 +414,8 @@ def function_load(call: Call) -> Reply:
     FUNCTION DELETE library-name
     Deletes a library and its functions.
     since: 7.0.0, complexity: O(1)
+    example: FUNCTION LOAD REPLACE {library} ; FUNCTION DELETE l0
+    large: none
 """)
 @_function("delete", 3, Flag.WRITE)
 def function_delete(call: Call) -> Reply:
@@ -402,6 +428,8 @@ def function_delete(call: Call) -> Reply:
     FUNCTION FLUSH [flush-type: ASYNC | SYNC]
     Deletes all libraries and functions.
     since: 7.0.0, complexity: O(N) where N is the number of functions deleted
+    example: FUNCTION LOAD REPLACE {library} ; FUNCTION FLUSH
+    large: none
 """)
 @_function("flush", -2, Flag.WRITE)
 def function_flush(call: Call) -> Reply:
@@ -426,6 +454,7 @@ def _shown(function: LibraryFunction) -> dict[bytes, object]:
     FUNCTION LIST [LIBRARYNAME library-name-pattern] [WITHCODE]
     Returns information about all libraries.
     since: 7.0.0, complexity: O(N) where N is the number of functions
+    example: FUNCTION LOAD REPLACE {library} => FUNCTION LIST
 """)
 @_function("list", -2, Flag.NONE)
 def function_list(call: Call) -> Reply:
@@ -463,6 +492,7 @@ def function_list(call: Call) -> Reply:
     FUNCTION STATS
     Returns information about a function during execution.
     since: 7.0.0, complexity: O(1)
+    example: FUNCTION STATS
 """)
 @_function("stats", 2, Flag.ALLOW_BUSY)
 def function_stats(call: Call) -> Reply:
@@ -483,6 +513,7 @@ def function_stats(call: Call) -> Reply:
     FUNCTION KILL
     Terminates a function during execution.
     since: 7.0.0, complexity: O(1)
+    example (may fail): FUNCTION KILL
 """)
 @_function("kill", 2, Flag.ALLOW_BUSY)
 def function_kill(call: Call) -> Reply:
@@ -494,6 +525,7 @@ def function_kill(call: Call) -> Reply:
     FUNCTION DUMP
     Dumps all libraries into a serialized binary payload.
     since: 7.0.0, complexity: O(N) where N is the number of functions
+    example: FUNCTION LOAD REPLACE {library} => FUNCTION DUMP
 """)
 @_function("dump", 2, Flag.NONE)
 def function_dump(call: Call) -> Reply:
@@ -506,6 +538,7 @@ def function_dump(call: Call) -> Reply:
     FUNCTION RESTORE serialized-value [policy: FLUSH | APPEND | REPLACE]
     Restores all libraries from a payload.
     since: 7.0.0, complexity: O(N) where N is the number of functions in the payload
+    large: none
 """)
 @_function("restore", -3, Flag.WRITE | Flag.DENYOOM)
 def function_restore(call: Call) -> Reply:

@@ -113,10 +113,12 @@ def _master(call: Call, name: str, now: Topology) -> Reply:
     SENTINEL PRIMARIES
     Does the same as SENTINEL MASTERS.
     since: 8.0.0, complexity: O(N) where N is the number of nodes
+    example: SENTINEL PRIMARIES
 
     SENTINEL MASTERS
     Returns the state of the leader, once for each name.
     since: 2.8.4, complexity: O(N) where N is the number of nodes
+    example: SENTINEL MASTERS
 """)
 @command("sentinel|primaries", arity=2)
 @command("sentinel|masters", arity=2)
@@ -130,10 +132,12 @@ def masters(call: Call) -> Reply:
     SENTINEL PRIMARY primary-name
     Does the same as SENTINEL MASTER.
     since: 8.0.0, complexity: O(N) where N is the number of nodes
+    example: SENTINEL PRIMARY mymaster
 
     SENTINEL MASTER master-name
     Returns the state of the leader.
     since: 2.8.4, complexity: O(N) where N is the number of nodes
+    example: SENTINEL MASTER mymaster
 """)
 @command("sentinel|primary", arity=3)
 @command("sentinel|master", arity=3)
@@ -145,10 +149,12 @@ def master(call: Call) -> Reply:
     SENTINEL GET-PRIMARY-ADDR-BY-NAME primary-name
     Does the same as SENTINEL GET-MASTER-ADDR-BY-NAME.
     since: 8.0.0, complexity: O(N) where N is the number of nodes
+    example: SENTINEL GET-PRIMARY-ADDR-BY-NAME mymaster
 
     SENTINEL GET-MASTER-ADDR-BY-NAME master-name
     Returns the address of the leader.
     since: 2.8.4, complexity: O(1)
+    example: SENTINEL GET-MASTER-ADDR-BY-NAME mymaster
 """)
 @command("sentinel|get-primary-addr-by-name", arity=3)
 @command("sentinel|get-master-addr-by-name", arity=3)
@@ -166,10 +172,12 @@ def _address(now: Topology) -> Reply:
     SENTINEL REPLICAS master-name
     Returns the state of the other nodes than the leader.
     since: 5.0.0, complexity: O(N) where N is the number of nodes
+    example: SENTINEL REPLICAS mymaster
 
     SENTINEL SLAVES master-name
     Returns the state of the other nodes than the leader.
     since: 2.8.0, complexity: O(N) where N is the number of nodes
+    example: SENTINEL SLAVES mymaster
 """)
 @command("sentinel|replicas", arity=3)
 @command("sentinel|slaves", arity=3)
@@ -200,6 +208,7 @@ def _replica(one: Instance, master: Instance | None) -> Reply:
     SENTINEL SENTINELS master-name
     Returns the other nodes, all of which answer as sentinels.
     since: 2.8.4, complexity: O(N) where N is the number of nodes
+    example: SENTINEL SENTINELS mymaster
 """)
 @command("sentinel|sentinels", arity=3)
 def sentinels(call: Call) -> Reply:
@@ -220,6 +229,7 @@ def sentinels(call: Call) -> Reply:
     SENTINEL MYID
     Returns the ID of this node.
     since: 6.2.0, complexity: O(1)
+    example: SENTINEL MYID
 """)
 @command("sentinel|myid", arity=2)
 def myid(call: Call) -> Reply:
@@ -230,6 +240,7 @@ def myid(call: Call) -> Reply:
     SENTINEL CKQUORUM master-name
     Checks whether this node can reach a majority of the voters.
     since: 2.8.4, complexity: O(N) where N is the number of nodes
+    example: SENTINEL CKQUORUM mymaster
 """)
 @command("sentinel|ckquorum", arity=3)
 def ckquorum(call: Call) -> Reply:

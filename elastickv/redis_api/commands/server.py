@@ -47,6 +47,7 @@ _background: set[asyncio.Task[None]] = set()
     DBSIZE
     Returns the number of keys in the database.
     since: 1.0.0, complexity: O(1)
+    large: DBSIZE
 """)
 @command("dbsize", arity=1, flags=Flag.READONLY | Flag.FAST, categories=("keyspace",))
 def dbsize(call: Call) -> Reply:
@@ -64,6 +65,7 @@ def _flush_option(call: Call) -> None:
     FLUSHDB [flush-type: ASYNC@4.0.0 | SYNC@6.2.0]
     Removes all keys from the current database.
     since: 1.0.0, complexity: O(1); the keys are purged in the background
+    large: FLUSHDB
 """)
 @command("flushdb", arity=-1, flags=Flag.WRITE | Flag.AT_ONCE, keys=NO_KEYS, categories=("keyspace", "dangerous"))
 def flushdb(call: Call) -> Reply:
@@ -78,6 +80,7 @@ def flushdb(call: Call) -> Reply:
     FLUSHALL [flush-type: ASYNC@4.0.0 | SYNC@6.2.0]
     Removes all keys from all databases.
     since: 1.0.0, complexity: O(1) for each database; the keys are purged in the background
+    large: FLUSHALL
 """)
 @command("flushall", arity=-1, flags=Flag.WRITE, keys=NO_KEYS, categories=("keyspace", "dangerous"))
 def flushall(call: Call) -> Reply:
@@ -92,6 +95,7 @@ def flushall(call: Call) -> Reply:
     SWAPDB index1:integer index2:integer
     Swaps two Redis databases.
     since: 4.0.0, complexity: O(1)
+    large: SWAPDB 0 1
 """)
 @command("swapdb", arity=3, flags=Flag.WRITE | Flag.FAST, keys=NO_KEYS, categories=("keyspace", "dangerous"))
 def swapdb(call: Call) -> Reply:
@@ -114,6 +118,7 @@ def swapdb(call: Call) -> Reply:
     TIME
     Returns the server time.
     since: 2.6.0, complexity: O(1)
+    example: TIME
 """)
 @command("time", arity=1, flags=Flag.LOADING | Flag.STALE | Flag.FAST | Flag.LOCAL)
 def time(call: Call) -> Reply:
@@ -141,6 +146,7 @@ def replicas(state: ServerState) -> list[MemberStatus]:
     ROLE
     Returns the replication role.
     since: 2.8.12, complexity: O(1)
+    example: ROLE
 """)
 @command(
     "role",
@@ -168,6 +174,7 @@ def role(call: Call) -> Reply:
     WAIT numreplicas:integer timeout:integer
     Blocks until the asynchronous replication of all preceding write commands sent by the connection is completed.
     since: 3.0.0, complexity: O(1)
+    example: WAIT 0 0
 """)
 @command("wait", arity=3, flags=Flag.BLOCKING | Flag.REPEATABLE, group="generic", categories=("connection",))
 def wait(call: Call) -> Reply:
@@ -186,6 +193,7 @@ def wait(call: Call) -> Reply:
     Blocks until all of the preceding write commands sent by the connection are written to the append-only file of the
         master and/or replicas.
     since: 7.2.0, complexity: O(1)
+    example: WAITAOF 0 0 0
 """)
 @command("waitaof", arity=4, flags=Flag.BLOCKING, group="generic", categories=("connection",))
 def waitaof(call: Call) -> Reply:
@@ -267,6 +275,7 @@ async def _save_in_background(state: ServerState) -> None:
     SAVE
     Flushes the data of this node to disk and truncates the log.
     since: 1.0.0, complexity: O(N) where N is the total number of keys in all databases
+    example (no reference): SAVE
 """)
 @command("save", arity=1, flags=Flag.ADMIN | Flag.NOSCRIPT | Flag.NO_MULTI | Flag.LOCAL | Flag.SESSION)
 def save(call: Call) -> Reply:
@@ -287,6 +296,7 @@ def _start_background_save(state: ServerState) -> None:
     BGSAVE [operation: SCHEDULE@3.2.2 | CANCEL@8.1.0]
     Does the same as SAVE in the background.
     since: 1.0.0, complexity: O(1)
+    example (may fail, no reference): BGSAVE
 """)
 @command("bgsave", arity=-1, flags=Flag.ADMIN | Flag.NOSCRIPT | Flag.LOCAL)
 def bgsave(call: Call) -> Reply:
@@ -305,6 +315,7 @@ def bgsave(call: Call) -> Reply:
     BGREWRITEAOF
     Flushes the data of this node to disk and truncates the log in the background.
     since: 1.0.0, complexity: O(1)
+    example (may fail, no reference): BGREWRITEAOF
 """)
 @command("bgrewriteaof", arity=1, flags=Flag.ADMIN | Flag.NOSCRIPT | Flag.LOCAL)
 def bgrewriteaof(call: Call) -> Reply:
@@ -316,6 +327,7 @@ def bgrewriteaof(call: Call) -> Reply:
     LASTSAVE
     Returns the Unix timestamp of the last successful save to disk.
     since: 1.0.0, complexity: O(1)
+    example: LASTSAVE
 """)
 @command(
     "lastsave", arity=1, flags=Flag.LOADING | Flag.STALE | Flag.FAST | Flag.LOCAL, categories=("admin", "dangerous")
@@ -331,6 +343,7 @@ def lastsave(call: Call) -> Reply:
     SHUTDOWN [save-selector: NOSAVE | SAVE] [NOW]@7.0.0 [FORCE]@7.0.0 [SAFE]@9.0.0 [FAILOVER]@9.0.0 [ABORT]@7.0.0
     Transfers leadership if this node is the leader, waits for current requests, and stops this node.
     since: 1.0.0, complexity: O(1)
+    example (may fail): SHUTDOWN ABORT
 """)
 @command("shutdown", arity=-1, flags=_ADMIN | Flag.NO_MULTI | Flag.ALLOW_BUSY | Flag.LOCAL | Flag.SESSION)
 def shutdown(call: Call) -> Reply:

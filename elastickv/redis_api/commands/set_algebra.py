@@ -115,6 +115,9 @@ def _encoding_of_intersection(limits: EncodingLimits, smallest: Set | None, memb
     SINTER key...
     Returns the intersection of sets.
     since: 1.0.0, complexity: O(N*M) at most, for M sets, the smallest of N members
+    example: SADD few m1 m2 x => SINTER set few
+    large: SINTER set other-set
+    many: [SADD k{j} a m{j}] => SINTER [k{j}]
 """)
 @command("sinter", arity=-2, flags=Flag.READONLY, keys=ALL_KEYS, key_access=("RO ACCESS",))
 def sinter(call: Call) -> Reply:
@@ -125,6 +128,9 @@ def sinter(call: Call) -> Reply:
     SINTERSTORE destination key#1...
     Stores the intersection of sets at a key, and returns its number of members.
     since: 1.0.0, complexity: O(N*M) at most, for M sets, the smallest of N members
+    example: SADD few m1 m2 x => SINTERSTORE new set few
+    large: SINTERSTORE new set other-set
+    many: [SADD k{j} a m{j}] => SINTERSTORE new [k{j}]
 """)
 @command("sinterstore", arity=-3, flags=_STORE, keys=ALL_KEYS, key_access=("OW UPDATE", "RO ACCESS"))
 def sinterstore(call: Call) -> Reply:
@@ -136,6 +142,9 @@ def sinterstore(call: Call) -> Reply:
     SINTERCARD numkeys key... [LIMIT limit]
     Returns the number of members in the intersection of sets, up to a limit.
     since: 7.0.0, complexity: O(N*M) at most, for M sets, the smallest of N members
+    example: SINTERCARD 2 set other-set LIMIT 10
+    large: SINTERCARD 2 set other-set
+    many: [SADD k{j} a] => SINTERCARD {n} [k{j}]
 """)
 @command(
     "sintercard",
@@ -169,6 +178,8 @@ def _between(word: bytes, low: int, error: RedisError) -> int:
     SUNION key...
     Returns the union of sets.
     since: 1.0.0, complexity: O(N) for N members in all sets
+    large: SUNION set other-set
+    many: [SADD k{j} a m{j}] => SUNION [k{j}]
 """)
 @command("sunion", arity=-2, flags=Flag.READONLY, keys=ALL_KEYS, key_access=("RO ACCESS",))
 def sunion(call: Call) -> Reply:
@@ -179,6 +190,8 @@ def sunion(call: Call) -> Reply:
     SUNIONSTORE destination key#1...
     Stores the union of sets at a key, and returns its number of members.
     since: 1.0.0, complexity: O(N) for N members in all sets
+    large: SUNIONSTORE new set other-set
+    many: [SADD k{j} a m{j}] => SUNIONSTORE new [k{j}]
 """)
 @command("sunionstore", arity=-3, flags=_STORE, keys=ALL_KEYS, key_access=("OW UPDATE", "RO ACCESS"))
 def sunionstore(call: Call) -> Reply:
@@ -190,6 +203,9 @@ def sunionstore(call: Call) -> Reply:
     SDIFF key...
     Returns the difference of sets: the members of the first set that are in no other set.
     since: 1.0.0, complexity: O(N) for N members in all sets
+    example: SADD few m1 m2 x => SDIFF few set
+    large: SDIFF set other-set
+    many: [SADD k{j} a m{j}] => SDIFF [k{j}]
 """)
 @command("sdiff", arity=-2, flags=Flag.READONLY, keys=ALL_KEYS, key_access=("RO ACCESS",))
 def sdiff(call: Call) -> Reply:
@@ -200,6 +216,9 @@ def sdiff(call: Call) -> Reply:
     SDIFFSTORE destination key#1...
     Stores the difference of sets at a key, and returns its number of members.
     since: 1.0.0, complexity: O(N) for N members in all sets
+    example: SADD few m1 m2 x => SDIFFSTORE new few set
+    large: SDIFFSTORE new set other-set
+    many: [SADD k{j} a m{j}] => SDIFFSTORE new [k{j}]
 """)
 @command("sdiffstore", arity=-3, flags=_STORE, keys=ALL_KEYS, key_access=("OW UPDATE", "RO ACCESS"))
 def sdiffstore(call: Call) -> Reply:

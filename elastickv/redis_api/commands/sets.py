@@ -25,6 +25,9 @@ _READ: Final = Flag.READONLY | Flag.FAST
     Adds members to a set, and returns how many are new.
     since: 1.0.0, complexity: O(N) for N members
     history: 2.4.0 Takes several members.
+    example: SADD set new{i}
+    large: SADD new [m{j}]
+    large: SADD set [m{j}]
 """)
 @command("sadd", arity=-3, flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST | Flag.MANY_VALUES, key_access=("RW INSERT",))
 def sadd(call: Call) -> Reply:
@@ -41,6 +44,8 @@ def sadd(call: Call) -> Reply:
     Removes members of a set, and returns how many existed. A set without members is deleted.
     since: 1.0.0, complexity: O(N) for N members
     history: 2.4.0 Takes several members.
+    example: SREM set m{i}
+    large: SREM set [m{j}]
 """)
 @command("srem", arity=-3, flags=Flag.WRITE | Flag.FAST, key_access=("RW DELETE",))
 def srem(call: Call) -> Reply:
@@ -61,6 +66,7 @@ def srem(call: Call) -> Reply:
     SMOVE source destination#1 member
     Moves a member from one set to another, and returns whether it existed.
     since: 1.0.0, complexity: O(1)
+    large: SMOVE set other-set m1
 """)
 @command(
     "smove", arity=4, flags=Flag.WRITE | Flag.FAST, keys=KeySpan(1, 2, 1), key_access=("RW ACCESS DELETE", "RW INSERT")
@@ -89,6 +95,7 @@ def smove(call: Call) -> Reply:
     SISMEMBER key member
     Returns whether a value is a member of a set.
     since: 1.0.0, complexity: O(1)
+    large: SISMEMBER set m1
 """)
 @command("sismember", arity=3, flags=_READ, key_access=("RO",))
 def sismember(call: Call) -> Reply:
@@ -100,6 +107,8 @@ def sismember(call: Call) -> Reply:
     SMISMEMBER key member...
     Returns for each value whether it is a member of a set.
     since: 6.2.0, complexity: O(N) for N members
+    example: SMISMEMBER set m1 m2
+    large: SMISMEMBER set [m{j}]
 """)
 @command("smismember", arity=-3, flags=_READ, key_access=("RO ACCESS",))
 def smismember(call: Call) -> Reply:
@@ -111,6 +120,7 @@ def smismember(call: Call) -> Reply:
     SCARD key
     Returns the number of members in a set.
     since: 1.0.0, complexity: O(1)
+    large: SCARD set
 """)
 @command("scard", arity=2, flags=_READ, key_access=("RO",))
 def scard(call: Call) -> Reply:
@@ -122,6 +132,7 @@ def scard(call: Call) -> Reply:
     SMEMBERS key
     Returns all members of a set.
     since: 1.0.0, complexity: O(N) for a set of N members
+    large: SMEMBERS set
 """)
 @command("smembers", arity=2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def smembers(call: Call) -> Reply:
@@ -134,6 +145,10 @@ def smembers(call: Call) -> Reply:
     Removes and returns random members of a set.
     since: 1.0.0, complexity: O(1), or O(N) with a count of N
     history: 3.2.0 Option count.
+    example (varies): SPOP set
+    example (varies): SPOP set 10
+    large (varies): SPOP set {n//2}
+    large (varies): SPOP set {n-1}
 """)
 @command(
     "spop",
@@ -178,6 +193,9 @@ def _notify(call: Call, *, emptied: bool) -> None:
     Returns random members of a set; with a negative count, members may repeat.
     since: 1.0.0, complexity: O(1), or O(N) with a count of N
     history: 2.6.0 Option count.
+    example: SRANDMEMBER set
+    example: SRANDMEMBER set 10
+    large: SRANDMEMBER set <{n//2}|{n-1}|-{n}>
 """)
 @command("srandmember", arity=-2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def srandmember(call: Call) -> Reply:
@@ -203,6 +221,8 @@ def srandmember(call: Call) -> Reply:
     SSCAN key cursor:integer [MATCH pattern] [COUNT count]
     Iterates over the members of a set; the cursor 0 begins and ends the iteration.
     since: 2.8.0, complexity: O(1) for a call, O(N) for a complete iteration over N members
+    example: SSCAN set 0
+    large (varies): SSCAN set 0 COUNT {n}
 """)
 @command("sscan", arity=-3, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def sscan(call: Call) -> Reply:

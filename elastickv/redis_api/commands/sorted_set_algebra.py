@@ -222,29 +222,45 @@ manual("""
     Returns the union of sorted sets.
     since: 6.2.0, complexity: O(N)+O(M*log(M)) for N members in all and M in the result
     history: 8.8.0 AGGREGATE COUNT.
+    large: ZUNION 2 zset other-zset WITHSCORES
+    many: [ZADD k{j} 1 a] => ZUNION {n} [k{j}] WEIGHTS [2]
 
     ZUNIONSTORE destination numkeys key#1... [WEIGHTS weight...] [AGGREGATE <aggregate: SUM | MIN | MAX | COUNT@8.8.0>]
     Stores the union of sorted sets at a key, and returns its number of members.
     since: 2.0.0, complexity: O(N)+O(M*log(M)) for N members in all and M in the result
     history: 8.8.0 AGGREGATE COUNT.
+    large: ZUNIONSTORE new 2 zset other-zset
+    many: [ZADD k{j} 1 a] => ZUNIONSTORE new {n} [k{j}] WEIGHTS [2]
 
     ZINTER numkeys key... [WEIGHTS weight...] [AGGREGATE <aggregate: SUM | MIN | MAX | COUNT@8.8.0>] [WITHSCORES]
     Returns the intersection of sorted sets.
     since: 6.2.0, complexity: O(N*K)+O(M*log(M)) for K sets, the smallest of N members, and M members in the result
     history: 8.8.0 AGGREGATE COUNT.
+    example: ZADD few 1 m1 2 x => ZINTER 2 zset few
+    large: ZINTER 2 zset other-zset
+    many: [ZADD k{j} 1 a] => ZINTER {n} [k{j}] WEIGHTS [2]
 
     ZINTERSTORE destination numkeys key#1... [WEIGHTS weight...] [AGGREGATE <aggregate: SUM | MIN | MAX | COUNT@8.8.0>]
     Stores the intersection of sorted sets at a key, and returns its number of members.
     since: 2.0.0, complexity: O(N*K)+O(M*log(M)) for K sets, the smallest of N members, and M members in the result
     history: 8.8.0 AGGREGATE COUNT.
+    example: ZADD few 1 m1 2 x => ZINTERSTORE new 2 zset few
+    large: ZINTERSTORE new 2 zset other-zset
+    many: [ZADD k{j} 1 a] => ZINTERSTORE new {n} [k{j}] WEIGHTS [2]
 
     ZDIFF numkeys key... [WITHSCORES]
     Returns the difference of sorted sets: the members of the first one that are in no other one.
     since: 6.2.0, complexity: O(N*K)+O(M*log(M)) for K sets, the first of N members, and M members in the result
+    example: ZADD few 1 m1 2 x => ZDIFF 2 few zset
+    large: ZDIFF 2 zset other-zset
+    many: [ZADD k{j} 1 a] => ZDIFF {n} [k{j}]
 
     ZDIFFSTORE destination numkeys key#1...
     Stores the difference of sorted sets at a key, and returns its number of members.
     since: 6.2.0, complexity: O(N*K)+O(M*log(M)) for K sets, the first of N members, and M members in the result
+    example: ZADD few 1 m1 2 x => ZDIFFSTORE new 2 few zset
+    large: ZDIFFSTORE new 2 zset other-zset
+    many: [ZADD k{j} 1 a] => ZDIFFSTORE new {n} [k{j}]
 """)
 _reads = partial(command, arity=-3, flags=Flag.READONLY, find_keys=counted_keys(1), key_specs=_SPECS)
 _stores = partial(
@@ -268,6 +284,10 @@ for _name, _combine, _is_weighted in (
     ZINTERCARD numkeys key... [LIMIT limit]
     Returns the number of members in the intersection of sorted sets, up to a limit.
     since: 7.0.0, complexity: O(N*K) at most, for K sets, the smallest of N members
+    example: ZADD few 1 m1 2 x => ZINTERCARD 2 zset few
+    example: ZINTERCARD 2 zset other-zset LIMIT 10
+    large: ZINTERCARD 2 zset other-zset
+    many: [ZADD k{j} 1 a] => ZINTERCARD {n} [k{j}]
 """)
 @_reads("zintercard")
 def zintercard(call: Call) -> Reply:

@@ -58,10 +58,14 @@ manual("""
     ZPOPMIN key [count]
     Removes the members of a sorted set that have the lowest scores, and returns them with their scores.
     since: 5.0.0, complexity: O(log(N)*M) for M members of a set of N
+    example: ZPOPMIN zset
+    large: ZPOPMIN zset {n}
 
     ZPOPMAX key [count]
     Removes the members of a sorted set that have the highest scores, and returns them with their scores.
     since: 5.0.0, complexity: O(log(N)*M) for M members of a set of N
+    example: ZPOPMAX zset
+    large: ZPOPMAX zset {n}
 """)
 for _name, _highest in (("zpopmin", False), ("zpopmax", True)):
     command(
@@ -98,11 +102,15 @@ manual("""
     Removes the member with the lowest score from the first sorted set that has one; waits if none has.
     since: 5.0.0, complexity: O(log(N)) in a set of N members
     history: 6.0.0 The timeout may be a fraction.
+    large: BZPOPMIN zset 0
+    many: BZPOPMIN [k{j}] 0.001
 
     BZPOPMAX key... timeout:double
     Removes the member with the highest score from the first sorted set that has one; waits if none has.
     since: 5.0.0, complexity: O(log(N)) in a set of N members
     history: 6.0.0 The timeout may be a fraction.
+    large: BZPOPMAX zset 0
+    many: BZPOPMAX [k{j}] 0.001
 """)
 for _name, _highest in (("bzpopmin", False), ("bzpopmax", True)):
     command(
@@ -126,10 +134,16 @@ manual("""
     ZMPOP numkeys key... <where: MIN | MAX> [COUNT count]
     Removes members with the lowest or highest scores from the first sorted set that has any.
     since: 7.0.0, complexity: O(K) + O(M*log(N)) for K keys, and M members of a set of N
+    example: ZMPOP 1 zset MIN
+    large: ZMPOP 1 zset MIN COUNT {n}
+    many: ZMPOP {n} [k{j}] MIN
 
     BZMPOP timeout:double numkeys key... <where: MIN | MAX> [COUNT count]
     Removes members with the lowest or highest scores from the first sorted set that has any; waits if none has.
     since: 7.0.0, complexity: O(K) + O(M*log(N)) for K keys, and M members of a set of N
+    example: BZMPOP 0 1 zset MIN
+    large: BZMPOP 0 1 zset MIN COUNT {n}
+    many: BZMPOP 0.001 {n} [k{j}] MIN
 """)
 counted_pops.declare("zmpop", "sorted-set", RecordType.ZSET, {b"MIN": False, b"MAX": True}, _pop_counted)
 
@@ -138,6 +152,8 @@ counted_pops.declare("zmpop", "sorted-set", RecordType.ZSET, {b"MIN": False, b"M
     ZRANDMEMBER key [options: count [WITHSCORES]]
     Returns random members of a sorted set; with a negative count, members may repeat.
     since: 6.2.0, complexity: O(N*log(M)) for N members in the reply, of a set of M
+    example: ZRANDMEMBER zset 10
+    large: ZRANDMEMBER zset <{n//2}|{n-1}|-{n}>
 """)
 @command("zrandmember", arity=-2, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def zrandmember(call: Call) -> Reply:
@@ -178,6 +194,8 @@ def zrandmember(call: Call) -> Reply:
     Iterates over the members and scores of a sorted set; the cursor 0 begins and ends the iteration.
     since: 2.8.0, complexity: O(1) for a call, O(N) for a complete iteration over N members
     history: 8.0.0 Option NOSCORES.
+    example: ZSCAN zset 0
+    large (varies): ZSCAN zset 0 COUNT {n}
 """)
 @command("zscan", arity=-3, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def zscan(call: Call) -> Reply:

@@ -125,29 +125,43 @@ manual("""
     Returns the members of a sorted set within a range of ranks, scores or members.
     since: 1.2.0, complexity: O(log(N)+M) for M members of a set of N
     history: 6.2.0 Options REV, BYSCORE, BYLEX and LIMIT.
+    example: ZRANGE zset {middle} {middle}
+    example: ZRANGE zset 0 99 WITHSCORES
+    example: ZRANGE zset -inf +inf BYSCORE LIMIT {middle} 10
+    large: ZRANGE zset 0 -1 WITHSCORES
 
     ZREVRANGE key start:integer stop:integer [WITHSCORES]
     Returns the members of a sorted set within a range of ranks, in descending order of scores.
     since: 1.2.0, complexity: O(log(N)+M) for M members of a set of N
+    example: ZREVRANGE zset 0 9
+    large: ZREVRANGE zset 0 -1
 
     ZRANGEBYSCORE key min:double max:double [WITHSCORES]@2.0.0 [LIMIT <limit: offset count>]
     Returns the members of a sorted set within a range of scores.
     since: 1.0.5, complexity: O(log(N)+M) for M members of a set of N
     history: 2.0.0 Option WITHSCORES.
+    example: ZRANGEBYSCORE zset {middle} +inf LIMIT 0 10
+    large: ZRANGEBYSCORE zset -inf +inf
 
     ZREVRANGEBYSCORE key max:double min:double [WITHSCORES] [LIMIT <limit: offset count>]
     Returns the members of a sorted set within a range of scores, in descending order.
     since: 2.2.0, complexity: O(log(N)+M) for M members of a set of N
     history: 2.1.6 Exclusive bounds.
+    example: ZREVRANGEBYSCORE zset {middle} -inf LIMIT 0 10
+    large: ZREVRANGEBYSCORE zset +inf -inf
 
     ZRANGEBYLEX key min max [LIMIT <limit: offset count>]
     Returns the members of a sorted set within a lexicographical range. All members must have the same score.
     since: 2.8.9, complexity: O(log(N)+M) for M members of a set of N
+    example: ZRANGEBYLEX zset - + LIMIT 0 10
+    large: ZRANGEBYLEX zset - +
 
     ZREVRANGEBYLEX key max min [LIMIT <limit: offset count>]
     Returns the members of a sorted set within a lexicographical range, in reverse order. All members must have the same
         score.
     since: 2.8.9, complexity: O(log(N)+M) for M members of a set of N
+    example: ZREVRANGEBYLEX zset + - LIMIT 0 10
+    large: ZREVRANGEBYLEX zset + -
 """)
 for _name, _by, _reverse in (
     ("zrange", b"", None),
@@ -164,6 +178,8 @@ for _name, _by, _reverse in (
     ZRANGESTORE dst:key src:key#1 min max [sortby: BYSCORE | BYLEX] [REV] [LIMIT <limit: offset count>]
     Stores a range of a sorted set at another key, and returns its number of members.
     since: 6.2.0, complexity: O(log(N)+M) for M members of a set of N
+    example: ZRANGESTORE new zset 0 9
+    large: ZRANGESTORE new zset 0 -1
 """)
 @command(
     "zrangestore",
@@ -194,6 +210,7 @@ def store_result(call: Call, destination: bytes, entries: list[bytes], event: by
     ZCOUNT key min:double max:double
     Returns the number of members in a sorted set within a range of scores.
     since: 2.0.0, complexity: O(log(N)) in a set of N members
+    large: ZCOUNT zset -inf +inf
 """)
 @command("zcount", arity=4, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))
 def zcount(call: Call) -> Reply:
@@ -204,6 +221,7 @@ def zcount(call: Call) -> Reply:
     ZLEXCOUNT key min max
     Returns the number of members in a sorted set within a lexicographical range. All members must have the same score.
     since: 2.8.9, complexity: O(log(N)) in a set of N members
+    large: ZLEXCOUNT zset - +
 """)
 @command("zlexcount", arity=4, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))
 def zlexcount(call: Call) -> Reply:
@@ -222,6 +240,8 @@ def _count(call: Call, bounds: Range) -> Reply:
     ZREMRANGEBYRANK key start:integer stop:integer
     Removes the members of a sorted set within a range of ranks, and returns their number.
     since: 2.0.0, complexity: O(log(N)+M) for M members of a set of N
+    example: ZREMRANGEBYRANK zset 100 101
+    large: ZREMRANGEBYRANK zset 1 -1
 """)
 @command("zremrangebyrank", arity=4, flags=Flag.WRITE, key_access=("RW DELETE",))
 def zremrangebyrank(call: Call) -> Reply:
@@ -233,6 +253,8 @@ def zremrangebyrank(call: Call) -> Reply:
     ZREMRANGEBYSCORE key min:double max:double
     Removes the members of a sorted set within a range of scores, and returns their number.
     since: 1.2.0, complexity: O(log(N)+M) for M members of a set of N
+    example: ZREMRANGEBYSCORE zset {middle} {middle}
+    large: ZREMRANGEBYSCORE zset 1 +inf
 """)
 @command("zremrangebyscore", arity=4, flags=Flag.WRITE, key_access=("RW DELETE",))
 def zremrangebyscore(call: Call) -> Reply:
@@ -244,6 +266,9 @@ def zremrangebyscore(call: Call) -> Reply:
     Removes the members of a sorted set within a lexicographical range, and returns their number. All members must have
         the same score.
     since: 2.8.9, complexity: O(log(N)+M) for M members of a set of N
+    example: ZUNIONSTORE zset 1 zset WEIGHTS 0 => ZREMRANGEBYLEX zset "[m{i}" "[m{i}"
+    large: ZREMRANGEBYLEX zset - +
+    large (varies): ZREMRANGEBYLEX zset "[m2" +
 """)
 @command("zremrangebylex", arity=4, flags=Flag.WRITE, key_access=("RW DELETE",))
 def zremrangebylex(call: Call) -> Reply:

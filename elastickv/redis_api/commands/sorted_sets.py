@@ -156,6 +156,10 @@ def _increment(call: Call, name: bytes, step: float, member: bytes, flags: int) 
     history: 2.4.0 Takes several members.
     history: 3.0.2 Options XX, NX, CH and INCR.
     history: 6.2.0 Options GT and LT.
+    example: ZADD zset {middle} new{i}
+    large: ZADD new [{j} m{j}]
+    large: ZADD zset INCR 1 m1
+    large: ZADD other-zset [{j} m{j}]
 """)
 @command("zadd", arity=-4, flags=_ADD | Flag.MANY_VALUES, key_access=("RW UPDATE",))
 def zadd(call: Call) -> Reply:
@@ -166,6 +170,8 @@ def zadd(call: Call) -> Reply:
     ZINCRBY key increment:integer member
     Increments the score of a member in a sorted set, and returns the new score.
     since: 1.2.0, complexity: O(log(N)) in a set of N members
+    example: ZINCRBY zset 100 m{i}
+    large: ZINCRBY zset 1 m1
 """)
 @command("zincrby", arity=4, flags=_ADD, key_access=("RW ACCESS UPDATE",))
 def zincrby(call: Call) -> Reply:
@@ -178,6 +184,8 @@ def zincrby(call: Call) -> Reply:
     Removes members of a sorted set, and returns how many existed. A sorted set without members is deleted.
     since: 1.2.0, complexity: O(M*log(N)) for M members of a set of N
     history: 2.4.0 Takes several members.
+    example: ZREM zset m{middle}
+    large: ZREM zset [m{j}]
 """)
 @command("zrem", arity=-3, flags=Flag.WRITE | Flag.FAST, key_access=("RW DELETE",))
 def zrem(call: Call) -> Reply:
@@ -202,6 +210,7 @@ def zrem(call: Call) -> Reply:
     ZCARD key
     Returns the number of members in a sorted set.
     since: 1.2.0, complexity: O(1)
+    large: ZCARD zset
 """)
 @command("zcard", arity=2, flags=_READ, key_access=("RO",))
 def zcard(call: Call) -> Reply:
@@ -218,6 +227,7 @@ def _score(found: SortedSet, member: bytes) -> float | None:
     ZSCORE key member
     Returns the score of a member in a sorted set.
     since: 1.2.0, complexity: O(1)
+    large: ZSCORE zset m1
 """)
 @command("zscore", arity=3, flags=_READ, key_access=("RO ACCESS",))
 def zscore(call: Call) -> Reply:
@@ -229,6 +239,8 @@ def zscore(call: Call) -> Reply:
     ZMSCORE key member...
     Returns the scores of members in a sorted set; null for members that do not exist.
     since: 6.2.0, complexity: O(N) for N members requested
+    example: ZMSCORE zset m1 m2
+    large: ZMSCORE zset [m{j}]
 """)
 @command("zmscore", arity=-3, flags=_READ, key_access=("RO ACCESS",))
 def zmscore(call: Call) -> Reply:
@@ -259,6 +271,7 @@ def _rank(call: Call, *, reverse: bool) -> Reply:
     Returns the rank of a member in a sorted set, in ascending order of scores.
     since: 2.0.0, complexity: O(log(N)) in a set of N members
     history: 7.2.0 Option WITHSCORE.
+    large: ZRANK zset m1
 """)
 @command("zrank", arity=-3, flags=_READ, key_access=("RO ACCESS",))
 def zrank(call: Call) -> Reply:
@@ -270,6 +283,7 @@ def zrank(call: Call) -> Reply:
     Returns the rank of a member in a sorted set, in descending order of scores.
     since: 2.0.0, complexity: O(log(N)) in a set of N members
     history: 7.2.0 Option WITHSCORE.
+    large: ZREVRANK zset m1
 """)
 @command("zrevrank", arity=-3, flags=_READ, key_access=("RO ACCESS",))
 def zrevrank(call: Call) -> Reply:

@@ -192,6 +192,9 @@ def _sort(call: Call, *, may_store: bool) -> Reply:
         [ALPHA(sorting)] [STORE destination#2]
     Sorts the elements of a list, set or sorted set, and returns or stores them.
     since: 1.0.0, complexity: O(N+M*log(M)) for N elements, M of them returned; O(N) without sorting
+    large: SORT set ALPHA STORE new
+    large: SORT list BY * GET * ALPHA
+    many: RPUSH l 1 => SORT l [GET k{j}*]
 """)
 @COMMANDS.command(
     "sort",
@@ -212,6 +215,8 @@ def sort(call: Call) -> Reply:
         [order: ASC | DESC] [ALPHA(sorting)]
     Sorts the elements of a list, set or sorted set, and returns them.
     since: 7.0.0, complexity: O(N+M*log(M)) for N elements, M of them returned; O(N) without sorting
+    large: SORT_RO list BY * GET * ALPHA
+    many: RPUSH l 1 => SORT_RO l [GET k{j}*]
 """)
 @COMMANDS.command(
     "sort_ro",

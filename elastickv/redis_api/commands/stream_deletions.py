@@ -80,6 +80,8 @@ def _delete(call: Call, stream: Stream, group: Group | None, on_references: byte
     Deletes entries of a stream, optionally with their pending IDs, or only if all consumer groups have acknowledged
         them.
     since: 8.2.0, complexity: O(1) for each ID; with DELREF or ACKED, for each ID and consumer group
+    example (Redis 8): XDELEX stream DELREF IDS 1 {middle}-1
+    large (Redis 8): XDELEX stream DELREF IDS {n} [{j+2}-1]
 """)
 @command("xdelex", arity=-5, key_access=("RW DELETE",))
 def xdelex(call: Call) -> Reply:
@@ -92,6 +94,8 @@ def xdelex(call: Call) -> Reply:
     XACKDEL key group [condition: KEEPREF | DELREF | ACKED] IDS <ids: numids id...>
     Acknowledges pending entries of a consumer group, and deletes them as XDELEX does.
     since: 8.2.0, complexity: O(1) for each ID; with DELREF or ACKED, for each ID and consumer group
+    example (Redis 8): XACKDEL stream group IDS 1 {middle}-1
+    large (Redis 8): XACKDEL stream group ACKED IDS {n} [{j+2}-1]
 """)
 @command("xackdel", arity=-6, key_access=("RW UPDATE DELETE",))
 def xackdel(call: Call) -> Reply:

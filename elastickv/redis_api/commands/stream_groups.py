@@ -110,6 +110,7 @@ def _group(call: Call, stream: Stream) -> Group:
     Creates a consumer group.
     since: 5.0.0, complexity: O(1)
     history: 7.0.0 ENTRIESREAD.
+    large: XGROUP CREATE stream new 0
 """)
 @command("xgroup|create", arity=-5, flags=Flag.WRITE | Flag.DENYOOM, keys=_SECOND, key_access=("RW INSERT",))
 def xgroup_create(call: Call) -> Reply:
@@ -139,6 +140,7 @@ def xgroup_create(call: Call) -> Reply:
     Sets the last delivered ID of a consumer group.
     since: 5.0.0, complexity: O(1)
     history: 7.0.0 ENTRIESREAD.
+    large: XGROUP SETID stream group 0
 """)
 @command("xgroup|setid", arity=-5, flags=Flag.WRITE, keys=_SECOND, key_access=("RW UPDATE",))
 def xgroup_setid(call: Call) -> Reply:
@@ -162,6 +164,7 @@ def xgroup_setid(call: Call) -> Reply:
     XGROUP DESTROY key group
     Destroys a consumer group with its pending entries, and returns whether it existed.
     since: 5.0.0, complexity: O(N) for N pending entries, O(1) for more than 1000
+    large: XGROUP DESTROY stream group
 """)
 @command("xgroup|destroy", arity=4, flags=Flag.WRITE, keys=_SECOND, key_access=("RW DELETE",))
 def xgroup_destroy(call: Call) -> Reply:
@@ -179,6 +182,7 @@ def xgroup_destroy(call: Call) -> Reply:
     XGROUP CREATECONSUMER key group consumer
     Creates a consumer in a consumer group, and returns whether it is new.
     since: 6.2.0, complexity: O(1)
+    large: XGROUP CREATECONSUMER stream group new
 """)
 @command("xgroup|createconsumer", arity=5, flags=Flag.WRITE | Flag.DENYOOM, keys=_SECOND, key_access=("RW INSERT",))
 def xgroup_createconsumer(call: Call) -> Reply:
@@ -196,6 +200,8 @@ def xgroup_createconsumer(call: Call) -> Reply:
     XGROUP DELCONSUMER key group consumer
     Deletes a consumer from a consumer group, and returns the number of its pending entries.
     since: 5.0.0, complexity: O(N) for N entries pending for the consumer
+    example: XCLAIM stream group two 0 {n}-1 ; XGROUP DELCONSUMER stream group two
+    large: XGROUP DELCONSUMER stream group one
 """)
 @command("xgroup|delconsumer", arity=5, flags=Flag.WRITE, keys=_SECOND, key_access=("RW DELETE",))
 def xgroup_delconsumer(call: Call) -> Reply:
@@ -248,6 +254,9 @@ def _read_stream(call: Call) -> Stream:
     since: 5.0.0, complexity: O(1), or O(N) for N entries and pending entries shown with FULL
     history: 6.0.0 FULL.
     history: 7.0.0 Counters and IDs that show the lag of groups.
+    example: XINFO STREAM stream
+    example: XINFO STREAM stream FULL
+    large: XINFO STREAM stream FULL COUNT 0
 """)
 @command("xinfo|stream", arity=-3, flags=Flag.READONLY, keys=_SECOND, key_access=("RO ACCESS",))
 def xinfo_stream(call: Call) -> Reply:
@@ -348,6 +357,8 @@ def _lag(stream: Stream, group: Group) -> int | None:
     Returns information about the consumer groups of a stream.
     since: 5.0.0, complexity: O(N) for N groups
     history: 7.0.0 The number of entries read, and the lag.
+    example: XINFO GROUPS stream
+    large: XINFO GROUPS stream
 """)
 @command("xinfo|groups", arity=3, flags=Flag.READONLY, keys=_SECOND, key_access=("RO ACCESS",))
 def xinfo_groups(call: Call) -> Reply:
@@ -370,6 +381,8 @@ def xinfo_groups(call: Call) -> Reply:
     Returns information about the consumers of a consumer group.
     since: 5.0.0, complexity: O(N) for N consumers
     history: 7.2.0 The time since a consumer was last active.
+    example: XINFO CONSUMERS stream group
+    large: XINFO CONSUMERS stream group
 """)
 @command("xinfo|consumers", arity=4, flags=Flag.READONLY, keys=_SECOND, key_access=("RO ACCESS",))
 def xinfo_consumers(call: Call) -> Reply:

@@ -60,6 +60,8 @@ def _save_and_wake(call: Call, group: Group) -> None:
     XACK key group id...
     Acknowledges entries, and returns how many of them were pending.
     since: 5.0.0, complexity: O(1) for each ID
+    example: XACK stream group {middle}-1
+    large: XACK stream group [{j+2}-1]
 """)
 @command("xack", arity=-4, flags=Flag.WRITE | Flag.FAST, key_access=("RW UPDATE",))
 def xack(call: Call) -> Reply:
@@ -107,6 +109,8 @@ def _nack_options(argv: list[bytes]) -> tuple[list[bytes], int | None, bool]:
     XNACK key group <mode: SILENT | FAIL | FATAL> IDS <ids: numids id...> [RETRYCOUNT count] [FORCE]
     Takes pending entries away from their consumers, so that others can claim them at once, and returns their number.
     since: 8.8.0, complexity: O(1) for each ID
+    example (Redis 8): XNACK stream group FAIL IDS 1 {middle}-1
+    large (Redis 8): XNACK stream group FAIL IDS {n} [{j+2}-1]
 """)
 @command("xnack", arity=-7, flags=Flag.WRITE | Flag.FAST, key_access=("RW UPDATE",))
 def xnack(call: Call) -> Reply:
@@ -140,6 +144,12 @@ def xnack(call: Call) -> Reply:
     Returns a summary of the pending entries of a consumer group, or a list of them.
     since: 5.0.0, complexity: O(N) for N entries returned or, with IDLE, compared; O(C) for C consumers in the summary
     history: 6.2.0 IDLE and exclusive intervals.
+    example: XPENDING stream group
+    example: XPENDING stream group - + 10
+    example: XPENDING stream group - + 100 one
+    example: XCLAIM stream group two 0 {n}-1 => XPENDING stream group - + 10 two
+    large: XPENDING stream group
+    large: XPENDING stream group - + {n}
 """)
 @command("xpending", arity=-3, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def xpending(call: Call) -> Reply:  # noqa: C901
@@ -217,6 +227,8 @@ def _claimant(call: Call, group: Group) -> Consumer:
         [FORCE] [JUSTID] [LASTID lastid]
     Changes the owner of pending entries that have been idle for a minimum time.
     since: 5.0.0, complexity: O(1) for each ID
+    example: XCLAIM stream group two 0 {middle}-1
+    large: XCLAIM stream group two 0 [{j+2}-1]
 """)
 @command("xclaim", arity=-6, flags=Flag.WRITE | Flag.FAST, key_access=("RW UPDATE",))
 def xclaim(call: Call) -> Reply:  # noqa: C901
@@ -295,6 +307,9 @@ def xclaim(call: Call) -> Reply:  # noqa: C901
     Finds pending entries that have been idle for a minimum time, and changes their owner.
     since: 6.2.0, complexity: O(1) if COUNT is small
     history: 7.0.0 A third element in the reply: IDs of deleted entries.
+    example: XAUTOCLAIM stream group two 0 {middle} COUNT 10
+    example: XAUTOCLAIM stream group two 1000000 0 COUNT 10
+    large: XAUTOCLAIM stream group two 0 0 COUNT {n}
 """)
 @command("xautoclaim", arity=-6, flags=Flag.WRITE | Flag.FAST, key_access=("RW DELETE",))
 def xautoclaim(call: Call) -> Reply:

@@ -32,6 +32,7 @@ def _stream(call: Call) -> Stream:
     XCFGSET key [IDMP-DURATION idmp-duration:integer] [IDMP-MAXSIZE idmp-maxsize:integer]
     Sets how long and how many idempotent IDs a stream remembers. After a change, it has none.
     since: 8.6.0, complexity: O(1)
+    large (Redis 8): XCFGSET stream IDMP-MAXSIZE 1
 """)
 @command("xcfgset", arity=-2, flags=Flag.WRITE | Flag.FAST)
 def xcfgset(call: Call) -> Reply:
@@ -62,6 +63,7 @@ def xcfgset(call: Call) -> Reply:
     XIDMPRECORD key pid iid stream-id
     Records the idempotent ID of an existing entry, for tools that copy streams.
     since: 8.6.2, complexity: O(1)
+    large (Redis 8): XIDMPRECORD stream producer message 1-1
 """)
 @command("xidmprecord", arity=5, flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST)
 def xidmprecord(call: Call) -> Reply:

@@ -133,6 +133,9 @@ def _by_stream(found: list[tuple[bytes, list[object]]], protocol: int) -> Reply:
     Returns entries with greater IDs than the given ones, from one or more streams. With BLOCK, it waits for them.
     since: 5.0.0, complexity: O(N) for N entries returned
     history: 7.4.0 The ID + for the last entry.
+    example: XREAD COUNT 10 STREAMS stream {middle}
+    large: XREAD STREAMS stream 0
+    many: [XADD s{j} 1 f v] => XREAD STREAMS [s{j}] [0]
 """)
 @COMMANDS.command(
     "xread",
@@ -179,6 +182,12 @@ def xread(call: Call) -> Reply:
     Delivers new entries to a consumer of a group, or returns its pending entries. With BLOCK, it waits for new entries.
     since: 5.0.0, complexity: O(N) for N entries returned
     history: 8.4.0 CLAIM.
+    example: XCLAIM stream group two 0 {n}-1 => XREADGROUP GROUP group two STREAMS stream 0
+    example: XGROUP SETID stream group 0 => XREADGROUP GROUP group two COUNT 10 STREAMS stream >
+    large: XREADGROUP GROUP group one STREAMS stream 0
+    large (Redis 8): XREADGROUP GROUP group two CLAIM 0 STREAMS stream >
+    large: XGROUP SETID stream group 0 ; XREADGROUP GROUP group one COUNT {n} STREAMS stream >
+    many: [XGROUP CREATE s{j} g 0 MKSTREAM] => XREADGROUP GROUP g c STREAMS [s{j}] [>]
 """)
 @COMMANDS.command(
     "xreadgroup",

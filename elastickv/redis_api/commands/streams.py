@@ -204,6 +204,14 @@ def _idempotence(found: _Options, argv: list[bytes], at: int) -> int:
     history: 7.0.0 IDs of the form <ms>-*.
     history: 8.2.0 KEEPREF, DELREF and ACKED.
     history: 8.6.0 IDMP and IDMPAUTO.
+    example (varies): XADD stream * f v
+    example (varies): XADD stream MAXLEN {n} * f v
+    example (varies): XADD stream MAXLEN ~ {n} * f v
+    example (Redis 8, varies): XADD stream IDMP producer {i} * f v
+    large (varies): XADD stream MAXLEN 1 * f v
+    large (Redis 8, varies): XADD stream DELREF MAXLEN ~ 1 * f v
+    large (Redis 8, varies): XADD stream ACKED MAXLEN ~ {n-1} * f v
+    large (Redis 8, varies): XADD stream IDMPAUTO producer * [m{j} v{j}]
 """)
 @command(
     "xadd",
@@ -279,6 +287,7 @@ def _next_id(stream: Stream, given: tuple[int, bool] | None, now_ms: int) -> int
     XLEN key
     Returns the number of entries in a stream.
     since: 5.0.0, complexity: O(1)
+    large: XLEN stream
 """)
 @command("xlen", arity=2, flags=Flag.READONLY | Flag.FAST, key_access=("RO",))
 def xlen(call: Call) -> Reply:
@@ -310,6 +319,8 @@ def _range(call: Call, *, reverse: bool) -> Reply:
     Returns the entries of a stream within a range of IDs.
     since: 5.0.0, complexity: O(N) for N entries returned
     history: 6.2.0 Exclusive ranges.
+    example: XRANGE stream {middle} + COUNT 10
+    large: XRANGE stream - +
 """)
 @command("xrange", arity=-4, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def xrange(call: Call) -> Reply:
@@ -321,6 +332,8 @@ def xrange(call: Call) -> Reply:
     Returns the entries of a stream within a range of IDs, in reverse order.
     since: 5.0.0, complexity: O(N) for N entries returned
     history: 6.2.0 Exclusive ranges.
+    example: XREVRANGE stream + - COUNT 10
+    large: XREVRANGE stream + -
 """)
 @command("xrevrange", arity=-4, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def xrevrange(call: Call) -> Reply:
@@ -331,6 +344,8 @@ def xrevrange(call: Call) -> Reply:
     XDEL key id...
     Deletes entries of a stream, and returns how many existed.
     since: 5.0.0, complexity: O(1) for each ID
+    example: XDEL stream {middle}-1
+    large: XDEL stream [{j+2}-1]
 """)
 @command("xdel", arity=-3, flags=Flag.WRITE | Flag.FAST, key_access=("RW DELETE",))
 def xdel(call: Call) -> Reply:
@@ -352,6 +367,9 @@ def xdel(call: Call) -> Reply:
     since: 5.0.0, complexity: O(N) for N entries that are removed, or are pending and kept by ACKED
     history: 6.2.0 MINID and LIMIT.
     history: 8.2.0 KEEPREF, DELREF and ACKED.
+    example: XTRIM stream MINID {i}
+    large: XTRIM stream MAXLEN 10
+    large: XTRIM stream MINID {n//2}
 """)
 @command("xtrim", arity=-4, flags=Flag.WRITE, key_access=("RW DELETE",))
 def xtrim(call: Call) -> Reply:
@@ -371,6 +389,7 @@ def xtrim(call: Call) -> Reply:
     Sets the last ID of a stream, for tools that copy streams.
     since: 5.0.0, complexity: O(1)
     history: 7.0.0 ENTRIESADDED and MAXDELETEDID.
+    large: XSETID stream 999999999-1
 """)
 @command("xsetid", arity=-3, flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST, key_access=("RW UPDATE",))
 def xsetid(call: Call) -> Reply:  # noqa: C901

@@ -76,6 +76,8 @@ def _delete(call: Call, record: Record) -> int:
     DIGEST key
     Returns the 64-bit XXH3 hash of the string stored at a key in hexadecimal, for IFDEQ and IFDNE.
     since: 8.4.0, complexity: O(N) for a string of N bytes
+    example (Redis 8): DIGEST m1
+    large (Redis 8): DIGEST string
 """)
 @command("digest", arity=2, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))
 def digest(call: Call) -> Reply:
@@ -87,6 +89,8 @@ def digest(call: Call) -> Reply:
     DELIFEQ key value
     Deletes a key only when its string is equal to a value.
     since: 9.0.0, complexity: O(N) for a value of N bytes
+    example: DELIFEQ m{i} v{i}
+    large: DELIFEQ string {'x'*length}
 """)
 @command("delifeq", arity=3, flags=Flag.WRITE | Flag.FAST, key_access=("RM DELETE",))
 def delifeq(call: Call) -> Reply:
@@ -99,6 +103,9 @@ def delifeq(call: Call) -> Reply:
     DELEX key [condition: IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest]
     Deletes a key; with a condition, only when its string or the digest of it is equal, or not equal, to a value.
     since: 8.4.0, complexity: O(1) without a condition, otherwise O(N) for a string of N bytes
+    example (Redis 8): DELEX m{i} IFEQ v{i}
+    large (Redis 8): DELEX string IFDNE 0000000000000000
+    large (Redis 8): DELEX hash
 """)
 @command("delex", arity=-2, flags=Flag.WRITE | Flag.FAST, key_access=("RW DELETE VARIABLE_FLAGS",))
 def delex(call: Call) -> Reply:

@@ -49,6 +49,8 @@ def _write(call: Call, record: Record | None, offset: int, value: bytes) -> None
     APPEND key value
     Appends to the string stored at a key, and returns its new length.
     since: 2.0.0, complexity: O(1), apart from copying the argument
+    example: APPEND string x
+    large: APPEND string x
 """)
 @command("append", arity=3, flags=_EDITS | Flag.FAST, key_access=("RW INSERT",))
 def append(call: Call) -> Reply:
@@ -67,6 +69,8 @@ def append(call: Call) -> Reply:
     STRLEN key
     Returns the length of the string stored at a key.
     since: 2.2.0, complexity: O(1)
+    example: STRLEN string
+    large: STRLEN string
 """)
 @command("strlen", arity=2, flags=Flag.READONLY | Flag.FAST, key_access=("RO",))
 def strlen(call: Call) -> Reply:
@@ -78,10 +82,14 @@ def strlen(call: Call) -> Reply:
     GETRANGE key start:integer end:integer
     Returns a part of the string stored at a key; negative offsets count from the end.
     since: 2.4.0, complexity: O(N) for N bytes returned
+    example: GETRANGE string 1000 1010
+    large: GETRANGE string 0 -1
 
     SUBSTR key start:integer end:integer
     Returns a part of the string stored at a key. This is the old name of GETRANGE.
     since: 1.0.0, complexity: O(N) for N bytes returned
+    example: SUBSTR string 1000 1010
+    large: SUBSTR string 0 -1
 """)
 @command("getrange", arity=4, flags=Flag.READONLY, key_access=("RO ACCESS",))
 @command("substr", arity=4, flags=Flag.READONLY, key_access=("RO ACCESS",))
@@ -102,6 +110,8 @@ def getrange(call: Call) -> Reply:
     SETRANGE key offset value
     Overwrites a part of the string stored at a key. The string is padded with zero bytes if it is too short.
     since: 2.2.0, complexity: O(1), apart from copying the argument
+    example: SETRANGE string {i}00 y
+    large: SETRANGE new {length} x
 """)
 @command("setrange", arity=4, flags=_EDITS | Flag.AT_ONCE, key_access=("RW UPDATE",))
 def setrange(call: Call) -> Reply:
@@ -122,6 +132,8 @@ def setrange(call: Call) -> Reply:
     LCS key1:key key2:key [LEN] [IDX] [MINMATCHLEN min-match-len:integer] [WITHMATCHLEN]
     Returns the longest common subsequence of two strings, its length, or its positions.
     since: 7.0.0, complexity: O(N*M) for strings of N and M bytes
+    example: LCS m11 m12
+    large: SET a {'ab'*1500} ; SET b {'ba'*1500} ; LCS a b LEN ; LCS a b IDX
 """)
 @command("lcs", arity=-3, flags=Flag.READONLY, keys=KeySpan(1, 2, 1), key_access=("RO ACCESS",))
 def lcs_(call: Call) -> Reply:  # noqa: C901

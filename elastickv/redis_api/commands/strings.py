@@ -128,6 +128,8 @@ def _set(call: Call, key: bytes, value: bytes) -> None:
     GET key
     Returns the string stored at a key.
     since: 1.0.0, complexity: O(1)
+    example: GET m{i}
+    large: GET string
 """)
 @command("get", arity=2, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))
 def get(call: Call) -> Reply:
@@ -147,6 +149,10 @@ def get(call: Call) -> Reply:
     history: 7.0.0 NX and GET may be used together.
     history: 8.1.0 Option IFEQ.
     history: 8.4.0 Options IFNE, IFDEQ and IFDNE.
+    example: SET m{i} x
+    example: SET m{i} x EX 1000
+    example (once): SET string x
+    large: SET string x
 """)
 @command("set", arity=-3, flags=_STORES | Flag.AT_ONCE, key_access=("RW ACCESS UPDATE VARIABLE_FLAGS",))
 def set_(call: Call) -> Reply:
@@ -185,6 +191,8 @@ def set_(call: Call) -> Reply:
     SETNX key value
     Sets the string value of a key only when the key does not exist.
     since: 1.0.0, complexity: O(1)
+    example: SETNX new{i} x
+    large: SETNX string x
 """)
 @command("setnx", arity=3, flags=_STORES | Flag.FAST, key_access=("OW INSERT",))
 def setnx(call: Call) -> Reply:
@@ -199,6 +207,8 @@ def setnx(call: Call) -> Reply:
     SETEX key seconds value
     Sets the string value and the expiration time in seconds of a key.
     since: 2.0.0, complexity: O(1)
+    example: SETEX m{i} 1000 x
+    large: SETEX string 99 x
 """)
 @command("setex", arity=4, flags=_STORES | Flag.AT_ONCE, key_access=("OW UPDATE",))
 def setex(call: Call) -> Reply:
@@ -211,6 +221,8 @@ def setex(call: Call) -> Reply:
     PSETEX key milliseconds value
     Sets the string value and the expiration time in milliseconds of a key.
     since: 2.6.0, complexity: O(1)
+    example: PSETEX m{i} 1000000 x
+    large: PSETEX string 99999 x
 """)
 @command("psetex", arity=4, flags=_STORES | Flag.AT_ONCE, key_access=("OW UPDATE",))
 def psetex(call: Call) -> Reply:
@@ -223,6 +235,8 @@ def psetex(call: Call) -> Reply:
     GETSET key value
     Sets the string value of a key, and returns the previous value.
     since: 1.0.0, complexity: O(1)
+    example: GETSET m{i} x
+    large: GETSET string x
 """)
 @command("getset", arity=3, flags=_STORES | Flag.FAST, key_access=("RW ACCESS UPDATE",))
 def getset(call: Call) -> Reply:
@@ -236,6 +250,8 @@ def getset(call: Call) -> Reply:
     GETDEL key
     Returns the string stored at a key and deletes the key.
     since: 6.2.0, complexity: O(1)
+    example: GETDEL m{i}
+    large: GETDEL string
 """)
 @command("getdel", arity=2, flags=Flag.WRITE | Flag.FAST, key_access=("RW ACCESS DELETE",))
 def getdel(call: Call) -> Reply:
@@ -252,6 +268,8 @@ def getdel(call: Call) -> Reply:
         [expiration: EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST]
     Returns the string stored at a key, and sets or removes its expiration time.
     since: 6.2.0, complexity: O(1)
+    example: GETEX m{i} EX 1000
+    large: GETEX string EX 99
 """)
 @command("getex", arity=-2, flags=Flag.WRITE | Flag.FAST, key_access=("RW ACCESS UPDATE",))
 def getex(call: Call) -> Reply:
@@ -275,6 +293,8 @@ def getex(call: Call) -> Reply:
     MGET key...
     Returns the strings stored at several keys; null for keys that have none.
     since: 1.0.0, complexity: O(N) for N keys
+    example: MGET m1 m2
+    large: MGET [m{j}]
 """)
 @command("mget", arity=-2, flags=Flag.READONLY | Flag.FAST, keys=ALL_KEYS, key_access=("RO ACCESS",))
 def mget(call: Call) -> Reply:
@@ -301,6 +321,8 @@ def _string_or_none(db: Database, name: bytes) -> Record | None:
     MSET <data: key value>...
     Sets the string values of several keys.
     since: 1.0.1, complexity: O(N) for N keys
+    example: MSET m{i} x new y
+    large: MSET [m{j} v{j}]
 """)
 @command("mset", arity=-3, flags=_STORES | Flag.MANY_VALUES | Flag.AT_ONCE, keys=_PAIRS, key_access=("OW UPDATE",))
 def mset(call: Call) -> Reply:
@@ -316,6 +338,8 @@ def mset(call: Call) -> Reply:
     MSETNX <data: key value>...
     Sets the string values of several keys only when none of them exists.
     since: 1.0.1, complexity: O(N) for N keys
+    example: MSETNX new{i} x
+    large: MSETNX [new-m{j} new-v{j}]
 """)
 @command("msetnx", arity=-3, flags=_STORES | Flag.MANY_VALUES | Flag.AT_ONCE, keys=_PAIRS, key_access=("OW INSERT",))
 def msetnx(call: Call) -> Reply:
@@ -334,6 +358,8 @@ def msetnx(call: Call) -> Reply:
         [expiration: EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]
     Sets the string values of several keys and one expiration time for them; with NX or XX, all of them or none.
     since: 9.1.0, complexity: O(N) for N keys
+    example: MSETEX 1 m{i} x EX 1000
+    large: MSETEX {n} [m{j} v{j}] XX EX 100
 """)
 @command(
     "msetex",
@@ -379,6 +405,7 @@ def _add(call: Call, step: int) -> int:
     INCR key
     Increments the integer value of a key by one; a missing key counts as 0.
     since: 1.0.0, complexity: O(1)
+    large: INCR new
 """)
 @command("incr", arity=2, flags=_FLAGS, key_access=("RW ACCESS UPDATE",))
 def incr(call: Call) -> Reply:
@@ -389,6 +416,7 @@ def incr(call: Call) -> Reply:
     DECR key
     Decrements the integer value of a key by one; a missing key counts as 0.
     since: 1.0.0, complexity: O(1)
+    large: DECR new
 """)
 @command("decr", arity=2, flags=_FLAGS, key_access=("RW ACCESS UPDATE",))
 def decr(call: Call) -> Reply:
@@ -399,6 +427,7 @@ def decr(call: Call) -> Reply:
     INCRBY key increment:integer
     Increments the integer value of a key by a number; a missing key counts as 0.
     since: 1.0.0, complexity: O(1)
+    large: INCRBY new 1
 """)
 @command("incrby", arity=3, flags=_FLAGS, key_access=("RW ACCESS UPDATE",))
 def incrby(call: Call) -> Reply:
@@ -409,6 +438,7 @@ def incrby(call: Call) -> Reply:
     DECRBY key decrement:integer
     Decrements the integer value of a key by a number; a missing key counts as 0.
     since: 1.0.0, complexity: O(1)
+    large: DECRBY new 1
 """)
 @command("decrby", arity=3, flags=_FLAGS, key_access=("RW ACCESS UPDATE",))
 def decrby(call: Call) -> Reply:
@@ -422,6 +452,7 @@ def decrby(call: Call) -> Reply:
     INCRBYFLOAT key increment:double
     Increments the floating-point value of a key by a number; a missing key counts as 0.
     since: 2.6.0, complexity: O(1)
+    large: INCRBYFLOAT new 1
 """)
 @command("incrbyfloat", arity=3, flags=_FLAGS, key_access=("RW ACCESS UPDATE",))
 def incrbyfloat(call: Call) -> Reply:

@@ -60,6 +60,7 @@ _OF_REPLICAS: Final = (b"listening-port", b"ip-address", b"ack", b"getack", b"ve
     REPLCONF
     Chooses what SYNC sends.
     since: 3.0.0, complexity: O(1)
+    example: REPLCONF capa eof
 """)
 @command("replconf", arity=-1, flags=_ADMIN | Flag.LOADING | Flag.STALE | Flag.ALLOW_BUSY)
 def replconf(call: Call) -> Reply:

@@ -32,6 +32,7 @@ _COMMON = Flag.NOSCRIPT | Flag.LOADING | Flag.STALE | Flag.FAST | Flag.ALLOW_BUS
     MULTI
     Starts a transaction.
     since: 1.2.0, complexity: O(1)
+    example: MULTI ; SET m1 x ; EXEC
 """)
 @command("multi", arity=1, flags=_COMMON | Flag.LOCAL | Flag.IMMEDIATE)
 def multi(call: Call) -> Reply:
@@ -49,6 +50,7 @@ def multi(call: Call) -> Reply:
     EXEC
     Executes all commands in a transaction.
     since: 1.2.0, complexity: Depends on commands in the transaction
+    example: MULTI ; GET m1 ; EXEC
 """)
 @command(
     "exec", arity=1, flags=Flag.NOSCRIPT | Flag.LOADING | Flag.STALE | Flag.SKIP_SLOWLOG | Flag.SESSION | Flag.IMMEDIATE
@@ -82,6 +84,7 @@ def is_dirty(call: Call) -> bool:
     DISCARD
     Discards a transaction.
     since: 2.0.0, complexity: O(N), when N is the number of queued commands
+    example: MULTI ; DISCARD
 """)
 @command("discard", arity=1, flags=_COMMON | Flag.LOCAL | Flag.IMMEDIATE)
 def discard(call: Call) -> Reply:
@@ -95,6 +98,8 @@ def discard(call: Call) -> Reply:
     WATCH key...
     Monitors changes to keys to determine the execution of a transaction.
     since: 2.2.0, complexity: O(1) for every key.
+    example: WATCH m{i}
+    many: WATCH [k{j}]
 """)
 @command("watch", arity=-2, flags=_COMMON | Flag.IMMEDIATE | Flag.REPEATABLE, keys=ALL_KEYS, key_access=("RO",))
 def watch(call: Call) -> Reply:
@@ -118,6 +123,7 @@ def watch(call: Call) -> Reply:
     UNWATCH
     Removes all watches of the connection.
     since: 2.2.0, complexity: O(1)
+    example: UNWATCH
 """)
 @command("unwatch", arity=1, flags=_COMMON | Flag.LOCAL | Flag.REPEATABLE)
 def unwatch(call: Call) -> Reply:

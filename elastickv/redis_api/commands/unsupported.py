@@ -95,6 +95,7 @@ _refuse("module|unload", 3, _NO_MODULES, flags=Flag.ADMIN | Flag.NOSCRIPT | Flag
     MODULE LIST
     Returns the loaded modules, which is always an empty list.
     since: 4.0.0, complexity: O(1)
+    example: MODULE LIST
 """)
 @COMMANDS.command("module|list", arity=2, flags=Flag.ADMIN | Flag.NOSCRIPT | Flag.LOCAL, group="server")
 def module_list(_: Call) -> Reply:

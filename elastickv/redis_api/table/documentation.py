@@ -6,6 +6,8 @@ It stands above the declaration, and is parsed when it is needed first:
     Returns the string stored at a key.                     the summary; a refused command has none
     since: 6.2.0, complexity: O(1)
     history: 7.0.0 Option PERSIST.                          one line for each change
+    example: GETEX m{i} EX 1000                             calls that tests make (tests/kit/clients/examples.py)
+    large: GETEX string EX 99
 
 A line that is indented further continues the one before. In the entry of a subcommand HELP, the reply follows the line
 `help:`. An empty line separates the entries of several commands.
@@ -24,9 +26,11 @@ from elastickv.redis_api.table.registry import COMMANDS, Command, Handler
 from elastickv.redis_api.table.syntax import Argument, parse_syntax
 
 _TEXTS: Final[list[str]] = []
+_EXAMPLE: Final = r"(example|large|many)(?: \((.+?)\))?: (.+)"
 _ENTRY: Final = (
     r"(?P<syntax>.+)\n(?:(?P<summary>[A-Z].*)\n)?since: (?P<since>[\d.]+)(?:, complexity: (?P<complexity>.+))?\n"
     r"(?P<history>(?:history: .+\n)*)"
+    rf"(?P<examples>(?:{_EXAMPLE}\n)*)"
 )
 
 
@@ -38,6 +42,8 @@ class Documentation:
     history: list[tuple[str, str]]
     """(version, change) of each version that changed the command."""
     arguments: list[Argument]
+    examples: list[tuple[str, str, str]]
+    """(kind, notes, commands) of each."""
     help: str
 
 
@@ -83,5 +89,6 @@ def _parsed(name: str) -> Documentation:
         complexity=entry["complexity"] or "",
         history=re.findall(r"history: (\S+) (.+)", entry["history"]),
         arguments=parse_syntax(entry["syntax"][len(name) :]),
+        examples=re.findall(_EXAMPLE, entry["examples"]),
         help=help,
     )

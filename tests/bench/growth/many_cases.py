@@ -1,4 +1,4 @@
-"""The cases of `many_calls`, and those with a full table of tracked keys. Their titles begin with "many:"."""
+"""The cases whose titles begin with "many:": such examples, `many_calls`, and a full table of tracked keys."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from tests.bench.growth import many_calls
 from tests.bench.growth.cases import Case, Growth, Refused, Work
 from tests.bench.growth.redis_cases import REPEATS, Client, name_of
 from tests.bench.growth.servers import Target
+from tests.kit.clients.examples import examples
 from tests.kit.clients.repetition import expand
 from tests.kit.clients.resp import words
 
@@ -86,6 +87,7 @@ def cases() -> list[Case]:
         _prepare, "other: PSUBSCRIBE [tenant:{j}:*:changed] => PUBLISH tenant:{i}:a:changed x", 200, False
     )
     strict = partial(Case, growth=Growth.CONSTANT, compared=True, times_the_reference=10)
+    arguments = many_calls.ARGUMENTS + "\n".join(one.text for one in examples("many"))
     return [
         strict("publish", "many: PUBLISH with 10,000 patterns", prepare=publish),
         strict("get", "many: GET with a full tracking table", prepare=partial(_full_table, 1), size=100_000),
@@ -95,7 +97,7 @@ def cases() -> list[Case]:
         *_from_lines(many_calls.BESIDE_STATE, Growth.CONSTANT, repeats=REPEATS),
         *_from_lines(many_calls.BESIDE_CLIENTS, Growth.CONSTANT, repeats=REPEATS, size=CLIENTS),
         *_from_lines(many_calls.OF_ALL_CLIENTS, Growth.LINEAR, size=CLIENTS),
-        *_from_lines(many_calls.ARGUMENTS, Growth.LINEAR, beyond_thresholds=3),
+        *_from_lines(arguments, Growth.LINEAR, beyond_thresholds=3),
         *_from_lines(many_calls.REFUSED, Growth.LINEAR, errors=True),
         *_from_lines(many_calls.SMALL_DUMPS, Growth.LINEAR, repeats=REPEATS, size=50),
     ]

@@ -1,14 +1,14 @@
-"""The cases of the Redis commands: those of `redis_calls` and of `large_calls`, and some that need code."""
+"""The cases of the Redis commands: their examples, those of `redis_calls`, and some that need code."""
 
 from __future__ import annotations
 
-import hashlib
 import random
 import re
 import socket
 import time
-from collections.abc import Callable, Iterator, Sequence
-from functools import cache, partial
+from collections.abc import Callable, Collection, Iterator, Sequence
+from dataclasses import replace
+from functools import partial
 from math import isqrt
 from typing import Any
 
@@ -16,18 +16,16 @@ import hiredis
 
 from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.redis_api.commands import COMMANDS
-from elastickv.redis_api.table.documentation import documentation
+from elastickv.redis_api.table.documentation import documentation_of
 from elastickv.redis_api.table.registry import Flag
 from tests.bench.growth import redis_calls
 from tests.bench.growth.cases import Case, Growth, Refused, Work
 from tests.bench.growth.servers import Target
-from tests.kit.clients import large_calls as large
+from tests.kit.clients.examples import all_commands, calls, examples, keys_in, large_keys
 from tests.kit.clients.resp import Word, words
 
 REPEATS = 20
 Words = Sequence[Word]
-_large_keys, _large_calls = cache(large.large_keys), cache(large.large_calls)
-_KEYS = _large_keys(1).keys()
 _CONSTANT_TERMS = re.compile(r"O\((1|log N|log\(N\))\)")
 _Case = partial(Case, beyond_thresholds=5)
 
@@ -80,15 +78,10 @@ def _load(target: Target, size: int, keys: set[str]) -> Client:
     if target.holds != (size, keys):
         client.send(["FLUSHALL"], ["FUNCTION", "FLUSH"])
         for key in sorted(keys):
-            client.send(*_large_keys(size)[key])
+            client.send(*large_keys(size)[key])
         target.settle()
         target.holds = size, keys
     return client
-
-
-def _keys_in(commands: Sequence[Words]) -> set[str]:
-    named = {word for command in commands for word in (*command[1:12], *command[-2:]) if word in _KEYS}
-    return {str(key) for key in named} or {"*"}
 
 
 def name_of(command: Words) -> str:
@@ -97,70 +90,53 @@ def name_of(command: Words) -> str:
     return found.name
 
 
-def _commands(text: str, size: int, number: int, node: str = "", spared: int = 0) -> list[Words]:
-    values = {"i": number, "n": size, "middle": size // 2 + number, "node": node, "library": redis_calls.LIBRARY}
-    values |= {"script": redis_calls.SCRIPT, "sha": hashlib.sha1(redis_calls.SCRIPT.encode()).hexdigest()}
-    commands: list[Words] = []
-    for part in text.split(" ; ") if text else ():
-        command = [word.format_map(values) for word in part.removeprefix("*").split()]
-        if command[-1] == "...":
-            element = "{}-1" if command[0].startswith("X") else "m{}"
-            command[-1:] = map(element.format, range(size - spared))
-        commands.append(command)
-    return commands
+def _prepare(line: str, repeats: int, target: Target, size: int, *, errors: bool = False) -> Work:
+    before, _, measured = line.rpartition(" => ")
+    node = Client(target).send(["CLUSTER", "MYID"]).decode() if "{node}" in measured else ""
+    requests = [calls(measured, size, number + 1, node=node) for number in range(repeats)]
+    client = _load(target, size, keys_in(requests[0]))
+    if before:
+        target.holds = None
+        deleted = "[{j}-1]*{n-50}" if before.startswith("X") else "[m{j}]*{n-50}"
+        client.send(*calls(before.replace("...", deleted), size, 0))
+        if "..." not in before:
+            target.settle()
+        elif repeats > 1:
+            client.send(*requests[0])
+    return client.work(requests, errors=errors)
 
 
-def _from_lines(
-    lines: str,
-    growth: Growth = Growth.CONSTANT,
-    *,
-    repeats: int = REPEATS,
-    unflushed: bool = False,
-    errors: bool = False,
-    compared: bool = True,
-    flags: tuple[str, ...] = (),
-) -> Iterator[Case]:
-    def prepare(before: str, measured: str, target: Target, size: int) -> Work:
-        node = Client(target).send(["CLUSTER", "MYID"]).decode() if "{node}" in measured else ""
-        requests = [_commands(measured, size, number + 1, node) for number in range(repeats)]
-        client = _load(target, size, _keys_in(requests[0]))
-        if before:
-            target.holds = None
-            client.send(*_commands(before, size, 0, spared=50 if unflushed else 0))
-            if not unflushed:
-                target.settle()
-            elif repeats > 1:
-                client.send(*requests[0])
-        return client.work(requests, errors=errors)
+def _case(
+    name: str, line: str, notes: Collection[str] = (), growth: Growth = Growth.CONSTANT, repeats: int = REPEATS
+) -> Case:
+    group = COMMANDS.named(name.encode()).group
+    if "linear" in notes:
+        growth, repeats = Growth.LINEAR, 3 if group == "cluster" else 1
+    prepare = partial(_prepare, line, 1 if "once" in notes else repeats, errors="may fail" in notes)
+    compared = group not in ("cluster", "sentinel") and "no reference" not in notes
+    return _Case(
+        name, line, growth, prepare, compared=compared, flags=("--redisClusterEnabled",) * (group == "cluster")
+    )
 
-    for line in lines.strip().splitlines():
-        before, _, measured = line.rpartition(" => ")
-        name = name_of(measured.rpartition("; *")[2].split())
-        yield _Case(name, line, growth, partial(prepare, before, measured), compared=compared, flags=flags)
+
+def _from_lines(lines: str, *notes: str) -> list[Case]:
+    return [_case(name_of(line.rpartition(" => ")[2].split()), line, notes) for line in lines.strip().splitlines()]
 
 
 def _large_cases() -> Iterator[Case]:
-    def prepare(name: str, number: int, target: Target, size: int) -> Work:
-        *earlier, call = _large_calls(size)[name][: number + 1]
-        before = [one for one in earlier if name_of(one) != name]
-        client = _load(target, size, _keys_in([call]))
-        if before:
-            target.holds = None
-            client.send(*before)
-            target.settle()
-        reads = COMMANDS.named(name.encode()).flags & Flag.READONLY
-        return client.work([[call]] * (3 if reads else 1))
-
     own = {"lcs", "function|load", "object|freq", "object|idletime"}
-    for name, calls in _large_calls(1000).items():
-        complexity = documentation()[name].complexity
-        for number, call in enumerate(calls):
-            if name in own or name_of(call) != name or call.count("PERSIST") > 1:
-                continue
-            linear = "O(" in _CONSTANT_TERMS.sub("", complexity) or len(call) > 100 or name in _LINEAR_IN_THE_REPLY
-            title = " ".join(str(word)[:20] for word in call[:9]) + (" ..." if len(call) > 9 else "")
-            growth = Growth.LINEAR if linear else Growth.CONSTANT
-            yield _Case(name, title, growth, partial(prepare, name, number), compared=True)
+    for example in examples("large"):
+        name, before = example.command.name, []
+        grows = "O(" in _CONSTANT_TERMS.sub("", documentation_of(example.command).complexity)
+        for text in example.text.split(" ; "):
+            [call] = calls(text, 1000)
+            if name_of(call) != name:
+                before.append(text)
+            elif name not in own and call.count("PERSIST") <= 1:
+                growth = Growth.LINEAR if grows or len(call) > 100 or name in _LINEAR_IN_THE_REPLY else Growth.CONSTANT
+                repeats = 3 if example.command.flags & Flag.READONLY else 1
+                title = " ".join(word[:20] for word in call[:9]) + (" ..." if len(call) > 9 else "")
+                yield replace(_case(name, f"{' ; '.join(before)} => {text}", (), growth, repeats), title=title)
 
 
 _LINEAR_IN_THE_REPLY = {"get", "getdel", "getex", "getset", "eval_ro", "xautoclaim"}
@@ -174,7 +150,7 @@ def _restore(key: str, target: Target, size: int) -> Work:
 
 def _restore_functions(target: Target, size: int) -> Work:
     client = _load(target, size, {"*"})
-    payload = client.send(["FUNCTION", "LOAD", redis_calls.LIBRARY], ["FUNCTION", "DUMP"])
+    payload = client.send(*calls("FUNCTION LOAD {library} ; FUNCTION DUMP", size))
     return client.work([[["FUNCTION", "RESTORE", payload, "REPLACE"]]] * REPEATS)
 
 
@@ -267,36 +243,29 @@ def _coded_cases() -> Iterator[Case]:
     for library, script in redis_calls.LUA.items():
         yield linear("eval", f"EVAL with {library}", prepare=partial(_lua, script))
     yield Case("sync", "SYNC", Growth.LINEAR, _sync)
-    yield Case("pfselftest", "PFSELFTEST", Growth.CONSTANT, lambda target, _: Client(target).work([[["PFSELFTEST"]]]))
     linear = partial(linear, beyond_thresholds=0)
     yield linear("randomkey", "RANDOMKEY while 100,000 keys expire at once", prepare=_one_deadline, size=10_000)
-    for fill, kilobytes, what, calls in (
+    for fill, kilobytes, what, texts in (
         (_huge_string, 3000, "string of 30 MB", ("GET huge", "DUMP huge", "BITCOUNT huge", "SET huge VALUE")),
         (_huge_list, 20_000, "list of 200 MB", ("DUMP huge", "LRANGE huge 0 -1", "LPOS huge x", "DEL huge")),
         (partial(_megabytes, "RPUSH huge"), 10_000, "list of 100 times 1 MB", ("DUMP huge", "LRANGE huge 0 -1")),
         (partial(_megabytes, "HSET huge {}"), 10_000, "hash of 100 times 1 MB", ("HGETALL huge",)),
         (partial(_megabytes, "XADD huge * f"), 10_000, "stream of 100 times 1 MB", ("XRANGE huge - +",)),
     ):
-        for call in map(str.split, calls):
+        for call in map(str.split, texts):
             prepare = partial(_at_the_limit, fill, call)
             yield linear(name_of(call), f"{' '.join(call)}, a {what}", prepare=prepare, size=kilobytes)
 
 
 def cases() -> list[Case]:
-    cluster_mode = partial(_from_lines, compared=False, flags=("--redisClusterEnabled",))
-    helps = [f"{name.upper()} HELP" for name, command in COMMANDS.items() if "help" in command.subcommands]
-    helps = [line for line in helps if not line.startswith(("CLUSTER", "SENTINEL", "MODULE"))]
+    helps = [one for one in all_commands() if one.name.endswith("|help") and not one.refusal]
+    # Those with notes come last, because some leave work for the background.
+    small = sorted(examples("example"), key=lambda one: len(one.notes - {"Redis 8", "varies"}))
     return [
-        *_from_lines(redis_calls.SMALL + "\n".join(helps)),
-        *_from_lines(redis_calls.LINEAR, Growth.LINEAR, repeats=1),
-        *_from_lines(redis_calls.ONCE, repeats=1),
-        *_from_lines(redis_calls.BEHIND_DELETIONS, unflushed=True),
-        *_from_lines(redis_calls.FIRST_BEHIND_DELETIONS, Growth.LINEAR, repeats=1, unflushed=True, compared=False),
-        *_from_lines(redis_calls.WITHOUT_REFERENCE, compared=False),
-        *_from_lines(redis_calls.IN_BACKGROUND, compared=False, errors=True),
-        *_from_lines(redis_calls.ERRORS, errors=True),
-        *cluster_mode(redis_calls.IN_CLUSTER_MODE),
-        *cluster_mode(redis_calls.LINEAR_IN_CLUSTER_MODE, Growth.LINEAR, repeats=3),
+        *(_case(one.name, one.name.upper().replace("|", " ")) for one in helps),
+        *_from_lines(redis_calls.BEHIND_DELETIONS),
+        *_from_lines(redis_calls.FIRST_BEHIND_DELETIONS, "linear", "no reference"),
+        *(_case(one.command.name, one.text, one.notes) for one in small),
         *_large_cases(),
         *_coded_cases(),
     ]

@@ -1,0 +1,99 @@
+"""The examples in the manual of each Redis command (`elastickv.redis_api.table.documentation`), and their keys.
+
+They are written as in `repetition`, and a word `<a|b>` makes one example for each choice. What stands before "=>"
+prepares the example. `{i}` counts its repetitions from 1, `{middle}` is n / 2 + i, and `{length}` that of the strings.
+
+| kind | what it is | `tests.bench.growth` expects |
+|---|---|---|
+| example | A call on the keys of `large_keys`; without them, on the n small keys | the same cost for each n |
+| large | One that processes many elements; "none" if another command stands for it | the documented complexity |
+| many | One with n arguments, which creates its own keys | a cost in proportion to n |
+
+| note | meaning |
+|---|---|
+| once, linear, may fail | It cannot be repeated; its cost grows with n; its reply may be an error. |
+| no reference | Valkey does the work in another process, so the costs cannot be compared. |
+| Redis 8 | Valkey does not have the command or an option. |
+| varies | The reply or the effect depends on chance, on the time or on the server, so it cannot be compared. |
+"""
+
+import re
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from functools import cache
+from hashlib import sha1
+
+from elastickv.redis_api.commands import COMMANDS
+from elastickv.redis_api.table.documentation import documentation_of
+from elastickv.redis_api.table.registry import Command
+from tests.kit.clients.repetition import expand
+
+Words = list[str]
+
+BYTES_PER_ELEMENT = 420
+"""Strings have this many bytes for each element of the collections."""
+_SCRIPT = "return(redis.call('hget',KEYS[1],'m1'))"
+_NOTES = {"once", "linear", "may fail", "no reference", "Redis 8", "varies"}
+_KEYS = {
+    "set": "SADD set [m{j}]",
+    "other-set": "SADD other-set [m{2*j} n{2*j}]*{(n+1)//2}",
+    "hash": "HSET hash [m{j} v{j}]",
+    "zset": "ZADD zset [{j} m{j}]",
+    "other-zset": "ZADD other-zset [{2*j} m{2*j} {2*j} n{2*j}]*{(n+1)//2}",
+    "geo": "GEOADD geo [{j%179} {j%83} m{j}]",
+    "list": "RPUSH list [m{j}]",
+    "string": "SET string {'x'*length}",
+    "other-string": "SET other-string {'y'*length}",
+    "hll": "PFADD hll [m{j}]",
+    "other-hll": "PFADD other-hll [m{2*j}]*{(n+1)//2}",
+    "*": "MSET [m{j} v{j}]",
+    "stream": "[XADD stream {j+1}-1 field v{j}]*{n+1} ; XGROUP CREATE stream group 0"
+    " ; XREADGROUP GROUP group one COUNT {n} STREAMS stream >",
+}
+
+
+@dataclass(frozen=True)
+class Example:
+    command: Command
+    kind: str
+    notes: frozenset[str]
+    text: str
+
+
+def all_commands() -> Iterator[Command]:
+    """With their subcommands in the place of containers."""
+    for command in COMMANDS.values():
+        yield from command.subcommands.values() or [command]
+
+
+@cache
+def examples(*kinds: str) -> list[Example]:
+    found = []
+    for command in all_commands():
+        for kind, notes, text in documentation_of(command).examples:
+            noted = frozenset(filter(None, notes.split(", ")))
+            assert noted <= _NOTES, f"{command.name} has an unknown note: {notes}"
+            before, choices, after = (*re.split(r"(?<= )<(\S+\|\S+)>", text), "", "")[:3]
+            if kind in kinds and text != "none":
+                found += (Example(command, kind, noted, before + one + after) for one in choices.split("|"))
+    return found
+
+
+def calls(text: str, n: int, i: int = 1, **more: object) -> list[Words]:
+    """The commands of an example, or of a part of it."""
+    length = n * BYTES_PER_ELEMENT
+    if "{long_library}" in text:
+        more["long_library"] = "#!lua name=l\n--" + "x" * length
+    more |= {"script": _SCRIPT, "script_sha": sha1(_SCRIPT.encode()).hexdigest()}
+    return expand(text.replace(" => ", " ; "), n, i, middle=n // 2 + i, length=length, **more)
+
+
+@cache
+def large_keys(size: int) -> dict[str, list[Words]]:
+    """The commands that create each key. "*" stands for as many small keys, which are named like the members."""
+    return {key: calls(text, size) for key, text in _KEYS.items()}
+
+
+def keys_in(commands: Iterable[Words]) -> set[str]:
+    """Those of `large_keys` that the commands need."""
+    return {word for command in commands for word in (*command[1:12], *command[-2:]) if word in _KEYS} or {"*"}
