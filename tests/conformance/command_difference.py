@@ -2,9 +2,9 @@
 
     python -m tests.conformance.command_difference
 
-The reasons are in `command_reasons.toml`; that of a refused command is in its error. The exit status is 1 when a line
-has no reason, or a reason no line. Prose (summary, complexity, history) and the names of arguments
-are not compared.
+The reasons are in `command_reasons.toml`, in the error of a refused command, or in the note "Redis 8" on all examples
+of a command. The exit status is 1 when a line has no reason, or a reason no line. Prose (summary, complexity, history)
+and the names of arguments are not compared.
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ from typing import Any, Final
 
 from elastickv.redis_api.commands import COMMANDS
 from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.examples import examples
 from tests.kit.clients.resp import decode
 from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.references.redis_server import running_redis_server
@@ -153,6 +154,10 @@ def difference() -> dict[str, list[str]]:
         theirs = table(lambda argv: client.one(*argv))
     listed = tomllib.loads(Path(__file__).with_name("command_reasons.toml").read_text())["difference"]
     reasons = {line: " ".join(entry["reason"].split()) for entry in listed for line in entry["lines"]}
+    all_examples = examples("example", "large")
+    of_valkey = {one.command.name for one in all_examples if "Redis 8" not in one.notes}
+    for name in {one.command.name for one in all_examples} - of_valkey:
+        reasons[f"{name}: only here"] = "Redis 8 has these commands, and Valkey does not."
     refused = {}
     for name in sorted(ours.keys() & theirs.keys()):
         command = COMMANDS.named(name.encode())

@@ -25,8 +25,9 @@ from hashlib import sha1
 
 from elastickv.redis_api.commands import COMMANDS
 from elastickv.redis_api.table.documentation import documentation_of
-from elastickv.redis_api.table.registry import Command
+from elastickv.redis_api.table.registry import Command, Flag
 from tests.kit.clients.repetition import expand
+from tests.kit.references.redis_server import Server
 
 Words = list[str]
 
@@ -97,3 +98,15 @@ def large_keys(size: int) -> dict[str, list[Words]]:
 def keys_in(commands: Iterable[Words]) -> set[str]:
     """Those of `large_keys` that the commands need."""
     return {word for command in commands for word in (*command[1:12], *command[-2:]) if word in _KEYS} or {"*"}
+
+
+def comparable_examples(server: Server) -> list[Example]:
+    """Those of commands that use data, for which this server is the reference."""
+    return [
+        one
+        for one in examples("example", "large")
+        if one.command.flags & (Flag.WRITE | Flag.READONLY | Flag.SCRIPT)
+        and one.command.group != "cluster"
+        and "varies" not in one.notes
+        and ("Redis 8" in one.notes) == (server is Server.REDIS_8)
+    ]
