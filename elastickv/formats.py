@@ -48,6 +48,37 @@ FORMATS: Final = {
 """What each version means. The format before them has no number in its files; `format_0` describes and migrates it."""
 
 
+class Since:
+    """The version that each feature needs. docs/upgrades.md says what happens until `elastickv finalize`."""
+
+    RELAY: Final = 2
+    CLIENT_ADDRESSES: Final = 2
+    """Over the Redis port, too, followers tell the leader the address of a client."""
+    SNAPSHOT_WITHOUT_ROOM: Final = 2
+    GRPC_TRANSACTIONS: Final = 2
+    REDIS_7_4: Final = 2
+    """The reported versions, ACL rules for databases and newer commands, and `server` in libraries of functions."""
+    FIELD_DEADLINES: Final = 2
+    STRING_CHUNKS: Final = 2
+    STREAM_RECORDS: Final = 2
+    """Released entries, the order of deliveries, idempotent IDs, the backlog, and the size of all entries."""
+    DYNAMODB_DEADLINES: Final = 2
+
+    CHECKSUMS: Final = 3
+    COMPARISONS: Final = 3
+    TIME_CORRECTIONS: Final = 3
+    DYNAMODB_STREAM_FIELDS: Final = 3
+    """Tags, and the last trimmed record. Earlier releases refuse a stream that has them."""
+    FORWARDED_LIMITS: Final = 3
+    FORWARDED_PIPELINES: Final = 3
+    """Leaders of earlier formats do not know ELASTICKV.QUEUED, and their followers cannot order interim answers."""
+
+
+def needs_finalize(what: str, version: int) -> str:
+    """Return the message for a request that the cluster's format does not allow yet."""
+    return f"{what} needs format version {version}: upgrade all nodes, and run `elastickv finalize`"
+
+
 @dataclass(frozen=True, slots=True)
 class FormatRange:
     """The versions that a release can write, and so use in a cluster. It can open the data of all older ones, too."""

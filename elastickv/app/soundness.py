@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections import Counter
 from typing import Final
 
+from elastickv.formats import Since
 from elastickv.observability.status import Facts
-from elastickv.runtime.comparisons import FORMAT_VERSION, Comparisons
+from elastickv.runtime.comparisons import Comparisons
 from elastickv.runtime.group import Group
 
 _OVERDUE: Final = 2
@@ -26,7 +27,7 @@ class Soundness:
         group.checks.append(self._note_format)
 
     def _note_format(self) -> None:
-        if self._possible_since is None and self._replica.view.format_version >= FORMAT_VERSION:
+        if self._possible_since is None and self._replica.view.format_version >= Since.COMPARISONS:
             self._possible_since = self._replica.clock.monotonic()
 
     def facts(self) -> Facts:

@@ -15,7 +15,6 @@ from elastickv.kv.keyspace import META
 
 CORRECTIONS_KEY: Final = META + b"time-corrections"
 """<steady ms:8> <Unix ms:8> for each correction, the oldest first."""
-FORMAT_VERSION: Final = 3
 
 _STEP: Final = Struct(">QQ")
 

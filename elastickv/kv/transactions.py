@@ -28,6 +28,7 @@ from typing import TYPE_CHECKING, Final
 from xxhash import xxh3_64_intdigest
 
 from elastickv.errors import Fault, KvError
+from elastickv.formats import Since, needs_finalize
 from elastickv.kv import raw
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.keyspace import META, TRANSACTION, prefix_end, read_u64, u32, u64
@@ -42,10 +43,7 @@ MUTATION: Final = TRANSACTION + b"w"
 LOCK: Final = TRANSACTION + b"l"
 HORIZON: Final = META + b"transactions.horizon"
 
-FORMAT_VERSION: Final = 2
-NEEDS_FORMAT: Final = (
-    f"transactions need the format version {FORMAT_VERSION}; upgrade all nodes, and run `elastickv finalize`"
-)
+NEEDS_FORMAT: Final = needs_finalize("a transaction", Since.GRPC_TRANSACTIONS)
 
 MAX_KEYS: Final = 1024
 """A transaction is committed in one step, for which other requests wait."""
@@ -216,7 +214,7 @@ def purge(view: View, retention_ms: int, limit: int) -> int:
 
 def _find(view: View, start_ts: int, retention_ms: int) -> _Record | None:
     """Return the transaction of a request, or None if there never was one. Ends it if its deadline has passed."""
-    if view.format_version < FORMAT_VERSION:
+    if view.format_version < Since.GRPC_TRANSACTIONS:
         raise KvError(Fault.CONFLICT, NEEDS_FORMAT)
     if start_ts == 0:
         raise KvError(Fault.BAD_REQUEST, "start_ts is missing; get one from Distribution/GetTimestamp")

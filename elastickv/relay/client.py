@@ -22,6 +22,7 @@ from dataclasses import dataclass
 from typing import Final, Protocol
 
 from elastickv.errors import Fault, KvError
+from elastickv.formats import Since
 from elastickv.kv.forwarding import FIRST_PAUSE, LONGEST_PAUSE
 from elastickv.kv.ports import Leader, Store
 from elastickv.marks import reached
@@ -156,7 +157,7 @@ class RelayClient:
     @property
     def usable(self) -> bool:
         """Whether the format of the cluster has the relay."""
-        return self._view.format_version >= frames.FORMAT_VERSION
+        return self._view.format_version >= Since.RELAY
 
     @property
     def is_leader(self) -> bool:

@@ -11,9 +11,6 @@ from elastickv.pb import relay_pb2 as pb
 from elastickv.thresholds import THRESHOLDS
 from elastickv.transport.packets import PacketStream
 
-FORMAT_VERSION: Final = 2
-"""Clusters with an older format forward requests over the listeners of the APIs."""
-
 # From the follower. One of the APIs below is added to the first three.
 READ: Final = 1
 """A request that may be executed twice."""

@@ -19,6 +19,7 @@ from typing import Final
 import orjson
 
 from elastickv.errors import KvError
+from elastickv.formats import Since
 from elastickv.kv.keyspace import META, read_u64, u64
 from elastickv.marks import reached
 from elastickv.network.nodes import Network
@@ -29,7 +30,6 @@ from elastickv.runtime.past_state import USUAL_PAUSES, PastState
 
 _log = logging.getLogger(__name__)
 
-FORMAT_VERSION: Final = 3
 BEGIN_KEY: Final = META + b"comparison"
 """The cluster time at which the last comparison began. It is also its name."""
 RESULTS_KEY: Final = META + b"comparison-results"
@@ -186,7 +186,7 @@ class Comparisons:
 
     def _is_due(self) -> bool:
         replica, results = self._replica, self.results
-        if not self._interval or replica.view.format_version < FORMAT_VERSION or self._state is not None:
+        if not self._interval or replica.view.format_version < Since.COMPARISONS or self._state is not None:
             return False
         pause = self._interval * (1 if results.agreed_ms == results.began_ms else _AFTER_FAILURE)
         over = abs(replica.clock.steady_ms() - results.began_ms) >= 1000 * pause

@@ -31,6 +31,7 @@ from math import inf
 from operator import attrgetter
 
 from elastickv.errors import Fault, KvError
+from elastickv.formats import Since
 from elastickv.kv.executor import Executor
 from elastickv.kv.layers import Layer, Puts
 from elastickv.kv.write_buffer import Block
@@ -40,7 +41,6 @@ from elastickv.process import allocator
 from elastickv.runtime.buffering import Buffering, Point, chunks_of, commits_of, sorted_pieces
 from elastickv.runtime.disk_space import measure, unallocated
 from elastickv.runtime.replica import Replica
-from elastickv.storage import checksums
 from elastickv.storage.codec import DamagedState
 from elastickv.storage.durable import shows_broken_disk
 from elastickv.storage.engine import Applied, WriteBatch
@@ -158,7 +158,7 @@ class Flushing:
         replica = self._replica
         if self.busy or self.scarce or replica.paused or replica.stopping or replica.awaits_snapshot:
             return False
-        allowed = replica.engine.applied().conf_state.format_version >= checksums.FORMAT_VERSION
+        allowed = replica.engine.applied().conf_state.format_version >= Since.CHECKSUMS
         return allowed and not self._callers and replica.view.applied.size_bytes < self.buffering.layer_bytes
 
     async def _add_checksums(self) -> None:

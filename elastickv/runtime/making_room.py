@@ -9,9 +9,9 @@ from __future__ import annotations
 
 import logging
 import threading
-from typing import Final
 
 from elastickv.errors import KvError
+from elastickv.formats import Since
 from elastickv.kv.keyspace import AFTER_META, META
 from elastickv.marks import reached
 from elastickv.process.tasks import on_thread
@@ -20,8 +20,6 @@ from elastickv.runtime.flushing import Flushing
 from elastickv.runtime.replica import Replica
 
 _log = logging.getLogger(__name__)
-
-FORMAT_VERSION: Final = 2
 
 
 async def make_room(replica: Replica, flushing: Flushing, offer: Message, lacking_bytes: int) -> str:
@@ -57,7 +55,7 @@ def _obstacle(replica: Replica, offer: Message, meta: SnapshotMeta, lacking_byte
         return "it keeps its damaged state until it has a sound one"
     if lacking_bytes > replica.engine.size_bytes():
         return "deleting its old state would not be enough"
-    if meta.conf_state.format_version < FORMAT_VERSION:
+    if meta.conf_state.format_version < Since.SNAPSHOT_WITHOUT_ROOM:
         return "it can delete its old state first only after `elastickv finalize`"
     if (offer.sender, offer.term) != (node.leader, node.term) or node.diverged:
         return "it deletes its old state only for its leader"

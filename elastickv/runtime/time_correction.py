@@ -14,9 +14,10 @@ from functools import partial
 from typing import Final
 
 from elastickv.errors import Fault, KvError
+from elastickv.formats import Since, needs_finalize
 from elastickv.kv.keyspace import BACKUP_KEY, read_u64, u64
 from elastickv.kv.ports import TimeCorrection
-from elastickv.kv.time_corrections import CORRECTIONS_KEY, FORMAT_VERSION, Corrections
+from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
 from elastickv.kv.view import View
 from elastickv.marks import reached
 from elastickv.runtime.operations import POLL_SECONDS, Operations
@@ -65,12 +66,8 @@ class TimeCorrections(Operations):
                 "--maxClockOffset; synchronize them (NTP), and start the voters that are down",
             )
         result = TimeCorrection(view.now_ms, view.now_ms - round(error * 1000))
-        if error > 0 and view.format_version < FORMAT_VERSION:
-            raise KvError(
-                Fault.CONFLICT,
-                f"setting the time back needs the format version {FORMAT_VERSION}; upgrade all nodes, and run "
-                "`elastickv finalize`",
-            )
+        if error > 0 and view.format_version < Since.TIME_CORRECTIONS:
+            raise KvError(Fault.CONFLICT, needs_finalize("setting the time back", Since.TIME_CORRECTIONS))
         if dry_run or not error:
             return _Step(result)
         if error > 0:

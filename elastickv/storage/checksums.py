@@ -16,7 +16,6 @@ from xxhash import xxh3_64_digest, xxh3_64_intdigest
 from elastickv.storage.codec import Corruption
 from elastickv.storage.engine import MAX_KEY_BYTES
 
-FORMAT_VERSION: Final = 3
 NO_KEYS: Final = b""
 ALL_KEYS: Final = b"\xff" * (MAX_KEY_BYTES + 1)
 

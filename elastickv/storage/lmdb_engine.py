@@ -21,7 +21,8 @@ from pathlib import Path
 
 import lmdb
 
-from elastickv.storage.checksums import ALL_KEYS, FORMAT_VERSION, NO_KEYS, join_mark, split_mark, with_checksum
+from elastickv.formats import Since
+from elastickv.storage.checksums import ALL_KEYS, NO_KEYS, join_mark, split_mark, with_checksum
 from elastickv.storage.codec import Corruption, NewerFormat, decode_applied, encode_applied
 from elastickv.storage.engine import Applied, WriteBatch, check_keys
 from elastickv.storage.lmdb_copy import LmdbCopy
@@ -154,7 +155,7 @@ class LmdbEngine:
             bound = self._mark(transaction)[0]
             for start, end in batch.ranges:
                 delete_range(transaction, data, start, end, bound)
-            if version >= FORMAT_VERSION and (batch.adds_checksums or not transaction.stat(data)["entries"]):
+            if version >= Since.CHECKSUMS and (batch.adds_checksums or not transaction.stat(data)["entries"]):
                 bound = _add_checksums(transaction, data, bound)
             put_sorted(transaction, data, batch.puts, bound)
             transaction.put(APPLIED_KEY, join_mark(bound, mark), db=self._environment.handle(MARK))

@@ -19,7 +19,7 @@ from unittest import mock
 
 import xxhash
 
-from elastickv.formats import SUPPORTED, FormatRange
+from elastickv.formats import SUPPORTED, FormatRange, Since
 from elastickv.kv import effects, raw, transactions
 from elastickv.kv.keyspace import read_u64, u64
 from elastickv.kv.layers import Layer
@@ -43,7 +43,7 @@ from elastickv.raft.types import (
     Transition,
 )
 from elastickv.relay import frames
-from elastickv.runtime import comparisons, copies, making_room
+from elastickv.runtime import comparisons, copies
 from elastickv.runtime.standing import Standing
 from elastickv.storage import backup_file, checksums, codec, data_dir, log_segment, snapshot_file
 from elastickv.storage.data_dir import DataDirectory
@@ -179,7 +179,7 @@ def _records(version: int) -> Iterator[tuple[str, Encoded]]:
     changes = effects.Effects(layer.puts, layer.ranges, 5)
     yield "effects", Encoded(effects.encode(layer, 5), effects.decode, changes)
     yield "effects, empty", Encoded(effects.encode(Layer()), effects.decode, effects.Effects({}, [], 0))
-    if version >= frames.FORMAT_VERSION:
+    if version >= Since.RELAY:
         yield from _relay_records(layer)
 
     changed = [ConfChange((), Transition.AUTO), ConfChange((), Transition.AUTO, version)]
@@ -192,7 +192,7 @@ def _records(version: int) -> Iterator[tuple[str, Encoded]]:
 
     applied = Applied(7, 3, state, 5, "instance")
     yield "applied mark", Encoded(codec.encode_applied(applied), codec.decode_applied, applied)
-    if version >= checksums.FORMAT_VERSION:
+    if version >= Since.CHECKSUMS:
         yield from _damage_records(codec.encode_applied(applied))
         yield from _zone_records()
     part = snapshot_file.SnapshotPart("data.mdb", 4096, "c0ffee")
@@ -243,7 +243,7 @@ def _records(version: int) -> Iterator[tuple[str, Encoded]]:
             Encoded(packet, lambda data: wire.read_messages(data, "n1", "n2"), [message]),
         )
 
-    if version >= making_room.FORMAT_VERSION:
+    if version >= Since.SNAPSHOT_WITHOUT_ROOM:
         request = Message(Kind.APPEND_REPLY, "n2", "n1", 3, 2, commit=7, reject=True, context=SNAPSHOT_REQUEST)
         yield (
             "request for a snapshot",
@@ -280,9 +280,9 @@ def _identities(version: int) -> Iterator[bytes]:
         directory.set_log_began()
         directory.set_lost("the log")
         directory.set_format(version)
-        if version >= making_room.FORMAT_VERSION:
+        if version >= Since.SNAPSHOT_WITHOUT_ROOM:
             directory.set_awaited(7, 2)
-        if version >= checksums.FORMAT_VERSION:
+        if version >= Since.CHECKSUMS:
             directory.add_repair(1000, "why")
         yield file.read_bytes()
         directory.close()
@@ -599,7 +599,7 @@ def _write_transactions(version: int) -> tuple[Data, Replies]:
     """One transaction each that is committed, rolled back, expired and pending."""
     view = FakeView()
     view.format_version = version
-    for number in range(4) if version >= transactions.FORMAT_VERSION else ():
+    for number in range(4) if version >= Since.GRPC_TRANSACTIONS else ():
         start_ts = view.run(View.timestamp)
         mutations = {b"put %d" % number: b"value", b"deleted %d" % number: None}
         transactions.prewrite(view, start_ts, mutations, 0 if number == 2 else 1000, 1000)
@@ -612,7 +612,7 @@ def _write_transactions(version: int) -> tuple[Data, Replies]:
 
 def _read_transactions(data: Data) -> Replies:
     view = FakeView()
-    view.format_version = transactions.FORMAT_VERSION
+    view.format_version = Since.GRPC_TRANSACTIONS
     view.run(lambda view: _fill(view, data))
     starts = [int.from_bytes(key[-8:], "big") for key in data if key.startswith(transactions.RECORD)]
     if not starts:

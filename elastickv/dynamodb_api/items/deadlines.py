@@ -17,11 +17,11 @@ from elastickv.dynamodb_api.items import records
 from elastickv.dynamodb_api.model.attributes import Item
 from elastickv.dynamodb_api.tables import steps, tables
 from elastickv.dynamodb_api.tables.tables import Table
+from elastickv.formats import Since
 from elastickv.kv.keyspace import prefix_end, u64
 from elastickv.kv.view import View
 from elastickv.thresholds import THRESHOLDS
 
-FORMAT_VERSION: Final = 2
 _NEVER: Final = 1e11
 """In the year 5138. Later times, such as all in milliseconds, have no entries."""
 
@@ -73,7 +73,7 @@ def update(view: View, table: Table, engine_key: bytes, before: bytes | None, de
 
 def are_missing(view: View, table: Table) -> bool:
     """Whether the table should have a complete index, and has none."""
-    return bool(table.ttl_attribute) and not table.has_all_deadlines and view.format_version >= FORMAT_VERSION
+    return bool(table.ttl_attribute) and not table.has_all_deadlines and view.format_version >= Since.DYNAMODB_DEADLINES
 
 
 def fill_some(view: View, table: Table, after: bytes) -> bytes:

@@ -12,6 +12,7 @@ from elastickv.dynamodb_api.model.shapes import Shape
 from elastickv.dynamodb_api.tables import streams, tables
 from elastickv.dynamodb_api.tables.arns import find_resource
 from elastickv.dynamodb_api.tables.table_rules import TAGS, merged_tags
+from elastickv.formats import Since, needs_finalize
 
 
 @operation(
@@ -67,7 +68,7 @@ def _tags(resource: tables.Table | streams.Stream) -> dict[str, str]:
 def _save(call: Call, resource: tables.Table | streams.Stream, tags: dict[str, str]) -> None:
     if isinstance(resource, tables.Table):
         tables.save(call.view, {**resource.raw, "Tags": tags})
-    elif call.view.format_version >= streams.FORMAT_VERSION:
+    elif call.view.format_version >= Since.DYNAMODB_STREAM_FIELDS:
         streams.save(call.view, replace(resource, tags=tags))
     else:
-        raise ValidationException("Tags on streams need format version 3: finish the upgrade with `elastickv finalize`")
+        raise ValidationException(needs_finalize("Tagging a stream", Since.DYNAMODB_STREAM_FIELDS))

@@ -20,6 +20,7 @@ import orjson
 from elastickv.dynamodb_api.model import pacing, sliced_json
 from elastickv.dynamodb_api.tables import steps
 from elastickv.dynamodb_api.tables.tables import Table, fresh_id
+from elastickv.formats import Since
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.keyspace import DYNAMO, prefix_end, read_u64, u32, u64
 from elastickv.kv.view import View
@@ -33,8 +34,6 @@ MODIFY: Final = "MODIFY"
 REMOVE: Final = "REMOVE"
 
 RETENTION_MS: Final = 24 * 3600 * 1000
-FORMAT_VERSION: Final = 3
-"""Earlier formats lack the optional fields of `Stream`, and their releases refuse them."""
 
 Item = Mapping[str, Any]
 """Attribute names and their values in DynamoDB JSON."""
@@ -133,7 +132,7 @@ def open_stream(view: View, table: str, view_type: str, key_schema: list[dict[st
     while view.get(_key(table, _label(created_ms))) is not None:
         created_ms += 1
     label = _label(created_ms)
-    trimmed = 0 if view.format_version >= FORMAT_VERSION else None
+    trimmed = 0 if view.format_version >= Since.DYNAMODB_STREAM_FIELDS else None
     stream = Stream(fresh_id(view), table, label, view_type, key_schema, created_ms, view.timestamp(), 0, 0, trimmed)
     save(view, stream)
     return {"Id": stream.id, "Label": stream.label, "StreamViewType": view_type, "Enabled": True}
@@ -221,7 +220,7 @@ def trim(view: View, limit: int) -> int:
         )
         if old:
             view.delete_range(prefix, old[-1][0] + b"\0")
-            if view.format_version >= FORMAT_VERSION:
+            if view.format_version >= Since.DYNAMODB_STREAM_FIELDS:
                 save(view, replace(stream, trimmed=read_u64(old[-1][0], len(prefix))))
             removed += len(old)
             size += sum(len(raw) for _, raw in old)

@@ -10,6 +10,7 @@ from collections import deque
 from typing import Final
 
 from elastickv.errors import Fault, KvError
+from elastickv.formats import Since
 from elastickv.kv.ports import Ticket
 from elastickv.marks import reached
 from elastickv.redis_api.client.forwarding.relay import (
@@ -17,7 +18,6 @@ from elastickv.redis_api.client.forwarding.relay import (
     NO_EVICT,
     NO_TOUCH,
     OVER_OUTPUT_LIMIT,
-    PIPELINES_FORMAT_VERSION,
     TRACKING,
     WATCHING,
 )
@@ -220,7 +220,7 @@ class RemoteClient(Requester):
                 break
             self.blocking.serve()
             turn_ends = state.view.batch_is_large or state.stopwatch_ns() > turn_end
-            goes_on = goes_on and not (turn_ends and state.view.format_version < PIPELINES_FORMAT_VERSION)
+            goes_on = goes_on and not (turn_ends and state.view.format_version < Since.FORWARDED_PIPELINES)
             if not goes_on or self._size + self._interim_size > most:
                 reached("the leader executes only a part of a forwarded pipeline")
                 break

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from elastickv.errors import Fault, KvError
+from elastickv.formats import needs_finalize
 
 
 class RedisError(Exception):
@@ -89,6 +90,12 @@ def c_string(word: bytes) -> bytes:
     """The part that C's printf would show, which ends at a NUL byte."""
     end = word.find(b"\0")
     return word if end < 0 else word[:end]
+
+
+def require_format(version: int, needed: int, what: str) -> None:
+    """Refuse to store something that nodes of the release before cannot read. Call this before any write."""
+    if version < needed:
+        raise RedisError(b"ERR " + needs_finalize(what, needed).encode())
 
 
 _PREFIXES: Final[dict[Fault, bytes]] = {

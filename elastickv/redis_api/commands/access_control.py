@@ -6,6 +6,7 @@ import secrets
 from collections.abc import Callable
 from typing import Final
 
+from elastickv.formats import Since, needs_finalize
 from elastickv.redis_api.acl import rules
 from elastickv.redis_api.acl.categories import CATEGORIES, members
 from elastickv.redis_api.acl.permissions import denial
@@ -117,11 +118,9 @@ def acl_setuser(call: Call) -> Reply:
         raise RedisError(b"ERR Unmatched parenthesis in acl selector starting at '%b'." % error.word) from None
     except RuleError as error:
         raise RedisError(b"ERR Error in ACL SETUSER modifier '%b': %b" % (error.word, error.reason)) from None
-    if call.view.format_version < 2 and (rule := _new_in_format_2(user)):
-        raise RedisError(
-            b"ERR Error in ACL SETUSER modifier '%b': the release before does not know this rule; run `elastickv "
-            b"finalize` first" % rule
-        )
+    if call.view.format_version < Since.REDIS_7_4 and (rule := _new_in_format_2(user)):
+        reason = needs_finalize("this rule", Since.REDIS_7_4).encode()
+        raise RedisError(b"ERR Error in ACL SETUSER modifier '%b': %b" % (rule, reason))
     users.acting = call.session
     try:
         users.put(user)

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
+from elastickv.formats import Since
 from elastickv.redis_api.codecs import bits
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.arguments import string_to_integer
@@ -224,7 +225,7 @@ def bitop(call: Call) -> Reply:
             call.db.notify(events.GENERIC, b"del", destination)
         return 0
     parts = _combined(call, operation, records, length)
-    if length > THRESHOLDS.string_bytes and call.view.format_version >= string_chunks.FORMAT_VERSION:
+    if length > THRESHOLDS.string_bytes and call.view.format_version >= Since.STRING_CHUNKS:
         chunks = call.db.new_chunks(b"")
         chunks.fill(parts)
         strings.save(call.db, destination, None, chunks)

@@ -9,6 +9,7 @@ from functools import partial
 from typing import Final
 
 from elastickv.config import parse_size
+from elastickv.formats import needs_finalize
 from elastickv.redis_api.codecs import glob
 from elastickv.redis_api.codecs.errors import RedisError, wrong_arity
 from elastickv.redis_api.codecs.patterns import Patterns
@@ -125,7 +126,7 @@ def config_set(call: Call) -> Reply:  # noqa: C901
         if parameter.store is None and not _same(str(value), shown := str(parameter.show(call.state))):
             raise _refused(name, f"it can only be '{shown}': {parameter.reason}")
         if call.view.format_version < parameter.format_version:
-            raise _refused(name, "the upgrade of the cluster is not complete: run `elastickv finalize`")
+            raise _refused(name, needs_finalize("this parameter", parameter.format_version))
         chosen.append((parameter, value))
     if call.session.forwarded_from:
         for name, (parameter, _) in zip(names, chosen, strict=True):

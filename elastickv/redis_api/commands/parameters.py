@@ -17,6 +17,7 @@ from operator import attrgetter
 from typing import Final, cast
 
 from elastickv.config import OutputLimit, named_output_limits, parse_size
+from elastickv.formats import Since
 from elastickv.redis_api.acl.rules import hash_password
 from elastickv.redis_api.codecs.arguments import string_to_float, string_to_integer
 from elastickv.redis_api.commands.fixed_parameters import FIXED
@@ -324,7 +325,10 @@ PARAMETERS: Final[dict[str, Parameter]] = {
         _eviction("lfu-decay-time", "decay_minutes", _integer(0, _INT_MAX)),
         _attribute("maxmemory-eviction-tenacity", "memory.tenacity", _integer(0, 100), shared=True),
         Parameter("cluster-enabled", lambda state: "yes" if state.settings.cluster_enabled else "no"),
-        replace(_attribute("rdb-dialect", "rdb_dialect", _one_of(*DIALECTS), shared=True), format_version=2),
+        replace(
+            _attribute("rdb-dialect", "rdb_dialect", _one_of(*DIALECTS), shared=True),
+            format_version=Since.FIELD_DEADLINES,
+        ),
         _fixed("aclfile", ""),
         _fixed("io-threads", 1),
         Parameter(

@@ -6,9 +6,10 @@ from collections.abc import Iterable
 from functools import partial
 from typing import Final
 
+from elastickv.formats import Since
 from elastickv.redis_api.codecs.arguments import INT64_MAX, integer_between
 from elastickv.redis_api.codecs.arguments import integer as read_integer
-from elastickv.redis_api.codecs.errors import SYNTAX, RedisError, c_string
+from elastickv.redis_api.codecs.errors import SYNTAX, RedisError, c_string, require_format
 from elastickv.redis_api.codecs.replies import NULL_ARRAY
 from elastickv.redis_api.commands.stream_groups import no_group
 from elastickv.redis_api.commands.streams import parsed_ids
@@ -18,7 +19,7 @@ from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.stream import ids
 from elastickv.redis_api.values.stream.groups import Consumer, Group, Pending, find_group
-from elastickv.redis_api.values.stream.streams import Stream, open_stream, read_stream, require_format_2
+from elastickv.redis_api.values.stream.streams import Stream, open_stream, read_stream
 from elastickv.thresholds import THRESHOLDS
 
 command = partial(COMMANDS.command, group="stream")
@@ -114,7 +115,7 @@ def _nack_options(argv: list[bytes]) -> tuple[list[bytes], int | None, bool]:
 """)
 @command("xnack", arity=-7, flags=Flag.WRITE | Flag.FAST, key_access=("RW UPDATE",))
 def xnack(call: Call) -> Reply:
-    require_format_2(call.db, b"XNACK")
+    require_format(call.view.format_version, Since.STREAM_RECORDS, "XNACK")
     stream, group = _needed_group(call)
     mode = call.argv[3].upper()
     if mode not in (b"SILENT", b"FAIL", b"FATAL"):

@@ -5,15 +5,16 @@ from __future__ import annotations
 from functools import partial
 from typing import Final
 
+from elastickv.formats import Since
 from elastickv.redis_api.codecs.arguments import integer as read_integer
-from elastickv.redis_api.codecs.errors import NO_SUCH_KEY, SYNTAX, RedisError
+from elastickv.redis_api.codecs.errors import NO_SUCH_KEY, SYNTAX, RedisError, require_format
 from elastickv.redis_api.codecs.replies import OK
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
 from elastickv.redis_api.values.stream import ids
 from elastickv.redis_api.values.stream.producers import LARGEST_SIZE, LONGEST_DURATION, Producers, message_of
-from elastickv.redis_api.values.stream.streams import Stream, open_stream, require_format_2
+from elastickv.redis_api.values.stream.streams import Stream, open_stream
 
 command = partial(COMMANDS.command, group="stream", key_access=("RW UPDATE",))
 
@@ -21,7 +22,7 @@ _SETTINGS: Final = {b"IDMP-DURATION": (LONGEST_DURATION, b"seconds"), b"IDMP-MAX
 
 
 def _stream(call: Call) -> Stream:
-    require_format_2(call.db, call.argv[0].upper())
+    require_format(call.view.format_version, Since.STREAM_RECORDS, call.argv[0].decode().upper())
     stream = open_stream(call.db, call.argv[1])
     if stream is None:
         raise NO_SUCH_KEY

@@ -6,9 +6,10 @@ from collections.abc import Sequence
 from itertools import islice
 from typing import Final
 
+from elastickv.formats import Since
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.arguments import timeout_milliseconds, wrapped
-from elastickv.redis_api.codecs.errors import SYNTAX, RedisError, c_string
+from elastickv.redis_api.codecs.errors import SYNTAX, RedisError, c_string, require_format
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, Raw, encode
 from elastickv.redis_api.commands.streams import ELEMENTS_PER_ENTRY, shown, shown_range
 from elastickv.redis_api.execution.session import Block, Call
@@ -18,7 +19,7 @@ from elastickv.redis_api.values import events
 from elastickv.redis_api.values.records import RecordType
 from elastickv.redis_api.values.stream import ids
 from elastickv.redis_api.values.stream.groups import UNKNOWN, Consumer, Group, Pending, find_group
-from elastickv.redis_api.values.stream.streams import Stream, open_stream, read_stream, require_format_2
+from elastickv.redis_api.values.stream.streams import Stream, open_stream, read_stream
 
 _GROUP_IN_XREAD: Final = RedisError(b"ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.")
 _NOACK_IN_XREAD: Final = RedisError(b"ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead.")
@@ -200,7 +201,7 @@ def xread(call: Call) -> Reply:
 def xreadgroup(call: Call) -> Reply:  # noqa: C901
     request = _parse(call, grouped=True)
     if request.min_idle_ms >= 0:
-        require_format_2(call.db, b"XREADGROUP with CLAIM")
+        require_format(call.view.format_version, Since.STREAM_RECORDS, "XREADGROUP with CLAIM")
     wanted: list[tuple[bytes, Stream, Group, int | None]] = []
     opened: dict[bytes, tuple[Stream, Group]] = {}
     assert request.group is not None

@@ -6,8 +6,9 @@ from collections.abc import Iterable
 from functools import partial
 from typing import Final
 
+from elastickv.formats import Since
 from elastickv.redis_api.codecs.arguments import integer as read_integer
-from elastickv.redis_api.codecs.errors import NO_SUCH_KEY, SYNTAX, RedisError, wrong_arity
+from elastickv.redis_api.codecs.errors import NO_SUCH_KEY, SYNTAX, RedisError, require_format, wrong_arity
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, OK
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import manual
@@ -17,14 +18,7 @@ from elastickv.redis_api.values.stream import ids
 from elastickv.redis_api.values.stream.backlog import Backlog
 from elastickv.redis_api.values.stream.groups import References
 from elastickv.redis_api.values.stream.producers import Producers, automatic_id, message_of
-from elastickv.redis_api.values.stream.streams import (
-    Entry,
-    Stream,
-    add_next,
-    open_stream,
-    read_stream,
-    require_format_2,
-)
+from elastickv.redis_api.values.stream.streams import Entry, Stream, add_next, open_stream, read_stream
 
 command = partial(COMMANDS.command, group="stream")
 
@@ -237,7 +231,7 @@ def xadd(call: Call) -> Reply:  # noqa: C901
     if given == (0, False):
         raise _ZERO_ID
     if options.producer:
-        require_format_2(call.db, b"XADD with IDMP or IDMPAUTO")
+        require_format(call.view.format_version, Since.STREAM_RECORDS, "XADD with IDMP or IDMPAUTO")
     stream = open_stream(call.db, argv[1])
     if stream is None:
         if not options.create:

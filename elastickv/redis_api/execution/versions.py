@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
+from elastickv.formats import Since
+
 
 class Versions(NamedTuple):
     redis: str
@@ -30,4 +32,4 @@ _OF_FORMAT_1: Final = Versions("7.2.4", "")
 
 
 def versions_of(format_version: int) -> Versions:
-    return NEWEST if format_version >= 2 else _OF_FORMAT_1
+    return NEWEST if format_version >= Since.REDIS_7_4 else _OF_FORMAT_1

@@ -14,6 +14,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Final
 
+from elastickv.formats import Since
 from elastickv.kv.keyspace import META, prefix_end
 from elastickv.kv.view import View
 from elastickv.redis_api.codecs.errors import RedisError
@@ -112,7 +113,7 @@ class Functions:
         loaded, problem, compiling = self._engine.load_library(head.text)
         if problem:
             kind = b"Error compiling function: " if compiling else b"Error registering functions: "
-            if self._view.format_version < 2 and b"global variable 'server'" in problem:
+            if self._view.format_version < Since.REDIS_7_4 and b"global variable 'server'" in problem:
                 problem += b"; use `redis`, or upgrade all nodes and run `elastickv finalize`"
             raise RedisError(b"ERR " + kind + problem)
         if not loaded:

@@ -29,6 +29,7 @@ from typing import Final, Protocol, TypeVar
 from xxhash import xxh3_64_digest
 
 from elastickv.errors import Fault, KvError
+from elastickv.formats import Since
 from elastickv.kv.batch import Unwritten
 from elastickv.kv.keyspace import (
     EXPIRY,
@@ -284,7 +285,7 @@ class Database:
         """Set the key, whatever its type was. `deadline` 0: it does not expire. This is the hot path of SET."""
         if len(value) > THRESHOLDS.string_bytes:
             self.view.check_size(len(value))
-            if self.view.format_version >= string_chunks.FORMAT_VERSION:
+            if self.view.format_version >= Since.STRING_CHUNKS:
                 self._set_chunks(key, value, deadline)
                 return
         if len(key) <= LONG_KEY and not deadline:
@@ -321,7 +322,7 @@ class Database:
             or record.type is not RecordType.STRING
             or record.chunked
             or record.length > self.view.most_bytes
-            or self.view.format_version < string_chunks.FORMAT_VERSION
+            or self.view.format_version < Since.STRING_CHUNKS
         ):
             return record
         old, start = record.raw, record.start

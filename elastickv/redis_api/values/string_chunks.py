@@ -24,8 +24,6 @@ from elastickv.redis_api.values.collections import SPLIT, SPLIT_FIELDS, elements
 from elastickv.redis_api.values.records import Record
 from elastickv.thresholds import THRESHOLDS
 
-FORMAT_VERSION: Final = 2
-
 _HEADER: Final = Struct(f">{SPLIT_FIELDS}HHQIQ")
 _KEY_BYTES: Final = 14
 _ZEROS: Final = bytes(1 << 16)

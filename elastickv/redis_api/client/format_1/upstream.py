@@ -26,6 +26,7 @@ from typing import Final, Protocol, cast
 
 import hiredis
 
+from elastickv.formats import Since
 from elastickv.redis_api.codecs.resp import Words, encode_command
 from elastickv.redis_api.execution.session import Session
 
@@ -115,7 +116,7 @@ class Upstream(asyncio.Protocol):
         node = state.facts.id.encode() or b"?"
         command = [
             b"ELASTICKV.SESSION",
-            b"%b %b" % (node, session.address) if state.store.view.format_version >= 2 else node,
+            b"%b %b" % (node, session.address) if state.store.view.format_version >= Since.CLIENT_ADDRESSES else node,
             b"%d" % session.call.db.number,
             b"%d" % session.call.protocol,
             session.name,

@@ -20,6 +20,7 @@ from collections import deque
 from typing import Final
 
 from elastickv.errors import Fault, KvError
+from elastickv.formats import Since
 from elastickv.redis_api.client.forwarding.forwarder import LEADER_SILENT, Forwarder, executed_commands
 from elastickv.redis_api.client.forwarding.rules import ForwardingRules, watches
 from elastickv.redis_api.client.forwarding.transactions import Packed, Queued, answered
@@ -48,9 +49,6 @@ TRACKING: Final = 4
 NO_EVICT: Final = 8
 LIMIT_SHIFT: Final = 8
 """From format 3 on, the modes have NO_EVICT, and in their higher bits the client's limit for replies."""
-LIMITS_FORMAT_VERSION: Final = 3
-PIPELINES_FORMAT_VERSION: Final = 3
-"""Leaders of earlier formats do not know ELASTICKV.QUEUED, and their followers cannot order interim answers."""
 
 FEWEST_COMMANDS: Final = 16
 OVER_OUTPUT_LIMIT: Final = "the reply exceeds client-output-buffer-limit"
@@ -109,7 +107,7 @@ class RelayForwarder(Forwarder):
         waited_ms = self._begin_waiting(commands[0]) if request.patient else 0
         modes = watching * WATCHING + session.no_touch * NO_TOUCH
         state = self.hub.state
-        if (session.no_evict or state.output_limited) and state.view.format_version >= LIMITS_FORMAT_VERSION:
+        if (session.no_evict or state.output_limited) and state.view.format_version >= Since.FORWARDED_LIMITS:
             limit = 0 if self.drop_replies else min(self.owner.reply_limit, INT_MAX << 16)
             modes += session.no_evict * NO_EVICT + (limit << LIMIT_SHIFT)
         if session.tracking is not None:
@@ -135,7 +133,7 @@ class RelayForwarder(Forwarder):
         """Remove the commands of the next request from the backlog."""
         session, request, rules = self.session, self._request, self.rules
         self.drop_replies = False
-        transactions = self.hub.state.view.format_version >= PIPELINES_FORMAT_VERSION
+        transactions = self.hub.state.view.format_version >= Since.FORWARDED_PIPELINES
         commands, request.write, self._plain = rules.take_run(
             self.backlog, self._most if session.ordinary else 0, transactions=transactions
         )

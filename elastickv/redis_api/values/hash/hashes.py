@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from operator import itemgetter
-from typing import Final
 
+from elastickv.formats import Since
 from elastickv.kv.view import View
-from elastickv.redis_api.codecs.errors import RedisError
+from elastickv.redis_api.codecs.errors import require_format
 from elastickv.redis_api.values import events, members, paced_draws
 from elastickv.redis_api.values.collections import HASHTABLE, INLINE, LONGEST_ITEM, encoding_of
 from elastickv.redis_api.values.database import Database
@@ -23,16 +23,10 @@ from elastickv.redis_api.values.records import FIELD_DEADLINES, Record, RecordTy
 from elastickv.redis_api.values.split_members import split
 from elastickv.thresholds import THRESHOLDS
 
-_FORMAT_VERSION: Final = 2
-_NEEDS_FORMAT: Final = RedisError(
-    b"ERR hash fields can expire only when the upgrade of the cluster is complete: run `elastickv finalize`"
-)
-
 
 def check_format(view: View) -> None:
     """Call this before a command that gives a field a deadline writes anything."""
-    if view.format_version < _FORMAT_VERSION:
-        raise _NEEDS_FORMAT
+    require_format(view.format_version, Since.FIELD_DEADLINES, "a hash field that expires")
 
 
 class ExpiringHash:

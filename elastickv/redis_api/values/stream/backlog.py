@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from elastickv.formats import Since
 from elastickv.redis_api.values.stream import ids
 from elastickv.redis_api.values.stream.streams import Stream
 from elastickv.thresholds import THRESHOLDS
@@ -53,7 +54,7 @@ class Backlog:
         )
         read = 0
         for entry in stream.stored(0, end):
-            if to_read <= 0 and self._view.format_version >= 2:
+            if to_read <= 0 and self._view.format_version >= Since.STREAM_RECORDS:
                 break
             count = stream.count
             yield entry

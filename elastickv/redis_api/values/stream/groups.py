@@ -25,6 +25,7 @@ from collections.abc import Iterator
 from struct import Struct
 from typing import Final
 
+from elastickv.formats import Since
 from elastickv.kv.keyspace import prefix_end, u32
 from elastickv.redis_api.codecs.arguments import INT64_MAX
 from elastickv.redis_api.values.collections import folded
@@ -235,7 +236,7 @@ class Group:
         """Store the changes to a pending entry, except a change of the consumer (`change_owner`)."""
         view = self._view
         consumer, delivered_ms, count = pending.consumer, pending.delivered_ms, pending.count
-        if view.format_version < 2:
+        if view.format_version < Since.STREAM_RECORDS:
             view.put(self._pending_key(pending.id), _PENDING.pack(consumer, delivered_ms, count))
             return
         order = view.timestamp()

@@ -8,7 +8,9 @@ from functools import partial
 from itertools import chain
 from typing import Any, Final
 
+from elastickv.formats import Since
 from elastickv.redis_api.codecs import rdb
+from elastickv.redis_api.codecs.errors import require_format
 from elastickv.redis_api.codecs.rdb import BadFormat, Reader
 from elastickv.redis_api.values import rdb_forms as forms
 from elastickv.redis_api.values.database import Database
@@ -19,7 +21,7 @@ from elastickv.redis_api.values.records import Record
 from elastickv.redis_api.values.stream import ids, rdb_streams
 from elastickv.redis_api.values.stream.groups import UNKNOWN, Group, Pending, all_groups, new_group
 from elastickv.redis_api.values.stream.producers import Producers, message_of
-from elastickv.redis_api.values.stream.streams import Stream, require_format_2
+from elastickv.redis_api.values.stream.streams import Stream
 from elastickv.redis_api.values.stream.values import (
     ConsumerValue,
     GroupValue,
@@ -48,7 +50,9 @@ class StreamKind(Kind):
 
     def save(self, db: Database, key: bytes, value: StreamValue, deadline: int) -> None:
         if value.producers is not None or any(group.released for group in value.groups):
-            require_format_2(db, b"a stream with idempotent IDs or released entries")
+            require_format(
+                db.view.format_version, Since.STREAM_RECORDS, "a stream with idempotent IDs or released entries"
+            )
         stream = Stream(db, key, None)
         for id, words in value.entries:
             stream.append(id, words)

@@ -23,8 +23,8 @@ from itertools import islice
 from struct import Struct
 from typing import Final
 
+from elastickv.formats import Since
 from elastickv.kv.keyspace import ELEMENT, LONG_KEY, prefix_end, read_u32, read_u64, u32, u64
-from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.values.collections import SPLIT, SPLIT_FIELDS, EncodingLimits, elements
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.records import Record, RecordType
@@ -65,12 +65,6 @@ def read_stream(db: Database, key: bytes) -> Stream | None:
     """`open_stream` for commands that only read: INFO counts a keyspace hit or miss."""
     record = db.read_typed(key, RecordType.STREAM)
     return None if record is None else Stream(db, key, record)
-
-
-def require_format_2(db: Database, what: bytes) -> None:
-    """Refuse to store something that nodes of the release before cannot read."""
-    if db.view.format_version < 2:
-        raise RedisError(b"ERR %b needs format version 2: upgrade all nodes, and run `elastickv finalize`" % what)
 
 
 class Stream:
@@ -168,7 +162,7 @@ class Stream:
                 ids.key_of(self._first_node_last),
                 u32(self.groups) + u32(self.next_number),
             )
-            if self.word_bytes is not None and self.db.view.format_version >= 2:
+            if self.word_bytes is not None and self.db.view.format_version >= Since.STREAM_RECORDS:
                 payload += u64(self.word_bytes)
         if self._record is None:
             self.db.store(self.key, RecordType.STREAM, payload)

@@ -6,11 +6,12 @@ from collections.abc import Iterator
 from typing import Final
 
 from elastickv.errors import Fault, KvError
+from elastickv.formats import Since
 from elastickv.kv.keyspace import read_u64
 from elastickv.kv.view import View
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.records import CHUNKED, EDITED, Record, RecordType
-from elastickv.redis_api.values.string_chunks import FORMAT_VERSION, Chunks, opened
+from elastickv.redis_api.values.string_chunks import Chunks, opened
 from elastickv.thresholds import THRESHOLDS
 
 _LENGTH_AT: Final = 9
@@ -64,7 +65,7 @@ def chunks_to_edit(db: Database, record: Record | None, end: int) -> Chunks | No
     length = end if record is None else max(end, record.length)
     if length <= THRESHOLDS.edited_string_bytes:
         return None
-    if view.format_version < FORMAT_VERSION:
+    if view.format_version < Since.STRING_CHUNKS:
         check_whole(view, length)
         return None
     if record is None:
