@@ -175,7 +175,7 @@ def client_list(call: Call) -> Reply:
     example: CLIENT KILL ID 999999
     many: CLIENT KILL ID [99999{j}] NOT-ID [2{j}]
 """)
-@_sub("kill", -3, flags=_ADMIN)
+@_sub("kill", -3, flags=_ADMIN | Flag.WHEN_KEPT)
 def client_kill(call: Call) -> Reply:
     argv = call.argv
     me = call.session
@@ -316,7 +316,7 @@ def client_no_touch(call: Call) -> Reply:
     since: 3.0.0, complexity: O(1)
     example: CLIENT PAUSE 0
 """)
-@_sub("pause", -3, flags=_ADMIN)
+@_sub("pause", -3, flags=_ADMIN | Flag.WHEN_KEPT)
 def client_pause(call: Call) -> Reply:
     argv = call.argv
     milliseconds = timeout_milliseconds(argv[2], call.now_ms)
@@ -341,7 +341,7 @@ def _pause(state: ServerState, milliseconds: int, mode: bytes) -> None:
     since: 6.2.0, complexity: O(1)
     example: CLIENT UNPAUSE
 """)
-@_sub("unpause", 2, flags=_ADMIN)
+@_sub("unpause", 2, flags=_ADMIN | Flag.WHEN_KEPT)
 def client_unpause(call: Call) -> Reply:
     call.state.when_kept(partial(_unpause, call))
     return OK

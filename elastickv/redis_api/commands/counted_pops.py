@@ -10,7 +10,7 @@ from elastickv.redis_api.codecs.arguments import INT64_MAX, integer_between, tim
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
 from elastickv.redis_api.codecs.replies import NULL_ARRAY
 from elastickv.redis_api.execution.session import Call
-from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpec, Reply, counted_keys
+from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpec, Reply, counted_keys, timeout_at
 from elastickv.redis_api.values.records import RecordType
 
 _BAD_NUMKEYS: Final = RedisError(b"ERR numkeys should be greater than 0")
@@ -30,6 +30,7 @@ def declare(name: str, group: str, type: RecordType, sides: Mapping[bytes, bool]
             group=group,
             find_keys=counted_keys(at),
             key_specs=(KeySpec("RW ACCESS DELETE", index=at, counted=(0, 1, 1)),),
+            wait_seconds=timeout_at(1) if at == 2 else None,
         )(partial(_run, type=type, at=at, sides=sides, pop=pop))
 
 

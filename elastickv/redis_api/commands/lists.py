@@ -12,7 +12,7 @@ from elastickv.redis_api.codecs.replies import NULL_ARRAY, OK
 from elastickv.redis_api.commands import counted_pops
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import manual
-from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
+from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply, timeout_at
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.list.ends import OpenEnds, open_ends
@@ -96,9 +96,8 @@ for _name, _left, _create in (
     ("lpushx", True, False),
     ("rpushx", False, False),
 ):
-    command(_name, arity=-3, flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST | Flag.MANY_VALUES, key_access=("RW INSERT",))(
-        partial(_push, _left, _create)
-    )
+    _flags = Flag.WRITE | Flag.DENYOOM | Flag.FAST | Flag.MANY_VALUES | (Flag.HAND_OVER if _create else Flag.NONE)
+    command(_name, arity=-3, flags=_flags, key_access=("RW INSERT",))(partial(_push, _left, _create))
 
 
 def _pop(left: bool, call: Call) -> Reply:
@@ -419,7 +418,7 @@ def _blocking_move(call: Call, *, from_left: bool, to_left: bool) -> Reply:
     since: 6.2.0, complexity: O(1)
     large: BLMOVE list list LEFT RIGHT 0
 """)
-@_move_command("blmove", arity=6, flags=_BLOCKING | Flag.DENYOOM | Flag.AT_ONCE)
+@_move_command("blmove", arity=6, flags=_BLOCKING | Flag.DENYOOM | Flag.AT_ONCE, wait_seconds=timeout_at(-1))
 def blmove(call: Call) -> Reply:
     _, _, _, where_from, where_to, _ = call.argv
     return _blocking_move(call, from_left=_is_left(where_from), to_left=_is_left(where_to))
@@ -432,7 +431,7 @@ def blmove(call: Call) -> Reply:
     history: 6.0.0 The timeout may be a fraction.
     large: BRPOPLPUSH list list 0
 """)
-@_move_command("brpoplpush", arity=4, flags=_BLOCKING | Flag.DENYOOM | Flag.AT_ONCE)
+@_move_command("brpoplpush", arity=4, flags=_BLOCKING | Flag.DENYOOM | Flag.AT_ONCE, wait_seconds=timeout_at(-1))
 def brpoplpush(call: Call) -> Reply:
     return _blocking_move(call, from_left=False, to_left=True)
 
@@ -474,9 +473,14 @@ manual("""
     many: BRPOP [k{j}] 0.001
 """)
 for _name, _left in (("blpop", True), ("brpop", False)):
-    command(_name, arity=-3, flags=_BLOCKING | Flag.AT_ONCE, keys=KeySpan(1, -2, 1), key_access=("RW ACCESS DELETE",))(
-        partial(_blocking_pop, _left)
-    )
+    command(
+        _name,
+        arity=-3,
+        flags=_BLOCKING | Flag.AT_ONCE | Flag.HAND_OVER,
+        keys=KeySpan(1, -2, 1),
+        key_access=("RW ACCESS DELETE",),
+        wait_seconds=timeout_at(-1),
+    )(partial(_blocking_pop, _left))
 
 manual("""
     LMPOP numkeys key... <where: LEFT | RIGHT> [COUNT count]

@@ -30,7 +30,7 @@ from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.execution.topology import topology
 from elastickv.redis_api.messages.tracking import FLUSHED
 from elastickv.redis_api.table.documentation import manual
-from elastickv.redis_api.table.registry import COMMANDS, NO_KEYS, Flag, Reply
+from elastickv.redis_api.table.registry import COMMANDS, NO_KEYS, Flag, Reply, timeout_at
 
 command = partial(COMMANDS.command, group="server")
 
@@ -195,7 +195,9 @@ def wait(call: Call) -> Reply:
     since: 7.2.0, complexity: O(1)
     example: WAITAOF 0 0 0
 """)
-@command("waitaof", arity=4, flags=Flag.BLOCKING, group="generic", categories=("connection",))
+@command(
+    "waitaof", arity=4, flags=Flag.BLOCKING, group="generic", categories=("connection",), wait_seconds=timeout_at(-1)
+)
 def waitaof(call: Call) -> Reply:
     """Waits until more members have synced the client's writes. This is the same as WAIT, because a member acknowledges
     only entries that it has synced."""

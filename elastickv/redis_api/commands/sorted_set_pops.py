@@ -12,7 +12,7 @@ from elastickv.redis_api.commands.sorted_set_ranges import scored
 from elastickv.redis_api.commands.sorted_sets import close_set
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import manual
-from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
+from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply, timeout_at
 from elastickv.redis_api.values import paced_draws
 from elastickv.redis_api.values.records import RecordType
 from elastickv.redis_api.values.zset import sorted_sets
@@ -119,6 +119,7 @@ for _name, _highest in (("bzpopmin", False), ("bzpopmax", True)):
         flags=Flag.WRITE | Flag.BLOCKING | Flag.FAST,
         keys=KeySpan(1, -2, 1),
         key_access=("RW ACCESS DELETE",),
+        wait_seconds=timeout_at(-1),
     )(partial(_blocking_pop, _highest))
 
 

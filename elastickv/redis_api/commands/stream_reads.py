@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from itertools import islice
+from math import inf
 from typing import Final
 
 from elastickv.formats import Since
@@ -118,6 +119,20 @@ def find_streams(argv: Sequence[bytes]) -> list[bytes]:
     return []
 
 
+def _wait_seconds(argv: Sequence[bytes]) -> float | None:
+    """The value of BLOCK. Groups, consumers and keys may have the names of options."""
+    found: bytes | None = None
+    at = 1
+    while at + 1 < len(argv) and (option := argv[at].upper()) != b"STREAMS":
+        if option == b"BLOCK":
+            found = argv[at + 1]
+        at += {b"NOACK": 1, b"GROUP": 3}.get(option, 2)
+    try:
+        return None if found is None else int(found) / 1000 or inf
+    except (ValueError, OverflowError):
+        return 0.0
+
+
 def _by_stream(found: list[tuple[bytes, list[object]]], protocol: int) -> Reply:
     """The reply: a map in RESP3, an array in RESP2."""
     if protocol == 2:
@@ -143,6 +158,7 @@ def _by_stream(found: list[tuple[bytes, list[object]]], protocol: int) -> Reply:
     arity=-4,
     flags=Flag.READONLY | Flag.BLOCKING,
     find_keys=find_streams,
+    wait_seconds=_wait_seconds,
     group="stream",
     key_specs=(KeySpec("RO ACCESS", keyword="STREAMS", start_from=1, last=-1, limit=2),),
 )
@@ -195,6 +211,7 @@ def xread(call: Call) -> Reply:
     arity=-7,
     flags=Flag.WRITE | Flag.BLOCKING | Flag.AT_ONCE,
     find_keys=find_streams,
+    wait_seconds=_wait_seconds,
     group="stream",
     key_specs=(KeySpec("RO ACCESS", keyword="STREAMS", start_from=4, last=-1, limit=2),),
 )

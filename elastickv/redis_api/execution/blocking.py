@@ -37,8 +37,11 @@ from elastickv.redis_api.execution.footprint import BLOCKED_KEY_BYTES
 from elastickv.redis_api.execution.policy import RESUMED
 from elastickv.redis_api.execution.session import Block, Call, Session, Unfinished
 from elastickv.redis_api.execution.state import ServerState
+from elastickv.redis_api.table.registry import Flag
 from elastickv.redis_api.values.database import Database
 from elastickv.thresholds import THRESHOLDS
+
+_HAND_OVER: Final[int] = Flag.HAND_OVER.value
 
 ROLE_CHANGED: Final = RedisError(
     b"UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)"
@@ -290,7 +293,7 @@ class Blocking:
         blocked = next(iter(queue.clients))
         block, session = blocked.block, blocked.client.session
         if (
-            block.route.name not in ("blpop", "brpop")
+            not block.route.flag_bits & _HAND_OVER
             or session.forwarded_from
             or call.session.forwarded_from
             or len(databases.watched.get(queue.name, ())) != 1  # WATCH must notice a change

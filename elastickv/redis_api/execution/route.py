@@ -26,6 +26,7 @@ class Route(CommandStats):
         "allow_busy",
         "arity",
         "attempt",
+        "awaits_copy",
         "blocking",
         "command",
         "deny_oom",
@@ -65,7 +66,8 @@ class Route(CommandStats):
         """CLIENT PAUSE WRITE delays it."""
         self.deny_oom = Flag.DENYOOM in flags
         self.executes_queue = command.name in ("exec", "elastickv.exec")
-        self.pushes = command.name in ("lpush", "rpush")
+        self.pushes = Flag.HAND_OVER in flags and Flag.BLOCKING not in flags
+        self.awaits_copy = Flag.AWAIT_COPY in flags
         self.runs_script = Flag.SCRIPT in flags
         self.local = Flag.LOCAL in flags
         self.allow_busy = Flag.ALLOW_BUSY in flags

@@ -7,7 +7,6 @@ replies. On the leader these are the commands that cannot be undone, and on a fo
 from __future__ import annotations
 
 from collections import deque
-from typing import Final
 
 from elastickv.redis_api.acl.rules import User
 from elastickv.redis_api.codecs.pieces import Pieces
@@ -18,10 +17,8 @@ from elastickv.redis_api.execution.large_commands import log_reply
 from elastickv.redis_api.execution.policy import IN_EXEC
 from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Call, Session
+from elastickv.redis_api.table.registry import Flag
 from elastickv.thresholds import THRESHOLDS
-
-_ACT_WHEN_KEPT: Final = ("client|kill", "client|pause", "client|unpause")
-"""No other request may come between these and their transaction (`ServerState.when_kept`)."""
 
 
 class Incomplete:
@@ -90,7 +87,7 @@ def _is_postponed(route: Route, argv: Words, families: set[str]) -> bool:
     """A command follows the postponed ones of its family, as CONFIG GET follows CONFIG SET, and PUBLISH SUBSCRIBE."""
     family = "pubsub" if route.command.group == "pubsub" else route.name.partition("|")[0]
     # A CONFIG SET for the leader may have further parameters, which are those of the node.
-    if route.irreversible and route.name not in _ACT_WHEN_KEPT and (route.is_local(argv) or len(argv) > 4):
+    if route.irreversible and Flag.WHEN_KEPT not in route.command.flags and (route.is_local(argv) or len(argv) > 4):
         families.add(family)
     return family in families and route.is_local(argv)
 

@@ -10,6 +10,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from enum import Flag as BitFlag
 from enum import auto
+from math import inf
 from typing import Any, Final, Protocol
 
 Reply = object
@@ -63,6 +64,10 @@ class Flag(BitFlag):
     AWAIT_COPY = auto()
     """Ours: changes data of which each node keeps a copy (users, shared settings). The client gets the reply after its
     own node has applied the change, so that its next command sees it."""
+    WHEN_KEPT = auto()
+    """Ours: acts through `ServerState.when_kept`, so that no other request comes between it and its transaction."""
+    HAND_OVER = auto()
+    """Ours: a push whose element may go straight to a blocked pop with this flag (`Blocking.hand_over`)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,6 +124,20 @@ def counted_keys(at: int, *fixed: int, step: int = 1) -> KeyFinder:
     return find
 
 
+WaitSeconds = Callable[[Sequence[bytes]], float | None]
+"""How long a call may wait for data: infinity for no limit, 0 for a malformed timeout, None if it never waits."""
+
+
+def timeout_at(position: int) -> WaitSeconds:
+    def seconds(argv: Sequence[bytes]) -> float:
+        try:
+            return max(0.0, float(argv[position]) or inf)
+        except (ValueError, IndexError):
+            return 0.0
+
+    return seconds
+
+
 NO_KEYS: Final = KeySpan(0, 0, 0)
 ONE_KEY: Final = KeySpan(1, 1, 1)
 ALL_KEYS: Final = KeySpan(1, -1, 1)
@@ -151,6 +170,8 @@ class Command:
     """Why this server does not support the command, and what to use instead."""
     at_leader: Callable[[Sequence[bytes]], bool] | None = None
     """For commands with Flag.LOCAL: whether these arguments need the leader all the same."""
+    wait_seconds: WaitSeconds | None = None
+    """For commands with Flag.BLOCKING, unless a follower may simply send them again."""
     subcommands: dict[str, Command] = field(default_factory=dict)
 
     def accepts(self, words: int) -> bool:
@@ -194,6 +215,7 @@ class Registry(dict[str, Command]):
         channel_patterns: bool = False,
         refusal: str = "",
         at_leader: Callable[[Sequence[bytes]], bool] | None = None,
+        wait_seconds: WaitSeconds | None = None,
     ) -> Callable[[Handler], Handler]:
         """Declare the decorated function as the handler of `name` ("container|sub" for a subcommand).
 
@@ -207,6 +229,8 @@ class Registry(dict[str, Command]):
                 raise ValueError(f"{name}: a write command must declare its keys")
         if Flag.WRITE in flags and Flag.READONLY in flags:
             raise ValueError(f"{name}: a command is either WRITE or READONLY")
+        if (Flag.BLOCKING in flags and Flag.REPEATABLE not in flags) != (wait_seconds is not None):
+            raise ValueError(f"{name}: a blocking command, and no other, must declare how long it waits")
         if arity == 0:
             raise ValueError(f"{name}: arity includes the name")
 
@@ -226,6 +250,7 @@ class Registry(dict[str, Command]):
                 channel_patterns=channel_patterns,
                 refusal=refusal,
                 at_leader=at_leader,
+                wait_seconds=wait_seconds,
             )
             container, _, sub = name.partition("|")
             table: dict[str, Command] = self[container].subcommands if sub else self

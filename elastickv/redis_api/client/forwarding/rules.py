@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import deque
 from itertools import islice
-from math import inf
 
 from elastickv.marks import reached
 from elastickv.redis_api.client.forwarding.transactions import Packed, Queued
@@ -18,20 +17,6 @@ from elastickv.thresholds import THRESHOLDS
 
 def watches(commands: list[Words]) -> bool:
     return any(argv[0].lower() == b"watch" for argv in commands)
-
-
-def _block_option(argv: Words) -> bytes | None:
-    """The value of BLOCK in XREAD or XREADGROUP. Groups, consumers and keys may have the names of options."""
-    found: bytes | None = None
-    at = 1
-    while at + 1 < len(argv):
-        option = argv[at].upper()
-        if option == b"STREAMS":
-            break
-        if option == b"BLOCK":
-            found = argv[at + 1]
-        at += {b"NOACK": 1, b"GROUP": 3}.get(option, 2)
-    return found
 
 
 class ForwardingRules:
@@ -131,15 +116,13 @@ class ForwardingRules:
     def blocks(self, argv: Words) -> bool:
         """Whether this is a blocking command, including WAIT."""
         route = self._router.get(argv)
-        return route is not None and route.blocking and (self.may_wait(argv) or route.name == "wait")
+        return route is not None and route.blocking and (route.command.wait_seconds is None or self.may_wait(argv))
 
     def awaits_copy(self, argv: Words) -> bool:
         """Whether the command changes data of which each node has a copy, for example users. The client gets the reply
         when this node has applied the change, so that its next command is executed with it."""
-        if type(argv) is not list or argv[0].lower() not in (b"acl", b"config"):
-            return False
         route = self._router.get(argv)
-        return route is not None and Flag.AWAIT_COPY in route.command.flags
+        return route is not None and route.awaits_copy
 
     def only_reads(self, argv: Words) -> bool:
         """Whether the command may be sent again when its reply was lost."""
@@ -152,21 +135,13 @@ class ForwardingRules:
 
     def waiting_seconds(self, argv: Words) -> float:
         """Return the timeout of a command that may wait for data, and otherwise 0."""
-        if not self.may_wait(argv):
-            return 0.0
-        name = argv[0].lower()
-        try:
-            if name.startswith(b"xread"):
-                return int(_block_option(argv) or b"") / 1000 or inf
-            return max(0.0, float(argv[1 if name.endswith(b"mpop") else -1]) or inf)
-        except (ValueError, IndexError, OverflowError):
-            return 0.0
+        return self._wait_seconds(argv) or 0.0
 
     def may_wait(self, argv: Words) -> bool:
         """Whether this is a blocking command, which may wait for data."""
-        if type(argv) is Packed:
-            return False
+        return self._wait_seconds(argv) is not None
+
+    def _wait_seconds(self, argv: Words) -> float | None:
         route = self._router.get(argv)
-        if route is None or not route.blocking or Flag.REPEATABLE in route.command.flags:
-            return False
-        return route.name not in ("xread", "xreadgroup") or _block_option(argv) is not None
+        seconds = route.command.wait_seconds if route is not None and route.blocking else None
+        return None if seconds is None else seconds(argv)
