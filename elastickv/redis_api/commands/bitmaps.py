@@ -16,6 +16,7 @@ from elastickv.redis_api.codecs import bits
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.arguments import string_to_integer
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
+from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.commands.string_replies import cost_of, will_take
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import manual
@@ -261,7 +262,7 @@ _BAD_TYPE: Final = RedisError(
 )
 _BETWEEN_PAUSES: Final = 64
 _OVERFLOWS: Final = frozenset((b"WRAP", b"SAT", b"FAIL"))
-_WORDS: Final = {b"GET": 3, b"SET": 4, b"INCRBY": 4}
+_SYNTAX: Final = Syntax("GET type offset", "SET type offset value", "INCRBY type offset step", "OVERFLOW behaviour")
 
 
 @dataclass(frozen=True, slots=True)
@@ -294,32 +295,26 @@ class _Operation:
 
 
 def _operations(call: Call) -> list[_Operation]:
-    argv, limit = call.argv, call.state.max_bulk_bytes
     operations: list[_Operation] = []
     overflow = b"WRAP"
-    at = 2
-    while at < len(argv):
-        name = argv[at].upper()
-        if name == b"OVERFLOW" and at + 1 < len(argv):
-            overflow = argv[at + 1].upper()
+    options = Options(_SYNTAX, call.argv, 2)
+    while name := options.next():
+        if name == b"OVERFLOW":
+            overflow = options.value.upper()
             if overflow not in _OVERFLOWS:
                 raise RedisError(b"ERR Invalid OVERFLOW type specified")
-            at += 2
             continue
-        size = _WORDS.get(name, 0)
-        if not size or at + size > len(argv):
-            raise SYNTAX
-        signed, width = _encoding(argv[at + 1])
-        offset = bit_offset(argv[at + 2], limit, width)
+        words = options.values()
+        signed, width = _encoding(words[0])
+        offset = bit_offset(words[1], call.state.max_bulk_bytes, width)
         operand = 0
-        if size == 4:
-            operand = read_integer(argv[at + 3])
+        if name != b"GET":
+            operand = read_integer(words[2])
             if name == b"SET" and not signed:
                 operand &= (1 << 64) - 1
         operations.append(_Operation(name, signed, width, offset, operand, overflow))
         if not len(operations) % _BETWEEN_PAUSES:
             call.view.pause()
-        at += size
     return operations
 
 

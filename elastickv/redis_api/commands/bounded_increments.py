@@ -14,10 +14,10 @@ from typing import Final, TypeVar
 
 from elastickv.redis_api.codecs import long_double
 from elastickv.redis_api.codecs.arguments import INT64_MAX, INT64_MIN, integer
-from elastickv.redis_api.codecs.errors import NOT_A_FLOAT, SYNTAX, RedisError
+from elastickv.redis_api.codecs.errors import NOT_A_FLOAT, RedisError
 from elastickv.redis_api.codecs.long_double import LongDouble
+from elastickv.redis_api.codecs.options import EXPIRY, Options, Syntax
 from elastickv.redis_api.codecs.replies import Raw
-from elastickv.redis_api.commands.strings import EXPIRY_WORDS, deadline_of
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
@@ -27,17 +27,9 @@ from elastickv.redis_api.values.string.strings import number_in
 
 Bound = TypeVar("Bound")
 
-_SUBJECTS: Final = {
-    **dict.fromkeys((b"BYINT", b"BYFLOAT"), ("step",)),
-    **dict.fromkeys(EXPIRY_WORDS, ("expiry",)),
-    b"PERSIST": ("expiry", "enx"),
-    b"ENX": ("enx",),
-    b"LBOUND": ("lower",),
-    b"UBOUND": ("upper",),
-    b"SATURATE": ("saturate",),
-}
-"""Option -> what it decides. Each subject may be decided only once."""
-_WITHOUT_VALUE: Final = frozenset((b"PERSIST", b"ENX", b"SATURATE"))
+_SYNTAX: Final = Syntax(
+    once=["BYINT step | BYFLOAT step", f"{EXPIRY} | PERSIST", "PERSIST | ENX", "LBOUND low", "UBOUND high", "SATURATE"]
+)
 _CROSSED_BOUNDS: Final = RedisError(b"ERR LBOUND can't be greater than UBOUND")
 
 
@@ -135,25 +127,6 @@ class _Floats:
         return Raw(b",%b\r\n" % text) if protocol == 3 else text
 
 
-def _options(words: list[bytes]) -> dict[bytes, bytes]:
-    """The options with their values. As in Redis, an error in the increment comes before those of later options."""
-    options: dict[bytes, bytes] = {}
-    decided: set[str] = set()
-    rest = iter(words)
-    for word in rest:
-        option = word.upper()
-        value = b"" if option in _WITHOUT_VALUE else next(rest, None)
-        if value is None or option not in _SUBJECTS or not decided.isdisjoint(_SUBJECTS[option]):
-            raise SYNTAX
-        decided.update(_SUBJECTS[option])
-        options[option] = value
-        if option == b"BYINT":
-            _integer(value, b"Increment")
-        elif option == b"BYFLOAT" and _float(value, b"Increment").number.infinite:
-            raise RedisError(b"ERR BYFLOAT increment cannot be Infinity")
-    return options
-
-
 @manual("""
     INCREX key [increment: BYFLOAT float:double | BYINT integer:integer] [SATURATE] [LBOUND lowerbound]
         [UBOUND upperbound]
@@ -168,17 +141,21 @@ def _options(words: list[bytes]) -> dict[bytes, bytes]:
     "increx", arity=-2, flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST, group="string", key_access=("RW ACCESS UPDATE",)
 )
 def increx(call: Call) -> Reply:
-    options = _options(call.argv[2:])
-    numbers = _Floats(options) if b"BYFLOAT" in options else _Integers(options)
-    deadline = 0 if b"PERSIST" in options else None
-    for option in options.keys() & EXPIRY_WORDS:
-        deadline = deadline_of(option, options[option], call.view.now_ms, "increx")
-    if b"ENX" in options and deadline is None:
+    options = Options(_SYNTAX, call.argv, 2)
+    while option := options.next():  # as in Redis, an error in the increment comes before those of later options
+        if option == b"BYINT":
+            _integer(options.value, b"Increment")
+        elif option == b"BYFLOAT" and _float(options.value, b"Increment").number.infinite:
+            raise RedisError(b"ERR BYFLOAT increment cannot be Infinity")
+    given = options.given
+    numbers = _Floats(given) if b"BYFLOAT" in given else _Integers(given)
+    deadline = 0 if b"PERSIST" in given else options.deadline(call.view.now_ms) or None
+    if b"ENX" in given and deadline is None:
         raise RedisError(b"ERR ENX flag requires an expiration")
     record = call.db.typed(call.argv[1], RecordType.STRING)
-    outcome = numbers.add_to(b"0" if record is None else number_in(call.view, record), b"SATURATE" in options)
+    outcome = numbers.add_to(b"0" if record is None else number_in(call.view, record), b"SATURATE" in given)
     if outcome.accepted:
-        keeps = b"ENX" in options and record is not None and record.deadline
+        keeps = b"ENX" in given and record is not None and record.deadline
         _write(call, record, outcome.number, None if keeps else deadline, numbers.event)
     return [numbers.shown(outcome.number, call.protocol), numbers.shown(outcome.applied, call.protocol)]
 

@@ -13,6 +13,7 @@ from typing import Final
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.arguments import integer_between, timeout_milliseconds
 from elastickv.redis_api.codecs.errors import SYNTAX, UNBLOCKED, RedisError
+from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.codecs.replies import NO_REPLY, OK, Members, Verbatim
 from elastickv.redis_api.commands.client_filters import matching_clients
 from elastickv.redis_api.commands.connection import is_name
@@ -32,6 +33,7 @@ _ADMIN: Final = _COMMON | Flag.ADMIN
 _OWN: Final = _COMMON | Flag.ALLOW_BUSY
 """These only concern the client's own connection, so they need not wait for a script."""
 
+_OF_TRACKING: Final = Syntax("REDIRECT id", "PREFIX prefix", "BCAST", "OPTIN", "OPTOUT", "NOLOOP")
 _NO_SUCH_CLIENT: Final = RedisError(b"ERR No such client")
 _BAD_NAME: Final = RedisError(b"ERR Client names cannot contain spaces, newlines or special characters.")
 _NOT_TRACKING: Final = RedisError(
@@ -451,35 +453,24 @@ async def _informed(nodes: Nodes) -> Reply:
 
 
 def _tracking_options(call: Call) -> tuple[TrackingOptions, list[bytes]]:
-    argv = call.argv
     redirect = 0
-    options: set[bytes] = set()
     prefixes: list[bytes] = []
-    at = 3
-    while at < len(argv):
-        option = argv[at].lower()
-        more = at + 1 < len(argv)
-        if option == b"redirect" and more:
-            at += 1
+    options = Options(_OF_TRACKING, call.argv, 3)
+    while option := options.next():
+        if option == b"REDIRECT":
             if redirect:
                 raise RedisError(b"ERR A client can only redirect to a single other client")
-            redirect = read_integer(argv[at])
+            redirect = read_integer(options.value)
             if redirect not in call.session.clients:
                 raise RedisError(b"ERR The client ID you want redirect to does not exist")
-        elif option == b"prefix" and more:
-            at += 1
-            prefixes.append(argv[at])
-        elif option in (b"bcast", b"optin", b"optout", b"noloop"):
-            options.add(option)
-        else:
-            raise SYNTAX
-        at += 1
+        elif option == b"PREFIX":
+            prefixes.append(options.value)
     mode = TrackingOptions(
         redirect=redirect,
-        broadcast=b"bcast" in options,
-        optin=b"optin" in options,
-        optout=b"optout" in options,
-        noloop=b"noloop" in options,
+        broadcast=b"BCAST" in options.given,
+        optin=b"OPTIN" in options.given,
+        optout=b"OPTOUT" in options.given,
+        noloop=b"NOLOOP" in options.given,
     )
     return mode, prefixes
 

@@ -7,6 +7,7 @@ from functools import partial
 from elastickv.redis_api.acl.users import DEFAULT
 from elastickv.redis_api.codecs import errors
 from elastickv.redis_api.codecs.arguments import string_to_integer
+from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.codecs.replies import OK, PONG, Simple
 from elastickv.redis_api.execution.login import log_in
 from elastickv.redis_api.execution.session import Call
@@ -19,11 +20,13 @@ _OPEN = (
     Flag.NOSCRIPT | Flag.LOADING | Flag.STALE | Flag.FAST | Flag.NO_AUTH | Flag.ALLOW_BUSY | Flag.LOCAL | Flag.SESSION
 )
 
+_OF_HELLO = Syntax("AUTH username password", "SETNAME name")
 _NO_PASSWORD = errors.RedisError(
     b"ERR AUTH <password> called without any password configured for the default user. "
     b"Are you sure your configuration is correct?"
 )
 _BAD_NAME = errors.RedisError(b"ERR Client names cannot contain spaces, newlines or special characters.")
+_BAD_OPTION = b"ERR Syntax error in HELLO option '%b'"
 _BAD_PROTOCOL = errors.RedisError(b"ERR Protocol version is not an integer or out of range")
 _HELLO_NO_AUTH = errors.RedisError(
     b"NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> "
@@ -94,7 +97,6 @@ def hello(call: Call) -> Reply:
     argv = call.argv
     session = call.session
     protocol = 0
-    at = 1
     if len(argv) > 1:
         number = string_to_integer(argv[1])
         if number is None:
@@ -102,22 +104,14 @@ def hello(call: Call) -> Reply:
         if number not in (2, 3):
             raise errors.NO_PROTO
         protocol = number
-        at = 2
     login: tuple[bytes, bytes] | None = None
     name: bytes | None = None
-    while at < len(argv):
-        word = argv[at].upper()
-        left = len(argv) - at - 1
-        if word == b"AUTH" and left >= 2:
-            login = argv[at + 1], argv[at + 2]
-            at += 3
-        elif word == b"SETNAME" and left >= 1:
-            name = argv[at + 1]
-            if not is_name(name):
-                raise _BAD_NAME
-            at += 2
-        else:
-            raise errors.RedisError(b"ERR Syntax error in HELLO option '%b'" % argv[at])
+    options = Options(_OF_HELLO, argv, 2, lambda word: errors.RedisError(_BAD_OPTION % word))
+    while option := options.next():
+        if option == b"AUTH":
+            login = options.value, options.values()[1]
+        elif not is_name(name := options.value):
+            raise _BAD_NAME
     if login is not None:
         log_in(session, *login, argv[0])
     if not session.authenticated:

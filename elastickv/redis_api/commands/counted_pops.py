@@ -8,11 +8,13 @@ from typing import Final
 
 from elastickv.redis_api.codecs.arguments import INT64_MAX, integer_between, timeout_seconds
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
+from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.codecs.replies import NULL_ARRAY
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpec, Reply, counted_keys, timeout_at
 from elastickv.redis_api.values.records import RecordType
 
+_SYNTAX: Final = Syntax(once=["COUNT count"])
 _BAD_NUMKEYS: Final = RedisError(b"ERR numkeys should be greater than 0")
 _BAD_COUNT: Final = RedisError(b"ERR count should be greater than 0")
 
@@ -41,14 +43,13 @@ def _run(call: Call, *, type: RecordType, at: int, sides: Mapping[bytes, bool], 
     side = sides.get(argv[where].upper()) if where < len(argv) else None
     if side is None:
         raise SYNTAX
-    count = 0
-    for option in range(where + 1, len(argv), 2):
-        if count or argv[option].upper() != b"COUNT" or option + 1 == len(argv):
-            raise SYNTAX
-        count = integer_between(argv[option + 1], 1, INT64_MAX, _BAD_COUNT)
+    count = 1
+    options = Options(_SYNTAX, argv, where + 1)
+    while options.next():
+        count = integer_between(options.value, 1, INT64_MAX, _BAD_COUNT)
     names = argv[at + 1 : where]
     timeout = timeout_seconds(argv[1], call.now_ms) if at == 2 else 0
-    popped = pop(call, names, count or 1, side)
+    popped = pop(call, names, count, side)
     if popped is None:
         return call.block(names, type, timeout) if at == 2 else NULL_ARRAY
     return popped

@@ -16,6 +16,7 @@ from elastickv.redis_api.codecs.arguments import double, integer_between
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError, c_string
 from elastickv.redis_api.codecs.geohash import LATITUDE_LIMIT, LONGITUDE_LIMIT, Area, Point, Polygon
+from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, Raw
 from elastickv.redis_api.commands.sorted_set_ranges import store_result
 from elastickv.redis_api.commands.sorted_sets import CH, NX, XX, add_members
@@ -159,7 +160,17 @@ _VERTICES_PER_ELEMENT: Final = 16
 _ELEMENTS_PER_PLACE: Final = 2
 _ENTRIES_PER_STEP: Final = 64
 """With ANY, so many places are read at a time."""
+_COMMON: Final = ("WITHDIST", "WITHHASH", "WITHCOORD", "ANY", "ASC", "DESC", "COUNT count")
+_SHAPES: Final = (
+    "FROMMEMBER member | FROMLONLAT longitude latitude | BYPOLYGON count",
+    "BYRADIUS radius unit | BYBOX width height unit | BYPOLYGON count",
+)
+_OF_RADIUS_RO: Final = Syntax(*_COMMON)
+_OF_RADIUS: Final = Syntax(*_COMMON, "STORE key", "STOREDIST key")
+_OF_SEARCH: Final = Syntax(*_COMMON, *_SHAPES)
+_OF_SEARCHSTORE: Final = Syntax(*_COMMON, *_SHAPES, "STOREDIST")
 _BAD_COUNT: Final = RedisError(b"ERR COUNT must be > 0")
+_TOO_FEW_VERTICES: Final = RedisError(b"ERR GEOSEARCH BYPOLYGON must have at least 3 vertices")
 _ANY_NEEDS_COUNT: Final = RedisError(b"ERR the ANY argument requires COUNT argument")
 _STORE_SHOWS_NOTHING: Final = b"ERR %b is not compatible with WITHDIST, WITHHASH and WITHCOORD options"
 
@@ -171,8 +182,7 @@ class _Search:
         self.found = found
         self.centre: Point | None = None
         """None also when the key of FROMMEMBER does not exist."""
-        self.centre_given = ""
-        """How the centre was given: "member", "lonlat" or not yet."""
+        self.centre_given = False
         self.radius: float | None = None
         self.box: tuple[float, float] | None = None
         """Width and height, in the unit of the search."""
@@ -216,13 +226,14 @@ def _set_box(search: _Search, width_text: bytes, height_text: bytes, unit_text: 
     search.box = (width, height)
 
 
-def _set_polygon(call: Call, search: _Search, words: list[bytes], at: int) -> None:
-    """`words[at]` is the number of vertices."""
-    count = integer_between(words[at], -(1 << 31), (1 << 31) - 1, RedisError(b"ERR invalid number of vertices"))
-    end = at + 1 + 2 * count
-    if count < 3 or end > len(words):
-        raise RedisError(b"ERR GEOSEARCH BYPOLYGON must have at least 3 vertices")
-    search.vertices = [point(words[start], words[start + 1]) for start in call.view.paced(range(at + 1, end, 2))]
+def _set_polygon(call: Call, search: _Search, options: Options) -> None:
+    if options.at == len(call.argv):
+        raise SYNTAX
+    count = integer_between(options.value, -(1 << 31), (1 << 31) - 1, RedisError(b"ERR invalid number of vertices"))
+    if count < 3:
+        raise _TOO_FEW_VERTICES
+    words = options.take(2 * count, _TOO_FEW_VERTICES)
+    search.vertices = [point(words[start], words[start + 1]) for start in call.view.paced(range(0, len(words), 2))]
 
 
 def _set_centre(search: _Search, member: bytes) -> None:
@@ -232,62 +243,40 @@ def _set_centre(search: _Search, member: bytes) -> None:
             raise RedisError(b"ERR member %b does not exist" % c_string(member))
 
 
-def _read_options(call: Call, search: _Search, words: list[bytes], *, geosearch: bool, store: bool, keys: bool) -> None:
-    """Parse the options.
-
-    `geosearch`: centre and shape are options, too. `store`: STOREDIST is allowed, without a key. `keys`: STORE and
-    STOREDIST are allowed, each with a key.
-    """
-    at = 0
-    while at < len(words):
-        option = words[at].upper()
-        left = len(words) - at - 1
+def _read_options(call: Call, search: _Search, syntax: Syntax, at: int) -> None:
+    options = Options(syntax, call.argv, at)
+    while option := options.next():
         if option in (b"WITHDIST", b"WITHHASH", b"WITHCOORD"):
             search.shown.add(option)
         elif option == b"ANY":
             search.any = True
         elif option in (b"ASC", b"DESC"):
             search.order = option
-        elif option == b"COUNT" and left:
-            search.count = read_integer(words[at + 1])
+        elif option == b"COUNT":
+            search.count = read_integer(options.value)
             if search.count <= 0:
                 raise _BAD_COUNT
-            at += 1
-        elif option in (b"STORE", b"STOREDIST") and keys and left:
-            search.store_at = words[at + 1]
+        elif option in (b"STORE", b"STOREDIST"):
             search.store_distance = option == b"STOREDIST"
-            at += 1
-        elif option == b"STOREDIST" and store:
-            search.store_distance = True
-        elif geosearch:
-            at += _read_shape(call, search, option, words, at, left)
+            if syntax is _OF_RADIUS:
+                search.store_at = options.value
         else:
-            raise SYNTAX
-        at += 1
+            _read_shape(call, search, option, options)
 
 
-def _read_shape(call: Call, search: _Search, option: bytes, words: list[bytes], at: int, left: int) -> int:
-    """Parse an option for the centre or the shape. Returns the number of its arguments."""
-    if option == b"BYPOLYGON" and left >= 2 and not (search.centre_given or search.box or search.radius is not None):
-        _set_polygon(call, search, words, at + 1)
-        return 1 + 2 * len(search.vertices)
-    if search.vertices:
-        raise SYNTAX
-    if option == b"FROMMEMBER" and left >= 1 and search.centre_given != "lonlat":
-        _set_centre(search, words[at + 1])
-        search.centre_given = "member"
-        return 1
-    if option == b"FROMLONLAT" and left >= 2 and search.centre_given != "member":
-        search.centre = point(words[at + 1], words[at + 2])
-        search.centre_given = "lonlat"
-        return 2
-    if option == b"BYRADIUS" and left >= 2 and search.box is None:
-        _set_radius(search, words[at + 1], words[at + 2])
-        return 2
-    if option == b"BYBOX" and left >= 3 and search.radius is None:
-        _set_box(search, words[at + 1], words[at + 2], words[at + 3])
-        return 3
-    raise SYNTAX
+def _read_shape(call: Call, search: _Search, option: bytes, options: Options) -> None:
+    words = options.values()
+    if option == b"BYPOLYGON":
+        _set_polygon(call, search, options)
+    elif option == b"BYRADIUS":
+        _set_radius(search, words[0], words[1])
+    elif option == b"BYBOX":
+        _set_box(search, words[0], words[1], words[2])
+    elif option == b"FROMMEMBER":
+        _set_centre(search, words[0])
+        search.centre_given = True
+    else:
+        search.centre, search.centre_given = point(words[0], words[1]), True
 
 
 def _reply(call: Call, search: _Search, *, geosearch: bool) -> Reply:
@@ -383,7 +372,7 @@ def _shown(call: Call, search: _Search, hit: _Hit) -> Reply:
 @command("geosearch", arity=-7, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def geosearch(call: Call) -> Reply:
     search = _Search(sorted_sets.read(call.db, call.argv[1]))
-    _read_options(call, search, call.argv[2:], geosearch=True, store=False, keys=False)
+    _read_options(call, search, _OF_SEARCH, 2)
     return _reply(call, search, geosearch=True)
 
 
@@ -411,27 +400,27 @@ def geosearch(call: Call) -> Reply:
 def geosearchstore(call: Call) -> Reply:
     search = _Search(sorted_sets.read(call.db, call.argv[2]))
     search.store_at = call.argv[1]
-    _read_options(call, search, call.argv[3:], geosearch=True, store=True, keys=False)
+    _read_options(call, search, _OF_SEARCHSTORE, 3)
     return _reply(call, search, geosearch=True)
 
 
-def _georadius(call: Call, *, store: bool) -> Reply:
+def _georadius(call: Call, syntax: Syntax) -> Reply:
     argv = call.argv
     search = _Search(sorted_sets.read(call.db, argv[1]))
     search.centre = point(argv[2], argv[3])
     _set_radius(search, argv[4], argv[5])
-    _read_options(call, search, argv[6:], geosearch=False, store=False, keys=store)
+    _read_options(call, search, syntax, 6)
     return _reply(call, search, geosearch=False)
 
 
-def _georadius_by_member(call: Call, *, store: bool) -> Reply:
+def _georadius_by_member(call: Call, syntax: Syntax) -> Reply:
     argv = call.argv
     search = _Search(sorted_sets.read(call.db, argv[1]))
     if search.found is not None:
         # Redis does not check the radius when the key does not exist.
         _set_centre(search, argv[2])
         _set_radius(search, argv[3], argv[4])
-    _read_options(call, search, argv[5:], geosearch=False, store=False, keys=store)
+    _read_options(call, search, syntax, 5)
     return _reply(call, search, geosearch=False)
 
 
@@ -473,7 +462,7 @@ def _with_store(name: str, words: int) -> Callable[[Handler], Handler]:
 """)
 @_with_store("georadius", words=6)
 def georadius(call: Call) -> Reply:
-    return _georadius(call, store=True)
+    return _georadius(call, _OF_RADIUS)
 
 
 @manual("""
@@ -487,7 +476,7 @@ def georadius(call: Call) -> Reply:
 """)
 @command("georadius_ro", arity=-6, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def georadius_ro(call: Call) -> Reply:
-    return _georadius(call, store=False)
+    return _georadius(call, _OF_RADIUS_RO)
 
 
 @manual("""
@@ -502,7 +491,7 @@ def georadius_ro(call: Call) -> Reply:
 """)
 @_with_store("georadiusbymember", words=5)
 def georadiusbymember(call: Call) -> Reply:
-    return _georadius_by_member(call, store=True)
+    return _georadius_by_member(call, _OF_RADIUS)
 
 
 @manual("""
@@ -515,4 +504,4 @@ def georadiusbymember(call: Call) -> Reply:
 """)
 @command("georadiusbymember_ro", arity=-5, flags=Flag.READONLY, key_access=("RO ACCESS",))
 def georadiusbymember_ro(call: Call) -> Reply:
-    return _georadius_by_member(call, store=False)
+    return _georadius_by_member(call, _OF_RADIUS_RO)

@@ -5,14 +5,13 @@ Replies, errors and events are those of Valkey 9.1. A deadline that is not in th
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Sequence
 from functools import partial
 from typing import Final
 
-from elastickv.redis_api.codecs.arguments import INT64_MAX
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
+from elastickv.redis_api.codecs.options import EXPIRY, Options, Syntax, deadline_of, time_of
 from elastickv.redis_api.commands.hashes import delete_fields
 from elastickv.redis_api.commands.keys import conditions_hold, expiry_conditions
 from elastickv.redis_api.execution.session import Call
@@ -33,11 +32,8 @@ _UNCHANGED: Final = 0
 _CHANGED: Final = 1
 _DELETED: Final = 2
 
-_TIMES: Final = {b"EX": (1000, True), b"PX": (1, True), b"EXAT": (1000, False), b"PXAT": (1, False)}
-"""Option -> (milliseconds per unit, whether the time is relative)."""
-_OF_HGETEX: Final = ({*_TIMES, b"PERSIST"},)
-_OF_HSETEX: Final = ({*_TIMES, b"KEEPTTL"}, {b"NX", b"XX"}, {b"FNX", b"FXX"})
-"""The options of a command. Those of one set exclude each other."""
+_OF_HGETEX: Final = Syntax(f"{EXPIRY} | PERSIST")
+_OF_HSETEX: Final = Syntax(f"{EXPIRY} | KEEPTTL", "NX | XX", "FNX | FXX")
 
 
 def _position_of_fields(call: Call, start: int) -> int:
@@ -57,40 +53,17 @@ def _fields(argv: list[bytes], at: int, words_each: int = 1, error: RedisError =
     return argv[at + 2 :]
 
 
-def _deadline(call: Call, text: bytes, unit: int, relative: bool) -> int:
+def _deadline(call: Call, option: bytes, text: bytes) -> int:
     """Convert a time to a deadline, which is never 0."""
-    time = read_integer(text)
-    deadline = time * unit + (call.view.now_ms if relative else 0)
-    if time < 0 or deadline > INT64_MAX:
-        raise RedisError(b"ERR invalid expire time in '%b' command" % call.argv[0].lower())
+    deadline = deadline_of(option, text, call.view.now_ms, call.argv[0], least_ms=0)
     hashes.check_format(call.view)
     return max(deadline, 1)
 
 
-@dataclass(slots=True)
-class _Options:
-    given: set[bytes] = field(default_factory=set)
-    time: tuple[bytes, int, bool] | None = None
-    """The arguments for `_deadline`."""
-
-    def deadline(self, call: Call) -> int:
-        return 0 if self.time is None else _deadline(call, *self.time)
-
-
-def _options(words: Iterable[bytes], known: Sequence[set[bytes]]) -> _Options:
-    options = _Options()
-    rest = iter(words)
-    for word in rest:
-        option = word.upper()
-        group = next((one for one in known if option in one), None)
-        if group is None or options.given & group - {option}:
-            raise SYNTAX
-        options.given.add(option)
-        if option in _TIMES:
-            text = next(rest, None)
-            if text is None:
-                raise SYNTAX
-            options.time = (text, *_TIMES[option])
+def _options(call: Call, syntax: Syntax, end: int) -> Options:
+    options = Options(syntax, call.argv[:end], 2)
+    for _ in call.view.paced(iter(options.next, b"")):
+        pass
     return options
 
 
@@ -143,12 +116,12 @@ def _persist(call: Call, found: ExpiringHash, fields: Sequence[bytes]) -> list[i
     return results
 
 
-def _expire(unit: int, relative: bool, call: Call) -> Reply:
+def _expire(option: bytes, call: Call) -> Reply:
     argv = call.argv
     at = _position_of_fields(call, 3)
     conditions = expiry_conditions(call.view.paced(argv[3:at]))
     fields = _fields(argv, at)
-    deadline = _deadline(call, argv[2], unit, relative)
+    deadline = _deadline(call, option, argv[2])
     found = hashes.with_deadlines(call.db, argv[1])
     return [_NO_FIELD] * len(fields) if found is None else _set_deadlines(call, found, fields, deadline, conditions)
 
@@ -182,7 +155,7 @@ manual("""
     many: HSETEX h EX 999 FIELDS {n} [f{j} v] => HPEXPIREAT h 4000000000000 FIELDS {n} [f{j}]
 """)
 for _name, _option in (("hexpire", b"EX"), ("hpexpire", b"PX"), ("hexpireat", b"EXAT"), ("hpexpireat", b"PXAT")):
-    command(_name, arity=-6, flags=_WRITE, key_access=("RW UPDATE",))(partial(_expire, *_TIMES[_option]))
+    command(_name, arity=-6, flags=_WRITE, key_access=("RW UPDATE",))(partial(_expire, _option))
 
 
 @manual("""
@@ -200,15 +173,14 @@ def hpersist(call: Call) -> Reply:
     return [_NO_FIELD] * len(fields) if found is None else _persist(call, found, fields)
 
 
-def _times(unit: int, relative: bool, call: Call) -> Reply:
+def _times(option: bytes, call: Call) -> Reply:
     """The remaining time of each field, or its deadline."""
     fields = _fields(call.argv, 2, error=SYNTAX)
     found = hashes.with_deadlines(call.db, call.argv[1], reads=True)
     if found is None:
         return [_NO_FIELD] * len(fields)
-    base = call.view.now_ms if relative else 0
     return [
-        _NO_FIELD if deadline is None else (deadline - base + unit // 2) // unit if deadline else _NO_DEADLINE
+        _NO_FIELD if deadline is None else time_of(option, deadline, call.view.now_ms) if deadline else _NO_DEADLINE
         for deadline in map(found.deadline, fields)
     ]
 
@@ -242,9 +214,7 @@ manual("""
     many: HSETEX h EX 999 FIELDS {n} [f{j} v] => HPEXPIRETIME h FIELDS {n} [f{j}]
 """)
 for _name, _option in (("httl", b"EX"), ("hpttl", b"PX"), ("hexpiretime", b"EXAT"), ("hpexpiretime", b"PXAT")):
-    command(_name, arity=-5, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))(
-        partial(_times, *_TIMES[_option])
-    )
+    command(_name, arity=-5, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))(partial(_times, _option))
 
 
 def _values(found: hashes.Hash, fields: Sequence[bytes], *, deleting: bool) -> list[bytes | None]:
@@ -269,10 +239,10 @@ def _values(found: hashes.Hash, fields: Sequence[bytes], *, deleting: bool) -> l
 def hgetex(call: Call) -> Reply:
     argv = call.argv
     at = _position_of_fields(call, 2)
-    options = _options(call.view.paced(argv[2:at]), _OF_HGETEX)
+    options = _options(call, _OF_HGETEX, at)
     fields = _fields(argv, at)
     found = hashes.with_deadlines(call.db, argv[1], reads=True)
-    deadline = options.deadline(call)
+    deadline = _deadline(call, options.expiry, options.given[options.expiry]) if options.expiry else 0
     if found is None:
         return [None] * len(fields)
     values = _values(found, fields, deleting=0 < deadline <= call.view.now_ms)
@@ -315,14 +285,14 @@ def hsetex(call: Call) -> Reply:
     db, argv = call.db, call.argv
     key = argv[1]
     at = _position_of_fields(call, 2)
-    options = _options(call.view.paced(argv[2:at]), _OF_HSETEX)
+    options = _options(call, _OF_HSETEX, at)
     given = options.given
     pairs = _fields(argv, at, 2)
     fields = pairs[::2]
-    found = hashes.with_deadlines(db, key) if options.time else hashes.find(db, key)
+    found = hashes.with_deadlines(db, key) if options.expiry else hashes.find(db, key)
     if (b"XX" if found is None else b"NX") in given:
         return 0
-    deadline = options.deadline(call)
+    deadline = _deadline(call, options.expiry, options.given[options.expiry]) if options.expiry else 0
     if b"FXX" in given and (found is None or any(found.get(name) is None for name in fields)):
         return 0
     if b"FNX" in given and found is not None and any(found.get(name) is not None for name in fields):

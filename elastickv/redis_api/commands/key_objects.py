@@ -8,12 +8,13 @@ from __future__ import annotations
 
 from collections import deque
 from functools import partial
-from typing import Final
+from typing import Any, Final
 
 from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.codecs.arguments import integer as read_integer
-from elastickv.redis_api.codecs.errors import BUSY_KEY, SYNTAX, RedisError
+from elastickv.redis_api.codecs.errors import BUSY_KEY, RedisError
+from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.codecs.pieces import Pieces
 from elastickv.redis_api.codecs.rdb_foreign import Unsupported
 from elastickv.redis_api.codecs.replies import OK
@@ -25,10 +26,12 @@ from elastickv.redis_api.table.registry import COMMANDS, Flag, KeySpan, Reply
 from elastickv.redis_api.values import events, rdb_saving, rdb_values
 from elastickv.redis_api.values.accesses import Frequency, LastUse
 from elastickv.redis_api.values.kinds import KINDS
+from elastickv.redis_api.values.records import RecordType
 
 command = partial(COMMANDS.command, group="generic")
 
 _SECOND: Final = KeySpan(2, 2, 1)
+_OF_RESTORE: Final = Syntax("REPLACE", "ABSTTL", "IDLETIME seconds | FREQ frequency")
 _COMPACT_BYTES: Final = 32 << 10
 """DUMP encodes and compresses collections up to this size as Redis does, which is much slower."""
 
@@ -174,24 +177,21 @@ def dump(call: Call) -> Reply:
     key_access=("OW UPDATE",),
 )
 def restore(call: Call) -> Reply:
-    _, name, ttl_text, payload, *options = call.argv
-    replace, absolute, idle, frequency = _restore_options(options)
-    if not replace and call.db.exists(name):
+    _, name, ttl_text, payload = call.argv[:4]
+    idle = frequency = None
+    options = Options(_OF_RESTORE, call.argv, 4)
+    while option := options.next():
+        if option == b"IDLETIME" and (idle := read_integer(options.value)) < 0:
+            raise RedisError(b"ERR Invalid IDLETIME value, must be >= 0")
+        if option == b"FREQ" and not 0 <= (frequency := read_integer(options.value)) <= 255:
+            raise RedisError(b"ERR Invalid FREQ value, must be >= 0 and <= 255")
+    if b"REPLACE" not in options.given and call.db.exists(name):
         raise BUSY_KEY
     ttl = read_integer(ttl_text)
     if ttl < 0:
         raise RedisError(b"ERR Invalid TTL value, must be >= 0")
-    try:
-        type, value = rdb_values.restore(payload, call.view.pause, call.view.most_bytes)
-    except rdb.WrongFooter:
-        raise RedisError(b"ERR DUMP payload version or checksum are wrong") from None
-    except rdb.TooLarge:
-        raise RedisError(_TOO_LARGE % call.view.most_bytes) from None
-    except Unsupported as error:
-        raise RedisError(_UNSUPPORTED % (name[:128], str(error).encode())) from None
-    except rdb.BadFormat:
-        raise RedisError(b"ERR Bad data format") from None
-    deadline = ttl if absolute or not ttl else ttl + call.view.now_ms
+    type, value = _restored(call, payload)
+    deadline = ttl if b"ABSTTL" in options.given or not ttl else ttl + call.view.now_ms
     # In Redis, a sum beyond 63 bits wraps around to the distant past.
     if deadline and (deadline <= call.view.now_ms or deadline >= 1 << 63):
         if call.db.delete(name):
@@ -208,28 +208,14 @@ def restore(call: Call) -> Reply:
     return OK
 
 
-def _restore_options(options: list[bytes]) -> tuple[bool, bool, int | None, int | None]:
-    """Parse the options: (REPLACE, ABSTTL, IDLETIME, FREQ). The last two exclude each other."""
-    replace = absolute = False
-    idle = frequency = None
-    at = 0
-    while at < len(options):
-        option = options[at].upper()
-        if option == b"REPLACE":
-            replace = True
-        elif option == b"ABSTTL":
-            absolute = True
-        elif option == b"IDLETIME" and at + 1 < len(options) and frequency is None:
-            at += 1
-            idle = read_integer(options[at])
-            if idle < 0:
-                raise RedisError(b"ERR Invalid IDLETIME value, must be >= 0")
-        elif option == b"FREQ" and at + 1 < len(options) and idle is None:
-            at += 1
-            frequency = read_integer(options[at])
-            if not 0 <= frequency <= 255:
-                raise RedisError(b"ERR Invalid FREQ value, must be >= 0 and <= 255")
-        else:
-            raise SYNTAX
-        at += 1
-    return replace, absolute, idle, frequency
+def _restored(call: Call, payload: bytes) -> tuple[RecordType, Any]:
+    try:
+        return rdb_values.restore(payload, call.view.pause, call.view.most_bytes)
+    except rdb.WrongFooter:
+        raise RedisError(b"ERR DUMP payload version or checksum are wrong") from None
+    except rdb.TooLarge:
+        raise RedisError(_TOO_LARGE % call.view.most_bytes) from None
+    except Unsupported as error:
+        raise RedisError(_UNSUPPORTED % (call.argv[1][:128], str(error).encode())) from None
+    except rdb.BadFormat:
+        raise RedisError(b"ERR Bad data format") from None

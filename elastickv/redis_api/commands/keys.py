@@ -13,9 +13,10 @@ from functools import partial
 from typing import Final
 
 from elastickv.redis_api.codecs import glob
-from elastickv.redis_api.codecs.arguments import INT64_MAX, INT64_MIN
+from elastickv.redis_api.codecs.arguments import INT64_MIN
 from elastickv.redis_api.codecs.arguments import integer as read_integer
-from elastickv.redis_api.codecs.errors import DB_OUT_OF_RANGE, NO_SUCH_KEY, SAME_OBJECT, SYNTAX, RedisError
+from elastickv.redis_api.codecs.errors import DB_OUT_OF_RANGE, NO_SUCH_KEY, SAME_OBJECT, RedisError
+from elastickv.redis_api.codecs.options import Options, Syntax, deadline_of, time_of
 from elastickv.redis_api.codecs.replies import OK, Simple
 from elastickv.redis_api.commands import scan_options
 from elastickv.redis_api.execution.session import Call
@@ -28,6 +29,7 @@ from elastickv.redis_api.values.records import TYPE_NAMES, Record
 command = partial(COMMANDS.command, group="generic")
 
 _TWO_KEYS: Final = KeySpan(1, 2, 1)
+_OF_COPY: Final = Syntax("REPLACE", "DB number")
 _TYPES: Final = {type: Simple(name) for type, name in TYPE_NAMES.items()}
 _NO_TYPE: Final = Simple(b"none")
 
@@ -190,22 +192,14 @@ def copy(call: Call) -> Reply:
     argv = call.argv
     _, source, destination = argv[:3]
     target = call.db
-    replace = False
-    at = 3
-    while at < len(argv):
-        option = argv[at].upper()
-        if option == b"REPLACE":
-            replace = True
-        elif option == b"DB" and at + 1 < len(argv):
-            at += 1
-            target = _database(call, argv[at])
-        else:
-            raise SYNTAX
-        at += 1
+    options = Options(_OF_COPY, argv, 3)
+    while option := options.next():
+        if option == b"DB":
+            target = _database(call, options.value)
     if target is call.db and source == destination:
         raise SAME_OBJECT
     record = call.db.read(source)
-    if record is None or (not replace and target.exists(destination)):
+    if record is None or (b"REPLACE" not in options.given and target.exists(destination)):
         return 0
     with replacing(target, destination):
         target.copy_record(destination, record)
@@ -306,15 +300,10 @@ _ABSENT: Final = -2
 _NO_DEADLINE: Final = -1
 
 
-def _expire(name: str, unit: int, relative: bool, call: Call) -> Reply:
+def _expire(option: bytes, call: Call) -> Reply:
     argv = call.argv
-    base = call.view.now_ms if relative else 0
     conditions = expiry_conditions(argv[3:])
-    time = read_integer(argv[2])
-    # Round the quotient towards zero, as C does.
-    if not -(-INT64_MIN // unit) <= time <= INT64_MAX // unit or time * unit > INT64_MAX - base:
-        raise RedisError(b"ERR invalid expire time in '%b' command" % name.encode())
-    deadline = time * unit + base
+    deadline = deadline_of(option, argv[2], call.view.now_ms, argv[0], INT64_MIN)
     record = call.db.lookup(argv[1])
     if record is None or not conditions_hold(conditions, record.deadline, deadline):
         return 0
@@ -382,15 +371,8 @@ manual("""
     example: PEXPIREAT string 400000000000{i}
     large: PEXPIREAT hash 1
 """)
-for _name, _unit, _relative in (
-    ("expire", 1000, True),
-    ("pexpire", 1, True),
-    ("expireat", 1000, False),
-    ("pexpireat", 1, False),
-):
-    command(_name, arity=-3, flags=Flag.WRITE | Flag.FAST, key_access=("RW UPDATE",))(
-        partial(_expire, _name, _unit, _relative)
-    )
+for _name, _option in (("expire", b"EX"), ("pexpire", b"PX"), ("expireat", b"EXAT"), ("pexpireat", b"PXAT")):
+    command(_name, arity=-3, flags=Flag.WRITE | Flag.FAST, key_access=("RW UPDATE",))(partial(_expire, _option))
 
 
 @manual("""
@@ -410,15 +392,12 @@ def persist(call: Call) -> Reply:
     return 1
 
 
-def _time(seconds: bool, relative: bool, call: Call) -> int:
+def _time(option: bytes, call: Call) -> int:
     """The remaining time of the key or its deadline, _NO_DEADLINE or _ABSENT."""
     record = call.db.peek(call.argv[1])
     if record is None:
         return _ABSENT
-    if not record.deadline:
-        return _NO_DEADLINE
-    time = record.deadline - call.view.now_ms if relative else record.deadline
-    return (time + 500) // 1000 if seconds else time
+    return time_of(option, record.deadline, call.view.now_ms) if record.deadline else _NO_DEADLINE
 
 
 manual("""
@@ -447,12 +426,5 @@ manual("""
     since: 7.0.0, complexity: O(1)
     large: PEXPIRETIME hash
 """)
-for _name, _seconds, _relative in (
-    ("ttl", True, True),
-    ("pttl", False, True),
-    ("expiretime", True, False),
-    ("pexpiretime", False, False),
-):
-    command(_name, arity=2, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))(
-        partial(_time, _seconds, _relative)
-    )
+for _name, _option in (("ttl", b"EX"), ("pttl", b"PX"), ("expiretime", b"EXAT"), ("pexpiretime", b"PXAT")):
+    command(_name, arity=2, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))(partial(_time, _option))

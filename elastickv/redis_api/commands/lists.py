@@ -8,6 +8,7 @@ from typing import Any, Final
 from elastickv.redis_api.codecs import errors
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.arguments import positive, timeout_seconds
+from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, OK
 from elastickv.redis_api.commands import counted_pops
 from elastickv.redis_api.execution.session import Call
@@ -28,6 +29,7 @@ _BAD_RANK: Final = errors.RedisError(
 _NOT_NEGATABLE: Final = errors.RedisError(
     b"ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807"
 )
+_OF_LPOS: Final = Syntax("RANK rank", "COUNT matches", "MAXLEN length")
 _NEGATIVE_COUNT: Final = errors.RedisError(b"ERR COUNT can't be negative")
 _NEGATIVE_LENGTH: Final = errors.RedisError(b"ERR MAXLEN can't be negative")
 
@@ -311,26 +313,21 @@ def ltrim(call: Call) -> Reply:
     large: LPOS list m1 COUNT 0
 """)
 @command("lpos", arity=-3, flags=Flag.READONLY, key_access=("RO ACCESS",))
-def lpos(call: Call) -> Reply:  # noqa: C901
+def lpos(call: Call) -> Reply:
     argv = call.argv
     rank, count, most = 1, -1, 0
-    for at in range(3, len(argv), 2):
-        option = argv[at].upper()
-        if at + 1 == len(argv):
-            raise errors.SYNTAX
-        text = argv[at + 1]
+    options = Options(_OF_LPOS, argv, 3)
+    while option := options.next():
         if option == b"RANK":
-            rank = read_integer(text)
+            rank = read_integer(options.value)
             if rank == -(1 << 63):
                 raise _NOT_NEGATABLE
             if not rank:
                 raise _BAD_RANK
         elif option == b"COUNT":
-            count = positive(text, _NEGATIVE_COUNT)
-        elif option == b"MAXLEN":
-            most = positive(text, _NEGATIVE_LENGTH)
+            count = positive(options.value, _NEGATIVE_COUNT)
         else:
-            raise errors.SYNTAX
+            most = positive(options.value, _NEGATIVE_LENGTH)
     opened = read_list(call.db, argv[1])
     if opened is None:
         return None if count < 0 else []

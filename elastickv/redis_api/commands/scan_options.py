@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
 from elastickv.redis_api.codecs import glob
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import INVALID_CURSOR, SYNTAX, RedisError
+from elastickv.redis_api.codecs.options import Options, Syntax
 
 _DEFAULT_COUNT: Final = 10
 _MAX_CURSOR: Final = (1 << 64) - 1
+_SYNTAX: Final = Syntax("COUNT count", "MATCH pattern", "TYPE type", "NOVALUES", "NOSCORES")
 _NAMES_ONLY: Final = {b"NOVALUES": b"HSCAN", b"NOSCORES": b"ZSCAN"}
 """Option -> the command that has it."""
 
@@ -39,31 +40,15 @@ def cursor(text: bytes) -> int:
     return -int(digits) & _MAX_CURSOR if text.startswith(b"-") else int(digits)
 
 
-def scan_options(words: Sequence[bytes], *, with_type: bool = False, names_option: bytes = b"") -> ScanOptions:
+def scan_options(words: list[bytes], *, with_type: bool = False, names_option: bytes = b"") -> ScanOptions:
     """Parse the options after the cursor. `names_option` is NOVALUES or NOSCORES, if the command has one of them."""
     count = _DEFAULT_COUNT
-    pattern = b"*"
-    wanted: bytes | None = None
-    names_only = False
-    rest = iter(words)
-    for word in rest:
-        option = word.upper()
-        if option in _NAMES_ONLY:
-            if option != names_option:
-                raise RedisError(b"ERR %b option can only be used in %b" % (option, _NAMES_ONLY[option]))
-            names_only = True
-            continue
-        value = next(rest, None)
-        if value is None:
+    options = Options(_SYNTAX, words, 0)
+    while option := options.next():
+        if option in _NAMES_ONLY and option != names_option:
+            raise RedisError(b"ERR %b option can only be used in %b" % (option, _NAMES_ONLY[option]))
+        if (option == b"COUNT" and (count := read_integer(options.value)) < 1) or (option == b"TYPE" and not with_type):
             raise SYNTAX
-        if option == b"COUNT":
-            count = read_integer(value)
-            if count < 1:
-                raise SYNTAX
-        elif option == b"MATCH":
-            pattern = value
-        elif option == b"TYPE" and with_type:
-            wanted = value.lower()
-        else:
-            raise SYNTAX
-    return ScanOptions(count, None if pattern == b"*" else glob.matcher(pattern), wanted, names_only)
+    given = options.given
+    pattern, wanted = given.get(b"MATCH", b"*"), given[b"TYPE"].lower() if b"TYPE" in given else None
+    return ScanOptions(count, None if pattern == b"*" else glob.matcher(pattern), wanted, names_option in given)

@@ -7,8 +7,9 @@ from functools import partial
 from typing import Final
 
 from elastickv.kv.view import View
-from elastickv.redis_api.codecs.arguments import INT64_MAX, string_to_integer
-from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
+from elastickv.redis_api.codecs.arguments import INT64_MAX, integer_between, positive, string_to_integer
+from elastickv.redis_api.codecs.errors import RedisError
+from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.codecs.replies import Members
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import manual
@@ -21,6 +22,7 @@ from elastickv.redis_api.values.set.sets import Set
 command = partial(COMMANDS.command, group="set")
 
 _STORE: Final = Flag.WRITE | Flag.DENYOOM
+_OF_SINTERCARD: Final = Syntax("LIMIT limit")
 _MEMBERS_PER_STEP: Final = 64
 """The view does not count the work on small sets, which are in memory. It adds up if there are many."""
 
@@ -155,23 +157,14 @@ def sinterstore(call: Call) -> Reply:
 )
 def sintercard(call: Call) -> Reply:
     argv = call.argv
-    count = _between(argv[1], 1, RedisError(b"ERR numkeys should be greater than 0"))
+    count = integer_between(argv[1], 1, INT64_MAX, RedisError(b"ERR numkeys should be greater than 0"))
     if count > len(argv) - 2:
         raise RedisError(b"ERR Number of keys can't be greater than number of args")
     limit = 0
-    options = argv[2 + count :]
-    for at in range(0, len(options), 2):
-        if options[at].upper() != b"LIMIT" or at + 1 == len(options):
-            raise SYNTAX
-        limit = _between(options[at + 1], 0, RedisError(b"ERR LIMIT can't be negative"))
+    options = Options(_OF_SINTERCARD, argv, 2 + count)
+    while options.next():
+        limit = positive(options.value, RedisError(b"ERR LIMIT can't be negative"))
     return len(_intersection(call.view, _sources(call, argv[2 : 2 + count]), limit)[1])
-
-
-def _between(word: bytes, low: int, error: RedisError) -> int:
-    number = string_to_integer(word)
-    if number is None or not low <= number <= INT64_MAX:
-        raise error
-    return number
 
 
 @manual("""

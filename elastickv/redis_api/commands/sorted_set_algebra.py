@@ -9,6 +9,7 @@ from typing import Final
 from elastickv.redis_api.codecs.arguments import double, positive
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import SYNTAX, WRONG_TYPE, RedisError
+from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.commands.sorted_set_ranges import members_of, scored, store_result
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import manual
@@ -29,6 +30,7 @@ _SPECS: Final = (KeySpec("RO ACCESS", index=1, counted=(0, 1, 1)),)
 _STORE_SPECS: Final = (KeySpec("OW UPDATE", index=1), KeySpec("RO ACCESS", index=2, counted=(0, 1, 1)))
 _SCANNED_PER_LOOKUP: Final = 2
 """Reading so many members in order costs less than looking one up."""
+_SYNTAX: Final = Syntax("WEIGHTS", "AGGREGATE function", "WITHSCORES", "LIMIT limit")
 _NOT_A_WEIGHT: Final = RedisError(b"ERR weight value is not a float")
 _NEGATIVE_LIMIT: Final = RedisError(b"ERR LIMIT can't be negative")
 
@@ -113,29 +115,19 @@ def _request(call: Call, name: str, at: int, *, weighted: bool, store: bool, car
     if count > len(argv) - at:
         raise SYNTAX
     request = _Request([_Source(call, one) for one in argv[at : at + count]], [1.0] * count)
-    at += count
     counts = False
-    while at < len(argv):
-        option = argv[at].upper()
-        left = len(argv) - at - 1
-        if weighted and option == b"WEIGHTS" and left >= count:
-            request.weights = [double(one, _NOT_A_WEIGHT) for one in argv[at + 1 : at + 1 + count]]
-            at += count
-        elif weighted and option == b"AGGREGATE" and left:
-            aggregate = _AGGREGATES.get(argv[at + 1].upper())
-            if aggregate is None:
-                raise SYNTAX
-            request.aggregate = aggregate
-            counts = argv[at + 1].upper() == b"COUNT"
-            at += 1
+    options = Options(_SYNTAX, argv, at + count)
+    while option := options.next():
+        if option == b"WEIGHTS" and weighted:
+            request.weights = [double(one, _NOT_A_WEIGHT) for one in options.take(count)]
+        elif option == b"AGGREGATE" and weighted and (function := options.value.upper()) in _AGGREGATES:
+            request.aggregate, counts = _AGGREGATES[function], function == b"COUNT"
         elif option == b"WITHSCORES" and not store and not card:
             request.with_scores = True
-        elif option == b"LIMIT" and card and left:
-            request.limit = positive(argv[at + 1], _NEGATIVE_LIMIT)
-            at += 1
+        elif option == b"LIMIT" and card:
+            request.limit = positive(options.value, _NEGATIVE_LIMIT)
         else:
             raise SYNTAX
-        at += 1
     for source in request.sources:
         source.counts = counts
     return request

@@ -7,6 +7,7 @@ from typing import Final
 
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
+from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.commands.score_ranges import Range, RankRange, lex_range, score_range
 from elastickv.redis_api.commands.sorted_sets import close_set
 from elastickv.redis_api.execution.session import Call
@@ -24,6 +25,7 @@ _LIMIT_NEEDS_BOUNDS: Final = RedisError(
 )
 _NO_SCORES_BY_LEX: Final = RedisError(b"ERR syntax error, WITHSCORES not supported in combination with BYLEX")
 
+_SYNTAX: Final = Syntax("WITHSCORES", "LIMIT offset count", "REV", "BYSCORE", "BYLEX")
 _RANK: Final = b"BYRANK"
 """Not an option of Redis: ZRANGE selects by rank when neither BYSCORE nor BYLEX is given."""
 _SCORE: Final = b"BYSCORE"
@@ -69,21 +71,18 @@ def _query(words: list[bytes], *, by: bytes = b"", reverse: bool | None = None, 
     low, high = words[0], words[1]
     with_scores = False
     offset, limit = 0, -1
-    at = 2
-    while at < len(words):
-        option = words[at].upper()
+    options = Options(_SYNTAX, words, 2)
+    while option := options.next():
         if option == b"WITHSCORES" and not store:
             with_scores = True
-        elif option == b"LIMIT" and at + 2 < len(words):
-            offset, limit = read_integer(words[at + 1]), read_integer(words[at + 2])
-            at += 2
+        elif option == b"LIMIT":
+            offset, limit = read_integer(options.value), read_integer(options.values()[1])
         elif option == b"REV" and reverse is None:
             reverse = True
         elif option in (_SCORE, _LEX) and not by:
             by = option
         else:
             raise SYNTAX
-        at += 1
     if by in (b"", _RANK):
         if limit != -1:
             raise _LIMIT_NEEDS_BOUNDS

@@ -16,6 +16,7 @@ from elastickv.redis_api.acl.permissions import may_read_any_key
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.arguments import string_to_float
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
+from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, ONE_KEY, Flag, KeySpec, Reply
@@ -29,6 +30,7 @@ _SORTABLE: Final = (RecordType.LIST, RecordType.SET, RecordType.ZSET)
 _NO_NUMBERS: Final = RedisError(b"ERR One or more scores can't be converted into double")
 _BY_DENIED: Final = RedisError(b"ERR BY option of SORT denied due to insufficient ACL permissions.")
 _GET_DENIED: Final = RedisError(b"ERR GET option of SORT denied due to insufficient ACL permissions.")
+_SYNTAX: Final = Syntax("ASC", "DESC", "ALPHA", "LIMIT offset count", "STORE destination", "BY pattern", "GET pattern")
 _BLANKS: Final = b" \t\n\v\f\r"
 _CATEGORIES: Final = ("set", "sortedset", "list", "dangerous")
 
@@ -52,33 +54,26 @@ class _Request:
 
 def _parsed(words: Sequence[bytes], *, may_store: bool, reads_any_key: bool = True) -> _Request:
     request = _Request()
-    at = 0
-    while at < len(words):
-        option = words[at].upper()
-        left = len(words) - at - 1
+    options = Options(_SYNTAX, list(words), 0)
+    while option := options.next():
         if option in (b"ASC", b"DESC"):
             request.descending = option == b"DESC"
         elif option == b"ALPHA":
             request.alpha = True
-        elif option == b"LIMIT" and left >= 2:
-            request.start, request.count = read_integer(words[at + 1]), read_integer(words[at + 2])
-            at += 2
-        elif option == b"STORE" and left >= 1 and may_store:
-            at += 1
-            request.store = words[at]
-        elif option == b"BY" and left >= 1:
-            at += 1
-            request.by = words[at]
+        elif option == b"LIMIT":
+            request.start, request.count = read_integer(options.value), read_integer(options.values()[1])
+        elif option == b"STORE" and may_store:
+            request.store = options.value
+        elif option == b"BY":
+            request.by = options.value
             if b"*" in request.by and not reads_any_key:
                 raise _BY_DENIED
-        elif option == b"GET" and left >= 1:
+        elif option == b"GET":
             if not reads_any_key:
                 raise _GET_DENIED
-            at += 1
-            request.get.append(words[at])
+            request.get.append(options.value)
         else:
             raise SYNTAX
-        at += 1
     return request
 
 

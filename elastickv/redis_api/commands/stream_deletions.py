@@ -6,7 +6,8 @@ from functools import partial
 from typing import Final
 
 from elastickv.redis_api.codecs.arguments import INT64_MAX, integer_between
-from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
+from elastickv.redis_api.codecs.errors import RedisError
+from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.commands.streams import ON_REFERENCES, parsed_ids
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import manual
@@ -20,6 +21,7 @@ command = partial(COMMANDS.command, group="stream", flags=Flag.WRITE | Flag.FAST
 _MISSING: Final = -1
 _DELETED: Final = 1
 _STILL_NEEDED: Final = 2
+_SYNTAX: Final = Syntax("IDS count", once=[b" | ".join(ON_REFERENCES).decode()])
 _BAD_NUMBER: Final = RedisError(b"ERR Number of IDs must be a positive integer")
 _TOO_FEW: Final = RedisError(b"ERR The `numids` parameter must match the number of arguments")
 _NO_IDS: Final = RedisError(b"ERR IDS option is required")
@@ -27,24 +29,17 @@ _NO_IDS: Final = RedisError(b"ERR IDS option is required")
 
 def _options(argv: list[bytes], at: int) -> tuple[bytes, list[bytes]]:
     """Parse the options: (one of ON_REFERENCES, the IDs)."""
-    on_references = b""
+    on_references = b"KEEPREF"
     words: list[bytes] = []
-    while at < len(argv):
-        option = argv[at].upper()
-        if option in ON_REFERENCES and not on_references:
-            on_references = option
-            at += 1
-        elif option == b"IDS" and at + 1 < len(argv):
-            count = integer_between(argv[at + 1], 1, INT64_MAX, _BAD_NUMBER)
-            words = argv[at + 2 : at + 2 + count]
-            if len(words) < count:
-                raise _TOO_FEW
-            at += 2 + count
+    options = Options(_SYNTAX, argv, at)
+    while option := options.next():
+        if option == b"IDS":
+            words = options.take(integer_between(options.value, 1, INT64_MAX, _BAD_NUMBER), _TOO_FEW)
         else:
-            raise SYNTAX
+            on_references = option
     if not words:
         raise _NO_IDS
-    return on_references or b"KEEPREF", words
+    return on_references, words
 
 
 def _delete(call: Call, stream: Stream, group: Group | None, on_references: bytes, words: list[bytes]) -> list[int]:

@@ -9,6 +9,7 @@ from typing import Final
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.arguments import wrapped
 from elastickv.redis_api.codecs.errors import NO_SUCH_KEY, RedisError, c_string, subcommand_syntax
+from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.codecs.replies import OK
 from elastickv.redis_api.commands.help import container
 from elastickv.redis_api.commands.streams import shown
@@ -24,6 +25,8 @@ from elastickv.redis_api.values.stream.streams import Stream, open_stream, read_
 command = partial(COMMANDS.command, group="stream")
 
 _SECOND: Final = KeySpan(2, 2, 1)
+_OF_CREATE: Final = Syntax("MKSTREAM", "ENTRIESREAD count")
+_OF_SETID: Final = Syntax("ENTRIESREAD count")
 _BUSY: Final = RedisError(b"BUSYGROUP Consumer Group name already exists")
 _BAD_ENTRIES_READ: Final = RedisError(b"ERR value for ENTRIESREAD must be positive or -1")
 _NO_KEY: Final = RedisError(
@@ -70,25 +73,14 @@ manual("""
 container("xgroup", group="stream")
 
 
-def _options(call: Call, *, creates: bool) -> tuple[bool, int]:
+def _options(call: Call, syntax: Syntax) -> tuple[bool, int]:
     """Parse the options: (MKSTREAM, ENTRIESREAD)."""
-    argv = call.argv
-    make = False
     entries_read = UNKNOWN
-    at = 5
-    while at < len(argv):
-        option = argv[at].upper()
-        if creates and option == b"MKSTREAM":
-            make = True
-            at += 1
-        elif option == b"ENTRIESREAD" and at + 1 < len(argv):
-            entries_read = read_integer(argv[at + 1])
-            if entries_read < UNKNOWN:
-                raise _BAD_ENTRIES_READ
-            at += 2
-        else:
-            raise subcommand_syntax(b"XGROUP", argv[1])
-    return make, entries_read
+    options = Options(syntax, call.argv, 5, lambda _: subcommand_syntax(b"XGROUP", call.argv[1]))
+    while option := options.next():
+        if option == b"ENTRIESREAD" and (entries_read := read_integer(options.value)) < UNKNOWN:
+            raise _BAD_ENTRIES_READ
+    return b"MKSTREAM" in options.given, entries_read
 
 
 def _stream(call: Call) -> Stream:
@@ -115,7 +107,7 @@ def _group(call: Call, stream: Stream) -> Group:
 @command("xgroup|create", arity=-5, flags=Flag.WRITE | Flag.DENYOOM, keys=_SECOND, key_access=("RW INSERT",))
 def xgroup_create(call: Call) -> Reply:
     argv = call.argv
-    make, entries_read = _options(call, creates=True)
+    make, entries_read = _options(call, _OF_CREATE)
     stream = open_stream(call.db, argv[2])
     if stream is None and not make:
         raise _NO_KEY
@@ -145,7 +137,7 @@ def xgroup_create(call: Call) -> Reply:
 @command("xgroup|setid", arity=-5, flags=Flag.WRITE, keys=_SECOND, key_access=("RW UPDATE",))
 def xgroup_setid(call: Call) -> Reply:
     argv = call.argv
-    _, entries_read = _options(call, creates=False)
+    _, entries_read = _options(call, _OF_SETID)
     stream = _stream(call)
     group = _group(call, stream)
     if len(argv) not in (5, 7):

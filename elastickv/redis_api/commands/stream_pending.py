@@ -10,6 +10,7 @@ from elastickv.formats import Since
 from elastickv.redis_api.codecs.arguments import INT64_MAX, integer_between
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError, c_string, require_format
+from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.codecs.replies import NULL_ARRAY
 from elastickv.redis_api.commands.stream_groups import no_group
 from elastickv.redis_api.commands.streams import parsed_ids
@@ -24,6 +25,9 @@ from elastickv.thresholds import THRESHOLDS
 
 command = partial(COMMANDS.command, group="stream")
 
+_OF_XNACK: Final = Syntax("IDS count", "RETRYCOUNT count", "FORCE")
+_OF_XCLAIM: Final = Syntax("FORCE", "JUSTID", "IDLE ms", "TIME unix-ms", "RETRYCOUNT count", "LASTID id")
+_OF_XAUTOCLAIM: Final = Syntax("COUNT count", "JUSTID")
 _BETWEEN_PAUSES: Final = 64
 _BAD_COUNT: Final = RedisError(b"ERR COUNT must be > 0")
 _ATTEMPTS: Final = 10
@@ -33,6 +37,10 @@ _MAX_COUNT: Final = INT64_MAX // 16
 
 def _bad(what: bytes) -> RedisError:
     return RedisError(b"ERR Invalid %b" % what)
+
+
+def _unrecognized(command: bytes, option: bytes) -> RedisError:
+    return RedisError(b"ERR Unrecognized %b option '%b'" % (command, c_string(option)))
 
 
 def _open_group(call: Call) -> tuple[Stream, Group] | None:
@@ -80,30 +88,18 @@ def _nack_options(argv: list[bytes]) -> tuple[list[bytes], int | None, bool]:
     """Parse the options of XNACK: (IDs, RETRYCOUNT, FORCE)."""
     words: list[bytes] = []
     retries = None
-    force = False
-    at = 4
-    while at < len(argv):
-        option = argv[at].upper()
-        more = at + 1 < len(argv)
-        if option == b"IDS" and more:
-            count = integer_between(argv[at + 1], 1, 2**31 - 1, RedisError(b"ERR numids must be a positive integer"))
-            words = argv[at + 2 : at + 2 + count]
-            if len(words) < count:
-                raise RedisError(b"ERR number of IDs doesn't match numids")
-            at += 1 + count
-        elif option == b"RETRYCOUNT" and more:
-            at += 1
-            retries = read_integer(argv[at])
+    options = Options(_OF_XNACK, argv, 4, partial(_unrecognized, b"XNACK"))
+    while option := options.next():
+        if option == b"IDS":
+            count = integer_between(options.value, 1, 2**31 - 1, RedisError(b"ERR numids must be a positive integer"))
+            words = options.take(count, RedisError(b"ERR number of IDs doesn't match numids"))
+        elif option == b"RETRYCOUNT":
+            retries = read_integer(options.value)
             if retries < 0:
                 raise RedisError(b"ERR Invalid RETRYCOUNT value, must be >= 0")
-        elif option == b"FORCE":
-            force = True
-        else:
-            raise RedisError(b"ERR Unrecognized XNACK option '%b'" % c_string(argv[at]))
-        at += 1
     if not words:
         raise RedisError(b"ERR syntax error, expected IDS keyword")
-    return words, retries, force
+    return words, retries, b"FORCE" in options.given
 
 
 @manual("""
@@ -247,31 +243,21 @@ def xclaim(call: Call) -> Reply:  # noqa: C901
         at += 1
         if not at % _BETWEEN_PAUSES:
             call.view.pause()
-    force = just_id = False
     delivered = retries = -1
     last = 0
-    while at < len(argv):
-        option = argv[at].upper()
-        more = at + 1 < len(argv)
-        if option == b"FORCE":
-            force = True
-        elif option == b"JUSTID":
-            just_id = True
-        elif option in (b"IDLE", b"TIME", b"RETRYCOUNT") and more:
-            at += 1
-            number = read_integer(argv[at], _bad(b"%b option argument for XCLAIM" % option))
+    options = Options(_OF_XCLAIM, argv, at, partial(_unrecognized, b"XCLAIM"))
+    while option := options.next():
+        if option in (b"IDLE", b"TIME", b"RETRYCOUNT"):
+            number = read_integer(options.value, _bad(b"%b option argument for XCLAIM" % option))
             if option == b"IDLE":
                 delivered = now - number
             elif option == b"TIME":
                 delivered = number
             else:
                 retries = number
-        elif option == b"LASTID" and more:
-            at += 1
-            last = ids.parse(argv[at])
-        else:
-            raise RedisError(b"ERR Unrecognized XCLAIM option '%b'" % c_string(argv[at]))
-        at += 1
+        elif option == b"LASTID":
+            last = ids.parse(options.value)
+    force, just_id = b"FORCE" in options.given, b"JUSTID" in options.given
     group.last = max(group.last, last)
     if delivered < 0 or delivered > now:
         delivered = now
@@ -320,18 +306,11 @@ def xautoclaim(call: Call) -> Reply:
     min_idle = max(read_integer(argv[4], _bad(b"min-idle-time argument for XAUTOCLAIM")), 0)
     start = ids.interval_start(argv[5])
     count = 100
-    just_id = False
-    at = 6
-    while at < len(argv):
-        option = argv[at].upper()
-        if option == b"COUNT" and at + 1 < len(argv):
-            at += 1
-            count = integer_between(argv[at], 1, _MAX_COUNT, _BAD_COUNT)
-        elif option == b"JUSTID":
-            just_id = True
-        else:
-            raise SYNTAX
-        at += 1
+    options = Options(_OF_XAUTOCLAIM, argv, 6)
+    while option := options.next():
+        if option == b"COUNT":
+            count = integer_between(options.value, 1, _MAX_COUNT, _BAD_COUNT)
+    just_id = b"JUSTID" in options.given
     stream, group = _needed_group(call)
     consumer = _claimant(call, group)
     attempts = count * _ATTEMPTS

@@ -7,7 +7,8 @@ from typing import Final
 
 from elastickv.formats import Since
 from elastickv.redis_api.codecs.arguments import integer as read_integer
-from elastickv.redis_api.codecs.errors import NO_SUCH_KEY, SYNTAX, RedisError, require_format
+from elastickv.redis_api.codecs.errors import NO_SUCH_KEY, RedisError, require_format
+from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.codecs.replies import OK
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import manual
@@ -18,6 +19,7 @@ from elastickv.redis_api.values.stream.streams import Stream, open_stream
 
 command = partial(COMMANDS.command, group="stream", key_access=("RW UPDATE",))
 
+_SYNTAX: Final = Syntax("IDMP-DURATION seconds", "IDMP-MAXSIZE entries")
 _SETTINGS: Final = {b"IDMP-DURATION": (LONGEST_DURATION, b"seconds"), b"IDMP-MAXSIZE": (LARGEST_SIZE, b"entries")}
 
 
@@ -37,16 +39,13 @@ def _stream(call: Call) -> Stream:
 """)
 @command("xcfgset", arity=-2, flags=Flag.WRITE | Flag.FAST)
 def xcfgset(call: Call) -> Reply:
-    argv = call.argv
     producers = Producers(_stream(call))
     given: dict[bytes, int] = {}
-    for at in range(2, len(argv), 2):
-        name = argv[at].upper()
-        if name not in _SETTINGS or at + 1 == len(argv):
-            raise SYNTAX
+    options = Options(_SYNTAX, call.argv, 2)
+    while name := options.next():
         if name in given:
             raise RedisError(b"ERR %b specified multiple times" % name)
-        given[name] = read_integer(argv[at + 1])
+        given[name] = read_integer(options.value)
         most, unit = _SETTINGS[name]
         if not 1 <= given[name] <= most:
             raise RedisError(b"ERR %b must be between 1 and %d %b" % (name, most, unit))

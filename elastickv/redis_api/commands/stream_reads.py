@@ -11,6 +11,7 @@ from elastickv.formats import Since
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.arguments import timeout_milliseconds, wrapped
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError, c_string, require_format
+from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, Raw, encode
 from elastickv.redis_api.commands.streams import ELEMENTS_PER_ENTRY, shown, shown_range
 from elastickv.redis_api.execution.session import Block, Call
@@ -22,10 +23,9 @@ from elastickv.redis_api.values.stream import ids
 from elastickv.redis_api.values.stream.groups import UNKNOWN, Consumer, Group, Pending, find_group
 from elastickv.redis_api.values.stream.streams import Stream, open_stream, read_stream
 
-_GROUP_IN_XREAD: Final = RedisError(b"ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.")
-_NOACK_IN_XREAD: Final = RedisError(b"ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead.")
+_SYNTAX: Final = Syntax("BLOCK ms", "COUNT count", "CLAIM ms", "GROUP group consumer", "NOACK", "STREAMS key")
+_ONLY_GROUPED: Final = b"ERR The %b option is only supported by XREADGROUP. You called XREAD instead."
 _NO_GROUP: Final = RedisError(b"ERR Missing GROUP option for XREADGROUP")
-_CLAIM_IN_XREAD: Final = RedisError(b"ERR The CLAIM option is only supported by XREADGROUP. You called XREAD instead.")
 _BAD_IDLE: Final = RedisError(b"ERR min-idle-time is not an integer or out of range")
 _NEGATIVE_IDLE: Final = RedisError(b"ERR min-idle-time must be a positive integer")
 _NOT_IN_GROUP: Final = (
@@ -58,51 +58,36 @@ class _Request:
         """The value of CLAIM; -1 without it."""
 
 
-def _parse(call: Call, *, grouped: bool) -> _Request:  # noqa: C901
+def _parse(call: Call, *, grouped: bool) -> _Request:
     argv = call.argv
     request = _Request()
-    at = 1
-    while at < len(argv):
-        option = argv[at].upper()
-        more = len(argv) - 1 - at
-        if option == b"BLOCK" and more:
-            at += 1
-            request.timeout_ms = timeout_milliseconds(argv[at], call.now_ms)
-        elif option == b"COUNT" and more:
-            at += 1
-            request.count = max(read_integer(argv[at]), 0)
-        elif option == b"CLAIM" and more:
-            if not grouped:
-                raise _CLAIM_IN_XREAD
-            at += 1
-            request.min_idle_ms = read_integer(argv[at], _BAD_IDLE)
+    options = Options(_SYNTAX, argv, 1)
+    while (option := options.next()) and option != b"STREAMS":
+        if option == b"BLOCK":
+            request.timeout_ms = timeout_milliseconds(options.value, call.now_ms)
+        elif option == b"COUNT":
+            request.count = max(read_integer(options.value), 0)
+        elif not grouped:
+            raise RedisError(_ONLY_GROUPED % option)
+        elif option == b"CLAIM":
+            request.min_idle_ms = read_integer(options.value, _BAD_IDLE)
             if request.min_idle_ms < 0:
                 raise _NEGATIVE_IDLE
-        elif option == b"STREAMS" and more:
-            if more % 2:
-                name, symbol = (b"xreadgroup", b">") if grouped else (b"xread", b"$")
-                raise RedisError(
-                    b"ERR Unbalanced '%b' list of streams: for each stream key an ID or '%b' must be specified."
-                    % (name, symbol)
-                )
-            request.first_id = at + 1 + more // 2
-            request.keys = argv[at + 1 : request.first_id]
-            request.ids = argv[request.first_id :]
-            break
-        elif option == b"GROUP" and more >= 2:
-            if not grouped:
-                raise _GROUP_IN_XREAD
-            request.group, request.consumer = argv[at + 1 : at + 3]
-            at += 2
-        elif option == b"NOACK":
-            if not grouped:
-                raise _NOACK_IN_XREAD
-            request.acknowledges = False
+        elif option == b"GROUP":
+            request.group, request.consumer = options.values()
         else:
-            raise SYNTAX
-        at += 1
-    if not request.keys:
+            request.acknowledges = False
+    if not option:
         raise SYNTAX
+    first_key = options.at - 1
+    if (len(argv) - first_key) % 2:
+        name, symbol = (b"xreadgroup", b">") if grouped else (b"xread", b"$")
+        raise RedisError(
+            b"ERR Unbalanced '%b' list of streams: for each stream key an ID or '%b' must be specified."
+            % (name, symbol)
+        )
+    request.first_id = (first_key + len(argv)) // 2
+    request.keys, request.ids = argv[first_key : request.first_id], argv[request.first_id :]
     if grouped and request.group is None:
         raise _NO_GROUP
     return request

@@ -9,6 +9,7 @@ from typing import Final
 from elastickv.formats import Since
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import NO_SUCH_KEY, SYNTAX, RedisError, require_format, wrong_arity
+from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, OK
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import manual
@@ -24,6 +25,8 @@ command = partial(COMMANDS.command, group="stream")
 
 ON_REFERENCES: Final = (b"KEEPREF", b"DELREF", b"ACKED")
 """What to do with an entry that a group has not acknowledged: delete it, delete it and its references, or keep it."""
+_OF_XRANGE: Final = Syntax("COUNT count")
+_OF_XSETID: Final = Syntax("ENTRIESADDED count", "MAXDELETEDID id")
 _MAX_LIMIT: Final = 1_000_000
 _IDEMPOTENT_TWICE: Final = RedisError(b"ERR syntax error, IDMP/IDMPAUTO specified multiple times")
 _IDEMPOTENT_WITH_ID: Final = RedisError(b"ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs")
@@ -294,12 +297,9 @@ def _range(call: Call, *, reverse: bool) -> Reply:
     first, second = (argv[3], argv[2]) if reverse else (argv[2], argv[3])
     start, end = ids.interval_start(first), ids.interval_end(second)
     count: int | None = None
-    at = 4
-    while at < len(argv):
-        if argv[at].upper() != b"COUNT" or at + 1 == len(argv):
-            raise SYNTAX
-        count = max(read_integer(argv[at + 1]), 0)
-        at += 2
+    options = Options(_OF_XRANGE, argv, 4)
+    while options.next():
+        count = max(read_integer(options.value), 0)
     stream = read_stream(call.db, argv[1])
     if stream is None:
         return []
@@ -386,25 +386,17 @@ def xtrim(call: Call) -> Reply:
     large: XSETID stream 999999999-1
 """)
 @command("xsetid", arity=-3, flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST, key_access=("RW UPDATE",))
-def xsetid(call: Call) -> Reply:  # noqa: C901
+def xsetid(call: Call) -> Reply:
     argv = call.argv
     id = ids.parse(argv[2])
     added = -1
     max_deleted = 0
-    at = 3
-    while at < len(argv):
-        option = argv[at].upper()
-        if option == b"ENTRIESADDED" and at + 1 < len(argv):
-            added = read_integer(argv[at + 1])
-            if added < 0:
-                raise _BAD_ADDED
-        elif option == b"MAXDELETEDID" and at + 1 < len(argv):
-            max_deleted = ids.parse(argv[at + 1])
-            if id < max_deleted:
-                raise _SETID_BELOW_GIVEN
-        else:
-            raise SYNTAX
-        at += 2
+    options = Options(_OF_XSETID, argv, 3)
+    while option := options.next():
+        if option == b"ENTRIESADDED" and (added := read_integer(options.value)) < 0:
+            raise _BAD_ADDED
+        if option == b"MAXDELETEDID" and id < (max_deleted := ids.parse(options.value)):
+            raise _SETID_BELOW_GIVEN
     stream = open_stream(call.db, argv[1])
     if stream is None:
         raise NO_SUCH_KEY

@@ -7,7 +7,8 @@ from typing import Final
 
 from elastickv.redis_api.codecs import lcs
 from elastickv.redis_api.codecs.arguments import integer as read_integer
-from elastickv.redis_api.codecs.errors import STRING_TOO_LONG, SYNTAX, RedisError
+from elastickv.redis_api.codecs.errors import STRING_TOO_LONG, RedisError
+from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.commands.string_replies import cost_of, part_reply, will_take
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import manual
@@ -19,6 +20,7 @@ from elastickv.redis_api.values.string import strings
 command = partial(COMMANDS.command, group="string")
 
 _EDITS: Final = Flag.WRITE | Flag.DENYOOM
+_OF_LCS: Final = Syntax("IDX", "LEN", "WITHMATCHLEN", "MINMATCHLEN length")
 _LCS_CELL_BYTES: Final = 4
 """The size of a cell in Redis' table, needed for the same limit on the memory of LCS."""
 _LCS_CELLS_PER_ELEMENT: Final = 256
@@ -136,28 +138,17 @@ def setrange(call: Call) -> Reply:
     large: SET a {'ab'*1500} ; SET b {'ba'*1500} ; LCS a b LEN ; LCS a b IDX
 """)
 @command("lcs", arity=-3, flags=Flag.READONLY, keys=KeySpan(1, 2, 1), key_access=("RO ACCESS",))
-def lcs_(call: Call) -> Reply:  # noqa: C901
+def lcs_(call: Call) -> Reply:
     argv = call.argv
     records = [call.db.read(name) for name in argv[1:3]]
     if any(record is not None and record.type is not RecordType.STRING for record in records):
         raise RedisError(b"ERR The specified keys must contain string values")
-    want_length = want_index = with_lengths = False
     least = 0
-    at = 3
-    while at < len(argv):
-        option = argv[at].upper()
-        if option == b"IDX":
-            want_index = True
-        elif option == b"LEN":
-            want_length = True
-        elif option == b"WITHMATCHLEN":
-            with_lengths = True
-        elif option == b"MINMATCHLEN" and at + 1 < len(argv):
-            at += 1
-            least = read_integer(argv[at])
-        else:
-            raise SYNTAX
-        at += 1
+    options = Options(_OF_LCS, argv, 3)
+    while option := options.next():
+        if option == b"MINMATCHLEN":
+            least = read_integer(options.value)
+    want_length, want_index = b"LEN" in options.given, b"IDX" in options.given
     if want_length and want_index:
         raise RedisError(b"ERR If you want both the length and indexes, please just use IDX.")
     first, second = _compared(call, records)
@@ -170,7 +161,7 @@ def lcs_(call: Call) -> Reply:  # noqa: C901
     for piece in call.view.paced(pieces):
         if piece.length >= least:
             match: list[Reply] = [[piece.first_start, piece.first_end], [piece.second_start, piece.second_end]]
-            if with_lengths:
+            if b"WITHMATCHLEN" in options.given:
                 match.append(piece.length)
             matches.append(match)
     return {b"matches": matches, b"len": sum(piece.length for piece in pieces)}

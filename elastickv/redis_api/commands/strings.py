@@ -13,9 +13,10 @@ from functools import partial
 from typing import Final
 
 from elastickv.redis_api.codecs import long_double
-from elastickv.redis_api.codecs.arguments import INT64_MAX, INT64_MIN, integer_between
+from elastickv.redis_api.codecs.arguments import INT64_MIN, integer_between
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import NOT_A_FLOAT, SYNTAX, RedisError, wrong_arity
+from elastickv.redis_api.codecs.options import EXPIRY, Options, Syntax, deadline_of
 from elastickv.redis_api.codecs.replies import OK
 from elastickv.redis_api.commands.string_conditions import CONDITIONS, holds
 from elastickv.redis_api.commands.string_replies import list_reply, whole_reply
@@ -31,76 +32,12 @@ command = partial(COMMANDS.command, group="string")
 
 _PAIRS: Final = KeySpan(1, -1, 2)
 _STORES: Final = Flag.WRITE | Flag.DENYOOM
-_PERSIST: Final = b"PERSIST"
-_KEEPTTL: Final = b"KEEPTTL"
-EXPIRY_WORDS: Final = {b"EX": (1000, False), b"PX": (1, False), b"EXAT": (1000, True), b"PXAT": (1, True)}
-"""Option -> (milliseconds per unit, whether the time is absolute)."""
-
-
-class _Options:
-    """The options of SET, MSETEX and GETEX."""
-
-    __slots__ = ("condition", "expiry", "flags", "operand", "time")
-
-    def __init__(self, argv: list[bytes], start: int, words: frozenset[bytes], conditional: bool = False) -> None:
-        """`words` are the allowed options without a value; `conditional` allows one of `CONDITIONS`. Options that
-        exclude each other are a syntax error; other repeated options are not."""
-        self.flags: set[bytes] = set()
-        self.expiry: bytes | None = None
-        """EX, PX, EXAT or PXAT."""
-        self.time = b""
-        self.condition: bytes | None = None
-        self.operand = b""
-        at = start
-        while at < len(argv):
-            option = argv[at].upper()
-            if option in words:
-                if _EXCLUDES.get(option, frozenset()) & self.flags or (option in _LIFETIME and self.expiry is not None):
-                    raise SYNTAX
-                self.flags.add(option)
-            elif option in EXPIRY_WORDS and at + 1 < len(argv):
-                if self.flags & _LIFETIME or self.expiry not in (None, option):
-                    raise SYNTAX
-                self.expiry = option
-                at += 1
-                self.time = argv[at]
-            elif conditional and option in CONDITIONS and self.condition is None and at + 1 < len(argv):
-                self.condition = option
-                at += 1
-                self.operand = argv[at]
-            else:
-                raise SYNTAX
-            at += 1
-        if self.condition is not None and (b"NX" in self.flags or b"XX" in self.flags):
-            raise SYNTAX
-
-    def deadline(self, now_ms: int, name: str) -> int:
-        """The deadline in Unix milliseconds; 0 without an expiry option."""
-        return 0 if self.expiry is None else deadline_of(self.expiry, self.time, now_ms, name)
-
-
-_LIFETIME: Final = frozenset((_PERSIST, _KEEPTTL))
-_EXCLUDES: Final = {
-    b"NX": frozenset((b"XX",)),
-    b"XX": frozenset((b"NX",)),
-    _PERSIST: frozenset((_KEEPTTL,)),
-    _KEEPTTL: frozenset((_PERSIST,)),
-}
-_SET_WORDS: Final = frozenset((b"NX", b"XX", b"GET", _KEEPTTL))
-_GETEX_WORDS: Final = frozenset((_PERSIST,))
-_MSETEX_WORDS: Final = frozenset((b"NX", b"XX", _KEEPTTL))
+_CONDITION: Final = " | ".join([f"{name.decode()} value" for name in CONDITIONS])
+_OF_SET: Final = Syntax("GET", f"NX | XX | {_CONDITION}", f"{EXPIRY} | KEEPTTL", once=[_CONDITION])
+_OF_GETEX: Final = Syntax(f"{EXPIRY} | PERSIST")
+_OF_MSETEX: Final = Syntax("NX | XX", f"{EXPIRY} | KEEPTTL")
 _MOST_PAIRS: Final = (1 << 31) - 1
 _BAD_NUMKEYS: Final = RedisError(b"ERR invalid numkeys value or out of range")
-
-
-def deadline_of(option: bytes, text: bytes, now_ms: int, name: str) -> int:
-    """Parse the time after one of `EXPIRY_WORDS` in the command `name`. Returns Unix milliseconds."""
-    unit, absolute = EXPIRY_WORDS[option]
-    time = read_integer(text)
-    deadline = time * unit + (0 if absolute else now_ms)
-    if time <= 0 or deadline > INT64_MAX:
-        raise RedisError(b"ERR invalid expire time in '%b' command" % name.encode())
-    return deadline
 
 
 def _put(call: Call, key: bytes, value: bytes, deadline: int, kept: bool = False) -> None:
@@ -161,30 +98,31 @@ def set_(call: Call) -> Reply:
         _set(call, argv[1], argv[2])
         return OK
     _, name, value, *_ = argv
-    options = _Options(argv, 3, _SET_WORDS, True)
-    deadline = options.deadline(call.view.now_ms, "set")
-    flags = options.flags
-    previous = get(call) if b"GET" in flags else None
-    if options.condition is not None:
+    options = Options(_OF_SET, argv, 3)
+    given = options.read_all()
+    deadline = options.deadline(call.view.now_ms)
+    previous = get(call) if b"GET" in given else None
+    if not CONDITIONS.isdisjoint(given):
+        [condition] = CONDITIONS.intersection(given)
         record = call.db.typed(name, RecordType.STRING)
-        if not holds(call, options.condition, options.operand, record):
+        if not holds(call, condition, given[condition], record):
             return previous
-        if record is not None and _KEEPTTL in flags:
+        if record is not None and b"KEEPTTL" in given:
             deadline = record.deadline
-    elif b"NX" in flags or b"XX" in flags or _KEEPTTL in flags:
+    elif b"NX" in given or b"XX" in given or b"KEEPTTL" in given:
         record = call.db.lookup(name)
         if record is None:
-            if b"XX" in flags:
+            if b"XX" in given:
                 return previous
-        elif b"NX" in flags:
+        elif b"NX" in given:
             return previous
-        elif _KEEPTTL in flags:
+        elif b"KEEPTTL" in given:
             deadline = record.deadline
     if not deadline or deadline > call.view.now_ms:
-        _put(call, name, value, deadline, _KEEPTTL in flags)
+        _put(call, name, value, deadline, b"KEEPTTL" in given)
     elif call.db.delete(name):
         call.db.notify(events.EXPIRED, b"expired", name)
-    return previous if b"GET" in flags else OK
+    return previous if b"GET" in given else OK
 
 
 @manual("""
@@ -213,7 +151,7 @@ def setnx(call: Call) -> Reply:
 @command("setex", arity=4, flags=_STORES | Flag.AT_ONCE, key_access=("OW UPDATE",))
 def setex(call: Call) -> Reply:
     _, name, seconds, value = call.argv
-    _put(call, name, value, deadline_of(b"EX", seconds, call.view.now_ms, "setex"))
+    _put(call, name, value, deadline_of(b"EX", seconds, call.view.now_ms, call.argv[0]))
     return OK
 
 
@@ -227,7 +165,7 @@ def setex(call: Call) -> Reply:
 @command("psetex", arity=4, flags=_STORES | Flag.AT_ONCE, key_access=("OW UPDATE",))
 def psetex(call: Call) -> Reply:
     _, name, milliseconds, value = call.argv
-    _put(call, name, value, deadline_of(b"PX", milliseconds, call.view.now_ms, "psetex"))
+    _put(call, name, value, deadline_of(b"PX", milliseconds, call.view.now_ms, call.argv[0]))
     return OK
 
 
@@ -274,8 +212,9 @@ def getdel(call: Call) -> Reply:
 @command("getex", arity=-2, flags=Flag.WRITE | Flag.FAST, key_access=("RW ACCESS UPDATE",))
 def getex(call: Call) -> Reply:
     name = call.argv[1]
-    options = _Options(call.argv, 2, _GETEX_WORDS)
-    deadline = options.deadline(call.view.now_ms, "getex")
+    options = Options(_OF_GETEX, call.argv, 2)
+    given = options.read_all()
+    deadline = options.deadline(call.view.now_ms)
     record = call.db.read_typed(name, RecordType.STRING)
     if record is None:
         return None
@@ -283,7 +222,7 @@ def getex(call: Call) -> Reply:
     if deadline and deadline <= call.view.now_ms:
         call.db.remove(record)
         call.db.notify(events.EXPIRED, b"expired", name)
-    elif deadline or (_PERSIST in options.flags and record.deadline):
+    elif deadline or (b"PERSIST" in given and record.deadline):
         call.db.set_deadline(record, deadline)
         call.db.notify(events.GENERIC, b"expire" if deadline else b"persist", name)
     return value
@@ -373,14 +312,15 @@ def msetex(call: Call) -> Reply:
     end = 2 + 2 * integer_between(argv[1], 1, _MOST_PAIRS, _BAD_NUMKEYS)
     if end > len(argv):
         raise SYNTAX
-    options = _Options(argv, end, _MSETEX_WORDS)
-    deadline = options.deadline(call.view.now_ms, "msetex")
-    must_exist = b"XX" in options.flags
-    if must_exist or b"NX" in options.flags:
+    options = Options(_OF_MSETEX, argv, end)
+    given = options.read_all()
+    deadline = options.deadline(call.view.now_ms)
+    must_exist = b"XX" in given
+    if must_exist or b"NX" in given:
         for name in call.view.paced(argv[2:end:2]):
             if call.db.exists(name) != must_exist:
                 return 0
-    keeps = _KEEPTTL in options.flags
+    keeps = b"KEEPTTL" in given
     for at in range(2, end, 2):
         if keeps:
             record = call.db.lookup(argv[at])
