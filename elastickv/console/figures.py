@@ -130,7 +130,7 @@ class NodeFigures:
                     "client": _text(entry.address),
                     "client_name": _text(entry.client_name),
                 }
-                for _, entry in zip(range(SLOW_ENTRIES), self._redis.slow_log.entries, strict=False)
+                for _, entry in zip(range(SLOW_ENTRIES), self._redis.logs.slow.entries, strict=False)
             ]
         if request.hot_keys:
             figures["hot_keys"] = await self._hot_keys()

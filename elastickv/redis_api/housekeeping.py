@@ -50,7 +50,7 @@ class Housekeeping:
         """Delete at most `limit` expired keys, and expired fields of at most as many hashes. Publishes the
         notifications, and returns about how many were deleted."""
         state = self._state
-        if state.paused:
+        if state.pause.active:
             return 0  # as in Redis, nothing changes during CLIENT PAUSE
         expired, events = await state.store.execute(lambda _: self._cycle(limit))
         state.pubsub.publish_all(events)
@@ -63,12 +63,12 @@ class Housekeeping:
         removed += field_expiry.expire_due(databases, min(limit, THRESHOLDS.cleared_hashes), THRESHOLDS.cleared_records)
         spent = state.stopwatch_ns() - started
         state.stats.expiry_ns += spent
-        state.latency_of("expire-cycle", spent)
+        state.logs.latency_of("expire-cycle", spent)
         return removed, state.take_outgoing()
 
     def _expire_all(self, after_commit: list[Callable[[], None]]) -> bool:
         state = self._state
-        if state.paused or state.databases.in_job:  # a job would go on with the time at which it has begun
+        if state.pause.active or state.databases.in_job:  # a job would go on with the time at which it has begun
             return False
         after_commit.append(partial(state.pubsub.publish_all, self._cycle(THRESHOLDS.cleared_records)[1]))
         return not state.databases.clearing.overdue
@@ -76,7 +76,7 @@ class Housekeeping:
     def evict_soon(self) -> None:
         state = self._state
         ready = not self._eviction_scheduled and self._loop.time() >= self._next_eviction_at
-        if ready and state.store.serving and not state.paused:
+        if ready and state.store.serving and not state.pause.active:
             self._eviction_scheduled = True
             task = self._loop.create_task(self._evict())
             self._evictions.add(task)
@@ -90,7 +90,7 @@ class Housekeeping:
         def step(_: View) -> list[Event]:
             started = state.stopwatch_ns()
             state.memory.evict(state.stopwatch_ns)
-            state.latency_of("eviction-cycle", state.stopwatch_ns() - started)
+            state.logs.latency_of("eviction-cycle", state.stopwatch_ns() - started)
             return state.take_outgoing()
 
         try:

@@ -79,8 +79,6 @@ class RedisServer:
         self._listener: Listener | None = None
         self._cron: asyncio.TimerHandle | None = None
         self._background: asyncio.Task[None] | None = None
-        self._calls = 0
-        self._bytes = (0, 0)
         self._last_leader = ""
         self._sentinel_events = SentinelEvents(self.state)
         self._unwatch = control.watch(self._leadership_changed)
@@ -217,22 +215,17 @@ class RedisServer:
         self._cron = self.hub.loop.call_later(CRON_SECONDS, self._check_clients)
         state = self.state
         calls = sum(command.calls for command in self.router.stats.values())
-        state.operations_per_second = max(0, calls - self._calls)
-        self._calls = calls
-        stats = state.stats
-        state.input_per_second = max(0, stats.bytes_in - self._bytes[0])
-        state.output_per_second = max(0, stats.bytes_out - self._bytes[1])
-        self._bytes = (stats.bytes_in, stats.bytes_out)
+        state.rates.next_second(calls, state.stats.bytes_in, state.stats.bytes_out)
         self.scripts.engine.tidy()
         state.budget.check_process()
         self._peers.check()
         self._sentinel_events.update()
-        limit = state.timeout_seconds
+        limit = state.limits.timeout_seconds
         for session in list(self.hub.clients.values()):
             link = session.link
             waits = session.blocked is not None or link.waits_at_leader or bool(session.subscriptions)
             if limit and not waits and link.stats().idle_seconds > limit:
                 log.debug("client %d closed: idle", session.id)
                 link.abort()
-            elif state.output_limited or session.subscriptions:
+            elif state.limits.output_limited or session.subscriptions:
                 link.check_output()

@@ -350,7 +350,7 @@ async def test_a_client_that_has_gone_before_its_commit_is_not_subscribed(client
     client.send("MULTI", "SET a 1", "CONFIG SET timeout 9", "SUBSCRIBE a", "EXEC")
     client.connection.connection_lost(None)
     node.store.tickets[0].release()
-    assert (DirectClient(node).run("PUBSUB", "NUMSUB", "a"), node.server.state.timeout_seconds) == ([b"a", 0], 9)
+    assert (DirectClient(node).run("PUBSUB", "NUMSUB", "a"), node.server.state.limits.timeout_seconds) == ([b"a", 0], 9)
 
 
 @pytest.mark.parametrize("name", ["n1", "n2"])

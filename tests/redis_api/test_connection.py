@@ -135,7 +135,7 @@ async def test_reading_stops_when_too_much_waits(client: DirectClient, node: Red
 
 
 async def test_hard_output_limit(node: RedisNode) -> None:
-    node.server.state.output_limits = OutputLimits(normal=OutputLimit(1000, 0, 0))
+    node.server.state.limits.output = OutputLimits(normal=OutputLimit(1000, 0, 0))
     node.server.state.settings_changed()
     client = DirectClient(node)
     client.wire.unread = 1001
@@ -148,7 +148,7 @@ async def test_a_reply_above_the_hard_limit_is_not_sent(node: RedisNode) -> None
     client = DirectClient(node)
     client.send("SET a " + "x" * 1500, "SET b " + "x" * 500)
     client.wire.take()
-    node.server.state.output_limits = OutputLimits(normal=OutputLimit(1000, 0, 0))
+    node.server.state.limits.output = OutputLimits(normal=OutputLimit(1000, 0, 0))
     node.server.state.settings_changed()
     assert len(client.send("GET b")) == 508
     assert client.send("GET a") == b""
@@ -156,7 +156,7 @@ async def test_a_reply_above_the_hard_limit_is_not_sent(node: RedisNode) -> None
 
 
 async def test_query_buffer_limit(node: RedisNode) -> None:
-    node.server.state.query_buffer_limit = 1 << 20
+    node.server.state.limits.query_buffer_limit = 1 << 20
     client = DirectClient(node)
     client.connection.data_received(b"*1\r\n$2000000\r\n")
     for _ in range(17):
@@ -165,7 +165,7 @@ async def test_query_buffer_limit(node: RedisNode) -> None:
 
 
 async def test_the_query_buffer_limit_is_for_the_incomplete_command_only(node: RedisNode) -> None:
-    node.server.state.query_buffer_limit = 1 << 20
+    node.server.state.limits.query_buffer_limit = 1 << 20
     client = DirectClient(node)
     command = encode_command([b"SET", b"a", b"x" * 300_000])
     for _ in range(10):

@@ -258,7 +258,7 @@ async def test_a_long_read_is_counted_once(node: RedisNode, client: SocketClient
     await fill(client)
     await ask(client, "CONFIG SET slowlog-log-slower-than 0")
     await ask(client, "SMEMBERS set")
-    assert [entry.argv for entry in node.server.state.slow_log.entries][1] == [b"SMEMBERS", b"set"]
+    assert [entry.argv for entry in node.server.state.logs.slow.entries][1] == [b"SMEMBERS", b"set"]
     await ask(client, "SUNION set list")
     figures = node.server.router.stats
     assert (figures["smembers"].calls, figures["smembers"].failed) == (1, 0)

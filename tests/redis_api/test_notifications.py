@@ -124,5 +124,5 @@ async def test_parameters_of_a_node_and_of_the_cluster(cluster: RedisCluster) ->
         assert limits == [8, 8, 8]
     async with cluster.client("n1") as at_leader:
         await at_leader.ask("CONFIG SET maxclients 500 hash-max-listpack-entries 7", "+OK")
-        assert [node.server.state.max_clients for node in cluster.nodes.values()] == [500, 10_000, 10_000]
+        assert [node.server.state.limits.max_clients for node in cluster.nodes.values()] == [500, 10_000, 10_000]
         assert [node.databases.limits.hash_entries for node in cluster.nodes.values()] == [7, 7, 7]

@@ -68,7 +68,7 @@ async def test_nodes_do_not_use_each_others_redis_port(cluster):
 async def test_no_limit_applies_to_one_large_message(cluster, subscriber, publisher, monkeypatch):
     monkeypatch.setattr(streams, "SLOW_BYTES", 1000)
     state = state_of(cluster, "n2")
-    state.max_clients = state.max_bulk_bytes = state.query_buffer_limit = 1
+    state.limits.max_clients = state.limits.max_bulk_bytes = state.limits.query_buffer_limit = 1
     cluster.link("disconnect", "n2")
     await eventually(lambda: not state.pubsub.links)
     cluster.link("connect", "n2")
@@ -120,7 +120,7 @@ async def test_a_node_that_confirms_too_late_is_not_dropped(cluster, subscriber,
 
 
 async def test_the_output_limit_applies_before_the_confirmation(cluster, subscriber, publisher):
-    state_of(cluster, "n2").push_hard_bytes = 15_000
+    state_of(cluster, "n2").limits.push_hard_bytes = 15_000
     cluster.link("silence", "n3", seconds=0)
     subscriber.send("SUBSCRIBE d")
     await eventually(lambda: state_of(cluster, "n1").pubsub.count(Kind.CHANNEL, b"d"))

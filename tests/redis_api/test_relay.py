@@ -206,7 +206,7 @@ async def test_a_script_ends_with_its_stream_and_is_repeated(cluster, peer):
 
 async def test_the_leader_keeps_nothing_of_idle_clients(cluster):
     leader = cluster.nodes["n1"].server
-    leader.state.max_clients = 1
+    leader.state.limits.max_clients = 1
     clients = [await SocketClient.open(cluster.ports["n2"]) for _ in range(20)]
     assert sorted(await asyncio.gather(*(one.call("INCR", "a") for one in clients))) == list(range(1, 21))
     assert not leader.hub.clients.with_remote()

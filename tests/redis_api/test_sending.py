@@ -144,7 +144,7 @@ async def test_a_transport_that_fails_does_not_affect_other_clients(
 
 async def test_unsent_replies_count_against_the_output_limit(node: RedisNode, client: DirectClient) -> None:
     state = node.server.state
-    state.output_limits = OutputLimits(normal=OutputLimit(16, 0, 0))
+    state.limits.output = OutputLimits(normal=OutputLimit(16, 0, 0))
     state.settings_changed()
     client.connection.data_received(GET)
     assert client.connection.stats().output_bytes == 7

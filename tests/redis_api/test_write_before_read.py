@@ -107,7 +107,7 @@ async def test_a_pipeline_of_a_paused_client(cluster: RedisCluster, name: str) -
 @on_leader_and_follower
 async def test_a_client_that_writes_more_than_the_limit_is_disconnected(cluster: RedisCluster, name: str) -> None:
     state = cluster.nodes[name].server.state
-    state.query_buffer_limit = 1 << 20
+    state.limits.query_buffer_limit = 1 << 20
     async with writer(cluster, name) as (client, _):
         with pytest.raises(ConnectionError):
             await write(client, GETS * 4)
@@ -115,7 +115,7 @@ async def test_a_client_that_writes_more_than_the_limit_is_disconnected(cluster:
 
 
 async def test_a_client_that_reads_is_slowed_down_instead(cluster: RedisCluster) -> None:
-    cluster.nodes["n2"].server.state.query_buffer_limit = 1 << 20
+    cluster.nodes["n2"].server.state.limits.query_buffer_limit = 1 << 20
     async with writer(cluster, "n2") as (client, _):
         client.writer.write(encode_command([b"SET", KEY, VALUE]) * COUNT)
         assert await receives(client, OK * COUNT)

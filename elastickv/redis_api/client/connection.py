@@ -121,7 +121,7 @@ class Connection(asyncio.Protocol):
         state = self._state
         stats = self._stats
         self.transport = transport
-        if len(hub.clients) >= state.max_clients or are_scarce(transport):
+        if len(hub.clients) >= state.limits.max_clients or are_scarce(transport):
             stats.connections_rejected += 1
             transport.write(encode(MAX_CLIENTS))
             transport.close()
@@ -136,7 +136,7 @@ class Connection(asyncio.Protocol):
         transport.set_write_buffer_limits(high=THRESHOLDS.socket_buffer_bytes)
         raw_socket = transport.get_extra_info("socket")
         if raw_socket is not None:
-            set_socket_options(raw_socket, state.keepalive_seconds)
+            set_socket_options(raw_socket, state.limits.keepalive_seconds)
         self.authentication_changed()
         self._own_bytes = connection_bytes(transport)
         state.budget.note(self._own_bytes)
@@ -407,7 +407,7 @@ class Connection(asyncio.Protocol):
 
     @property
     def is_paused(self) -> bool:
-        return bool(self.backlog) and self._state.paused
+        return bool(self.backlog) and self._state.pause.active
 
     @property
     def waits_at_leader(self) -> bool:

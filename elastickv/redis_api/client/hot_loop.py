@@ -88,8 +88,8 @@ class HotLoop(Recipient):
         spent = state.stopwatch_ns() - before
         route.ns += spent
         route.buckets[spent.bit_length()] += 1
-        if spent >= state.slow_ns:
-            state.slow_command(route.name, argv, spent, self._session.address, self._session.name)
+        if spent >= state.logs.slow_ns:
+            state.logs.slow_command(route.name, argv, spent, self._session.address, self._session.name)
         if state.on_executed is not None:
             state.on_executed(self._session, argv)
         self._conclude([part], [argv], before, before + spent, route.write)
@@ -180,12 +180,12 @@ class HotLoop(Recipient):
         """Add the last of `commands[:done]` to the statistics and the slow log. They ended at the times `ends`."""
         assert route is not None
         route.add_row(began, ends)
-        slow_ns = self._state.slow_ns
+        slow_ns = self._state.logs.slow_ns
         if ends[-1] - began >= slow_ns:
             session = self._session
             for argv, end in zip(commands[done - len(ends) : done], ends, strict=True):
                 if end - began >= slow_ns:
-                    self._state.slow_command(route.name, argv, end - began, session.address, session.name)
+                    self._state.logs.slow_command(route.name, argv, end - began, session.address, session.name)
                 began = end
 
     def _conclude(self, parts: list[bytes], commands: list[Words], arrived_at: int, now: int, wrote: bool) -> None:
@@ -221,6 +221,6 @@ class HotLoop(Recipient):
             state.budget.note(size)
             if len(output.outbox) > THRESHOLDS.outbox_turns:
                 self._adjust_reading()
-        if size >= state.large_replies.least:
+        if size >= state.logs.large_replies.least:
             for argv, part in zip(commands, parts, strict=True):
                 log_reply(session, argv, len(part))

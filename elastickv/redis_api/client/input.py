@@ -37,7 +37,7 @@ class Input:
         self._output = output
         self.forwarder = forwarder
         self.transport: asyncio.Transport | None = None
-        self.parser = Parser(hub.state.max_bulk_bytes, hub.state.view.most_bytes, hub.refuse_large)
+        self.parser = Parser(hub.state.limits.max_bulk_bytes, hub.state.view.most_bytes, hub.refuse_large)
         self.held = HeldInput()
         self.unfinished = 0
         """Bytes that were received of an incomplete command."""
@@ -70,7 +70,7 @@ class Input:
         """Return the commands that `data` completes."""
         self.recent_bytes += len(data)
         commands = self.parser.feed(data)
-        if self.unfinished + len(data) >= self._state.large_requests.least:
+        if self.unfinished + len(data) >= self._state.logs.large_requests.least:
             log_requests(self._session, commands)
         return commands
 
@@ -140,7 +140,7 @@ class Input:
         includes what MULTI has queued."""
         session = self._session
         queued = 0 if session.queue is None else session.queue_bytes
-        if self.unfinished + self.held.size + queued > self._state.query_buffer_limit and not self.closed:
+        if self.unfinished + self.held.size + queued > self._state.limits.query_buffer_limit and not self.closed:
             log.warning(
                 "client %d at %s closed: its input exceeds client-query-buffer-limit", session.id, session.who()[0]
             )
@@ -203,5 +203,5 @@ class Input:
         session = self._session
         if session.forwarded_from or not session.authenticated:
             return False
-        paused = bool(self._backlog) and self._state.paused
+        paused = bool(self._backlog) and self._state.pause.active
         return self._output.paused or type(session.blocked) is Blocked or paused or self.forwarder.waits_for_keys

@@ -146,7 +146,7 @@ class Output:
         except Exception as error:
             log.error("a reply to client %d could not be encoded", self._session.id, exc_info=error)
             return encode(INTERNAL)
-        if len(part) >= self._state.large_replies.least and reply is not QUEUED:
+        if len(part) >= self._state.logs.large_replies.least and reply is not QUEUED:
             log_reply(self._session, argv, len(part))
         return part
 
@@ -164,7 +164,7 @@ class Output:
         self._held_bytes = len(data) + (self._held_bytes if held else 0)
         held.append(data)
         self._state.budget.note(len(data))
-        if self._held_bytes > self._state.push_hard_bytes:
+        if self._held_bytes > self._state.limits.push_hard_bytes:
             self.cut_off()
 
     def push_unheld(self, data: bytes) -> None:
@@ -174,7 +174,7 @@ class Output:
         pushes.append(data)
         self._push_bytes += len(data)
         self._state.budget.note(len(data) + WORD_BYTES)
-        if self._push_bytes > self._state.push_hard_bytes:
+        if self._push_bytes > self._state.limits.push_hard_bytes:
             self.cut_off()
 
     @property
@@ -212,7 +212,7 @@ class Output:
         self._stats.bytes_out += len(data)
         self._session.bytes_out += len(data)
         self._send(data)
-        if transport.get_write_buffer_size() > self._state.push_hard_bytes:
+        if transport.get_write_buffer_size() > self._state.limits.push_hard_bytes:
             self.cut_off()
 
     def count_replies(self, number: int, ns: int, wrote: bool) -> None:
@@ -232,7 +232,7 @@ class Output:
             return 0
         self._stats.bytes_out += size
         self._session.bytes_out += size
-        if self._state.output_limited:
+        if self._state.limits.output_limited:
             self.check_output(size)
         unsent = self._unsent
         if not now or size > THRESHOLDS.unsent_bytes or len(unsent) >= THRESHOLDS.unsent_writes:
@@ -269,7 +269,7 @@ class Output:
         self._session.bytes_out += len(data)
         self._send(data)
         self._state.budget.note(len(data))
-        if self._state.output_limited:
+        if self._state.limits.output_limited:
             self.check_output()
 
     def write_last(self, data: bytes) -> None:
@@ -281,7 +281,7 @@ class Output:
         """Write a long reply as fast as the client reads it, with turns for other clients in between."""
         self.owed = left = reply.parts
         freed = 0
-        if self._state.output_limited:
+        if self._state.limits.output_limited:
             self.check_output(sum(map(len, left)))
         while left and self.transport is not None:
             if self.paused:
@@ -355,7 +355,7 @@ class Output:
 
     @property
     def limit(self) -> OutputLimit:
-        limits = self._state.output_limits
+        limits = self._state.limits.output
         return limits.pubsub if self._session.subscriptions else limits.normal
 
     def check_output(self, more: int = 0) -> None:

@@ -27,20 +27,20 @@ def admit(hub: Hub, client: Waiter, argv: Words) -> bool | bytes:
         return False
     overloaded = state.view.overloaded and state.store.serving
     congested = state.pubsub.congested()
-    state.some_wait = state.databases.in_job or state.paused or overloaded or bool(congested)
+    state.some_wait = state.databases.in_job or state.pause.active or overloaded or bool(congested)
     route = hub.router.get(argv)
     if route is None or not state.some_wait:
         return True
     if state.databases.in_job:
         admitted = _beside_job(client.session, route)
-    elif not (state.paused or overloaded):
+    elif not (state.pause.active or overloaded):
         kind = _PUBLISHES.get(route.name) if route.accepts(len(argv)) else None
         admitted = kind is None or not any(one.receivers(kind, argv[1]) for one in congested)
     else:
         admitted = (
             (not client.session.forwarded_from and route.name.startswith("client|"))
             or not route.accepts(len(argv))  # errors are not delayed
-            or not ((state.paused and state.paused_all) or hub.router.may_write(client.session, route, argv))
+            or not ((state.pause.active and state.pause.for_all) or hub.router.may_write(client.session, route, argv))
         )
     if not admitted:
         hub.wait(client)

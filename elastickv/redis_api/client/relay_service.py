@@ -247,7 +247,7 @@ class RemoteClient(Requester):
     def _take(self, argv: Words, reply: object, most: int) -> bool:
         """Add a reply. Return False if it must be the last one."""
         part = encode(reply, self.session.call.protocol)
-        if len(part) >= self.state.large_replies.least:
+        if len(part) >= self.state.logs.large_replies.least:
             log_reply(self.session, argv, len(part))
         large = len(part) > min(most, THRESHOLDS.logged_read_bytes)
         route = self._hub.router.get(argv) if large else None
@@ -388,7 +388,7 @@ class RemoteClient(Requester):
 
     @property
     def is_paused(self) -> bool:
-        return bool(self.backlog) and self.state.paused
+        return bool(self.backlog) and self.state.pause.active
 
     @property
     def waits_at_leader(self) -> bool:

@@ -59,7 +59,7 @@ def bit_offset(text: bytes, limit: int, width: int = 0) -> int:
 @command("setbit", arity=4, flags=Flag.WRITE | Flag.DENYOOM | Flag.AT_ONCE, key_access=("RW ACCESS UPDATE",))
 def setbit(call: Call) -> Reply:
     _, name, offset_text, bit_text = call.argv
-    offset = bit_offset(offset_text, call.state.max_bulk_bytes)
+    offset = bit_offset(offset_text, call.state.limits.max_bulk_bytes)
     bit = read_integer(bit_text, _BAD_BIT)
     if bit not in (0, 1):
         raise _BAD_BIT
@@ -97,7 +97,7 @@ def setbit(call: Call) -> Reply:
 @command("getbit", arity=3, flags=Flag.READONLY | Flag.FAST, key_access=("RO ACCESS",))
 def getbit(call: Call) -> Reply:
     _, name, offset_text = call.argv
-    offset = bit_offset(offset_text, call.state.max_bulk_bytes)
+    offset = bit_offset(offset_text, call.state.limits.max_bulk_bytes)
     record = call.db.read_typed(name, RecordType.STRING)
     byte = b"" if record is None else strings.part_of(call.view, record, offset >> 3, (offset >> 3) + 1)
     return byte[0] >> (7 - (offset & 7)) & 1 if byte else 0
@@ -306,7 +306,7 @@ def _operations(call: Call) -> list[_Operation]:
             continue
         words = options.values()
         signed, width = _encoding(words[0])
-        offset = bit_offset(words[1], call.state.max_bulk_bytes, width)
+        offset = bit_offset(words[1], call.state.limits.max_bulk_bytes, width)
         operand = 0
         if name != b"GET":
             operand = read_integer(words[2])

@@ -330,10 +330,7 @@ def client_pause(call: Call) -> Reply:
 
 
 def _pause(state: ServerState, milliseconds: int, mode: bytes) -> None:
-    """A pause is never shortened by a second one, and ALL stays ALL (pauseActions in Redis)."""
-    paused = state.paused
-    state.paused_until = max(state.paused_until if paused else 0.0, state.clock.monotonic() + milliseconds / 1000)
-    state.paused_all = mode == b"ALL" or (paused and state.paused_all)
+    state.pause.extend(milliseconds, mode == b"ALL")
     state.some_wait = True
 
 
@@ -350,7 +347,7 @@ def client_unpause(call: Call) -> Reply:
 
 
 def _unpause(call: Call) -> None:
-    call.state.paused_until = 0.0
+    call.state.pause.until = 0.0
     for session in call.session.clients.values():
         session.link.wake()
 

@@ -69,7 +69,11 @@ container("commandlog", group="server")
 def _chosen(call: Call) -> CommandLog:
     """Return the log that the last argument of COMMANDLOG names, or that of SLOWLOG."""
     state = call.state
-    logs = {b"slow": state.slow_log, b"large-request": state.large_requests, b"large-reply": state.large_replies}
+    logs = {
+        b"slow": state.logs.slow,
+        b"large-request": state.logs.large_requests,
+        b"large-reply": state.logs.large_replies,
+    }
     name = b"slow" if call.argv[0].lower() == b"slowlog" else call.argv[-1].lower()
     if name not in logs:
         raise _BAD_TYPE

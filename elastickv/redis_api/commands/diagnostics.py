@@ -71,7 +71,7 @@ container("latency", group="server")
 """)
 @command("latency|latest", arity=2, flags=_ADMIN)
 def latency_latest(call: Call) -> Reply:
-    monitor = call.state.latency
+    monitor = call.state.logs.latency
     return [
         [event.encode(), *history[-1], monitor.worst[event], *monitor.totals[event]]
         for event, history in monitor.events.items()
@@ -87,7 +87,7 @@ def latency_latest(call: Call) -> Reply:
 @command("latency|history", arity=3, flags=_ADMIN)
 def latency_history(call: Call) -> Reply:
     event = call.argv[2].decode("latin-1")
-    return [list(sample) for sample in call.state.latency.events.get(event, ())]
+    return [list(sample) for sample in call.state.logs.latency.events.get(event, ())]
 
 
 @manual("""
@@ -99,7 +99,7 @@ def latency_history(call: Call) -> Reply:
 """)
 @command("latency|reset", arity=-2, flags=_ADMIN)
 def latency_reset(call: Call) -> Reply:
-    return call.state.latency.reset([event.decode("latin-1") for event in call.argv[2:]])
+    return call.state.logs.latency.reset([event.decode("latin-1") for event in call.argv[2:]])
 
 
 @manual("""
@@ -127,7 +127,7 @@ def latency_histogram(call: Call) -> Reply:
     return {
         stats.name.encode(): {b"calls": stats.calls, b"histogram_usec": stats.histogram()}
         for stats in chosen
-        if stats.calls and call.state.latency_tracking
+        if stats.calls and call.state.logs.latency_tracking
     }
 
 
@@ -140,7 +140,7 @@ def latency_histogram(call: Call) -> Reply:
 @command("latency|graph", arity=3, flags=_ADMIN)
 def latency_graph(call: Call) -> Reply:
     event = call.argv[2].decode("latin-1")
-    history = call.state.latency.events.get(event)
+    history = call.state.logs.latency.events.get(event)
     if not history:
         raise RedisError(b"ERR No samples available for event '%b'" % call.argv[2])
     return latency_report.graph(event, list(history), call.state.clock.wall_ms() // 1000).encode("latin-1")
@@ -154,7 +154,7 @@ def latency_graph(call: Call) -> Reply:
 """)
 @command("latency|doctor", arity=2, flags=_ADMIN)
 def latency_doctor(call: Call) -> Reply:
-    return Verbatim(b"txt", latency_report.analysis(call.state.latency).encode())
+    return Verbatim(b"txt", latency_report.analysis(call.state.logs.latency).encode())
 
 
 @manual("""

@@ -124,7 +124,7 @@ def _clients(call: Call) -> Lines:
     queues = {queue for one in blocked for queue in one.queues}
     yield "connected_clients", len(clients)
     yield "cluster_connections", sum(bool(one.forwarded_from) for one in clients.values())
-    yield "maxclients", call.state.max_clients
+    yield "maxclients", call.state.limits.max_clients
     yield "client_recent_max_input_buffer", max((one.input_bytes for one in connections), default=0)
     yield "client_recent_max_output_buffer", max((one.output_bytes for one in connections), default=0)
     yield (
@@ -143,9 +143,9 @@ def _clients(call: Call) -> Lines:
     yield "total_blocking_keys_on_nokey", sum(queue.any_change > 0 for queue in queues)
     yield "clients_in_monitor", len(call.state.monitors)
     state = call.state
-    yield "paused_reason", "client_pause" if state.paused else "none"
-    yield "paused_actions", ("all" if state.paused_all else "write") if state.paused else "none"
-    yield "paused_timeout_milliseconds", max(0, round((state.paused_until - state.clock.monotonic()) * 1000))
+    yield "paused_reason", "client_pause" if state.pause.active else "none"
+    yield "paused_actions", ("all" if state.pause.for_all else "write") if state.pause.active else "none"
+    yield "paused_timeout_milliseconds", max(0, round((state.pause.until - state.clock.monotonic()) * 1000))
 
 
 def _memory(call: Call) -> Lines:
@@ -223,23 +223,23 @@ def _persistence(call: Call) -> Lines:
     yield from _unused("current_fork_perc", "0.00")
     yield from _unused("current_save_keys_processed current_save_keys_total")
     yield "rdb_changes_since_last_save", max(0, status.last_log_index - status.snapshot_index)
-    yield "rdb_bgsave_in_progress", int(state.saving)
-    yield "rdb_last_save_time", state.last_save_unix
-    yield "rdb_last_bgsave_status", "err" if state.last_save_failed else "ok"
-    yield "rdb_last_bgsave_time_sec", state.last_save_seconds
-    saving_for = round(state.clock.monotonic() - state.saving_since) if state.saving else -1
+    yield "rdb_bgsave_in_progress", int(state.saves.running)
+    yield "rdb_last_save_time", state.saves.last_unix
+    yield "rdb_last_bgsave_status", "err" if state.saves.last_failed else "ok"
+    yield "rdb_last_bgsave_time_sec", state.saves.last_seconds
+    saving_for = round(state.clock.monotonic() - state.saves.running_since) if state.saves.running else -1
     yield "rdb_current_bgsave_time_sec", saving_for
-    yield "rdb_saves", state.saves
+    yield "rdb_saves", state.saves.count
     yield from _unused("rdb_last_cow_size rdb_last_load_keys_expired rdb_last_load_keys_loaded")
     # The Raft log is an append-only file, which is synced before a client gets the reply.
     yield "aof_enabled", 1
-    yield "aof_rewrite_in_progress", int(state.saving)
+    yield "aof_rewrite_in_progress", int(state.saves.running)
     yield "aof_rewrite_scheduled", 0
-    yield "aof_last_rewrite_time_sec", state.last_save_seconds
+    yield "aof_last_rewrite_time_sec", state.saves.last_seconds
     yield "aof_current_rewrite_time_sec", saving_for
-    yield "aof_last_bgrewrite_status", "err" if state.last_save_failed else "ok"
-    yield "aof_rewrites", state.saves
-    yield "aof_rewrites_consecutive_failures", state.failed_saves
+    yield "aof_last_bgrewrite_status", "err" if state.saves.last_failed else "ok"
+    yield "aof_rewrites", state.saves.count
+    yield "aof_rewrites_consecutive_failures", state.saves.failures
     yield "aof_last_write_status", "err" if status.problem.startswith(("disk full", "disk broken")) else "ok"
     yield from _unused(
         "aof_last_cow_size module_fork_in_progress module_fork_last_cow_size slot_migration_fork_in_progress"
@@ -254,13 +254,13 @@ def _stats(call: Call) -> Lines:
     used = [command for command in state.commands.values() if command.ns]
     yield "total_connections_received", stats.connections_received
     yield "total_commands_processed", sum(command.calls for command in used)
-    yield "instantaneous_ops_per_sec", state.operations_per_second
+    yield "instantaneous_ops_per_sec", state.rates.operations
     yield "total_net_input_bytes", stats.bytes_in
     yield "total_net_output_bytes", stats.bytes_out
     yield from _unused("total_net_repl_input_bytes total_net_repl_output_bytes")
     yield from _unused("total_net_cluster_slot_import_bytes total_net_cluster_slot_export_bytes")
-    yield "instantaneous_input_kbps", f"{state.input_per_second / 1024:.2f}"
-    yield "instantaneous_output_kbps", f"{state.output_per_second / 1024:.2f}"
+    yield "instantaneous_input_kbps", f"{state.rates.input / 1024:.2f}"
+    yield "instantaneous_output_kbps", f"{state.rates.output / 1024:.2f}"
     yield from _unused("instantaneous_input_repl_kbps instantaneous_output_repl_kbps", "0.00")
     yield "rejected_connections", stats.connections_rejected
     yield from _unused("sync_full sync_partial_ok sync_partial_err")
@@ -387,8 +387,8 @@ def _errorstats(call: Call) -> Lines:
 
 
 def _latencystats(call: Call) -> Lines:
-    percentiles = call.state.percentiles
-    for stats in _used(call) if call.state.latency_tracking else ():
+    percentiles = call.state.logs.percentiles
+    for stats in _used(call) if call.state.logs.latency_tracking else ():
         if stats.calls:
             shown = ",".join(f"p{percent:g}={stats.quantile(percent / 100) * 1e6:.3f}" for percent in percentiles)
             yield f"latency_percentiles_usec_{stats.name}", shown

@@ -123,7 +123,7 @@ def _output_limits(text: str) -> object:
 
 def _store_output_limits(state: ServerState, value: object) -> None:
     """The limits of other classes do not change."""
-    state.output_limits = replace(state.output_limits, **cast(dict[str, OutputLimit], value))
+    state.limits.output = replace(state.limits.output, **cast(dict[str, OutputLimit], value))
 
 
 def _percentiles(text: str) -> object:
@@ -231,12 +231,12 @@ _BYTES: Final = _memory(0, _LONG_MAX)
 PARAMETERS: Final[dict[str, Parameter]] = {
     parameter.name: parameter
     for parameter in (
-        _attribute("maxclients", "max_clients", _integer(1, 10**6)),
-        _attribute("timeout", "timeout_seconds", _integer(0, _INT_MAX)),
-        _attribute("tcp-keepalive", "keepalive_seconds", _integer(0, _INT_MAX)),
-        _attribute("client-query-buffer-limit", "query_buffer_limit", _memory(1 << 20, _LONG_MAX)),
+        _attribute("maxclients", "limits.max_clients", _integer(1, 10**6)),
+        _attribute("timeout", "limits.timeout_seconds", _integer(0, _INT_MAX)),
+        _attribute("tcp-keepalive", "limits.keepalive_seconds", _integer(0, _INT_MAX)),
+        _attribute("client-query-buffer-limit", "limits.query_buffer_limit", _memory(1 << 20, _LONG_MAX)),
         Parameter(
-            "client-output-buffer-limit", lambda state: state.output_limits, _output_limits, _store_output_limits
+            "client-output-buffer-limit", lambda state: state.limits.output, _output_limits, _store_output_limits
         ),
         Parameter(
             "maxmemory-clients",
@@ -244,14 +244,14 @@ PARAMETERS: Final[dict[str, Parameter]] = {
             _memory_or_percent,
             lambda state, value: state.limit_clients(cast(int, value)),
         ),
-        _attribute("slowlog-log-slower-than", "slow_log.threshold", _THRESHOLD),
-        _attribute("slowlog-max-len", "slow_log.max_length", _LOG_LENGTH),
-        _attribute("commandlog-execution-slower-than", "slow_log.threshold", _THRESHOLD),
-        _attribute("commandlog-slow-execution-max-len", "slow_log.max_length", _LOG_LENGTH),
-        _attribute("commandlog-request-larger-than", "large_requests.threshold", _THRESHOLD),
-        _attribute("commandlog-large-request-max-len", "large_requests.max_length", _LOG_LENGTH),
-        _attribute("commandlog-reply-larger-than", "large_replies.threshold", _THRESHOLD),
-        _attribute("commandlog-large-reply-max-len", "large_replies.max_length", _LOG_LENGTH),
+        _attribute("slowlog-log-slower-than", "logs.slow.threshold", _THRESHOLD),
+        _attribute("slowlog-max-len", "logs.slow.max_length", _LOG_LENGTH),
+        _attribute("commandlog-execution-slower-than", "logs.slow.threshold", _THRESHOLD),
+        _attribute("commandlog-slow-execution-max-len", "logs.slow.max_length", _LOG_LENGTH),
+        _attribute("commandlog-request-larger-than", "logs.large_requests.threshold", _THRESHOLD),
+        _attribute("commandlog-large-request-max-len", "logs.large_requests.max_length", _LOG_LENGTH),
+        _attribute("commandlog-reply-larger-than", "logs.large_replies.threshold", _THRESHOLD),
+        _attribute("commandlog-large-reply-max-len", "logs.large_replies.max_length", _LOG_LENGTH),
         _attribute("availability-zone", "availability_zone", _zone),
         Parameter(
             "tracking-table-max-keys",
@@ -260,16 +260,16 @@ PARAMETERS: Final[dict[str, Parameter]] = {
             lambda state, value: state.tracking.limit(cast(int, value)),
         ),
         Parameter("acllog-max-len", lambda state: state.audit.max_length, _LOG_LENGTH, _set_audit_length),
-        _attribute("latency-monitor-threshold", "latency.threshold_ms", _integer(0, _LONG_MAX)),
+        _attribute("latency-monitor-threshold", "logs.latency.threshold_ms", _integer(0, _LONG_MAX)),
         Parameter(
             "latency-tracking-info-percentiles",
-            lambda state: " ".join(f"{percent:g}" for percent in state.percentiles),
+            lambda state: " ".join(f"{percent:g}" for percent in state.logs.percentiles),
             _percentiles,
-            lambda state, value: setattr(state, "percentiles", value),
+            lambda state, value: setattr(state.logs, "percentiles", value),
         ),
         _attribute("busy-reply-threshold", "busy_reply_ms", _integer(0, _LONG_MAX)),
         _attribute("lua-time-limit", "busy_reply_ms", _integer(0, _LONG_MAX)),
-        _attribute("proto-max-bulk-len", "max_bulk_bytes", _memory(1 << 20, _LONG_MAX)),
+        _attribute("proto-max-bulk-len", "limits.max_bulk_bytes", _memory(1 << 20, _LONG_MAX)),
         Parameter("requirepass", _known_password, str, _set_password, changes_users=True),
         _only("port", lambda state: 0 if _tls_required(state) else state.port, _BY_FLAG.format("--redisAddress")),
         _only("tls-port", lambda state: state.port if state.facts.tls else 0, _BY_FLAG.format("--tls")),
@@ -288,9 +288,9 @@ PARAMETERS: Final[dict[str, Parameter]] = {
         _only("dir", lambda state: state.facts.data_dir, _BY_FLAG.format("--raftDataDir")),
         Parameter(
             "latency-tracking",
-            lambda state: "yes" if state.latency_tracking else "no",
+            lambda state: "yes" if state.logs.latency_tracking else "no",
             _yes_or_no,
-            lambda state, value: setattr(state, "latency_tracking", value),
+            lambda state, value: setattr(state.logs, "latency_tracking", value),
         ),
         *_limit("hash-max-listpack-entries", "hash_entries", _COUNT, "hash-max-ziplist-entries"),
         *_limit("hash-max-listpack-value", "hash_value", _BYTES, "hash-max-ziplist-value"),

@@ -248,8 +248,8 @@ async def _wait(session: Session, number: int, timeout: float) -> object:
 
 async def _snapshot(state: ServerState) -> None:
     await state.control.snapshot()
-    state.saves += 1
-    state.last_save_unix = state.clock.wall_ms() // 1000
+    state.saves.count += 1
+    state.saves.last_unix = state.clock.wall_ms() // 1000
 
 
 async def _save(state: ServerState) -> Reply:
@@ -258,19 +258,19 @@ async def _save(state: ServerState) -> Reply:
 
 
 async def _save_in_background(state: ServerState) -> None:
-    state.saving = True
-    started = state.saving_since = state.clock.monotonic()
+    state.saves.running = True
+    started = state.saves.running_since = state.clock.monotonic()
     try:
         await _snapshot(state)
-        state.last_save_failed = False
-        state.failed_saves = 0
+        state.saves.last_failed = False
+        state.saves.failures = 0
     except KvError as error:
-        state.last_save_failed = True
-        state.failed_saves += 1
+        state.saves.last_failed = True
+        state.saves.failures += 1
         log.error("the snapshot that a client requested failed: %s", error.message)
     finally:
-        state.saving = False
-        state.last_save_seconds = round(state.clock.monotonic() - started)
+        state.saves.running = False
+        state.saves.last_seconds = round(state.clock.monotonic() - started)
 
 
 @manual("""
@@ -281,13 +281,13 @@ async def _save_in_background(state: ServerState) -> None:
 """)
 @command("save", arity=1, flags=Flag.ADMIN | Flag.NOSCRIPT | Flag.NO_MULTI | Flag.LOCAL | Flag.SESSION)
 def save(call: Call) -> Reply:
-    if call.state.saving:
+    if call.state.saves.running:
         raise RedisError(b"ERR Background save already in progress")
     return Later(_save(call.state))
 
 
 def _start_background_save(state: ServerState) -> None:
-    if state.saving:
+    if state.saves.running:
         raise RedisError(b"ERR Background save already in progress")
     task = asyncio.get_running_loop().create_task(_save_in_background(state))
     _background.add(task)
@@ -306,7 +306,7 @@ def bgsave(call: Call) -> Reply:
     if len(argv) > 2 or (len(argv) == 2 and argv[1].upper() not in (b"SCHEDULE", b"CANCEL")):
         raise SYNTAX
     if argv[-1].upper() == b"CANCEL":
-        if call.state.saving:
+        if call.state.saves.running:
             raise RedisError(b"ERR a snapshot cannot be cancelled, because the Raft log is truncated with it")
         raise RedisError(b"ERR Background saving is currently not in progress or scheduled")
     _start_background_save(call.state)
@@ -335,7 +335,7 @@ def bgrewriteaof(call: Call) -> Reply:
     "lastsave", arity=1, flags=Flag.LOADING | Flag.STALE | Flag.FAST | Flag.LOCAL, categories=("admin", "dangerous")
 )
 def lastsave(call: Call) -> Reply:
-    return call.state.last_save_unix
+    return call.state.saves.last_unix
 
 
 # the node

@@ -32,7 +32,7 @@ def _write(call: Call, record: Record | None, offset: int, value: bytes) -> None
     """Write a part of the string, which grows as needed."""
     db, name = call.db, call.argv[1]
     end = offset + len(value)
-    if end > call.state.max_bulk_bytes:
+    if end > call.state.limits.max_bulk_bytes:
         raise STRING_TOO_LONG
     call.view.check_size(len(value))
     will_take(call, len(value) if record is None else cost_of(call, record, len(value)))
@@ -171,7 +171,7 @@ def _compared(call: Call, records: list[Record | None]) -> list[bytes]:
     """Read the two strings of LCS, unless one is empty."""
     lengths = [0 if record is None else strings.length_of(record) for record in records]
     cells = (lengths[0] + 1) * (lengths[1] + 1)
-    if cells * _LCS_CELL_BYTES > call.state.max_bulk_bytes:
+    if cells * _LCS_CELL_BYTES > call.state.limits.max_bulk_bytes:
         raise RedisError(b"ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len")
     if not all(lengths):
         return [b"", b""]

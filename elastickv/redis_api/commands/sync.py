@@ -108,9 +108,9 @@ def sync(call: Call) -> Reply:
 
 async def _download(session: Session) -> Reply:
     state = session.state
-    if state.downloads >= MAX_DOWNLOADS:
+    if state.saves.downloads >= MAX_DOWNLOADS:
         raise RedisError(b"ERR this node is sending %d RDB files already; try later or on another node" % MAX_DOWNLOADS)
-    state.downloads += 1
+    state.saves.downloads += 1
     try:
         await _until(session, lambda: not session.link.stats().output_parts)  # the replies to earlier commands
         await state.store.read_barrier()
@@ -130,7 +130,7 @@ async def _download(session: Session) -> Reply:
             else:
                 session.link.close_after_replies()
     finally:
-        state.downloads -= 1
+        state.saves.downloads -= 1
     return NO_REPLY
 
 

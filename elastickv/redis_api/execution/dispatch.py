@@ -276,8 +276,8 @@ def finish(session: Session, route: Route, argv: list[bytes], spent_ns: int, *, 
     state = session.state
     route.observe(spent_ns)
     session.commands += 1
-    if spent_ns >= state.slow_ns and not route.skip_slow_log:
-        state.slow_command(route.name, argv, spent_ns, session.address, session.name, in_steps=in_steps)
+    if spent_ns >= state.logs.slow_ns and not route.skip_slow_log:
+        state.logs.slow_command(route.name, argv, spent_ns, session.address, session.name, in_steps=in_steps)
     if session.tracking is not None:
         end_caching(session, route)
 

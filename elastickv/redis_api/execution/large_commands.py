@@ -12,7 +12,7 @@ _FRAME_BYTES = 5
 
 def log_requests(session: Session, commands: list[Words]) -> None:
     """Log the large ones among commands that have just arrived. This is the job of the client's own node."""
-    log = session.state.large_requests
+    log = session.state.logs.large_requests
     if session.forwarded_from or session.peer is not None or not session.authenticated:
         return
     for argv in commands:
@@ -25,7 +25,7 @@ def log_requests(session: Session, commands: list[Words]) -> None:
 
 def log_reply(session: Session, argv: Words, size: int) -> None:
     """Log a command that this node has executed, if its reply is large."""
-    _log(session, session.state.large_replies, argv, size)
+    _log(session, session.state.logs.large_replies, argv, size)
 
 
 def _log(session: Session, log: CommandLog, argv: Words, size: int) -> None:

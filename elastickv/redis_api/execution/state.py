@@ -24,7 +24,7 @@ from elastickv.redis_api.execution.versions import Versions, versions_of
 from elastickv.redis_api.messages.notifications import Notifier
 from elastickv.redis_api.messages.pubsub import Event, PubSub
 from elastickv.redis_api.messages.tracking import Tracking
-from elastickv.redis_api.table.stats import NEVER, CommandLog, LatencyMonitor, Statistics
+from elastickv.redis_api.table.stats import CommandLogs, Rates, Statistics
 from elastickv.redis_api.values.database import Database, Databases
 from elastickv.redis_api.values.shared import SharedSettings
 from elastickv.thresholds import THRESHOLDS
@@ -60,6 +60,62 @@ class ScriptHost(Protocol):
     def reset(self) -> None: ...
 
     def declared_flags(self, command: str, script: bytes) -> Collection[bytes] | None: ...
+
+
+class ClientLimits:
+    """The limits of each connection, which CONFIG SET changes."""
+
+    def __init__(self, settings: RedisSettings) -> None:
+        self.max_clients = settings.max_clients
+        self.timeout_seconds = settings.timeout
+        self.keepalive_seconds = settings.tcp_keepalive
+        self.max_bulk_bytes = settings.proto_max_bulk_len
+        self.query_buffer_limit = settings.client_query_buffer_limit
+        self.output: OutputLimits = settings.client_output_buffer_limit
+        self.output_limited = False
+        """There is a limit on the unread replies of normal clients."""
+        self.push_hard_bytes = 1 << 62
+        """The hard limit on the unread messages of a subscriber."""
+
+    def settings_changed(self) -> None:
+        self.output_limited = bool(self.output.normal.hard_bytes or self.output.normal.soft_bytes)
+        self.push_hard_bytes = self.output.pubsub.hard_bytes or 1 << 62
+
+
+class ClientPause:
+    """CLIENT PAUSE."""
+
+    def __init__(self, clock: Clock) -> None:
+        self._clock = clock
+        self.until = 0.0
+        """In `clock.monotonic()`."""
+        self.for_all = False
+        """It is for all commands, not only for writes."""
+
+    @property
+    def active(self) -> bool:
+        return self.until > 0 and self._clock.monotonic() < self.until
+
+    def extend(self, milliseconds: int, for_all: bool) -> None:
+        """A pause is never shortened by a second one, and ALL stays ALL (pauseActions in Redis)."""
+        self.for_all = for_all or (self.active and self.for_all)
+        self.until = max(self.until, self._clock.monotonic() + milliseconds / 1000)
+
+
+class Saves:
+    """The snapshots and RDB files that clients have asked for."""
+
+    def __init__(self, clock: Clock) -> None:
+        self.count = 0
+        self.last_unix = clock.wall_ms() // 1000
+        self.last_seconds = -1
+        self.last_failed = False
+        self.failures = 0
+        """Since the last successful one."""
+        self.running = False
+        self.running_since = 0.0
+        self.downloads = 0
+        """How many clients are downloading an RDB file (SYNC)."""
 
 
 class ServerState:
@@ -100,10 +156,8 @@ class ServerState:
         self.users_changed = False
         """Users have changed during a job, and the other sessions do not know it yet."""
         self.stats = Statistics()
-        self.slow_log = CommandLog(10_000)
-        self.large_requests = CommandLog(1 << 20)
-        self.large_replies = CommandLog(1 << 20)
-        self.latency = LatencyMonitor()
+        self.rates = Rates()
+        self.logs = CommandLogs(clock)
         self.pubsub = PubSub()
         self.tracking = Tracking(facts.id, self.pubsub)
         self.monitors: dict[object, None] = {}
@@ -126,53 +180,22 @@ class ServerState:
         self.audit = AuditLog()
         self.log_level = ""
         """The level that CONFIG SET has set; empty for that of the start."""
-        self.max_clients = settings.max_clients
-        self.timeout_seconds = settings.timeout
-        self.keepalive_seconds = settings.tcp_keepalive
-        self.max_bulk_bytes = settings.proto_max_bulk_len
-        self.query_buffer_limit = settings.client_query_buffer_limit
-        self.output_limits: OutputLimits = settings.client_output_buffer_limit
+        self.limits = ClientLimits(settings)
         self.availability_zone = settings.availability_zone
         self.busy_reply_ms = settings.busy_reply_threshold
         self.script_memory = settings.script_memory or SCRIPT_BYTES
-        self.latency_tracking = True
-        """Whether INFO and LATENCY HISTOGRAM show how long commands took."""
-        self.percentiles: tuple[float, ...] = (50.0, 99.0, 99.9)
 
         self.suspended_ns = 0
         """The total time that commands were suspended in jobs; it is not part of their duration."""
-        self.slow_ns = 0
-        """The lower one of the thresholds of SLOWLOG and LATENCY; the hot loop compares with it."""
         self.single_command_bytes = 0
         """Input up to this size is first parsed as one command, which is faster than the general parser. It is never a
         large request."""
-        self.output_limited = False
-        """There is a limit on the unread replies of normal clients."""
-        self.push_hard_bytes = 1 << 62
-        """The hard limit on the unread messages of a subscriber."""
-        self.paused_until = 0.0
-        """CLIENT PAUSE, in `clock.monotonic()`."""
+        self.pause = ClientPause(clock)
         self.some_wait = False
         """Commands must pass `client.pauses`, which resets this when no reason to wait is left."""
-        self.paused_all = False
-        """CLIENT PAUSE is for all commands, not only for writes."""
-        self.last_save_unix = clock.wall_ms() // 1000
-        self.last_save_seconds = -1
-        self.last_save_failed = False
-        self.saves = 0
-        self.failed_saves = 0
-        """Failed saves since the last successful one."""
-        self.saving_since = 0.0
-        self.saving = False
-        """A snapshot that a client has asked for is being created."""
+        self.saves = Saves(clock)
         self.rdb_dialect = "valkey"
         """How DUMP and SYNC write hashes whose fields have deadlines (`values.rdb_saving`)."""
-        self.downloads = 0
-        """How many clients are downloading an RDB file (SYNC)."""
-        self.operations_per_second = 0
-        """Commands in the last full second."""
-        self.input_per_second = self.output_per_second = 0
-        """Bytes in the last full second."""
         self.settings_changed()
         self.scripts = make_scripts(self)
 
@@ -201,16 +224,9 @@ class ServerState:
 
     def settings_changed(self) -> None:
         """Update the attributes that depend on settings; call this after changing a setting."""
-        for log in (self.slow_log, self.large_requests, self.large_replies):
-            log.settings_changed()
-        thresholds = [self.slow_log.least * 1000, NEVER]
-        if self.latency.threshold_ms > 0:
-            thresholds.append(self.latency.threshold_ms * 1_000_000)
-        self.slow_ns = min(thresholds)
-        self.single_command_bytes = min(THRESHOLDS.single_command_bytes, self.large_requests.least - 1)
-        normal = self.output_limits.normal
-        self.output_limited = bool(normal.hard_bytes or normal.soft_bytes)
-        self.push_hard_bytes = self.output_limits.pubsub.hard_bytes or 1 << 62
+        self.logs.settings_changed()
+        self.limits.settings_changed()
+        self.single_command_bytes = min(THRESHOLDS.single_command_bytes, self.logs.large_requests.least - 1)
 
     @property
     def versions(self) -> Versions:
@@ -220,10 +236,6 @@ class ServerState:
     def mode(self) -> str:
         """What HELLO and INFO call the mode of the server."""
         return "cluster" if self.settings.cluster_enabled else "standalone"
-
-    @property
-    def paused(self) -> bool:
-        return self.paused_until > 0 and self.clock.monotonic() < self.paused_until
 
     def when_kept(self, effect: Callable[[], None]) -> None:
         """Call `effect` now or, in a job, if its writes are kept."""
@@ -250,17 +262,3 @@ class ServerState:
     def redis_address(self, member: Leader | MemberStatus) -> str:
         """Return the address of a member's Redis listener; empty if it is not known."""
         return self.facts.redis_map.get(member.address) or member.redis_address
-
-    def slow_command(
-        self, name: str, argv: list[bytes], nanoseconds: int, address: bytes, client: bytes, *, in_steps: bool = False
-    ) -> None:
-        """Record a command that took at least `slow_ns`. With `in_steps`, other clients had turns while it ran."""
-        if nanoseconds // 1000 >= self.slow_log.least:
-            self.slow_log.add(name, argv, nanoseconds // 1000, self.clock.wall_ms() // 1000, address, client)
-        if not in_steps:
-            self.latency_of("command", nanoseconds)
-
-    def latency_of(self, event: str, nanoseconds: int) -> None:
-        """Record an event that blocked the event loop for this long, if it reaches the threshold of LATENCY."""
-        if 0 < self.latency.threshold_ms * 1_000_000 <= nanoseconds:
-            self.latency.add(event, self.clock.wall_ms() // 1000, nanoseconds // 1_000_000)

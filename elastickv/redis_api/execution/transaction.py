@@ -99,7 +99,7 @@ def _execute(call: Call, argv: Words, earlier_bytes: int = 0) -> bytes:
         reply = b"".join(in_pieces(call, result, earlier_bytes))
     else:
         reply = encode(result, call.protocol)
-    if len(reply) >= call.state.large_replies.least:
+    if len(reply) >= call.state.logs.large_replies.least:
         log_reply(call.session, argv, len(reply))
     return reply
 

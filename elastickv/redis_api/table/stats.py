@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import deque
 from dataclasses import dataclass
 
+from elastickv.clock import Clock
 from elastickv.observability.durations import BUCKETS, Durations
 
 QUICK_NS = 50_000
@@ -158,6 +159,55 @@ class LatencyMonitor:
             del self.worst[event]
             del self.totals[event]
         return len(known)
+
+
+class CommandLogs:
+    """What is recorded of slow and large commands, for COMMANDLOG, SLOWLOG and LATENCY."""
+
+    def __init__(self, clock: Clock) -> None:
+        self._clock = clock
+        self.slow = CommandLog(10_000)
+        self.large_requests = CommandLog(1 << 20)
+        self.large_replies = CommandLog(1 << 20)
+        self.latency = LatencyMonitor()
+        self.latency_tracking = True
+        """Whether INFO and LATENCY HISTOGRAM show how long commands took."""
+        self.percentiles: tuple[float, ...] = (50.0, 99.0, 99.9)
+        self.slow_ns = 0
+        """The lower one of the thresholds of SLOWLOG and LATENCY; the hot loop compares with it."""
+
+    def settings_changed(self) -> None:
+        for log in (self.slow, self.large_requests, self.large_replies):
+            log.settings_changed()
+        self.slow_ns = min(self.slow.least * 1000, self.latency.threshold_ms * 1_000_000 or NEVER, NEVER)
+
+    def slow_command(
+        self, name: str, argv: list[bytes], nanoseconds: int, address: bytes, client: bytes, *, in_steps: bool = False
+    ) -> None:
+        """Record a command that took at least `slow_ns`. With `in_steps`, other clients had turns while it ran."""
+        if nanoseconds // 1000 >= self.slow.least:
+            self.slow.add(name, argv, nanoseconds // 1000, self._clock.wall_ms() // 1000, address, client)
+        if not in_steps:
+            self.latency_of("command", nanoseconds)
+
+    def latency_of(self, event: str, nanoseconds: int) -> None:
+        """Record an event that blocked the event loop for this long, if it reaches the threshold of LATENCY."""
+        if 0 < self.latency.threshold_ms * 1_000_000 <= nanoseconds:
+            self.latency.add(event, self._clock.wall_ms() // 1000, nanoseconds // 1_000_000)
+
+
+class Rates:
+    """The commands and bytes of the last full second."""
+
+    def __init__(self) -> None:
+        self.operations = self.input = self.output = 0
+        self._totals = (0, 0, 0)
+
+    def next_second(self, calls: int, bytes_in: int, bytes_out: int) -> None:
+        self.operations = max(0, calls - self._totals[0])
+        self.input = max(0, bytes_in - self._totals[1])
+        self.output = max(0, bytes_out - self._totals[2])
+        self._totals = (calls, bytes_in, bytes_out)
 
 
 class Statistics:

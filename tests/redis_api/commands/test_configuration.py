@@ -83,7 +83,7 @@ def test_one_value_only(server: DirectClient) -> None:
         b"ERR CONFIG SET failed (possibly related to argument 'appendonly') - it can only be 'yes': every"
         b" write is on the disks of a majority before it is answered"
     )
-    assert server.state.timeout_seconds == 0
+    assert server.state.limits.timeout_seconds == 0
     assert server.error("CONFIG", "SET", "databases", "16") == (
         b"ERR CONFIG SET failed (possibly related to argument 'databases') - can't set immutable config"
     )

@@ -230,7 +230,7 @@ def test_setrange(redis: DirectClient) -> None:
 
 def test_strings_have_a_limit() -> None:
     redis = DirectClient.alone()
-    redis.state.max_bulk_bytes = 100
+    redis.state.limits.max_bulk_bytes = 100
     assert redis.run("SETRANGE", "k", 99, "x") == 100
     assert redis.error("SETRANGE", "k", 100, "x") == TOO_LONG
     assert redis.error("APPEND", "k", "x") == TOO_LONG

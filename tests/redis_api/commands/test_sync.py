@@ -201,7 +201,7 @@ async def test_a_download_that_is_ended_has_no_mark(
         max(node.server.hub.clients.values(), key=lambda one: one.id).link.close_after_replies()
     else:
         node.store.needs_space = True
-    await eventually(lambda: not client.state.downloads)
+    await eventually(lambda: not client.state.saves.downloads)
     assert cause in caplog.text
     assert mark not in await rest(reader)
     writer.close()
@@ -230,7 +230,7 @@ async def test_downloads_are_limited_until_a_reader_vanishes(
     assert "2 RDB files already" in refused.stderr
     for writer in writers:
         writer.transport.abort()
-    await eventually(lambda: not client.state.downloads)
+    await eventually(lambda: not client.state.saves.downloads)
     assert (await download(node.port, tmp_path / "dump.rdb", "--functions-rdb")).returncode == 0
 
 

@@ -339,7 +339,7 @@ async def test_the_slow_log_has_the_whole_time_of_a_script_and_what_it_called(no
     await connection.call("MULTI")
     await connection.call("EVAL", counting(4_000_000), 1, "k", timeout=60)
     await connection.call("EXEC", timeout=60)
-    entries = [(entry.argv[0], entry.value) for entry in reversed(node.server.state.slow_log.entries)]
+    entries = [(entry.argv[0], entry.value) for entry in reversed(node.server.state.logs.slow.entries)]
     one = [b"get", b"set", b"get", b"EVAL"]
     assert [name for name, _ in entries] == [b"SLOWLOG", *one, b"MULTI", *one]
     for calls in entries[1:5], entries[6:]:
@@ -354,8 +354,8 @@ async def test_a_long_script_is_not_a_latency_event_and_is_counted_without_its_c
     await connection.call("CONFIG", "SET", "latency-monitor-threshold", 5, "slowlog-log-slower-than", 5000)
     assert await connection.call("EVAL", counting(8_000_000), 1, "k", timeout=60) == b"1"
     state = node.server.state
-    spent = max(entry.value for entry in state.slow_log.entries)
-    assert state.latency.worst.get("command", 0) < spent // 1000
+    spent = max(entry.value for entry in state.logs.slow.entries)
+    assert state.logs.latency.worst.get("command", 0) < spent // 1000
     gone, task = await run(node, "EVAL", counting(4_000_000), 1, "k")
     task.cancel()
     gone.abort()

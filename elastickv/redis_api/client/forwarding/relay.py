@@ -107,7 +107,7 @@ class RelayForwarder(Forwarder):
         waited_ms = self._begin_waiting(commands[0]) if request.patient else 0
         modes = watching * WATCHING + session.no_touch * NO_TOUCH
         state = self.hub.state
-        if (session.no_evict or state.output_limited) and state.view.format_version >= Since.FORWARDED_LIMITS:
+        if (session.no_evict or state.limits.output_limited) and state.view.format_version >= Since.FORWARDED_LIMITS:
             limit = 0 if self.drop_replies else min(self.owner.reply_limit, INT_MAX << 16)
             modes += session.no_evict * NO_EVICT + (limit << LIMIT_SHIFT)
         if session.tracking is not None:

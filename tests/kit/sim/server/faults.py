@@ -81,7 +81,7 @@ class AimedFaults:
             return [holder]
 
         def limit_output(size: int) -> None:
-            state.output_limits = replace(state.output_limits, normal=OutputLimit(size, 0, 0))
+            state.limits.output = replace(state.limits.output, normal=OutputLimit(size, 0, 0))
             state.settings_changed()
 
         def restore() -> None:
