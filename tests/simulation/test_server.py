@@ -32,7 +32,9 @@ def test_the_seeds_pass_and_reach_many_commands_and_outcomes():
         counts.update(outcome.counts)
         commands.update(outcome.commands)
     assert len(commands) > 120
-    assert all(counts[f"request: {kind}"] for kind in ("multi", "watch", "scripts", "large", "wait")), counts
+    assert all(counts[f"request: {kind}"] for kind in ("multi", "watch", "scripts", "large", "wait", "examples")), (
+        counts
+    )
     assert all(counts[f"{api}: committed"] for api in ("DynamoDB", "TransactionalKV")), counts
     assert all(counts[f"Redis: {outcome}"] for outcome in ("outcome unknown", "nothing was done")), counts
     assert min(counts["cached replies at the end"], counts["messages"], counts["fault: transfer"]) > 0, counts

@@ -63,7 +63,7 @@ def xcfgset(call: Call) -> Reply:
     XIDMPRECORD key pid iid stream-id
     Records the idempotent ID of an existing entry, for tools that copy streams.
     since: 8.6.2, complexity: O(1)
-    large (Redis 8): XIDMPRECORD stream producer message 1-1
+    large (Redis 8, varies): XIDMPRECORD stream producer message 1-1
 """)
 @command("xidmprecord", arity=5, flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST)
 def xidmprecord(call: Call) -> Reply:

@@ -27,6 +27,7 @@ from elastickv.redis_api.commands import COMMANDS
 from elastickv.redis_api.table.documentation import documentation_of
 from elastickv.redis_api.table.registry import Command, Flag
 from tests.kit.clients.repetition import expand
+from tests.kit.clients.resp import words
 from tests.kit.references.redis_server import Server
 
 Words = list[str]
@@ -100,6 +101,7 @@ def keys_in(commands: Iterable[Words]) -> set[str]:
     return {word for command in commands for word in (*command[1:12], *command[-2:]) if word in _KEYS} or {"*"}
 
 
+@cache
 def comparable_examples(server: Server) -> list[Example]:
     """Those of commands that use data, for which this server is the reference."""
     return [
@@ -110,3 +112,19 @@ def comparable_examples(server: Server) -> list[Example]:
         and "varies" not in one.notes
         and ("Redis 8" in one.notes) == (server is Server.REDIS_8)
     ]
+
+
+def on_own_keys(example: Example, prefix: str) -> list[Words]:
+    """Commands that create the keys of an example anew, with four elements and this prefix, and run it. Empty if it
+    concerns more than its keys."""
+    asked = calls(example.text, 4)
+    commands = [*(call for key in sorted(keys_in(asked)) for call in large_keys(4)[key]), *asked]
+    used: dict[str, None] = {}
+    for at, call in enumerate(commands):
+        argv = words(*call)
+        keys = [key.decode() for key in COMMANDS.find(argv).keys_of(argv)]
+        if not keys:
+            return []
+        commands[at] = [prefix + word if word in keys else word for word in call]
+        used |= dict.fromkeys(prefix + key for key in keys)
+    return [["DEL", *used], *commands]

@@ -177,6 +177,9 @@ class Client:
         selects = any(argv[0] == b"SELECT" for argv in queue)
         await self._send(*self._singles(0, 1), transaction(queue), *self._singles(0, 0 if selects else 1))
 
+    async def examples(self) -> None:
+        await self._send(transaction([self._change(), *self._commands.example(), parse("INCR ends")]))
+
     async def scripts(self) -> None:
         await self._send(*self._singles(0, 1), Request(self._script()), *self._singles(0, 1))
 

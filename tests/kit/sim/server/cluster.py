@@ -69,6 +69,8 @@ class ServerCluster(ShortRun):
         self.features = [name for name, share in FEATURES.items() if rng.random() < share]
         if "format 1" in self.features:  # it forwards these over gRPC
             self.features = [name for name in self.features if name not in ("dynamodb", "grpc")]
+        elif seed % 10 == 7:  # not drawn, so that a new example does not change the other seeds
+            self.features.append("examples")
         self.world.turn_seconds = rng.choice([0.0001, 0.0003])
         if rng.random() < 0.4:  # short jobs are only suspended if both are tiny
             self.thresholds |= {"slice_ns": 0, "steps_between_pauses": rng.choice([1, 2, 4])}
@@ -126,7 +128,7 @@ class ServerCluster(ShortRun):
         kinds = ["command", "change", "pipeline", "pipeline", "multi", "multi"]
         kinds += [
             kind
-            for kind in ("scripts", "scripts", "functions", "watch", "watch", "large", "large", "modes")
+            for kind in ("scripts", "scripts", "functions", "watch", "watch", "large", "large", "modes", "examples")
             if kind in self.features
         ]
         tasks = [self._start_client(node, kinds) for node in (leader, *self.nodes.values())]

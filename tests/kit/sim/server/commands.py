@@ -1,4 +1,4 @@
-"""Random commands and scripts. Most commands come from the generators of `tests.conformance`."""
+"""Random commands and scripts. Most come from the generators of `tests.conformance`, some from the examples."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from random import Random
 from tests.conformance.groups import GROUPS, groups_of
 from tests.conformance.redis_commands import command
 from tests.conformance.words import Words
+from tests.kit.clients.examples import comparable_examples, on_own_keys
 from tests.kit.clients.resp import words
 from tests.kit.references.redis_server import Server
 
@@ -61,7 +62,7 @@ class Commands:
     """The commands of one seed. Most are of two groups, so that they meet values of their own types."""
 
     def __init__(self, rng: Random, server: Server, entry_bytes: int, format_1: bool) -> None:
-        self._rng = rng
+        self._rng, self._server = rng, server
         roomy = entry_bytes >= ROOMY_BYTES
         self._groups = [group for group in groups_of(server) if roomy or group is not GROUPS["hyperloglog"]]
         if format_1:
@@ -84,3 +85,8 @@ class Commands:
         """Return commands for a transaction or a script."""
         drawn = [self._draw(may_be_malformed=False) for _ in range(self._rng.randint(1, most))]
         return [argv for argv in drawn if argv[0] not in _ONLY_ALONE] or self.several(most)
+
+    def example(self) -> list[Words]:
+        """Return the example of a command, for a transaction."""
+        drawn = [words(*call) for call in on_own_keys(self._rng.choice(comparable_examples(self._server)), "example:")]
+        return drawn if drawn and all(argv[0] not in _ONLY_ALONE for argv in drawn) else self.example()
