@@ -20,11 +20,14 @@ import time
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
 import redis
 
+from elastickv.redis_api.table.registry import Flag
+from tests.kit.clients.examples import examples, on_own_keys
 from tests.kit.clients.going_back import going_back
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.ports import fresh_network
@@ -37,8 +40,8 @@ SHORT_MS = 40
 
 WRITES = """
 SET string{k} {v} | SET string{k} {v} PX {short} | SETEX string{k} 9000 {v} | APPEND string{k} {v}
-GETEX string{k} EX 8000 | SET string{k} {v} IFEQ {v} EX 7000 | SET string{k} {v} IFNE EX KEEPTTL | DELIFEQ string{k} {v}
-DELEX string{k} IFEQ {v} | MSETEX 2 string{k} {v} string{j} {v} EX 6000 | MSETEX 1 string{k} {v} XX PX {short}
+GETEX string{k} EX 8000 | SET string{k} {v} IFEQ {v} EX 7000 | SET string{k} {v} IFNE EX KEEPTTL
+MSETEX 2 string{k} {v} string{j} {v} EX 6000 | MSETEX 1 string{k} {v} XX PX {short}
 INCRBYFLOAT float 0.25 | INCREX counter EX 5000 | INCR counter | SETBIT bits{k} {n} 1 | BITOP DIFF bits{k} bits{j} bits0
 PFADD visitors {n} | RPUSH large-list {n} | LPOP large-list | LPUSH list{k} {v} | LMOVE list{k} list{j} LEFT RIGHT
 EXPIRE list{k} 9000 | SADD set{k} {n} | SPOP set{k} | SINTERSTORE set{k} set{j} | ZINCRBY zset{k} 0.1 {v}
@@ -55,7 +58,13 @@ XACK stream{k} group {id} | XDEL stream{k} {id} | XNACK stream{k} group FAIL IDS
 XACKDEL stream{k} group IDS 1 {id} | XDELEX stream{k} ACKED IDS 1 {id} | XADD large-stream * n {n}
 XREADGROUP GROUP group late COUNT 1 STREAMS large-stream >
 """.strip().replace("\n", " | ").split(" | ")  # fmt: skip
-"""Each server executes those that it knows."""
+"""These meet each other's values and deadlines. Each server executes those that it knows."""
+EXAMPLES = [
+    on_own_keys(one, f"example{number}:")
+    for number, one in enumerate(examples("example", "large"))
+    # Redis does not tell its replicas that a consumer has read its pending entries again.
+    if one.command.flags & Flag.WRITE and not one.text.endswith("STREAMS stream 0")
+]
 
 
 def connect(host: str, port: int, database: int = 0) -> Any:
@@ -107,7 +116,7 @@ def fill(host: str, port: int, list_mb: float) -> None:
 
 @contextmanager
 def clients_writing(host: str, port: int, skipped: str = "") -> Iterator[Counter[str]]:
-    """Yield how often each command has succeeded. Each is tried at least four times."""
+    """Yield how often each command has succeeded. Each of WRITES is tried at least four times, each example once."""
     done: Counter[str] = Counter()
     ended, failures = threading.Event(), []
     templates = [each for each in WRITES if not skipped or skipped not in each]
@@ -119,6 +128,7 @@ def clients_writing(host: str, port: int, skipped: str = "") -> Iterator[Counter
                 while rounds < 4 or not ended.wait(0.25):
                     rounds += 1
                     commands = [random_write(rng, each) for each in rng.sample(templates, len(templates))]
+                    commands += chain.from_iterable(EXAMPLES[rounds % 4 :: 4])
                     answers = execute(one if rounds % 2 else other, commands)
                     done.update(
                         c[0] for c, each in zip(commands, answers, strict=True) if not isinstance(each, Exception)
@@ -174,7 +184,7 @@ def stream_of(ask: Any, key: bytes) -> Iterator[Any]:
 def parts_of(ask: Any, key: bytes, type: bytes) -> Any:
     match type:
         case b"string":
-            return [ask("PFCOUNT" if key == b"visitors" else "GET", key)]
+            return [ask("PFCOUNT" if ask("GETRANGE", key, 0, 3) == b"HYLL" else "GET", key)]
         case b"list":
             return pages(lambda start: ask("LRANGE", key, start, start + PAGE - 1))
         case b"set":
