@@ -3,7 +3,7 @@
 The nodes report when they execute a request. The judge orders the requests by these reports, checks that the order
 respects real time, and replays them on a real Valkey. All replies, and the data at the end, must be equal.
 
-    commands    random commands, transactions and scripts
+    commands    random commands, examples, transactions and scripts
     clients     the kinds of clients, and what they send
     connection  a Redis connection that records its requests, and may cache replies
     history     the requests, and what the nodes report of them
