@@ -18,9 +18,10 @@ from elastickv.redis_api.codecs.errors import NOT_A_FLOAT, RedisError
 from elastickv.redis_api.codecs.long_double import LongDouble
 from elastickv.redis_api.codecs.options import EXPIRY, Options, Syntax
 from elastickv.redis_api.codecs.replies import Raw
+from elastickv.redis_api.commands.strings import command
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import manual
-from elastickv.redis_api.table.registry import COMMANDS, Flag, Reply
+from elastickv.redis_api.table.registry import Flag, Reply
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.records import Record, RecordType
 from elastickv.redis_api.values.string.strings import number_in
@@ -137,9 +138,7 @@ class _Floats:
     since: 8.8.0, complexity: O(1)
     large (Redis 8): INCREX new BYFLOAT 1e4900 UBOUND 1e-4900 SATURATE
 """)
-@COMMANDS.command(
-    "increx", arity=-2, flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST, group="string", key_access=("RW ACCESS UPDATE",)
-)
+@command("increx", arity=-2, flags=Flag.WRITE | Flag.DENYOOM | Flag.FAST, key_access=("RW ACCESS UPDATE",))
 def increx(call: Call) -> Reply:
     options = Options(_SYNTAX, call.argv, 2)
     while option := options.next():  # as in Redis, an error in the increment comes before those of later options
