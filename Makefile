@@ -154,7 +154,7 @@ deployment: $(READY) ## run the Molecule scenario default, and check that it lea
 
 .PHONY: local-clusters
 local-clusters: $(READY) ## test `make cluster` with containers and with processes, and a rolling upgrade from the last release
-	@pytest -q -m slow -n 2 --dist loadfile tests/ansible/test_local_cluster.py tests/ansible/test_processes.py tests/formats
+	@pytest -q -m slow -n 2 --dist loadfile tests/ansible/test_local_cluster.py tests/ansible/test_processes.py tests/formats tests/test_old_names.py
 
 .PHONY: interruptions
 interruptions: $(READY) ## kill 30 playbooks at moments that SEED=1 chooses, and run each again

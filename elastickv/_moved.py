@@ -79,11 +79,13 @@ MOVED: Final = {
 }
 """The new path of each module, or several if it was split. The modules of a package move with it."""
 
-_NOW_PACKAGES: Final = {
+_MOVED_NAMES: Final = {
+    "kv.executor": "kv.replicator",
     "redis_api.client.forwarding": "redis_api.client.forwarding.forwarder redis_api.client.format_1.forwarder "
     "redis_api.client.format_1.unblocking",
+    "tools.migration.pieces": "redis_api.values.pieces redis_api.values.stream.kind",
 }
-"""Where the classes and constants of a module are, whose name a package has taken."""
+"""Where the classes and constants are that have left a module which still exists, perhaps as a package."""
 
 _PREFIX: Final = "elastickv."
 
@@ -100,12 +102,18 @@ def _new_paths(name: str) -> list[str]:
     return []
 
 
-def former_name(package: str, name: str) -> object:
-    """`__getattr__` for a package that was a module. Its own modules are left to the import system."""
-    for path in _NOW_PACKAGES[package.removeprefix(_PREFIX)].split() if name[0].isupper() else ():
-        if hasattr(module := import_module(_PREFIX + path), name):
-            return getattr(module, name)
-    raise AttributeError(f"module {package!r} has no attribute {name!r}")
+def keep_moved_names(namespace: dict[str, object]) -> None:
+    """Call this with `globals()` in a module of _MOVED_NAMES. mypy would accept any name if it saw `__getattr__`."""
+    old = str(namespace["__name__"])
+
+    def find(name: str) -> object:
+        # The modules of a package are left to the import system.
+        for path in _MOVED_NAMES[old.removeprefix(_PREFIX)].split() if name[0].isupper() else ():
+            if hasattr(module := import_module(_PREFIX + path), name):
+                return getattr(module, name)
+        raise AttributeError(f"module {old!r} has no attribute {name!r}")
+
+    namespace["__getattr__"] = find
 
 
 class _Importer:

@@ -67,6 +67,8 @@ def test_a_node_runs_without_a_way_to_load_its_settings_and_members_have_their_s
         ("backups.command", "restore", "tools.restore"),
         ("backups.directories", "Contents", "tools.backups.directories"),
         ("drill.command", "REPORT_JSON", "tools.drill"),
+        ("kv.executor", "Waiter", "kv.replicator"),
+        ("tools.migration.pieces", "PIECE_BYTES", "redis_api.values.pieces"),
         ("redis_api.client.forwarding", "OLD_LEADER_SECONDS", "redis_api.client.format_1.forwarder"),
         ("redis_api.values.hashes", "InlineHash", "redis_api.values.hash.plain"),
         ("redis_api.migration.command", "export_", "tools.export"),

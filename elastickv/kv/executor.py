@@ -34,6 +34,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 
+from elastickv._moved import keep_moved_names
 from elastickv.clock import Clock
 from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.batch import Batch
@@ -44,6 +45,8 @@ from elastickv.kv.spacing import Distance, Spacing
 from elastickv.kv.view import SHARED, View
 from elastickv.marks import reached
 from elastickv.thresholds import THRESHOLDS
+
+keep_moved_names(globals())
 
 SLOW_BYTES_PER_SECOND = 4 << 20
 """The throughput of a slow disk or network. Large entries have more time until their requests time out."""

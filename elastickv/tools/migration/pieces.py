@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from elastickv._moved import keep_moved_names
 from elastickv.redis_api.values.kinds import KINDS
 from elastickv.redis_api.values.pieces import Encoded
 from elastickv.tools.migration.expiry import with_postponed_expiry
 from elastickv.tools.migration.rdb_file import LargeKey
+
+keep_moved_names(globals())
 
 Command = list[bytes]
 

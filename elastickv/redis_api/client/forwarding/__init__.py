@@ -1,5 +1,5 @@
 """How a follower has the leader execute the commands of its clients. `client.relay_service` is the other end."""
 
-from elastickv._moved import former_name
+from elastickv._moved import keep_moved_names
 
-globals()["__getattr__"] = lambda name: former_name(__name__, name)  # mypy would accept any name if it saw this
+keep_moved_names(globals())
