@@ -19,6 +19,7 @@ from tests.kit.clients.direct_client import DirectClient
         (b"XREAD STREAMS block 7000", 0),
         (b"BLPOP block 1.5", 1.5),
         (b"BLMPOP 3 1 k LEFT", 3),
+        (b"WAITAOF 0 1 500", 0.5),
     ],
 )
 def test_names_are_not_taken_for_options(command, seconds):

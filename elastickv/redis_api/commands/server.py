@@ -196,7 +196,12 @@ def wait(call: Call) -> Reply:
     example: WAITAOF 0 0 0
 """)
 @command(
-    "waitaof", arity=4, flags=Flag.BLOCKING, group="generic", categories=("connection",), wait_seconds=timeout_at(-1)
+    "waitaof",
+    arity=4,
+    flags=Flag.BLOCKING,
+    group="generic",
+    categories=("connection",),
+    wait_seconds=timeout_at(-1, per_second=1000),
 )
 def waitaof(call: Call) -> Reply:
     """Waits until more members have synced the client's writes. This is the same as WAIT, because a member acknowledges

@@ -128,10 +128,10 @@ WaitSeconds = Callable[[Sequence[bytes]], float | None]
 """How long a call may wait for data: infinity for no limit, 0 for a malformed timeout, None if it never waits."""
 
 
-def timeout_at(position: int) -> WaitSeconds:
+def timeout_at(position: int, per_second: int = 1) -> WaitSeconds:
     def seconds(argv: Sequence[bytes]) -> float:
         try:
-            return max(0.0, float(argv[position]) or inf)
+            return max(0.0, float(argv[position]) / per_second or inf)
         except (ValueError, IndexError):
             return 0.0
 
