@@ -379,8 +379,9 @@ def _split(db: Database, encoding: int, entries: Sequence[bytes]) -> bytes:
     """Write the members and the tree as separate records. Returns the payload of the header record."""
     incarnation = db.databases.new_incarnation()
     prefix = elements(incarnation)
+    members_prefix = prefix + _MEMBERS
     for entry in entries:
-        members.put(db.view, prefix + _MEMBERS, entry[SCORE_BYTES:], entry[:SCORE_BYTES])
+        members.put(db.view, members_prefix, entry[SCORE_BYTES:], entry[:SCORE_BYTES])
     cache = db.databases.trees
     tree = CountedTree(db.view, prefix, None, cache.loaded)
     tree.fill(entries)
