@@ -338,6 +338,7 @@ class Cluster:
             state.voters_outgoing
             or reached != leader.group.replica.node.last_index
             or leader.group.replica.view.forming
+            or leader.group.replica.view.inflight  # a large batch is not in the log while it is encoded
         ):
             return False
         nodes = [self.nodes[member.id] for member in state.members]
