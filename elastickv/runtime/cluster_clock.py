@@ -120,7 +120,11 @@ class ClusterClock:
 
     def note_member_clock(self, node_id: NodeId, wall_ms: int) -> None:
         """Note the wall clock of a member, from its vote or its heartbeat reply."""
-        self._peers.setdefault(node_id, _Offset()).add(self.monotonic(), wall_ms)
+        now, offset = self.monotonic(), self._peers.get(node_id)
+        # No latency explains such a step back, so the earlier samples are those of a clock that has been set since.
+        if offset is None or wall_ms / 1000 - now < offset.best - _STEADY_SECONDS:
+            offset = self._peers[node_id] = _Offset()
+        offset.add(now, wall_ms)
 
     def follow_leader_clock(self, term: int, steady_ms: int) -> None:
         """Follow the time in a heartbeat from the leader of that term."""

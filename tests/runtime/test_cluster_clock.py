@@ -281,3 +281,15 @@ async def test_a_leader_whose_clock_jumps_creates_no_timestamps_in_the_future(tm
         assert milliseconds(after) - milliseconds(before) < 60_000
     finally:
         await cluster.stop()
+
+
+def test_the_next_heartbeat_shows_that_the_clocks_were_set_back() -> None:
+    """Otherwise `correct-time` would find nothing to correct in the seconds after NTP has."""
+    cluster = Cluster(*map(Machine, THREE))
+    leader = cluster.machines[0]
+    cluster.elect(leader)
+    cluster.run(leader, 10)
+    for one in cluster.machines:
+        one.machine.jump_wall(-3_600_000)
+    cluster.run(leader, 0.5)
+    assert leader.time.error(THREE) == pytest.approx(3600, abs=1)
