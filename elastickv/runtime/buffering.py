@@ -137,7 +137,9 @@ class Buffering:
     def reached(self, end: Point, flushed_index: int) -> None:
         """Note that a flush has ended, or that a snapshot has replaced the state."""
         self.end = end
-        while self._layers and self._layers[0][0].mark.index < flushed_index:
+        # After a flush that has failed in its last step, blocks may be noted as older than the state.
+        oldest = min([flushed_index, *(block.since for block in self._replica.view.buffer.blocks if block.puts)])
+        while self._layers and self._layers[0][0].mark.index < oldest:
             self._layers.popleft()
 
 

@@ -218,7 +218,8 @@ class Flushing:
             view.frozen.merge(view.applied)
         view.applied = Layer()
         view.applied.gaps = view.frozen.gaps.copy()
-        self.written_index = replica.machine.index
+        # A flush that a crash has interrupted may have gone further, but not beyond the end of the log.
+        self.written_index = max(replica.machine.index, min(self.written_index, replica.log.last_index()))
         end = Point(replica.applied_mark(), self._logged_bytes)
         self._task = replica.loop.create_task(self._flush(end, buffered_since), name="flush")
         return True

@@ -12,6 +12,7 @@ import pytest
 from elastickv.app.memory import Shares
 from elastickv.app.parts import _group_settings
 from elastickv.config.load import load
+from elastickv.errors import Fault, KvError
 from elastickv.kv.layers import Puts
 from elastickv.kv.view import View
 from elastickv.runtime.copies import digest_at
@@ -171,3 +172,35 @@ def test_flags_limit_what_otherwise_grows_with_the_state_and_the_memory() -> Non
     given = _group_settings(load({"storageMemtableBytes": "8mb", "storageFlushInterval": "2s"}, {}), Shares(4 << 30))
     assert (given.memtable_bytes, given.memtable_most_bytes, given.buffer_seconds) == (8 << 20, 0, 2)
     assert [memtable_most_bytes(size << 20) >> 20 for size in (384, 2048, 65_536)] == [24, 128, 256]
+
+
+async def test_a_flush_may_fail_after_the_state_has_got_its_last_entry(tmp_path, monkeypatch):
+    async with large_node(tmp_path) as node:
+        flushing, write_frozen = node.flushing, node.flushing._write_frozen
+
+        async def fail_afterwards(mark):
+            await write_frozen(mark)
+            raise KvError(Fault.DISK_FULL)
+
+        await node.store.execute(lambda view: view.put(b"other", b"key"))
+        with monkeypatch.context() as patch:
+            patch.setattr(flushing, "_write_frozen", fail_afterwards)
+            patch.setattr(flushing, "_callers", 1)
+            await eventually(flushing._begin)
+            await flushing._when_idle()
+        for _ in range(3):
+            await node.overwrite()
+        node.check()
+
+
+async def test_no_digest_has_the_changes_of_a_later_entry_that_were_flushed_before_a_crash(tmp_path, monkeypatch):
+    async with large_node(tmp_path) as node:
+        await node.store.execute(lambda view: view.put(b"other", b"key"))
+        index = node.replica.machine.index
+        with monkeypatch.context() as patch:  # as after a start with one more entry, which is not applied yet
+            patch.setattr(node.replica.log, "last_index", lambda: index + 1)
+            node.flushing.written_index = index + 1
+            await eventually(node.flushing._begin)
+        await node.flushing._when_idle()
+        with pytest.raises(KvError, match="no longer has the state"):
+            await digest_at(node.replica, node.flushing, index)
