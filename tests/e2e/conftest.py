@@ -56,6 +56,7 @@ def _factory(root: Path, stack: ExitStack) -> ClusterFactory:
     def make(nodes: int = 3, *, started: bool = True, **options: Any) -> LocalCluster:
         """Return a new cluster. With `started`, it has a leader and all nodes are ready."""
         network = fresh_network()
+        options.setdefault("forks", "executable" not in options)
         made = LocalCluster(root / network.rstrip("."), nodes=nodes, base=f"{network}11", **options)
         stack.callback(made.kill)
         _LOGS.append(lambda: "\n".join(node.log_tail() for node in made.nodes if node.process is not None))

@@ -31,6 +31,7 @@ import redis
 from elastickv.admin.client import AdminClient, AdminError, Report
 from elastickv.admin.cluster import ask, leader_of
 from tests.kit.eventually import attempt
+from tests.kit.forks import Fork
 
 REPOSITORY = Path(__file__).resolve().parents[3]
 FAULTY_MACHINE = REPOSITORY / "tests/kit/fakes/faulty_machine"
@@ -65,7 +66,7 @@ class Node:
         """The directory that contains the package `elastickv` of its release."""
         self.launcher: list[str] = []
         """A command that executes the command of the node."""
-        self.process: subprocess.Popen[bytes] | None = None
+        self.process: subprocess.Popen[bytes] | Fork | None = None
 
     def move(self, ip: str) -> None:
         """Use this IP address from the next start on."""
@@ -107,6 +108,14 @@ class Node:
         if self.running:
             raise ClusterError(f"{self!r} is running already")
         self.data_dir.mkdir(parents=True, exist_ok=True)
+        environment = self._cluster.environment
+        usual = all(environment.get(name) == os.environ.get(name) for name in ("PYTHONPATH", "LD_PRELOAD"))
+        if self._cluster.forks and usual and not self.launcher and self.release == REPOSITORY:
+            self.log_path.touch()
+            self.process = Fork(
+                self.flags(), stdout=self.log_path, stderr=self.log_path, env=environment, family=self.id
+            )
+            return
         # The nodes end when the test run is killed. preexec_fn is not safe, because gRPC has threads.
         command = [*self.launcher, "setpriv", "--pdeathsig", "KILL", *self._cluster.executable, *self.flags()]
         with self.log_path.open("ab") as log:
@@ -116,7 +125,7 @@ class Node:
                 stdout=log,
                 stderr=log,
                 cwd=self.release,
-                env=self._cluster.environment,
+                env=environment,
             )
 
     def stop(self, timeout: float = 60.0) -> int:
@@ -219,8 +228,12 @@ class LocalCluster:
         extra_flags: Sequence[str] = (),
         environment: dict[str, str] | None = None,
         executable: Sequence[str] = (sys.executable, "-m", "elastickv"),
+        forks: bool = False,
     ) -> None:
-        """All nodes get `extra_flags`, and `environment` in addition to the environment of this process."""
+        """All nodes get `extra_flags`, and `environment` in addition to the environment of this process.
+
+        With `forks`, nodes without a launcher, a release or modules of their own start faster (tests/kit/forks.py)."""
+        self.forks = forks
         self.root = root
         self.ports = ports
         self.extra_flags = list(extra_flags)

@@ -1,0 +1,135 @@
+"""Starts `elastickv` as a fork of a process that has already imported it, which saves most of the time of a start.
+
+The fork is a process like any other, but its command line in /proc is not its own, and it has missed whatever an
+environment does to the start of Python. Tests of these things start `python -m elastickv` themselves.
+
+    done = elastickv("status", "--address", node.address)
+    assert done.returncode == 0, done.stderr
+"""
+
+import atexit
+import ctypes
+import gc
+import json
+import os
+import select
+import signal
+import subprocess
+import sys
+import tempfile
+import threading
+from pathlib import Path
+
+from elastickv.cli import SUBCOMMANDS, main
+
+_SERVERS = {}
+_LOCK = threading.Lock()
+_PR_SET_PDEATHSIG = 1
+
+
+class Fork:
+    """Has the methods of `Popen` that do not need pipes. The streams are paths; output is appended to them.
+
+    Forks with the same `family` have the same hashes of strings, so the nodes of a cluster should differ in it.
+    """
+
+    def __init__(self, words, *, stdout, stderr, stdin=os.devnull, env=None, family=""):
+        self.args = [str(word) for word in words]
+        self.returncode = None
+        self._family = family
+        streams = [str(path) for path in (stdin, stdout, stderr)]
+        self.pid = self._ask([self.args, streams, dict(os.environ if env is None else env), os.getcwd()])
+
+    def _ask(self, request):
+        with _LOCK:
+            if self._family not in _SERVERS:
+                command, pipe = [sys.executable, "-m", __name__], subprocess.PIPE
+                server = subprocess.Popen(command, stdin=pipe, stdout=pipe, cwd=Path(__file__).parents[2], text=True)
+                _SERVERS[self._family] = server
+                atexit.register(server.communicate)
+            server = _SERVERS[self._family]
+            print(json.dumps(request), file=server.stdin, flush=True)
+            answer = json.loads(server.stdout.readline())
+            if isinstance(request, int) and self.returncode is None:
+                self.returncode = answer
+            return answer
+
+    def poll(self):
+        if self.returncode is None:
+            self._ask(self.pid)
+        return self.returncode
+
+    def wait(self, timeout=None):
+        if self.poll() is None:
+            ended = os.pidfd_open(self.pid)
+            try:
+                waiting = select.poll()
+                waiting.register(ended)
+                waiting.poll(None if timeout is None else timeout * 1000)
+            finally:
+                os.close(ended)
+        if self.poll() is None:
+            raise subprocess.TimeoutExpired(self.args, timeout)
+        return self.returncode
+
+    def send_signal(self, number):
+        if self.poll() is None:
+            os.kill(self.pid, number)
+
+    def terminate(self):
+        self.send_signal(signal.SIGTERM)
+
+    def kill(self):
+        self.send_signal(signal.SIGKILL)
+
+
+def elastickv(*words, input="", env=None, timeout=120, check=False, text=True):
+    """Run a subcommand like `subprocess.run` with `capture_output`. With `check`, a failure shows the output."""
+    with tempfile.TemporaryDirectory(prefix="elastickv-fork-") as directory:
+        stdin, stdout, stderr = (Path(directory, name) for name in ("stdin", "stdout", "stderr"))
+        stdin.write_bytes(input.encode() if isinstance(input, str) else input)
+        fork = Fork(words, stdin=stdin, stdout=stdout, stderr=stderr, env=env)
+        try:
+            fork.wait(timeout)
+        finally:
+            fork.kill()
+        output = [path.read_text() if text else path.read_bytes() for path in (stdout, stderr)]
+    assert not check or fork.returncode == 0, f"{fork.args} has ended with {fork.returncode}: {output[0]}{output[1]}"
+    return subprocess.CompletedProcess(fork.args, fork.returncode, *output)
+
+
+def _serve():
+    """Answer a process ID with its exit code or null, and anything else with a fork. Return the words in the fork."""
+    signal.signal(signal.SIGINT, signal.SIG_IGN)
+    while line := sys.stdin.readline():
+        request = json.loads(line)
+        if isinstance(request, int):
+            try:
+                ended, status = os.waitpid(request, os.WNOHANG)
+            except ChildProcessError:  # another thread has asked first
+                ended = 0
+            answer = os.waitstatus_to_exitcode(status) if ended else None
+        elif (answer := os.fork()) == 0:
+            words, streams, environment, directory = request
+            ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
+            signal.signal(signal.SIGINT, signal.default_int_handler)
+            for number, path in enumerate(streams):
+                opened = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND if number else os.O_RDONLY, 0o644)
+                os.dup2(opened, number)
+                os.close(opened)
+            os.environ.clear()
+            os.environ.update(environment)
+            os.chdir(directory)
+            return words
+        print(json.dumps(answer), flush=True)
+    sys.exit()
+
+
+if __name__ == "__main__":
+    gc.disable()
+    __import__("elastickv.app")
+    for subcommand in SUBCOMMANDS.values():
+        subcommand.load()
+    gc.freeze()  # otherwise the collector of each fork copies all pages
+    gc.enable()
+    sys.exit(main(_serve()))
