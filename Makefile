@@ -14,7 +14,7 @@ export PATH := $(CURDIR)/$(VENV)/bin:$(PATH)
 # With compiled modules, a node starts in half the time.
 unexport PYTHONDONTWRITEBYTECODE
 
-# Number of seeds for the simulation in `make test` and `make simulate`.
+# Number of seeds for the simulation in `make simulate` and `make compiled-all`.
 SEEDS ?= 600
 # How long `make soak` runs the simulation.
 MINUTES_OF_SOAK ?= 30
@@ -44,6 +44,9 @@ CLUSTER_ID ?=
 V ?=
 
 API_TESTS := tests/redis_api tests/dynamodb_api tests/conformance
+E2E := pytest -q -m e2e --dist loadfile --no-loadscope-reorder
+E2E_OF_NODES := tests/drill tests/e2e
+E2E_OF_PLAYBOOKS := tests/ansible tests/images tests/docs
 
 # If Docker cannot run on this machine, the nodes of inventories/local run as processes. This applies as long as the directory
 # with their data exists.
@@ -120,7 +123,7 @@ unit: $(READY) ## run the tests that need no cluster of processes, on all cores
 # `make test` runs the tests of the APIs only with compiled modules, except one that needs Python source.
 .PHONY: core
 core: $(READY)
-	@pytest -q -n $$(($$(nproc) + 1)) $(API_TESTS:%=--ignore=%)
+	@pytest -q -n $$(($$(nproc) + 1)) --dist worksteal $(API_TESTS:%=--ignore=%) --ignore=tests/e2e
 	@pytest -q tests/redis_api/test_local_reads.py
 
 .PHONY: test
@@ -129,23 +132,34 @@ test: $(READY) ## run all checks and tests but the long Molecule scenarios, and 
 
 .PHONY: e2e
 e2e: $(READY) ## test real processes with real clients: the guide, kill -9, lost and full disks, job queues, SDKs
-	@pytest -q -m e2e -n 3 --dist loadfile --no-loadscope-reorder tests/ansible tests/images tests/drill tests/docs tests/e2e
+	@$(E2E) -n 4 $(E2E_OF_PLAYBOOKS) $(E2E_OF_NODES)
+
+# `make test` runs the two halves of `e2e` at the same time, and the nodes with compiled modules.
+.PHONY: e2e-nodes e2e-playbooks
+e2e-nodes: $(READY)
+	@.ci/compiled $(E2E) -n 5 $(E2E_OF_NODES)
+e2e-playbooks: $(READY)
+	@$(E2E) -n 2 $(E2E_OF_PLAYBOOKS)
 
 .PHONY: simulate
 simulate: $(READY) ## run the simulation with SEEDS=600 seeds, and a third as many of the whole server
 	@ELASTICKV_SIM_SEEDS=$(SEEDS) pytest -q -m slow tests/simulation
 
 .PHONY: compiled
-compiled: $(READY) ## compile the hot modules, and run their tests and 300 seeds of the simulation
-	@.ci/compiled pytest -q -n 3 tests/test_compiled.py tests/{runtime,transport,contract,raft,kv} tests/storage/*engine*.py $(API_TESTS)
-	@.ci/compiled python -m tests.kit.sim --seeds 100
-	@.ci/compiled python -m tests.kit.sim --seeds 100 --forwarding
-	@.ci/compiled python -m tests.kit.sim --seeds 100 --server
+compiled: $(READY) ## compile the hot modules, and run their tests
+	@.ci/compiled pytest -q -n 3 --dist worksteal tests/test_compiled.py tests/{runtime,transport,contract,raft,kv} tests/storage/*engine*.py $(API_TESTS)
+
+# `core` runs the first seeds of each kind.
+.PHONY: compiled-seeds
+compiled-seeds: $(READY) ## run the simulation with the hot modules compiled: 200 seeds, 100 of forwarding and 100 of the whole server
+	@.ci/compiled python -m tests.kit.sim --quiet --start 60 --seeds 200
+	@.ci/compiled python -m tests.kit.sim --quiet --start 40 --seeds 100 --forwarding
+	@.ci/compiled python -m tests.kit.sim --quiet --start 40 --seeds 100 --server
 
 .PHONY: compiled-all
 compiled-all: $(READY) ## run unit, e2e and simulate with the hot modules compiled
 	@.ci/compiled pytest -q -n auto
-	@.ci/compiled pytest -q -m e2e -n 2 --dist loadfile --no-loadscope-reorder tests/drill tests/e2e
+	@$(MAKE) e2e-nodes
 	@ELASTICKV_SIM_SEEDS=$(SEEDS) .ci/compiled pytest -q -m slow tests/simulation
 
 .PHONY: deployment

@@ -26,20 +26,21 @@ def test_an_attempt_that_times_out_does_not_end_a_wait(tmp_path: Path) -> None:
     assert not slow
 
 
-def test_the_table_of_make_test_shows_skips(tmp_path: Path) -> None:
-    """The script runs with a Makefile whose phase `core` has two tests that are skipped."""
+def test_the_table_of_make_test_shows_skips_and_failures(tmp_path: Path) -> None:
+    """In this Makefile, `core` skips two tests, and `deployment` fails in the background."""
     (tmp_path / ".ci").mkdir()
     shutil.copy(REPOSITORY / ".ci" / "test", tmp_path / ".ci")
     (tmp_path / "test_it.py").write_text(
         "import pytest\n@pytest.mark.parametrize('n', [1, 2])\ndef test_it(n):\n    pytest.skip('needs root')\n"
     )
     (tmp_path / "Makefile").write_text(
-        "static compiled e2e deployment simulate:\n\ttrue\n"
+        "static compiled compiled-seeds e2e-nodes e2e-playbooks:\n\ttrue\ndeployment:\n\tfalse\n"
         f"core:\n\t{sys.executable} -m pytest -p tests.conftest -p pytest_asyncio.plugin test_it.py\n"
     )
     environment = os.environ | {"PYTHONPATH": str(REPOSITORY), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "MAKEFLAGS": ""}
     done = subprocess.run([tmp_path / ".ci" / "test"], env=environment, capture_output=True, text=True)
     assert re.search(r"^core .* passed\n +2 skipped: needs root\ncompiled ", done.stdout, re.MULTILINE), done.stdout
+    assert (done.returncode, done.stdout.splitlines()[-1]) == (1, "Failed: deployment")
 
 
 def test_nothing_imports_a_test_file() -> None:

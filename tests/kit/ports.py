@@ -2,24 +2,31 @@
 
 from __future__ import annotations
 
-import os
 import socket
-from itertools import count, cycle, islice
-from typing import Final
+from contextlib import suppress
+from functools import cache
+from itertools import count, cycle
 
-_WORKER: Final = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
-_PORTS: Final = range(12_000 + _WORKER % 20 * 1000, 13_000 + _WORKER % 20 * 1000)
-"""Each process of pytest has its own. The system chooses the ports of clients from 32768 on, so none of these."""
-_next_ports: Final = islice(cycle(_PORTS), os.getpid() * 383 % len(_PORTS), None)
-"""Runs at the same time begin at different ports, because a port stays free until its server has started."""
-_RUN: Final = os.getppid() if "PYTEST_XDIST_WORKER" in os.environ else os.getpid()
-"""The same in all workers of a run."""
-_NUMBERS: Final = count(1)
+_NUMBERS = count(1)
+_OFFSETS = cycle(range(1000))
+
+
+@cache
+def _claim() -> int:
+    """Return a number that no other process on this machine has, as long as this one lives."""
+    with socket.socket(socket.AF_UNIX) as claim:
+        for number in range(100):
+            with suppress(OSError):
+                claim.bind(f"\0elastickv-tests-{number}")
+                claim.detach()
+                return number
+    raise AssertionError("too many tests run at the same time")
 
 
 def free_port() -> int:
     """Return a port on which no program listens, and which the system gives to no client."""
-    for port in islice(_next_ports, len(_PORTS)):
+    for _ in range(1000):
+        port = 12_000 + _claim() % 20 * 1000 + next(_OFFSETS)  # the ports of clients begin at 32768
         with socket.socket() as probe:
             probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             try:
@@ -31,5 +38,5 @@ def free_port() -> int:
 
 
 def fresh_network() -> str:
-    """Return a part of 127.0.0.0/8 ("127.x.y.") that no other test uses, and hardly any other run on this machine."""
-    return f"127.{64 + (_RUN + _WORKER) % 128}.{next(_NUMBERS)}."
+    """Return a part of 127.0.0.0/8 ("127.x.y.") that no other test on this machine uses."""
+    return f"127.{100 + _claim()}.{next(_NUMBERS)}."

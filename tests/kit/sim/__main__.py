@@ -31,6 +31,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     parser.add_argument("--processes", type=int, default=2, metavar="N", help="how many at once (default: 2)")
     parser.add_argument("--failures", type=int, default=1, metavar="N", help="stop after this many (default: 1)")
     parser.add_argument("--show", action="store_true", help="print each event; for one seed")
+    parser.add_argument("--quiet", action="store_true", help="print only failures and one line at the end")
     kinds = parser.add_mutually_exclusive_group()
     kinds.add_argument("--forwarding", dest="kind", action="store_const", const="forwarding", help="test forwarding")
     kinds.add_argument("--server", dest="kind", action="store_const", const="server", help="test the whole server")
@@ -73,18 +74,19 @@ def _soak(options: argparse.Namespace) -> int:
             counts.update(outcome.counts)
             marks.difference_update(outcome.marks)
             commands.difference_update(outcome.commands)
-        if time.monotonic() - said >= PROGRESS_SECONDS:
+        if not options.quiet and time.monotonic() - said >= PROGRESS_SECONDS:
             said = time.monotonic()
             print(f"{done} of {options.seeds} seeds, {failed} failed, {said - started:.0f} s", flush=True)
     print(
         f"{done} seeds from {options.start} on: {failed} failed, {steps} steps, {acknowledged} answers,"
         f" {time.monotonic() - started:.0f} s"
     )
-    for name, count in sorted(counts.items()):
-        print(f"{count:10} {name}")
-    print("marks that no seed has reached:", *sorted(marks) or ["none"], sep="\n    ")
-    if options.kind == "server":
-        print("commands that have succeeded in no seed:", *sorted(commands) or ["none"])
+    if not options.quiet:
+        for name, count in sorted(counts.items()):
+            print(f"{count:10} {name}")
+        print("marks that no seed has reached:", *sorted(marks) or ["none"], sep="\n    ")
+        if options.kind == "server":
+            print("commands that have succeeded in no seed:", *sorted(commands) or ["none"])
     return 1 if failed else 0
 
 
