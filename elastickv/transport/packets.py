@@ -26,6 +26,8 @@ STREAM_ERRORS: Final = (OSError, WireError)
 """The exceptions of a broken connection, including timeouts. Any other exception is a bug."""
 HEADER_BYTES: Final = 4
 MAX_PACKET_BYTES: Final = (1 << 32) - 1
+_TCP_NOTSENT_LOWAT: Final[int] = getattr(socket, "TCP_NOTSENT_LOWAT", 25)
+"""A Python that was built with old headers of Linux, as that of conda-forge, lacks the name."""
 
 
 @mypyc_attr(allow_interpreted_subclasses=True)
@@ -246,7 +248,7 @@ class PacketStream(asyncio.Protocol):
     def limit_unsent(self, size: int) -> None:
         """Let the kernel hold about this many bytes that it has not sent, because later packets wait behind them."""
         if (connection := self._socket()) is not None:
-            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, size)
+            connection.setsockopt(socket.IPPROTO_TCP, _TCP_NOTSENT_LOWAT, size)
 
     def _socket(self) -> Any:
         return self.extra_info("socket")
