@@ -162,6 +162,10 @@ compiled-all: $(READY) ## run unit, e2e and simulate with the hot modules compil
 	@$(MAKE) e2e-nodes
 	@ELASTICKV_SIM_SEEDS=$(SEEDS) .ci/compiled pytest -q -m slow tests/simulation
 
+.PHONY: coverage
+coverage: $(READY) ## measure which branches the unit tests and the tests with real nodes reach
+	@.ci/coverage
+
 .PHONY: deployment
 deployment: $(READY) ## run the Molecule scenario default, and check that it leaves nothing behind
 	@pytest -q -m molecule tests/molecule

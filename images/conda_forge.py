@@ -24,6 +24,7 @@ PACKAGES = {
     "node": "nodejs=24",
     "npm": "nodejs=24",
     "patchelf": "patchelf=0.17",
+    "python-3.14": "python=3.14",  # for `make coverage`
     "redis-cli-8.8": "redis-server=8.8",
     "redis-server-7.4": "redis-server=7.4",
     "redis-server-8.8": "redis-server=8.8",

@@ -7,7 +7,9 @@ same examples in each run, and new ones with --hypothesis-profile=soak.
 from __future__ import annotations
 
 import asyncio
+import gc
 import os
+import sys
 from collections.abc import Callable, Iterator
 
 import pytest
@@ -22,6 +24,16 @@ settings.register_profile(
 )
 settings.register_profile("seeded", settings.get_profile("soak"), derandomize=True, database=None)
 settings.load_profile("seeded")
+
+
+def pytest_configure() -> None:
+    gc.set_threshold(50_000, 20, 50)  # as in a node
+
+
+def pytest_sessionfinish() -> None:
+    """xdist kills a worker that needs long to exit, and `make coverage` would lose what it has measured."""
+    if "coverage" in sys.modules and (measuring := sys.modules["coverage"].Coverage.current()):
+        measuring.save()
 
 
 @pytest.fixture(autouse=True, scope="session")

@@ -59,6 +59,8 @@ def _factory(root: Path, stack: ExitStack) -> ClusterFactory:
         options.setdefault("forks", "executable" not in options)
         made = LocalCluster(root / network.rstrip("."), nodes=nodes, base=f"{network}11", **options)
         stack.callback(made.kill)
+        if "COVERAGE_PROCESS_CONFIG" in os.environ:  # a node that is killed cannot save what was measured
+            stack.callback(made.stop)
         _LOGS.append(lambda: "\n".join(node.log_tail() for node in made.nodes if node.process is not None))
         if started:
             made.start()

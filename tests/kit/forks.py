@@ -12,12 +12,12 @@ import ctypes
 import gc
 import json
 import os
-import select
 import signal
 import subprocess
 import sys
 import tempfile
 import threading
+import time
 from pathlib import Path
 
 from elastickv.cli import SUBCOMMANDS, main
@@ -60,16 +60,12 @@ class Fork:
         return self.returncode
 
     def wait(self, timeout=None):
-        if self.poll() is None:
-            ended = os.pidfd_open(self.pid)
-            try:
-                waiting = select.poll()
-                waiting.register(ended)
-                waiting.poll(None if timeout is None else timeout * 1000)
-            finally:
-                os.close(ended)
-        if self.poll() is None:
-            raise subprocess.TimeoutExpired(self.args, timeout)
+        began = time.monotonic()
+        while self.poll() is None:
+            waited = time.monotonic() - began
+            if timeout is not None and waited > timeout:
+                raise subprocess.TimeoutExpired(self.args, timeout)
+            time.sleep(min(0.002 + waited / 10, 0.05))
         return self.returncode
 
     def send_signal(self, number):
