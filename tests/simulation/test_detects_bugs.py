@@ -201,7 +201,7 @@ def the_time_is_set_back_before_expired_keys_are_deleted(monkeypatch: pytest.Mon
     monkeypatch.setattr(Housekeeping, "_expire_all", lambda *_: True)
 
 
-@inject(3, "wall_clock", redis=True)
+@inject(5, "wall_clock", redis=True)
 def keys_expire_by_the_wall_clock_of_the_leader(monkeypatch: pytest.MonkeyPatch) -> None:
     original = ClusterClock._set
 
@@ -349,7 +349,7 @@ def the_previous_entry_is_not_compared(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(RaftLog, "maybe_append", maybe_append)
 
 
-@inject(5, "isolate_leader", "crash", **WRITES)
+@inject(19, "isolate_leader", "crash", **WRITES)
 def a_voter_does_not_compare_logs(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thesis 3.6.1."""
     monkeypatch.setattr(RaftLog, "is_up_to_date", lambda log, index, term: True)
@@ -390,7 +390,7 @@ def voters_do_not_respect_the_lease(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(voter, "must_ignore", lambda core, message: False)
 
 
-@inject(4, "lease_expiry", **LEASES)
+@inject(21, "lease_expiry", **LEASES)
 def a_voter_ignores_the_lease_after_a_restart(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Core.__init__
 

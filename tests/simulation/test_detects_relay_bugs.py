@@ -91,12 +91,12 @@ def a_stream_is_welcomed_before_earlier_writes_are_committed(monkeypatch):
     monkeypatch.setattr("elastickv.relay.server.View", ViewWithoutBarrier)
 
 
-@inject(96, "take_job", faults=("pause_follower",))
+@inject(34, "take_job", faults=("pause_follower",))
 def blocked_clients_of_a_closed_stream_stay_blocked(monkeypatch):
     monkeypatch.setattr(RelayService, "closed", lambda service, follower: None)
 
 
-@inject(34, "watch")
+@inject(15, "watch")
 def watches_that_were_lost_are_not_noticed(monkeypatch):
     original = RemoteClient.begin
 
