@@ -35,7 +35,7 @@ def test_the_simulation_does_not_ask_the_real_resolver(monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(5400)  # `make test` runs this with the lowest priority
+@pytest.mark.timeout(5400)
 def test_many_seeds() -> None:
     outcomes = list(run_seeds(range(QUICK, QUICK + SLOW), processes=2))
     failures = sorted((each for each in outcomes if isinstance(each, Failure)), key=lambda failure: failure.seed)

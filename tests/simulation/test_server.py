@@ -41,7 +41,7 @@ def test_the_seeds_pass_and_reach_many_commands_and_outcomes():
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(5400)  # `make test` runs this with the lowest priority
+@pytest.mark.timeout(5400)
 def test_many_seeds():
     outcomes = run_seeds(range(QUICK, QUICK + SLOW), processes=2, kind="server")
     failures = [each for each in outcomes if isinstance(each, Failure)]
