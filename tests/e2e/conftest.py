@@ -49,12 +49,16 @@ def logs() -> Iterator[list[Callable[[], str]]]:
 
 
 class ClusterFactory(Protocol):
-    def __call__(self, nodes: int = 3, *, started: bool = True, **options: Any) -> LocalCluster: ...
+    def __call__(
+        self, nodes: int = 3, *, started: bool = True, steady: bool = False, **options: Any
+    ) -> LocalCluster: ...
 
 
 def _factory(root: Path, stack: ExitStack) -> ClusterFactory:
-    def make(nodes: int = 3, *, started: bool = True, **options: Any) -> LocalCluster:
-        """Return a new cluster. With `started`, it has a leader and all nodes are ready."""
+    def make(nodes: int = 3, *, started: bool = True, steady: bool = False, **options: Any) -> LocalCluster:
+        """Return a new cluster. With `started`, it has a leader and all nodes are ready.
+
+        With `steady`, a busy machine causes no election and no timeout of a request."""
         network = fresh_network()
         options.setdefault("forks", "executable" not in options)
         made = LocalCluster(root / network.rstrip("."), nodes=nodes, base=f"{network}11", **options)
@@ -63,9 +67,9 @@ def _factory(root: Path, stack: ExitStack) -> ClusterFactory:
             stack.callback(made.stop)
         _LOGS.append(lambda: "\n".join(node.log_tail() for node in made.nodes if node.process is not None))
         if started:
-            made.start()
+            (made.start_steady if steady else made.start)()
+            made.wait_until_ready()  # first, because asking for it costs much less
             made.wait_for_leader()
-            made.wait_until_ready()
         return made
 
     return make

@@ -81,13 +81,15 @@ class Load:
         seed: int = 1,
         timeout: float = 15.0,
         pause: float = 0.004,
+        writer_pause: float = 0.0,
     ) -> None:
-        """`writers` (by name) only write, without a pause. `mixed` clients read, write, increment and compare-and-set.
-        `readers` only read. Both wait about `pause` seconds after each turn. A request without a reply after `timeout`
-        seconds is recorded as hung."""
+        """`writers` (by name) only write, with `writer_pause`. `mixed` clients read, write, increment and
+        compare-and-set. `readers` only read. Both wait about `pause` seconds after each turn. A request without a reply
+        after `timeout` seconds is recorded as hung."""
         self.cluster = cluster
         self.timeout = timeout
         self.pause = pause
+        self.writer_pause = writer_pause
         self.recorder = Recorder(time.monotonic)
         self.answers: list[Answer] = []
         self.refused: list[str] = []
@@ -228,7 +230,7 @@ class _Client:
         self.wanted = node
         self._rng = rng
         self._turn = {"writer": self._write, "mixed": self._mix, "reader": self._read}[role]
-        self._pause = 0.0 if role == "writer" else load.pause
+        self._pause = load.writer_pause if role == "writer" else load.pause
         self._node = node
         self._connection: SocketClient | None = None
         self._count = 0

@@ -35,6 +35,8 @@ from tests.kit.forks import Fork
 
 REPOSITORY = Path(__file__).resolve().parents[3]
 FAULTY_MACHINE = REPOSITORY / "tests/kit/fakes/faulty_machine"
+STEADY = ("--electionTimeout=5s", "--heartbeatInterval=250ms", "--requestTimeout=30s")
+"""Timeouts that a busy machine does not reach. A leader that is killed or stopped is still replaced at once."""
 
 
 class ClusterError(AssertionError):
@@ -104,11 +106,15 @@ class Node:
         assert self.process is not None
         return self.process.pid
 
-    def start(self) -> None:
+    def start(self, **faults: str) -> None:
+        """`faults` are those of tests/kit/fakes/faulty_machine."""
         if self.running:
             raise ClusterError(f"{self!r} is running already")
         self.data_dir.mkdir(parents=True, exist_ok=True)
         environment = self._cluster.environment
+        if faults:
+            path = os.pathsep.join(filter(None, [str(FAULTY_MACHINE), environment.get("PYTHONPATH")]))
+            environment = {**environment, "PYTHONPATH": path, **faults}
         usual = all(environment.get(name) == os.environ.get(name) for name in ("PYTHONPATH", "LD_PRELOAD"))
         if self._cluster.forks and usual and not self.launcher and self.release == REPOSITORY:
             self.log_path.touch()
@@ -262,6 +268,16 @@ class LocalCluster:
             self.kill()
             raise
 
+    def start_steady(self) -> None:
+        """Start with STEADY. The first election would wait for its timeout, so n1 gets it only afterwards."""
+        first, *others = self.nodes
+        first.start()
+        self.extra_flags[:0] = STEADY
+        for node in others:
+            node.start()
+        self.wait_until_ready()
+        first.restart()
+
     def stop(self) -> None:
         """Stop all nodes at the same time with SIGTERM."""
         running = [node for node in self.nodes if node.running]
@@ -280,14 +296,16 @@ class LocalCluster:
     def running(self) -> list[Node]:
         return [node for node in self.nodes if node.running]
 
-    def wait_until(self, condition: Callable[[], object], what: str, timeout: float = 60.0) -> None:
+    def wait_until(
+        self, condition: Callable[[], object], what: str, timeout: float = 60.0, pause: float = 0.05
+    ) -> None:
         deadline = time.monotonic() + timeout
         while not attempt(condition):
             ended = [node for node in self.nodes if node.process is not None and not node.running]
             if time.monotonic() > deadline or (ended and not self.running):
                 tails = "\n".join(node.log_tail() for node in self.nodes if node.process is not None)
                 raise ClusterError(f"waited up to {timeout:g} s in vain: {what} (ended: {ended})\n{tails}")
-            time.sleep(0.05)
+            time.sleep(pause)
 
     def leader(self) -> Node | None:
         """Return the leader. If two nodes report that they are the leader, return the one with the higher term."""
