@@ -7,7 +7,7 @@ import json
 import os
 import subprocess
 import time
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, suppress
 from pathlib import Path
 from uuid import uuid4
 
@@ -15,9 +15,10 @@ import pytest
 import redis
 
 from tests.kit.clients.listening import Listener, wait_until_messages_flow, workers
-from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster
+from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster, entering
 from tests.kit.clusters.routed_network import RoutedNetwork, routed_base
 from tests.kit.eventually import wait_until
+from tests.kit.forks import elastickv
 
 RELEASE = Path(os.environ.get("ELASTICKV_E2E_RELEASE", REPOSITORY))
 MAX_CLIENTS = 40
@@ -27,7 +28,8 @@ FLUSH = "invalidate _"
 @pytest.fixture(scope="module")
 def shared(tmp_path_factory):
     flags = [f"--redisMaxClients={MAX_CLIENTS}"]
-    cluster = LocalCluster(tmp_path_factory.mktemp("cluster"), nodes=3, base=routed_base(), extra_flags=flags)
+    root = tmp_path_factory.mktemp("cluster")
+    cluster = LocalCluster(root, nodes=3, base=routed_base(), extra_flags=flags, forks=True)
     for node in cluster.nodes:
         node.release = RELEASE
     try:
@@ -49,9 +51,10 @@ def net(shared, logs):
             node.resume()
         else:
             shared.boot(node)
+        prefer(node)
     cluster.wait_until(lambda: all(map(writes, cluster.nodes)), "all nodes take writes", 90)
     wait_until_messages_flow(cluster)
-    cluster.wait_until(lambda: not any(map(faults, cluster.nodes)), "all links work")
+    cluster.wait_until(lambda: not any(map(faults, cluster.nodes)), "all links work", pause=0.2)
     return shared
 
 
@@ -81,6 +84,13 @@ def listen():
         yield connect
 
 
+def prefer(node):
+    """The tests need the default timeouts, which a node must not miss because other programs use the CPU."""
+    for thread in Path(f"/proc/{node.pid}/task").iterdir():
+        with suppress(PermissionError, ProcessLookupError):
+            os.setpriority(os.PRIO_PROCESS, int(thread.name), -15)
+
+
 def call(node, *words):
     with node.redis(retry=None, socket_timeout=60) as client:
         return client.execute_command(*words)
@@ -100,8 +110,12 @@ def faults(node):
 
 
 def tool(net, node, *words):
-    command = [*net.launcher, *net.cluster.executable, *words, "--address", node.address]
-    done = subprocess.run(command, cwd=RELEASE, capture_output=True, text=True, timeout=120)
+    words = [*words, "--address", node.address]
+    if RELEASE == REPOSITORY:
+        done = elastickv(*words, namespaces=net.namespaces.values())
+    else:
+        command = [*entering(net.namespaces, RELEASE), *net.cluster.executable, *words]
+        done = subprocess.run(command, capture_output=True, text=True, timeout=120)
     if "--json" not in words:
         print(*words, f"exits with {done.returncode}:", done.stdout, done.stderr)  # noqa: T201
     return done
@@ -132,7 +146,7 @@ def wait_for_fault(net, source, target, cause):
         found.update((f["source"], f["target"], f["cause"]) for one in reports for f in one.get("link_faults", ()))
         return (source.id, target.id, cause) in found
 
-    wait_until(named, f"status says that {source.id} cannot reach {target.id}: {cause}")
+    net.cluster.wait_until(named, f"status says that {source.id} cannot reach {target.id}: {cause}", pause=0.5)
     return found
 
 

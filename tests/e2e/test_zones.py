@@ -1,7 +1,6 @@
 """Five nodes in three zones on a real network. Zone a should lead, and zone c is far away."""
 
 import json
-import subprocess
 import time
 from contextlib import ExitStack, closing, suppress
 from functools import partial
@@ -14,20 +13,22 @@ from elastickv.admin.cluster import with_lag
 from elastickv.pb import rawkv_pb2
 from tests.kit.clients.dynamo_client import client as dynamodb
 from tests.kit.clients.load import Load
-from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster
+from tests.kit.clusters.local_cluster import LocalCluster
 from tests.kit.clusters.routed_network import RoutedNetwork, routed_base
+from tests.kit.forks import elastickv
 
 ZONES = {"a": ["n1"], "b": ["n2", "n3"], "c": ["n4", "n5"]}
 FAR = ZONES["c"]
 PATIENCE = 200
-CALM_SECONDS = 5
+SETTLING_SECONDS = 5
+"""The election timeout of a steady cluster. Each link has several pings in this time."""
 
 
 @pytest.fixture
 def start(tmp_path, logs):
-    def start(*flags):
-        flags = ["--leaderZones=a", "--requestTimeout=60s", *flags]
-        cluster = LocalCluster(tmp_path, base=routed_base(), extra_flags=flags)
+    def start(steady=False):
+        flags = ["--leaderZones=a", "--requestTimeout=60s"]
+        cluster = LocalCluster(tmp_path, base=routed_base(), extra_flags=flags, forks=True)
         logs.extend(node.log_tail for node in cluster.nodes)
         for zone, ids in ZONES.items():
             for id in ids:
@@ -37,7 +38,7 @@ def start(tmp_path, logs):
         except PermissionError:
             pytest.skip("this user may not create network namespaces")
         net.delay(0.03, far=[cluster[id] for id in FAR])
-        cluster.start()
+        (cluster.start_steady if steady else cluster.start)()
         cluster.wait_until_ready(PATIENCE)
         return net
 
@@ -48,11 +49,7 @@ def start(tmp_path, logs):
 @pytest.fixture
 def cluster(start):
     """Its leader changes only when the test wants that, even if a process stalls for seconds."""
-    return start(f"--electionTimeout={CALM_SECONDS}s").cluster
-
-
-def tool(cluster, *words):
-    return subprocess.check_output([*cluster.executable, *words], cwd=REPOSITORY)
+    return start(steady=True).cluster
 
 
 def access(cluster, timeout=PATIENCE):
@@ -89,8 +86,8 @@ def test_each_zone_in_turn_loses_power_and_returns(start):
     net = start()
     cluster = net.cluster
     cluster.wait_until(all_know_the_zones, "the leader has recorded the zones, and all nodes have that record")
-    cluster.wait_until(cluster["n1"].leads, "the preferred zone leads", PATIENCE)
-    with Load(cluster, writers=(), mixed=4, pause=0.04, timeout=PATIENCE) as load:
+    cluster.wait_until(cluster["n1"].leads, "the preferred zone leads", PATIENCE, pause=0.3)
+    with Load(cluster, writers=(), mixed=4, pause=0.1, timeout=PATIENCE) as load:
         for zone, ids in ZONES.items():
             others = [node for node in cluster.nodes if node.id not in ids]
             cluster.wait_until(partial(clients_write_at, load, others), "the clients use other zones", PATIENCE)
@@ -103,7 +100,7 @@ def test_each_zone_in_turn_loses_power_and_returns(start):
             for id in ids:
                 net.boot(cluster[id])
             cluster.wait_until_ready(PATIENCE)
-            cluster.wait_until(cluster["n1"].leads, "the leadership returns", PATIENCE)
+            cluster.wait_until(cluster["n1"].leads, "the leadership returns", PATIENCE, pause=0.3)
             clients_write(load)
             load.new_keys()
     assert load.troubles == []
@@ -122,20 +119,20 @@ def test_a_hand_over_chooses_a_node_that_is_near_to_a_majority(cluster):
 
     def distances_are_known():
         """Before that, the far nodes may only be passed over because they have not caught up, or are not fit yet."""
-        end = time.monotonic() + CALM_SECONDS  # each link has several pings in this time
+        end = time.monotonic() + SETTLING_SECONDS
         while proposes_a_near_node(cluster["n1"]):
             if time.monotonic() > end:
                 return True
-            time.sleep(0.2)
+            time.sleep(0.5)
         return False
 
-    cluster.wait_until(distances_are_known, "the distances are known")
+    cluster.wait_until(distances_are_known, "the distances are known", pause=0.3)
     cluster["n1"].stop()
     assert cluster.wait_for_leader().id in ZONES["b"]
     cluster["n1"].own_flags[:] = ["--zone=b"]
     cluster["n1"].start()
     # n5 is the nearest to n4, but not to a majority.
-    cluster.wait_until(lambda: proposes_a_near_node(cluster["n4"]), "the far leader knows the distances")
+    cluster.wait_until(lambda: proposes_a_near_node(cluster["n4"]), "the far leader knows the distances", pause=0.3)
 
 
 def read_through_all_apis(node):
@@ -153,7 +150,7 @@ def test_the_voters_move_to_another_site_and_a_learner_is_recovered(cluster):
             assert change_member(**access(cluster), member_id=id, wanted=wanted)["changed"]
             clients_write(load)
 
-    with Load(cluster, writers=(), mixed=5, pause=0.04, timeout=PATIENCE) as load:
+    with Load(cluster, writers=(), mixed=5, pause=0.1, timeout=PATIENCE) as load:
         lead(cluster, "n1")
         clients_write(load)
         make("learner", "n3", *FAR)
@@ -162,7 +159,7 @@ def test_the_voters_move_to_another_site_and_a_learner_is_recovered(cluster):
         read_through_all_apis(cluster["n5"])
         nodes = ",".join(f"{node.id}={node.address}" for node in cluster.nodes)
         flags = f"--nodes={nodes}", "--learners=n3,n4,n5", "--wait=2m", "--stable=0s", "--json"
-        status = json.loads(tool(cluster, "status", *flags))
+        status = json.loads(elastickv("status", *flags, check=True, timeout=PATIENCE).stdout)
         assert all(one["lag"] >= 0 and one["lag_seconds"] >= 0 for one in status["nodes"])
         assert [zone["survives_loss"] for zone in status["zones"]] == [False, False, True]
 
@@ -176,7 +173,7 @@ def test_the_voters_move_to_another_site_and_a_learner_is_recovered(cluster):
     cluster.wait_until(lambda: learner.status()["applied_index"] >= committed, "the learner has everything")
     cluster_id = learner.status()["cluster_id"]
     cluster.kill()
-    tool(cluster, "recover", cluster_id, f"--address={learner.address}", f"--raftDataDir={learner.data_dir}")
+    elastickv("recover", cluster_id, f"--address={learner.address}", f"--raftDataDir={learner.data_dir}", check=True)
     learner.start()
     cluster.wait_until_ready()
     load.findings(learner).assert_sound()

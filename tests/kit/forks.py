@@ -31,14 +31,16 @@ class Fork:
     """Has the methods of `Popen` that do not need pipes. The streams are paths; output is appended to them.
 
     Forks with the same `family` have the same hashes of strings, so the nodes of a cluster should differ in it.
+    `namespaces` has the files of those that the fork enters.
     """
 
-    def __init__(self, words, *, stdout, stderr, stdin=os.devnull, env=None, family=""):
+    def __init__(self, words, *, stdout, stderr, stdin=os.devnull, env=None, family="", namespaces=()):
         self.args = [str(word) for word in words]
         self.returncode = None
         self._family = family
         streams = [str(path) for path in (stdin, stdout, stderr)]
-        self.pid = self._ask([self.args, streams, dict(os.environ if env is None else env), os.getcwd()])
+        environment = dict(os.environ if env is None else env)
+        self.pid = self._ask([self.args, streams, environment, os.getcwd(), list(namespaces)])
 
     def _ask(self, request):
         with _LOCK:
@@ -79,12 +81,44 @@ class Fork:
         self.send_signal(signal.SIGKILL)
 
 
-def elastickv(*words, input="", env=None, timeout=120, check=False, text=True):
+class Running(Fork):
+    """A subcommand that runs meanwhile, as a context manager that kills it at the end."""
+
+    def __init__(self, *words):
+        self._descriptor, self._file = tempfile.mkstemp(prefix="elastickv-fork-")
+        super().__init__(words, stdout=self._file, stderr=self._file)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *exception):
+        self.kill()
+        self.wait()
+        os.close(self._descriptor)
+        Path(self._file).unlink()
+
+    @property
+    def shown(self):
+        return Path(self._file).read_text(errors="replace")
+
+    def until(self, text):
+        deadline = time.monotonic() + 120
+        while text not in self.shown and self.poll() is None and time.monotonic() < deadline:
+            time.sleep(0.02)
+        assert text in self.shown, self.shown
+        return self
+
+    def ends(self, code):
+        assert self.wait(120) == code, self.shown
+        return self.shown
+
+
+def elastickv(*words, input="", env=None, timeout=120, check=False, text=True, namespaces=()):
     """Run a subcommand like `subprocess.run` with `capture_output`. With `check`, a failure shows the output."""
     with tempfile.TemporaryDirectory(prefix="elastickv-fork-") as directory:
         stdin, stdout, stderr = (Path(directory, name) for name in ("stdin", "stdout", "stderr"))
         stdin.write_bytes(input.encode() if isinstance(input, str) else input)
-        fork = Fork(words, stdin=stdin, stdout=stdout, stderr=stderr, env=env)
+        fork = Fork(words, stdin=stdin, stdout=stdout, stderr=stderr, env=env, namespaces=namespaces)
         try:
             fork.wait(timeout)
         finally:
@@ -106,7 +140,10 @@ def _serve():
                 ended = 0
             answer = os.waitstatus_to_exitcode(status) if ended else None
         elif (answer := os.fork()) == 0:
-            words, streams, environment, directory = request
+            words, streams, environment, directory, namespaces = request
+            for path in namespaces:
+                with Path(path).open() as namespace:
+                    assert ctypes.CDLL(None).setns(namespace.fileno(), 0) == 0, path
             ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
             signal.signal(signal.SIGINT, signal.default_int_handler)
             for number, path in enumerate(streams):

@@ -39,6 +39,12 @@ STEADY = ("--electionTimeout=5s", "--heartbeatInterval=250ms", "--requestTimeout
 """Timeouts that a busy machine does not reach. A leader that is killed or stopped is still replaced at once."""
 
 
+def entering(namespaces: dict[str, str], directory: Path) -> list[str]:
+    """Return a command that executes another one in these namespaces, whose keys are options of nsenter."""
+    options = [f"--{kind}={file}" for kind, file in namespaces.items()]
+    return ["nsenter", *options, "env", "-C", str(directory)] if options else []
+
+
 class ClusterError(AssertionError):
     """The cluster did not reach the expected state in time. The message ends with the last lines of the logs."""
 
@@ -68,6 +74,7 @@ class Node:
         """The directory that contains the package `elastickv` of its release."""
         self.launcher: list[str] = []
         """A command that executes the command of the node."""
+        self.namespaces: dict[str, str] = {}
         self.process: subprocess.Popen[bytes] | Fork | None = None
 
     def move(self, ip: str) -> None:
@@ -118,12 +125,14 @@ class Node:
         usual = all(environment.get(name) == os.environ.get(name) for name in ("PYTHONPATH", "LD_PRELOAD"))
         if self._cluster.forks and usual and not self.launcher and self.release == REPOSITORY:
             self.log_path.touch()
+            log, namespaces = self.log_path, self.namespaces.values()
             self.process = Fork(
-                self.flags(), stdout=self.log_path, stderr=self.log_path, env=environment, family=self.id
+                self.flags(), stdout=log, stderr=log, env=environment, family=self.id, namespaces=namespaces
             )
             return
         # The nodes end when the test run is killed. preexec_fn is not safe, because gRPC has threads.
-        command = [*self.launcher, "setpriv", "--pdeathsig", "KILL", *self._cluster.executable, *self.flags()]
+        command = [*self.launcher, *entering(self.namespaces, self.release), "setpriv", "--pdeathsig", "KILL"]
+        command += [*self._cluster.executable, *self.flags()]
         with self.log_path.open("ab") as log:
             self.process = subprocess.Popen(
                 command,

@@ -12,7 +12,9 @@ packets from `source` to `target`, by default those of all nodes. This needs roo
 
 from __future__ import annotations
 
+import os
 import secrets
+import subprocess
 from collections.abc import Sequence
 from contextlib import ExitStack, closing
 from functools import cached_property
@@ -49,13 +51,13 @@ class RoutedNetwork:
             self._router = stack.enter_context(closing(Namespace()))
             self._set_up_router()
             self.name_server = stack.enter_context(closing(self._start_name_server()))
+            self.namespaces = {"net": self._router.path, "mount": self._use_name_server(stack)}
+            """Those of an operator, who reaches all nodes and uses their name server."""
             self._connect_clients(stack)
             stack.callback(lambda: [machine.close() for machine in self._machines.values()])
             for node in cluster.nodes:
                 self._connect(node)
             self._stack = stack.pop_all()
-        self.launcher = self._launcher(self._router)
-        """Executes the command of an operator, who reaches all nodes and uses their name server."""
         if host_names:
             for node in cluster.nodes:
                 node.own_flags.append(f"--address={node.id}.test:{cluster.ports.grpc}")
@@ -184,11 +186,17 @@ class RoutedNetwork:
             "link set eth0 gso_max_segs 1 up",
             f"route add {self._subnet} dev eth0 src {node.ip} congctl cubic",
         )
-        node.launcher = self._launcher(machine)
+        node.namespaces = self.namespaces | {"net": machine.path}
 
-    def _launcher(self, namespace: Namespace) -> list[str]:
-        script = 'for file in resolv.conf nsswitch.conf; do mount --bind "$0/$file" /etc/$file; done; exec "$@"'
-        return [*namespace.launcher, program("unshare"), "--mount", "sh", "-ec", script, str(self.cluster.root)]
+    def _use_name_server(self, stack: ExitStack) -> str:
+        """Return the file of a mount namespace whose /etc names it."""
+        script = 'for file in resolv.conf nsswitch.conf; do mount --bind "$0/$file" /etc/$file; done; echo; exec cat'
+        command = [program("unshare"), "--mount", "sh", "-ec", script, str(self.cluster.root)]
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as shell:
+            assert shell.stdout.readline(), "the files cannot be mounted"
+            file = os.open(f"/proc/{shell.pid}/ns/mnt", os.O_RDONLY)
+        stack.callback(os.close, file)
+        return f"/proc/{os.getpid()}/fd/{file}"
 
     @cached_property
     def _delay_device(self) -> DelayDevice:
