@@ -61,6 +61,7 @@ class Counter:
 
     def _count(self, state: State) -> State:
         self.steps += 1
+        self._enough.wait(0.02)
         return {"numbers": [len(state["numbers"])]}
 
 
@@ -72,7 +73,7 @@ def run(graph: Any, start: State | None) -> Any:
 
 
 def test_graphs_checkpoint_while_the_leader_is_killed_and_resume_at_another_node(make_cluster: ClusterFactory) -> None:
-    cluster = make_cluster(3, extra_flags=["--requestTimeout=30s"])
+    cluster = make_cluster(3, steady=True)
     leader = cluster.wait_for_leader()
     first, second = (node for node in cluster.nodes if node is not leader)
     dynamodb.client(first).create_table(**TABLE)

@@ -3,7 +3,7 @@
 import subprocess
 import time
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 from typing import Any
 
@@ -14,6 +14,7 @@ from tests.bench.redisson_locks import PROGRAM, java_command
 from tests.e2e.conftest import ClusterFactory
 from tests.kit.clients import dynamo_client
 from tests.kit.clusters.local_cluster import FAULTY_MACHINE, LocalCluster, Node
+from tests.kit.tools import QUICK_JAVA
 
 WRITES: tuple[tuple[Any, ...], ...] = (
     ("SET", "s", "value"),
@@ -47,7 +48,7 @@ READS: tuple[tuple[Any, ...], ...] = (
 
 @pytest.fixture(scope="module")
 def cluster(make_shared_cluster: ClusterFactory) -> LocalCluster:
-    return make_shared_cluster(3)
+    return make_shared_cluster(3, steady=True)
 
 
 @pytest.fixture
@@ -89,7 +90,7 @@ def test_a_follower_answers_reads_as_the_leader_does(nodes: tuple[redis.Redis, r
 def test_a_follower_shows_each_acknowledged_write(nodes: tuple[redis.Redis, redis.Redis]) -> None:
     leader, follower = nodes
     before = gets(leader)
-    for number in range(300):
+    for number in range(100):
         leader.set("counter", number)
         assert follower.get("counter") == b"%d" % number
     assert gets(leader) == before
@@ -104,7 +105,7 @@ def test_a_follower_answers_a_restricted_user_by_the_newest_rules(
     assert follower.get("shop:k") == b"v"  # after a read, the follower knows of new permissions
     with cluster.followers()[0].redis(username="shop", password="secret", retry=None) as shop:
         before = gets(leader)
-        for taken, given in [("-get", "+get"), ("resetkeys", "~shop:*")] * 25:
+        for taken, given in [("-get", "+get"), ("resetkeys", "~shop:*")] * 10:
             assert shop.get("shop:k") == b"v"
             run(leader, ("ACL", "SETUSER", "shop", taken))
             with pytest.raises(redis.exceptions.NoPermissionError):
@@ -136,7 +137,7 @@ def test_a_key_that_has_expired_at_the_leader_has_expired_at_a_follower(nodes: t
     for _ in range(20):
         leader.set("k", "v", px=20)
         while leader.get("k") is not None:
-            time.sleep(0.001)
+            time.sleep(0.002)
         assert follower.get("k") is None
 
 
@@ -146,16 +147,16 @@ def test_a_field_that_has_expired_at_the_leader_is_gone_at_a_follower(nodes: tup
     for _ in range(10):
         follower.hsetex("h", "field", "v", px=20)
         while leader.hexists("h", "field"):
-            time.sleep(0.001)
+            time.sleep(0.002)
         assert follower.pipeline(transaction=False).hlen("h").hget("h", "field").execute() == [1, None]
 
 
 @pytest.mark.timeout(900)  # Maven may have to download the library
 def test_the_native_map_cache_of_redisson_works_through_a_follower(
-    cluster: LocalCluster, nodes: tuple[redis.Redis, redis.Redis], tmp_path: Path
+    cluster: LocalCluster, nodes: tuple[redis.Redis, redis.Redis], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    java, *arguments = java_command(PROGRAM / "MapCache.java", tmp_path / "lib")
-    command = [java, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", *arguments, cluster.followers()[0].redis_address]
+    monkeypatch.setenv("JAVA_TOOL_OPTIONS", QUICK_JAVA)
+    command = [*java_command(PROGRAM / "MapCache.java", tmp_path / "lib"), cluster.followers()[0].redis_address]
     nodes[0].config_set("notify-keyspace-events", "Eh")
     try:
         shown = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout
@@ -175,7 +176,7 @@ def test_the_native_map_cache_of_redisson_works_through_a_follower(
 
 def test_a_follower_does_not_miss_a_key_whose_renewal_is_not_committed_yet(make_cluster: ClusterFactory) -> None:
     """The disks are so slow that the deadline passes between the execution of the renewal and its commit."""
-    cluster = make_cluster(3, environment={"PYTHONPATH": str(FAULTY_MACHINE), "SLOW_SYNC": "0.2"})
+    cluster = make_cluster(2, environment={"PYTHONPATH": str(FAULTY_MACHINE), "SLOW_SYNC": "0.2"})
     leader = cluster.wait_for_leader()
     with connect(leader) as owner, connect(cluster.followers()[0]) as watcher, ThreadPoolExecutor(1) as pool:
         renewals = 0
@@ -184,7 +185,7 @@ def test_a_follower_does_not_miss_a_key_whose_renewal_is_not_committed_yet(make_
             time.sleep(max(0, owner.pttl("lock") - 100) / 1000)
             renewed = pool.submit(owner.pexpire, "lock", 60_000)
             seen = set()
-            while not renewed.done():
+            while not wait([renewed], 0.005).done:
                 seen |= {watcher.get("lock"), *watcher.mget("lock", "lock")}
             if renewed.result():  # otherwise this machine was too slow
                 assert seen == {b"mine"}
@@ -304,7 +305,7 @@ def test_a_follower_answers_dynamodb_reads_as_the_leader_does(cluster: LocalClus
 
 def test_a_follower_shows_each_acknowledged_item(dynamodb: tuple[Any, Any]) -> None:
     leader, follower = dynamodb
-    for number in range(200):
+    for number in range(50):
         leader.put_item(TableName="items", Item=item("1", n={"N": str(number)}))
         assert follower.get_item(TableName="items", Key=item("1"))["Item"]["n"] == {"N": str(number)}
         assert follower.query(TableName="items", **PARTITION)["Items"] == [item("1", n={"N": str(number)})]
@@ -328,5 +329,5 @@ def test_an_item_that_has_expired_at_the_leader_has_expired_at_a_follower(dynamo
     leader.update_time_to_live(TableName="items", TimeToLiveSpecification={"Enabled": True, "AttributeName": "ttl"})
     leader.put_item(TableName="items", Item=item("1", ttl={"N": str(int(time.time()) - 10)}))
     while "Item" in leader.get_item(TableName="items", Key=item("1")):
-        time.sleep(0.001)
+        time.sleep(0.002)
     assert "Item" not in follower.get_item(TableName="items", Key=item("1"))

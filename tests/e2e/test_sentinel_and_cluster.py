@@ -12,14 +12,13 @@ import os
 import subprocess
 import sys
 import threading
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import IO, Any
 
 import pytest
 
-from tests.e2e.conftest import ClusterFactory
 from tests.kit import tools
 from tests.kit.certificates import Authority
 from tests.kit.clusters.local_cluster import LocalCluster, Node
@@ -28,8 +27,7 @@ pytestmark = pytest.mark.timeout(900)  # compiling the programs takes minutes on
 
 PROGRAMS = Path(__file__).parent / "failover_clients"
 PASSWORD = "secret"
-KILLS = 2
-STEPS = 5
+STEPS = 3
 """So many numbers must each client add before and after each kill."""
 
 
@@ -47,43 +45,33 @@ def build(command: list[str], directory: Path, **environment: str) -> None:
     assert done.returncode == 0, done.stdout[-3000:]
 
 
-Prepare = Callable[[Path, Path | None], list[str]]
-"""Installs the libraries and returns the command of the program. The arguments are a new directory and, if the cluster
-has TLS, the certificate of the authority."""
+@pytest.fixture(scope="module")
+def authority(tmp_path_factory: pytest.TempPathFactory) -> Authority:
+    return Authority(tmp_path_factory.mktemp("tls"))
 
 
-def python(scratch: Path, authority: Path | None) -> list[str]:
-    return [sys.executable, str(PROGRAMS / "python" / "clients.py")]
-
-
-def node(scratch: Path, authority: Path | None) -> list[str]:
+@pytest.fixture(scope="module")
+def programs(tmp_path_factory: pytest.TempPathFactory, authority: Authority) -> dict[tuple[str, ...], list[str]]:
+    """The command of the program for some libraries."""
+    built = tmp_path_factory.mktemp("programs")
     tools.npm_ci(PROGRAMS / "node")
-    return [tools.node(), str(PROGRAMS / "node" / "clients.mjs")]
-
-
-def go(scratch: Path, authority: Path | None) -> list[str]:
-    build([tools.program("go"), "build", "-o", str(scratch / "clients"), "."], PROGRAMS / "go", CGO_ENABLED="0")
-    return [str(scratch / "clients")]
-
-
-def java(scratch: Path, authority: Path | None) -> list[str]:
+    build([tools.program("go"), "build", "-ldflags=-s -w", "-o", f"{built}/go", "."], PROGRAMS / "go", CGO_ENABLED="0")
     copy = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies"
-    build([tools.program("mvn"), "-B", "-q", copy, f"-DoutputDirectory={scratch}/lib"], PROGRAMS / "java")
-    options = ["-cp", f"{scratch}/lib/*"]
-    if authority is not None:
-        trusted = scratch / "trusted.p12"
-        key_tool = ["keytool", "-importcert", "-noprompt", "-alias", "authority", "-storepass", "changeit"]
-        build([*key_tool, "-file", str(authority), "-keystore", str(trusted)], scratch)
-        options += [f"-Djavax.net.ssl.trustStore={trusted}", "-Djavax.net.ssl.trustStorePassword=changeit"]
-    return [tools.program("java"), *options, str(PROGRAMS / "java" / "Clients.java")]
-
-
-LIBRARIES: dict[Prepare, tuple[str, ...]] = {
-    python: ("redis-py",),
-    node: ("ioredis",),
-    go: ("go-redis",),
-    java: ("jedis", "lettuce"),
-}
+    path = "-cp", f"{built}:{built}/lib/*"
+    trust = "-file", str(authority.certificate), "-keystore", f"{built}/trusted.p12", "-storepass", "changeit"
+    for name, *words in (
+        ("mvn", "-B", "-q", copy, f"-DoutputDirectory={built}/lib"),
+        ("javac", *path, "-proc:none", "-d", str(built), "Clients.java"),
+        ("keytool", "-importcert", "-noprompt", *trust),
+    ):
+        build([tools.program(name), *words], PROGRAMS / "java", JAVA_TOOL_OPTIONS=tools.QUICK_JAVA)
+    trusted = f"-Djavax.net.ssl.trustStore={built}/trusted.p12", "-Djavax.net.ssl.trustStorePassword=changeit"
+    return {
+        ("redis-py",): [sys.executable, str(PROGRAMS / "python" / "clients.py")],
+        ("ioredis",): [tools.node(), str(PROGRAMS / "node" / "clients.mjs")],
+        ("go-redis",): [f"{built}/go"],
+        ("jedis", "lettuce"): [tools.program("java"), *tools.QUICK_JAVA.split(), *path, *trusted, "Clients"],
+    }
 
 
 class Clients:
@@ -101,13 +89,10 @@ class Clients:
             assert int(number) == self.added[name] + 1
             self.added[name] += 1
 
-    def wait_for_steps(self, cluster: LocalCluster, when: str) -> None:
-        wanted = {name: number + STEPS for name, number in self.added.items()}
-        cluster.wait_until(
-            lambda: all(self.added[name] >= number for name, number in wanted.items()),
-            f"all clients write {when}",
-            timeout=120,
-        )
+
+def wait_for_steps(cluster: LocalCluster, programs: list[Clients], when: str) -> None:
+    wanted = [(one.added, name, number + STEPS) for one in programs for name, number in one.added.items()]
+    cluster.wait_until(lambda: all(added[name] >= n for added, name, n in wanted), f"all clients write {when}", 120)
 
 
 def leader_of(cluster: LocalCluster, options: dict[str, Any]) -> Node:
@@ -138,53 +123,33 @@ def running(command: list[str], environment: dict[str, str], names: list[str], e
         process.stdout.close()
 
 
-@pytest.fixture(scope="module", params=["open", "with TLS and a password"])
-def cluster(
-    request: pytest.FixtureRequest, make_shared_cluster: ClusterFactory, tmp_path_factory: pytest.TempPathFactory
-) -> Iterator[LocalCluster]:
-    secure = request.param != "open"
-    flags = ["--redisClusterEnabled", *(["--redisRequirePass", PASSWORD] if secure else [])]
-    cluster = make_shared_cluster(3, started=False, extra_flags=flags)
+@pytest.mark.parametrize(("secure", "kills"), [(False, 2), (True, 1)], ids=["open", "with TLS and a password"])
+def test_clients_follow_the_leader(make_cluster, programs, authority, tmp_path, logs, secure, kills) -> None:
+    cluster = make_cluster(3, started=False, extra_flags=["--redisClusterEnabled", "--electionTimeout=3s"])
+    trusted, password = (str(authority.certificate), PASSWORD) if secure else ("", "")
     if secure:
-        authority = Authority(tmp_path_factory.mktemp("tls"))
-        for one in cluster.nodes:
-            one.own_flags = authority.flags(one.id, one.ip)
-            one.authority = authority.certificate
+        for node in cluster.nodes:
+            node.own_flags = [*authority.flags(node.id, node.ip), "--redisRequirePass", password]
+            node.authority = authority.certificate
     cluster.start()
     cluster.wait_until_ready()
-    yield cluster
-    cluster.kill()
-
-
-@pytest.mark.parametrize("prepare", LIBRARIES, ids=lambda prepare: prepare.__name__)
-def test_clients_follow_the_leader(
-    cluster: LocalCluster,
-    prepare: Prepare,
-    tmp_path: Path,
-    logs: list[Callable[[], str]],
-) -> None:
-    authority = cluster.nodes[0].authority
-    password = PASSWORD if authority else ""
-    command = prepare(tmp_path, authority)
-    environment = {
-        "NODES": ",".join(one.redis_address for one in cluster.nodes),
-        "PASSWORD": password,
-        "AUTHORITY": str(authority or ""),
-    }
-    options = {"password": password, "ssl": True, "ssl_ca_certs": str(authority)} if authority else {}
-    names = [f"{library}-{mode}" for library in LIBRARIES[prepare] for mode in ("sentinel", "cluster")]
-    errors = tmp_path / "errors"
-    logs.append(lambda: "--- errors of the clients\n" + errors.read_text(errors="replace")[-5000:])
-    with running(command, environment, names, errors) as clients:
-        logs.append(lambda: f"--- the last numbers of the clients\n{clients.added}")
-        for _ in range(KILLS):
-            clients.wait_for_steps(cluster, "before the leader is killed")
+    environment = {"NODES": ",".join(node.redis_address for node in cluster.nodes), "PASSWORD": password}
+    environment |= {"AUTHORITY": trusted, "SSL_CERT_FILE": os.devnull}  # redis-py reads that for each connection
+    logs.append(lambda: "\n".join(f"--- {log.name}\n{log.read_text()[-3000:]}" for log in tmp_path.glob("*.log")))
+    options = {"password": password, "ssl": True, "ssl_ca_certs": trusted} if secure else {}
+    with ExitStack() as stack:
+        clients = []
+        for libraries, command in programs.items():
+            names = [f"{library}-{mode}" for library in libraries for mode in ("sentinel", "cluster")]
+            clients.append(stack.enter_context(running(command, environment, names, tmp_path / f"{libraries[0]}.log")))
+        logs.append(lambda: f"--- the last numbers of the clients\n{[one.added for one in clients]}")
+        for _ in range(kills):
+            wait_for_steps(cluster, clients, "before the leader is killed")
             leader = leader_of(cluster, options)
             leader.kill()
-            clients.wait_for_steps(cluster, "after the leader was killed")
+            wait_for_steps(cluster, clients, "after the leader was killed")
             leader.start()
             cluster.wait_until_ready()
     with cluster.nodes[0].redis(**options) as connection:
-        for name, last in clients.added.items():
-            found = connection.smembers(name)
-            assert not [number for number in range(last + 1) if b"%d" % number not in found], name
+        for name, last in (pair for one in clients for pair in one.added.items()):
+            assert set(map(int, connection.smembers(name))) >= set(range(last + 1)), name

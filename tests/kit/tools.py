@@ -10,6 +10,9 @@ from pathlib import Path
 
 import pytest
 
+QUICK_JAVA = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
+"""With these JAVA_TOOL_OPTIONS, short runs of Java and Maven need much less CPU time."""
+
 
 def program(name: str) -> str:
     """Return the path of a program in the virtual environment, which contains grpcurl, or on the machine.

@@ -1,17 +1,13 @@
-// node produce.mjs HOST PORT FIRST COUNT: adds jobs, and writes the number of each that the queue took.
+// node produce.mjs HOST PORT: adds a job for each number that it reads, and writes its ID. It ends at the first failure.
+import { createInterface } from 'node:readline';
 import { Queue } from 'bullmq';
 
-const [host, port, first, count] = process.argv.slice(2);
+const [host, port] = process.argv.slice(2);
 const queue = new Queue('queue', { connection: { host, port: Number(port), maxRetriesPerRequest: 0 } });
 queue.on('error', () => {});
 
-for (let number = Number(first); number < Number(first) + Number(count); number++) {
-  try {
-    const job = await queue.add('double', { number }, { attempts: 5, backoff: { type: 'fixed', delay: 200 } });
-    console.log(number, job.id);
-  } catch (error) {
-    console.error(number, error.message);
-  }
-  await new Promise((resolve) => setTimeout(resolve, 50));
+for await (const line of createInterface({ input: process.stdin })) {
+  const job = await queue.add('double', { number: Number(line) }, { attempts: 5, backoff: { type: 'fixed', delay: 200 } });
+  console.log(job.id);
 }
 process.exit(0);

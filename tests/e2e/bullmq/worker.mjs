@@ -23,8 +23,8 @@ async function run(job) {
 const worker = new Worker('queue', run, {
   connection,
   concurrency: 2,
-  lockDuration: 5000,
-  stalledInterval: 5000,
+  lockDuration: 2000,
+  stalledInterval: 2000,
   maxStalledCount: 10,
 });
 worker.on('error', (error) => console.log('worker:', error.message));

@@ -15,7 +15,7 @@ import (
 
 func run(name string, writer, reader redis.UniversalClient) {
 	ctx := context.Background()
-	for number := 0; ; time.Sleep(20 * time.Millisecond) {
+	for number := 0; ; time.Sleep(200 * time.Millisecond) {
 		err := writer.SAdd(ctx, name, number).Err()
 		if err == nil {
 			var found bool

@@ -44,7 +44,7 @@ public class Clients {
                     System.err.println(name + " " + error);
                 }
                 try {
-                    Thread.sleep(20);
+                    Thread.sleep(200);
                 } catch (InterruptedException error) {
                     return;
                 }

@@ -34,7 +34,7 @@ async function run(name, writer, reader) {
     } catch (error) {
       console.error(name, String(error));
     }
-    await new Promise((resolve) => setTimeout(resolve, 20));
+    await new Promise((resolve) => setTimeout(resolve, 200));
   }
 }
 

@@ -34,7 +34,7 @@ def run(name: str, connect: Callable[[], tuple[Any, Any]]) -> None:
             number += 1
         except (redis.RedisError, LookupError) as error:
             sys.stderr.write(f"{name} {error!r}\n")
-        time.sleep(0.02)
+        time.sleep(0.2)
 
 
 def with_sentinel() -> tuple[Any, Any]:
