@@ -20,6 +20,7 @@ import time
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
+from functools import partial
 from itertools import chain
 from pathlib import Path
 from typing import Any
@@ -261,7 +262,7 @@ def move_in(host: str, port: int, node: Node) -> str:
     return f"copied in {seconds:.0f} s with {memory} MB, under {writes.total()} writes of {len(writes)} commands"
 
 
-def prove(server: Server, node: Node, list_mb: float, show: Callable[[str], object]) -> None:
+def prove_way_in(server: Server, node: Node, list_mb: float, show: Callable[[str], object]) -> None:
     """The cluster of `node` is emptied first. Raises AssertionError."""
     ours = node.ip, int(node.redis_address.rpartition(":")[2])
     with connect(*ours) as client:
@@ -270,6 +271,11 @@ def prove(server: Server, node: Node, list_mb: float, show: Callable[[str], obje
         fill(source.host, source.port, list_mb)
         show(f"{server.value}, in:   {move_in(source.host, source.port, node)}")
         show(f"{server.value}, in:   {compare(contents(source.host, source.port), contents(*ours))}")
+
+
+def prove_way_back(server: Server, node: Node, show: Callable[[str], object]) -> None:
+    """The data came from `server`, with `prove_way_in`."""
+    ours = node.ip, int(node.redis_address.rpartition(":")[2])
     with running_redis_server(server=Server.VALKEY) as target:
         started = time.monotonic()
         # The tool copies a whole key again after each change, so it cannot follow a large one that changes often.
@@ -301,7 +307,9 @@ def main() -> None:
         ):
             cluster.wait_until_ready()
             node = (cluster.followers() or cluster.nodes)[0]
-            prove(Server[name], node, options.list_mb, lambda line: print(line, flush=True))
+            show = partial(print, flush=True)
+            prove_way_in(Server[name], node, options.list_mb, show)
+            prove_way_back(Server[name], node, show)
 
 
 if __name__ == "__main__":

@@ -1,24 +1,21 @@
 """An application moves from redis-server to a cluster, and back."""
 
-import subprocess
-import sys
-import time
 from pathlib import Path
 from typing import Any
 
 import redis
 
-from tests.bench.migration_proof import prove
+from tests.bench.migration_proof import prove_way_back, prove_way_in
 from tests.e2e.conftest import ClusterFactory
 from tests.kit.certificates import Authority
 from tests.kit.clients.every_type import PREFIX
+from tests.kit.forks import Running, elastickv
 from tests.kit.ports import free_port
 from tests.kit.references.redis_server import Server, running_redis_server
 
 
 def run(*words: object, code: int = 0) -> str:
-    command = [sys.executable, "-m", "elastickv", *map(str, words)]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=120)
+    done = elastickv(*words)
     assert done.returncode == code, done.stderr
     return done.stderr if code else done.stdout
 
@@ -32,8 +29,10 @@ def fill(store: redis.Redis) -> None:
         store.sadd(f"{PREFIX}set{size}", *(f"member{i}" for i in range(size)))
         store.hset(f"{PREFIX}hash{size}", mapping={f"field{i}": i for i in range(size)})
         store.zadd(f"{PREFIX}zset{size}", {f"member{i}": i / 3 for i in range(size)})
+        entries = store.pipeline(transaction=False)
         for i in range(size):
-            store.xadd(f"{PREFIX}stream{size}", {"n": i}, id=f"{i + 1}-1")
+            entries.xadd(f"{PREFIX}stream{size}", {"n": i}, id=f"{i + 1}-1")
+        entries.execute()
     store.xgroup_create(f"{PREFIX}stream3", "readers", id="0")
     store.xreadgroup("readers", "first", {f"{PREFIX}stream3": ">"}, count=2)
     store.set(f"{PREFIX}expires", 1, ex=10_000)
@@ -74,12 +73,8 @@ def test_from_redis_to_a_cluster_while_clients_write(make_cluster: ClusterFactor
             other.set("in", "three")
             source = f"redis://:a%3Ab@{server.host}:{server.port}"
             assert "AUTH" in run("import", source.replace("a%3Ab", "wrong"), *address, code=1)
-            command = [sys.executable, "-m", "elastickv", "import", source, *address]
-            with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as importing:
-                assert importing.stdout is not None
-                for line in importing.stdout:
-                    if "now following the changes" in line:
-                        break
+            with Running("import", source, *address) as importing:
+                importing.until("now following the changes")
                 with old.pipeline() as pipeline:
                     for _ in range(1000):
                         pipeline.incr("counter")
@@ -90,12 +85,8 @@ def test_from_redis_to_a_cluster_while_clients_write(make_cluster: ClusterFactor
                 assert old.pipeline(transaction=False).set("waited", 2).wait(1, 0).execute() == [True, 1]
                 other.rpush("list", 1, 2, 3)
                 old.delete(f"{PREFIX}string3")
-                time.sleep(0.2)
-                for line in importing.stdout:
-                    if line == "up to date\n":
-                        break
-                importing.terminate()
-                assert importing.wait(30) == 0
+                importing.until("up to date\n").terminate()
+                importing.ends(0)
             assert contents(new) == contents(old)
             assert new.get("counter") == b"1000"
         new.select(3)
@@ -130,10 +121,11 @@ def test_an_rdb_file_is_exported_and_imported(make_cluster: ClusterFactory, tmp_
 
 def test_in_from_each_server_and_back_while_clients_write(make_cluster: ClusterFactory) -> None:
     node = make_cluster(1).nodes[0]
+    shown: list[str] = []
     for server in Server:
-        shown: list[str] = []
-        prove(server, node, 1.5, shown.append)
-        assert sum("elements are equal" in line for line in shown) == 2
+        prove_way_in(server, node, 1.5, shown.append)
+    prove_way_back(server, node, shown.append)
+    assert sum("elements are equal" in line for line in shown) == len(Server) + 1
 
 
 def test_tls_and_users_on_both_sides(make_cluster: ClusterFactory, tmp_path: Path) -> None:
@@ -171,12 +163,9 @@ def test_tls_and_users_on_both_sides(make_cluster: ClusterFactory, tmp_path: Pat
         assert "(--sourceTlsCertFile)" in run("import", source, *flags, code=1)
         flags += ["--sourceTlsCertFile", certificate, "--sourceTlsKeyFile", key]
         assert "1 keys examined, and all would fit" in run("import", source, *flags, "--dryRun")
-        command = [sys.executable, "-m", "elastickv", "import", source, *map(str, flags)]
-        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as importing:
-            assert importing.stdout is not None
-            assert any("now following the changes" in line for line in importing.stdout)
+        with Running("import", source, *flags) as importing:
+            importing.until("now following the changes")
             old.set("later", bytes(100_000))
             importing.terminate()
-            assert "2 of 2 compared values are equal" in importing.stdout.read()
-            assert importing.wait(60) == 0
+            assert "2 of 2 compared values are equal" in importing.ends(0)
         assert new.hpexpiretime("h", "a") == old.hpexpiretime("h", "a")

@@ -3,8 +3,6 @@
 import itertools
 import re
 import signal
-import subprocess
-import sys
 import threading
 import time
 from contextlib import ExitStack, contextmanager
@@ -12,19 +10,17 @@ from contextlib import ExitStack, contextmanager
 import pytest
 import redis
 
-from tests.kit.clusters.local_cluster import LocalCluster
 from tests.kit.eventually import wait_until
-from tests.kit.ports import free_port, fresh_network
+from tests.kit.forks import Running, elastickv
+from tests.kit.ports import free_port
 from tests.kit.references.redis_server import running_redis_server
 
 LIBRARY = "#!lua name={0}\nredis.register_function('{0}', function() return 1 end)"
 
 
 @pytest.fixture(scope="module")
-def shared_node(tmp_path_factory):
-    with LocalCluster(tmp_path_factory.mktemp("node"), nodes=1, base=f"{fresh_network()}11") as cluster:
-        cluster.wait_until_ready()
-        yield cluster.nodes[0]
+def shared_node(make_shared_cluster):
+    return make_shared_cluster(1).nodes[0]
 
 
 @pytest.fixture
@@ -61,31 +57,17 @@ def start_replica(stack, primary):
     return replica
 
 
-class Import:
+class Import(Running):
     def __init__(self, stack, source, new, *flags, login=""):
         address = "{host}:{port}".format(**new.get_connection_kwargs())
-        words = ["import", f"redis://{login}127.0.0.1:{port(source)}", "--redisAddress", address, *flags]
-        self.process = stack.enter_context(
-            subprocess.Popen(
-                [sys.executable, "-m", "elastickv", *words], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
-            )
-        )
-        stack.callback(self.process.kill)
-        self.shown = ""
+        super().__init__("import", f"redis://{login}127.0.0.1:{port(source)}", "--redisAddress", address, *flags)
+        stack.enter_context(self)
 
     def until(self, text="now following the changes"):
-        while text not in self.shown:
-            line = self.process.stdout.readline()
-            assert line, self.shown
-            self.shown += line
-        return self
-
-    def ends(self, code):
-        assert self.process.wait(90) == code, self.shown + self.process.stdout.read()
-        return self.shown + self.process.stdout.read()
+        return super().until(text)
 
     def stop(self, code=0):
-        self.process.send_signal(signal.SIGINT)
+        self.send_signal(signal.SIGINT)
         return self.ends(code)
 
 
@@ -97,7 +79,7 @@ def writing(write):
     def work():
         for number in itertools.count():
             write(number)
-            if ended.wait(0.002):
+            if ended.wait(0.01):
                 return
 
     thread = threading.Thread(target=work)
@@ -142,7 +124,7 @@ def test_an_import_that_is_behind_catches_up_before_it_ends(stack, new, shared_n
     try:
         old.eval("for i = 1, 12000 do redis.call('SET', i % 50, i, 'EX', 1000) end", 0)  # more than is sent at once
         old.set("last", 1)
-        importing.process.terminate()
+        importing.terminate()
         importing.until("catching up")
     finally:
         shared_node.resume()
@@ -156,7 +138,7 @@ def test_an_import_that_cannot_catch_up_fails(stack, new):
     new.client_pause(60_000, all=False)
     stack.callback(new.client_unpause)
     old.set("late", 1)
-    importing.process.terminate()
+    importing.terminate()
     importing.until("catching up")
     time.sleep(1.1)  # an earlier signal counts as the same
     assert "interrupted before it was complete" in importing.stop(1)
@@ -225,10 +207,8 @@ def test_writes_and_expiry_during_an_export_are_no_difference(new, shared_node, 
     def write(number):
         new.pipeline().set(f"short{number}", 1, px=20).set(f"new{number}", 1).incr("counter").execute()
 
-    words = ["export", tmp_path / "dump.rdb", "--redisAddress", shared_node.redis_address]
     with writing(write):
-        done = subprocess.run([sys.executable, "-m", "elastickv", *words], capture_output=True, text=True)
-    assert done.returncode == 0, done.stderr
+        done = elastickv("export", tmp_path / "dump.rdb", "--redisAddress", shared_node.redis_address, check=True)
     assert "compared values are equal" in done.stdout
 
 

@@ -4,9 +4,8 @@ The data is written once. Each test then makes its mistake in a database or tabl
 """
 
 import json
+import os
 import signal
-import subprocess
-import sys
 import threading
 from contextlib import closing, contextmanager
 from functools import partial
@@ -24,8 +23,8 @@ from elastickv.tools.undoing import keys, patience
 from elastickv.tools.undoing.dynamo_client import DynamoClient
 from tests.kit.certificates import Authority
 from tests.kit.clients import every_type
+from tests.kit.forks import Running, elastickv
 
-PROGRAM = [sys.executable, "-m", "elastickv"]
 PASSWORD = "a password"
 RULES = "+@read +@write +@connection +@transaction +time +info +config|get"
 """What docs/undo.md asks for."""
@@ -71,11 +70,6 @@ class World:
                 return client.hsetex("ready", "field", "value", ex=1) and client.delete("ready")  # needs format 2
             except redis.RedisError:
                 return False
-
-    def run(self, *words):
-        done = subprocess.run([*PROGRAM, *map(str, words)], capture_output=True, text=True, timeout=120)
-        assert done.returncode == 0, done.stdout + done.stderr
-        return done.stdout
 
     def words(self, *words, source=None):
         api = ["--redisAddress", self.node.redis_address, *self.password]
@@ -186,7 +180,9 @@ def write_brief_data(world):
 
 @pytest.fixture(scope="module")
 def world(make_shared_cluster, tmp_path_factory):
-    cluster = make_shared_cluster(3, started=False, extra_flags=["--electionTimeout=3s", "--requestTimeout=30s"])
+    cluster = make_shared_cluster(
+        3, started=False, extra_flags=["--electionTimeout=3s", "--heartbeatInterval=250ms", "--requestTimeout=30s"]
+    )
     world = World(cluster, tmp_path_factory.mktemp("undo"))
     for node in cluster.nodes:
         node.own_flags = [*world.authority.flags(node.id, node.ip), *world.password, *world.access_key]
@@ -196,21 +192,18 @@ def world(make_shared_cluster, tmp_path_factory):
     def archived():
         return max((json.loads(f.read_text())["unix_ms"] for f in world.path.glob("archive/*/status.json")), default=0)
 
-    cluster.wait_until(world.serves, "the cluster serves")
-    archiver = subprocess.Popen([*PROGRAM, "archive", world.path / "archive", *world.member])
-    with archiver, closing(world.dynamodb):
-        try:
-            cluster.wait_until(archived, "the archive has begun")
-            write(world)
-            cluster.wait_until(lambda: archived() > (world.ends + 1) * 1000, "the brief data has expired")
-            yield world
-        finally:
-            archiver.kill()
+    cluster.wait_until(world.serves, "the cluster serves", pause=0.3)
+    with Running("archive", world.path / "archive", *world.member), closing(world.dynamodb):
+        cluster.wait_until(archived, "the archive has begun")
+        write(world)
+        cluster.wait_until(lambda: archived() > (world.ends + 1) * 1000, "the brief data has expired")
+        yield world
 
 
 @pytest.fixture(autouse=True)
-def without_signal_handlers(monkeypatch):
+def in_this_process(monkeypatch):
     monkeypatch.setattr(signal, "signal", lambda *_: None)
+    monkeypatch.setenv("SSL_CERT_FILE", os.devnull)  # redis-py reads the system's authorities for each connection
 
 
 @contextmanager
@@ -220,7 +213,7 @@ def writing(client):
 
     def work():
         try:
-            while not done.wait(0.002):
+            while not done.wait(0.02):
                 client.rpush("log", len(acknowledged))
                 acknowledged.append(client.lindex("log", -1))
         except redis.RedisError as error:
@@ -252,7 +245,7 @@ def test_a_flushed_database_comes_back_while_clients_of_another_notice_nothing(w
         with writing(other) as acknowledged:
             world.cluster.wait_until(lambda: acknowledged, "the other client writes")
             flushed.flushdb()
-            text = world.run("undo", *world.words("--database", 1))
+            text = elastickv("undo", *world.words("--database", 1), check=True).stdout
             until_now = len(acknowledged)
             world.cluster.wait_until(lambda: len(acknowledged) > until_now + 10, "the other client goes on")
         assert other.lrange("log", 0, -1) == acknowledged == [b"%d" % number for number in range(len(acknowledged))]
@@ -298,7 +291,7 @@ def test_a_pattern_selects_keys_of_all_databases(world):
 
 
 def test_a_user_copies_keys_of_a_backup_to_another_place(world, capsys):
-    world.run("backup", world.path / "backup", *world.member)
+    elastickv("backup", world.path / "backup", *world.member, check=True)
     with world.redis(10) as client:
         client.execute_command("ACL", "SETUSER", "helper", "on", f">{PASSWORD}", *RULES.split(), r"~\[old\]*")
         client.mset({"[old]app:newer": 1, "oapp:a": 1})
@@ -421,7 +414,7 @@ def test_a_failure_names_its_cause(world, capsys, words, error):
 
 
 def test_it_continues_when_the_leader_and_the_connection_are_lost(world, monkeypatch, capsys):
-    world.run("leader", "--to", world.node.id, *world.member)
+    elastickv("leader", "--to", world.node.id, *world.member, check=True)
     with world.redis(1) as client:
         client.flushdb()
     calls = count()
@@ -440,4 +433,4 @@ def test_it_continues_when_the_leader_and_the_connection_are_lost(world, monkeyp
     world.undo("--table", "kept", "--intoTable", "never", code=1)
     assert "the cluster has failed for 0.3 seconds" in capsys.readouterr().err
     world.node.start()
-    world.cluster.wait_until(world.serves, "the cluster serves")
+    world.cluster.wait_until(world.serves, "the cluster serves", pause=0.3)

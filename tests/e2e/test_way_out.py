@@ -5,11 +5,11 @@ from __future__ import annotations
 import itertools
 import random
 import subprocess
-import sys
 import threading
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -21,6 +21,7 @@ from tests.e2e.conftest import ClusterFactory
 from tests.kit.clients.going_back import going_back
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.eventually import wait_until
+from tests.kit.forks import elastickv
 from tests.kit.references.redis_server import Server, running_redis_server
 from tests.kit.tools import program
 
@@ -29,7 +30,7 @@ ACCOUNTS = [f"account{number}" for number in range(2000)]
 
 @pytest.fixture(scope="module")
 def cluster(make_shared_cluster: ClusterFactory) -> LocalCluster:
-    return make_shared_cluster(2, extra_flags=["--redisClusterEnabled"])
+    return make_shared_cluster(2, steady=True, extra_flags=["--redisClusterEnabled"])
 
 
 @contextmanager
@@ -40,7 +41,7 @@ def writing(node: Node, write: Callable[[redis.Redis, int], object]) -> Iterator
         with node.redis(socket_timeout=60) as client:
             for number in itertools.count():
                 write(client, number)
-                if ended.wait(0.005):
+                if ended.wait(0.015):
                     return
 
     with ThreadPoolExecutor(1) as threads:
@@ -66,16 +67,16 @@ def test_a_file_has_one_moment_and_all_acknowledged_writes(cluster: LocalCluster
     with leader.redis() as client:
         client.mset(dict.fromkeys(ACCOUNTS, 100))
     file = tmp_path / "dump.rdb"
-    commands = [
-        [program("valkey-cli"), "-u", f"redis://{leader.redis_address}", "--rdb", file],
-        [program("redis-cli"), "-u", f"redis://{follower.redis_address}", "--rdb", file],
-        [sys.executable, "-m", "elastickv", "export", file, "--redisAddress", follower.redis_address],
+    exports = [
+        partial(subprocess.run, [program("valkey-cli"), "-u", f"redis://{leader.redis_address}", "--rdb", file]),
+        partial(subprocess.run, [program("redis-cli"), "-u", f"redis://{follower.redis_address}", "--rdb", file]),
+        partial(elastickv, "export", file, "--redisAddress", follower.redis_address),
     ]
     with writing(leader, transfer):
         wait_until(lambda: acknowledged > 0, "a transfer is made")
-        for command in commands:
+        for export in exports:
             before = acknowledged
-            subprocess.run(command, check=True, timeout=120)
+            export(check=True, timeout=120)
             with running_redis_server("--dir", str(tmp_path), server=Server.VALKEY) as server:
                 loaded = server.client()
                 wait_until(lambda: b"loading:0" in loaded.execute_command("INFO"), "the file is loaded")  # noqa: B023
@@ -133,8 +134,7 @@ def test_compare_finds_differences_and_deletes_only_leftovers(cluster: LocalClus
     node = cluster.followers()[0]
 
     def compare(url: str, *flags: str, code: int) -> str:
-        command = [sys.executable, "-m", "elastickv", "compare", url, "--redisAddress", node.redis_address, *flags]
-        done = subprocess.run(command, capture_output=True, text=True, timeout=120)
+        done = elastickv("compare", url, "--redisAddress", node.redis_address, *flags)
         assert done.returncode == code, done.stderr
         return done.stdout + done.stderr
 

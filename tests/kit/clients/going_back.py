@@ -7,8 +7,6 @@ changes: it deletes a key only on the event `del`, and copies the remaining time
 from __future__ import annotations
 
 import queue
-import subprocess
-import sys
 import threading
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -17,6 +15,7 @@ from contextlib import contextmanager
 import redis
 
 from elastickv.tools.migration.databases import ask, counts_in, scan
+from tests.kit.forks import elastickv
 
 SECONDS = 600
 _MARK = b"end of the copy"
@@ -47,7 +46,7 @@ def going_back(cluster_address: str, target_port: int) -> Iterator[None]:
                 _touch_streams(cluster, database)
             catch_up()
     command = ["compare", f"redis://127.0.0.1:{target_port}", "--redisAddress", cluster_address, "--cleanUp"]
-    subprocess.run([sys.executable, "-m", "elastickv", *command, "--expirySlack", "2m"], check=True, timeout=SECONDS)
+    elastickv(*command, "--expirySlack", "2m", check=True, timeout=SECONDS)
 
 
 def _touch_streams(cluster: redis.Redis, database: int) -> None:
