@@ -30,7 +30,7 @@ def test_a_message_above_the_limit_is_refused_before_it_is_in_memory(
     with grpc.insecure_channel(node.address, options=[("grpc.max_send_message_length", -1)]) as channel:
         for path in ("/RawKV/RawGet", "/grpc.health.v1.Health/Check"):
             with pytest.raises(grpc.RpcError, match="larger than max") as caught:
-                channel.unary_unary(path, None, None)(bytes(256 << 20), timeout=60, compression=compression)
+                channel.unary_unary(path, None, None)(bytes(80 << 20), timeout=60, compression=compression)
             assert caught.value.code() is grpc.StatusCode.RESOURCE_EXHAUSTED
     assert peak_bytes(node) - before < 48 << 20
 
@@ -38,7 +38,7 @@ def test_a_message_above_the_limit_is_refused_before_it_is_in_memory(
 def test_large_requests_of_idle_and_former_clients_are_not_kept_in_memory(make_cluster: ClusterFactory) -> None:
     cluster = make_cluster(1)
     [node] = cluster.nodes
-    large = bytes(15 << 20)
+    large = bytes(5 << 20)
     before = memory_mb(node.pid)
     strlen = encode_command([b"STRLEN", large])
     list_tables = post(large, target="DynamoDB_20120810.ListTables")
@@ -52,7 +52,7 @@ def test_large_requests_of_idle_and_former_clients_are_not_kept_in_memory(make_c
             client.sendall(complete)
             assert client.recv(1000)
             idle.append(client)
-        assert memory_mb(node.pid) - before < 150, f"port {port}, idle clients"
+        assert memory_mb(node.pid) - before < 50, f"port {port}, idle clients"
         for client in idle:
             client.close()
         for _ in range(20):
@@ -61,4 +61,4 @@ def test_large_requests_of_idle_and_former_clients_are_not_kept_in_memory(make_c
                 client.shutdown(socket.SHUT_WR)
                 while client.recv(1000):  # until the node has read everything and closes the connection
                     pass
-        assert memory_mb(node.pid) - before < 150, f"port {port}, clients that left"
+        assert memory_mb(node.pid) - before < 50, f"port {port}, clients that left"

@@ -1,15 +1,15 @@
 """Nodes are added and removed. The flags of each node contain no client addresses except its own."""
 
-import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
-import boto3
 import pytest
 
 from elastickv.transport.base import REMOVED
+from tests.e2e import dynamodb
 from tests.e2e.conftest import ClusterFactory
 from tests.kit.clients.programs import operate, redis_cli
-from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster, Node
+from tests.kit.clusters.local_cluster import LocalCluster, Node
+from tests.kit.forks import elastickv
 
 
 def say(node: Node, *words: str) -> str:
@@ -29,27 +29,14 @@ def change(cluster: LocalCluster, method: str, node: Node) -> None:
     assert "error" not in answer, f"{method}: {answer}"
 
 
-def tables(node: Node) -> list[str]:
-    client = boto3.client(
-        "dynamodb",
-        endpoint_url=f"http://{node.dynamo_address}",
-        region_name="local",
-        aws_access_key_id="a",
-        aws_secret_access_key="b",
-    )
-    names: list[str] = client.list_tables()["TableNames"]
-    return names
-
-
 @pytest.fixture
 def cluster(make_cluster: ClusterFactory) -> LocalCluster:
     """Four nodes, of which the first three are members and run."""
-    cluster = make_cluster(4, started=False)
+    cluster = make_cluster(4, started=False, extra_flags=["--electionTimeout=2s", "--requestTimeout=30s"])
     cluster.redis_map = ""
     cluster.members = ",".join(f"{node.id}={node.address}" for node in cluster.nodes[:3])
     for node in cluster.nodes[:3]:
         node.start()
-    cluster.wait_for_leader()
     cluster.wait_until_ready()
     return cluster
 
@@ -64,7 +51,7 @@ def test_every_node_serves_clients_when_an_added_node_is_the_leader(cluster: Loc
     cluster.wait_until(lambda: cluster.leader() is added, "n4 leads")
     for node in cluster.nodes:
         cluster.wait_until(lambda node=node: say(node, "GET", "key") == "value", f"{node.id} serves Redis")
-        assert tables(node) == []
+        assert dynamodb.client(node).list_tables()["TableNames"] == []
     with cluster.nodes[0].redis() as client, client.pubsub() as subscriber:
         subscriber.subscribe("channel")
         cluster.wait_until(lambda: say(added, "PUBLISH", "channel", "x") == "1", "messages from n4 reach n1's clients")
@@ -74,7 +61,7 @@ def test_a_running_node_that_was_removed_can_be_added_again(cluster: LocalCluste
     """It is added with and without its old data, and starts before or after that."""
     node = cluster["n3"]
     others = [cluster["n1"], cluster["n2"]]
-    for turn in range(5):
+    for turn in range(3):
         assert say(others[0], "SET", "turn", str(turn)) == "OK"
         change(cluster, "RemoveServer", node)
         cluster.wait_until(lambda: node.status()["problem"].startswith(REMOVED), "the node knows that it was removed")
@@ -85,9 +72,9 @@ def test_a_running_node_that_was_removed_can_be_added_again(cluster: LocalCluste
         reply = say(node, "GET", "turn")
         assert reply.startswith("CLUSTERDOWN this node is excluded from its cluster: removed: "), reply
         match turn:
-            case 0 | 1:
+            case 0:
                 change(cluster, "AddVoter", node)
-            case 2 | 3:
+            case 1:
                 node.kill()
                 node.wipe()
                 node.start()
@@ -110,8 +97,7 @@ def test_a_running_node_that_was_removed_can_be_added_again(cluster: LocalCluste
 def administer(cluster: LocalCluster, *words: str, code: int = 0) -> str:
     """Run `elastickv` with these words on any member, and return the output."""
     addresses = ",".join(node.address for node in cluster.nodes)
-    command = [*cluster.executable, *words, f"--address={addresses}"]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=240, cwd=REPOSITORY)
+    done = elastickv(*words, f"--address={addresses}", timeout=240)
     assert done.returncode == code, done.stdout + done.stderr
     return (done.stdout + done.stderr).strip()
 

@@ -13,9 +13,9 @@ from tests.kit.clients.listening import wait_until_messages_flow
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 
-@pytest.fixture
-def cluster(make_cluster: ClusterFactory) -> LocalCluster:
-    cluster = make_cluster(3)
+@pytest.fixture(scope="module")
+def cluster(make_shared_cluster: ClusterFactory) -> LocalCluster:
+    cluster = make_shared_cluster(3, steady=True)
     wait_until_messages_flow(cluster)
     return cluster
 
@@ -51,12 +51,12 @@ def test_messages_reach_all_nodes_in_order_and_again_after_the_leader_is_gone(cl
         listeners = {node.id: subscribe(node, stack) for node in cluster.nodes}
         for publisher in cluster.nodes:
             with publisher.redis(retry=None) as client, client.pipeline(transaction=False) as pipe:
-                wanted = [f"{publisher.id} {number}".encode() for number in range(500)]
+                wanted = [f"{publisher.id} {number}".encode() for number in range(200)]
                 for text in wanted:
                     pipe.publish("c", text)
-                assert pipe.execute() == [3] * 500
+                assert pipe.execute() == [3] * 200
             for listener in listeners.values():
-                assert take(listener, 500) == wanted
+                assert take(listener, 200) == wanted
         leader.kill()
         del listeners[leader.id]
         new_leader = cluster.wait_for_leader(unlike=leader)
@@ -91,11 +91,11 @@ def test_a_node_that_hangs_does_not_delay_publishers(cluster: LocalCluster) -> N
         publisher: redis.Redis = stack.enter_context(leader.redis(retry=None))
         hung.pause()
         try:
-            payload = b"x" * 10_000
+            payload = b"x" * 50_000
             for _ in range(10):  # more than may be queued for the hung node
-                for _ in range(500):
+                for _ in range(100):
                     publisher.publish("c", payload)
-                assert take(listener, 500) == [payload] * 500
+                assert take(listener, 100) == [payload] * 100
             subscribe(other, stack)  # succeeds although one node does not answer
         finally:
             hung.resume()

@@ -25,7 +25,7 @@ def test_members_that_hang_or_have_ended_are_not_counted(make_cluster: ClusterFa
     follower = cluster.followers()[0]
 
     def expect(replicas: int) -> None:
-        cluster.wait_until(lambda: counted(cluster.wait_for_leader()) == {replicas}, f"{replicas} replicas")
+        cluster.wait_until(lambda: counted(cluster.wait_for_leader()) == {replicas}, f"{replicas} replicas", pause=0.3)
 
     expect(2)
     follower.pause()

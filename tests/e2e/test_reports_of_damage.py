@@ -2,12 +2,8 @@
 
 import json
 import re
-import subprocess
-import sys
 
-
-def run(*words):
-    return subprocess.run([sys.executable, "-m", "elastickv", *words], capture_output=True, text=True)
+from tests.kit.forks import elastickv
 
 
 def test_damage_is_refused_by_recover_and_its_repair_is_reported(make_cluster):
@@ -23,18 +19,18 @@ def test_damage_is_refused_by_recover_and_its_repair_is_reported(make_cluster):
     file.write_bytes(file.read_bytes().replace(b"EUR 1000735019", b"EUR 9000735019"))
 
     for words in (["inspect", "--json"], ["recover", cluster_id, "--address", node.address]):
-        done = run(*words, "--raftDataDir", node.data_dir)
+        done = elastickv(*words, "--raftDataDir", node.data_dir)
         # With this exit code and "damaged", recover.yml goes on with the other nodes.
         assert (done.returncode, "its state is damaged" in done.stderr) == (1, True), done.stderr
 
     node.start()
     cluster.wait_until_ready()
-    cluster.wait_until(lambda: node.status()["repairs"] and node.status()["data_agreed"], "the repair")
+    cluster.wait_until(lambda: node.status()["repairs"] and node.status()["data_agreed"], "the repair", pause=0.3)
     flags = "--address", node.address, "--raftDataDir", node.data_dir, "--timeout", "30s"
     for tool in ("status", "doctor"):
-        text = run(tool, *flags).stdout
+        text = elastickv(tool, *flags).stdout
         assert re.search(rf"all members agreed .* ago\ndata: {node.id} was repaired .* ago: .*checksum", text), text
-    assert [repair["id"] for repair in json.loads(run("status", "--json", *flags).stdout)["repairs"]] == [node.id]
+    assert [repair["id"] for repair in json.loads(elastickv("status", "--json", *flags).stdout)["repairs"]] == [node.id]
     metrics = dict(re.findall(r"^elastickv_storage_(\w+)\{.*\} (.*)$", node.http("/metrics")[1], re.MULTILINE))
     assert (metrics["recent_repairs"], metrics["lacks_checksums"]) == ("1.0", "0.0")
     assert float(metrics["agreed_timestamp_seconds"]) > 0

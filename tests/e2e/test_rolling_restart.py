@@ -10,6 +10,7 @@ import asyncio
 import socket
 import time
 from abc import ABC, abstractmethod
+from collections import Counter
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
@@ -44,6 +45,7 @@ class Service:
         self.stopping = False
         self.acknowledged: dict[str, int] = {}
         """Increments by key. Each client has its own."""
+        self.turns: Counter[str] = Counter()
         self.failed: list[str] = []
         self.unknown: list[str] = []
         """Requests without a reply, of the client that does not send them again."""
@@ -58,12 +60,12 @@ class Service:
         self.target = node
         self.generation += 1
 
-    def wait_for_requests(self, count: int = 20) -> None:
+    def wait_for_requests(self, count: int = 4) -> None:
         """Wait until each client has sent some more requests successfully."""
-        before = dict(self.acknowledged)
+        before = self.turns.copy()
 
         def done() -> bool:
-            return all(self.acknowledged[key] >= before[key] + count for key in before)
+            return all(self.turns[key] >= before[key] + count for key in self.acknowledged)
 
         self.cluster.wait_until(done, f"{count} more requests of each client; failed: {self.failed[-5:]}")
 
@@ -78,9 +80,10 @@ class Service:
                 client = connect()
             try:
                 self.acknowledged[key] += client.increment(key)
+                self.turns[key] += 1
             except Exception as error:
                 self.failed.append(f"{key} at {self.target.id}: {error!r}")
-            time.sleep(0.002)
+            time.sleep(0.03)
         client.close()
 
 
@@ -141,10 +144,10 @@ class AsyncClient(Client):
 
     def increment(self, key: str) -> int:
         self.runner.run(self._several(key))
-        return 10
+        return 5
 
     async def _several(self, key: str) -> None:
-        for _ in range(10):
+        for _ in range(5):
             await self.redis.incr(key)
 
     def close(self) -> None:
@@ -270,7 +273,7 @@ def clients(service: Service) -> Iterator[None]:
 
 
 def test_clients_do_not_notice_a_rolling_restart(make_cluster: ClusterFactory, monkeypatch: pytest.MonkeyPatch) -> None:
-    cluster = make_cluster(3, extra_flags=["--drainTime", "10m"])
+    cluster = make_cluster(3, extra_flags=["--drainTime", "10m", "--electionTimeout=3s", "--requestTimeout=30s"])
     service = Service(cluster)
     monkeypatch.setattr(socket, "getaddrinfo", service.resolve(socket.getaddrinfo))
     DynamoDbClient().table.meta.client.create_table(

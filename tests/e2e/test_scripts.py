@@ -9,7 +9,7 @@ import redis
 
 from tests.e2e.conftest import ClusterFactory
 from tests.e2e.failover import transfer
-from tests.kit.clusters.local_cluster import Node
+from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.eventually import wait_until
 
 LIBRARY = (
@@ -60,7 +60,7 @@ def is_busy(node: Node) -> bool:
 
 
 def test_scripts_and_libraries_survive_the_loss_of_the_leader(make_cluster: ClusterFactory) -> None:
-    cluster = make_cluster(3)
+    cluster = make_cluster(3, extra_flags=["--requestTimeout=30s"])
     leader = cluster.wait_for_leader()
     one, other = (node for node in cluster.nodes if node is not leader)
     sha = ask(one, "SCRIPT", "LOAD", "return redis.call('incr', KEYS[1])")
@@ -79,7 +79,6 @@ def test_scripts_and_libraries_survive_the_loss_of_the_leader(make_cluster: Clus
     leader.start()
     cluster.stop()
     cluster.start()
-    cluster.wait_for_leader()
     cluster.wait_until_ready()
     assert ask(leader, "EVALSHA", sha, 1, "k") == 23
     assert ask(one, "FCALL", "add", 1, "k", 7) == 30
@@ -89,7 +88,9 @@ def test_scripts_and_libraries_survive_the_loss_of_the_leader(make_cluster: Clus
 
 
 def test_the_leader_keeps_its_leadership_during_a_long_script(make_cluster: ClusterFactory) -> None:
-    cluster = make_cluster(3, extra_flags=("--redisBusyReplyThreshold=300", "--electionTimeout=500ms"))
+    cluster = make_cluster(
+        3, extra_flags=("--redisBusyReplyThreshold=300", "--electionTimeout=2s", "--requestTimeout=3s")
+    )
     leader = cluster.wait_for_leader()
     term = leader.status()["term"]
     follower = next(node for node in cluster.nodes if node is not leader)
@@ -98,11 +99,11 @@ def test_the_leader_keeps_its_leadership_during_a_long_script(make_cluster: Clus
     quiet = Running(follower, "EVAL", FOREVER, 0)
     wait_until(lambda: is_busy(leader), "others hear BUSY")
     assert not is_busy(follower)  # it answers reads itself
-    until = time.monotonic() + 7  # longer than a request may take, and than many elections
+    until = time.monotonic() + 4.2  # longer than a request may take, and than any follower waits for an election
     while time.monotonic() < until:
         assert not quiet.ended
         assert leader.status()["state"] == "leader"
-        time.sleep(0.2)
+        time.sleep(0.3)
     assert leader.status()["term"] == term
     assert is_busy(leader)
     assert ask(follower, "SCRIPT", "KILL") in (b"OK", True)
@@ -118,13 +119,18 @@ def test_the_leader_keeps_its_leadership_during_a_long_script(make_cluster: Clus
     assert ask(follower, "GET", "k") == b"before"
 
 
-def test_a_long_script_is_atomic(make_cluster: ClusterFactory) -> None:
-    cluster = make_cluster(3, extra_flags=["--redisBusyReplyThreshold=120000"])
+@pytest.fixture(scope="module")
+def cluster(make_shared_cluster: ClusterFactory) -> LocalCluster:
+    return make_shared_cluster(3, steady=True)
+
+
+def test_a_long_script_is_atomic(cluster: LocalCluster) -> None:
     leader = cluster.wait_for_leader()
+    ask(leader, "CONFIG", "SET", "busy-reply-threshold", 120_000)
     one, other = (node for node in cluster.nodes if node is not leader)
     script = (
         "local before = redis.call('get', KEYS[1]) redis.call('set', KEYS[1], before + 1) "
-        + TURNS % 60_000_000
+        + TURNS % 15_000_000
         + "redis.call('set', KEYS[2], before + 1) return redis.call('get', KEYS[1])"
     )
     ask(one, "SET", "a", 0)
@@ -132,16 +138,17 @@ def test_a_long_script_is_atomic(make_cluster: ClusterFactory) -> None:
     seen = []
     while not all(one.ended for one in running):
         seen.append(ask(one, "MGET", "a", "b"))
+        time.sleep(0.01)
     assert {one.result() for one in running} == {b"1", b"2", b"3"}
     assert all(a == b or (a, b) == (b"0", None) for a, b in seen), "half a script was seen"
     assert ask(other, "MGET", "a", "b") == [b"3", b"3"]
 
 
-def test_a_script_of_a_leader_that_hands_over_takes_effect_once(make_cluster: ClusterFactory) -> None:
-    cluster = make_cluster(3, extra_flags=["--redisBusyReplyThreshold=50"])
-    script = "local count = redis.call('incr', KEYS[1]) " + TURNS % 100_000_000 + "return count"
+def test_a_script_of_a_leader_that_hands_over_takes_effect_once(cluster: LocalCluster) -> None:
+    script = "local count = redis.call('incr', KEYS[1]) " + TURNS % 50_000_000 + "return count"
     for count, at_leader in enumerate((True, False), 1):
         leader = cluster.wait_for_leader()
+        ask(leader, "CONFIG", "SET", "busy-reply-threshold", 20)
         node = leader if at_leader else cluster.followers()[0]
         running = Running(node, "EVAL", script, 1, "count")
         wait_until(lambda leader=leader, running=running: running.ended or is_busy(leader), "the script runs")

@@ -16,6 +16,7 @@ from tests.kit.clients.load import Load
 from tests.kit.clients.programs import redis_cli
 from tests.kit.clusters.local_cluster import REPOSITORY, Node
 from tests.kit.eventually import attempt
+from tests.kit.forks import elastickv
 
 LISTENERS = {"--address": 50051, "--redisAddress": 6379, "--dynamoAddress": 8000, "--metricsAddress": 9090}
 
@@ -28,14 +29,7 @@ def taken(host: str, port: int) -> Iterator[None]:
 
 def refused_start(node: Node, *more: str) -> str:
     """Start the node with these flags, which override its own. It must fail with one error, which is returned."""
-    done = subprocess.run(
-        [sys.executable, "-m", "elastickv", *node.flags(), *more],
-        cwd=REPOSITORY,
-        capture_output=True,
-        text=True,
-        stdin=subprocess.DEVNULL,
-        timeout=30,
-    )
+    done = elastickv(*node.flags(), *more)
     lines = [json.loads(line) for line in (done.stdout + done.stderr).splitlines()]
     assert done.returncode == 1, lines
     errors = [line for line in lines if line["level"] == "error"]
@@ -52,6 +46,7 @@ def test_a_data_directory_belongs_to_one_node_and_one_process(make_cluster: Clus
     assert "in use by another process" in refused_start(node)
     assert redis_cli(node.ip, 6379, "GET", "whose") == "n1's"
     assert node.stop() == 0
+    assert node.log_text().count("this node is not compiled") == (0 if os.environ.get("USE_MYPYC") == "1" else 1)
     members = f"n2={node.address}"
     message = refused_start(node, "--raftId", "n2", "--raftBootstrapMembers", members)
     assert str(node.data_dir) in message
@@ -59,12 +54,6 @@ def test_a_data_directory_belongs_to_one_node_and_one_process(make_cluster: Clus
     node.start()
     cluster.wait_for_leader()
     assert redis_cli(node.ip, 6379, "GET", "whose") == "n1's"
-
-
-def test_a_node_says_once_that_it_is_not_compiled(make_cluster: ClusterFactory) -> None:
-    node = make_cluster(1)["n1"]
-    assert node.stop() == 0
-    assert node.log_text().count("this node is not compiled") == (0 if os.environ.get("USE_MYPYC") == "1" else 1)
 
 
 @pytest.mark.parametrize("flag", LISTENERS)
@@ -100,6 +89,7 @@ def test_a_node_starts_although_the_default_metrics_port_is_in_use(make_cluster:
             while not attempt(lambda: redis_cli(node.ip, 6379, "SET", "x", "1") == "OK"):
                 assert time.monotonic() < deadline
                 assert process.poll() is None
+                time.sleep(0.1)
             process.terminate()
             output, _ = process.communicate(timeout=60)
         finally:
@@ -113,19 +103,19 @@ def test_a_node_starts_although_the_default_metrics_port_is_in_use(make_cluster:
 
 
 def test_clients_do_not_notice_an_orderly_stop_of_the_leader(make_cluster: ClusterFactory, report_time) -> None:
-    cluster = make_cluster(3, extra_flags=["--drainTime", "1s"])
+    cluster = make_cluster(3, extra_flags=["--drainTime", "1s", "--electionTimeout=3s", "--requestTimeout=30s"])
     leader = cluster.wait_for_leader()
     others = [node for node in cluster.nodes if node is not leader]
-    with Load(cluster, writers=("w0",), mixed=2) as load:
+    with Load(cluster, writers=("w0",), mixed=2, pause=0.02, writer_pause=0.01, timeout=60) as load:
         for number, client in enumerate(load.clients):
             load.steer(client, others[number % 2])
-        load.wait_for_write("w0", asked_after=time.monotonic() + 0.3)
+        first = load.wait_for_write("w0", asked_after=time.monotonic() + 0.3)
         stopped_at = time.monotonic()
         assert leader.stop() == 0
         assert time.monotonic() - stopped_at > 1
         report_time(time.monotonic() - stopped_at, limit=8.5, what="the stop")
         load.wait_for_write("w0", asked_after=time.monotonic())
-        gap = load.longest_gap("w0", stopped_at - 0.2, time.monotonic())
+        gap = load.longest_gap("w0", first.answered_at, time.monotonic())
     report_time(gap, limit=3, what="between two writes")
     assert load.troubles == []
     lines = [json.loads(line) for line in leader.log_text().splitlines()]

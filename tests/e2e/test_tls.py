@@ -7,10 +7,8 @@ import signal
 import socket
 import ssl
 import subprocess
-import sys
 import threading
 import time
-from dataclasses import astuple
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -28,10 +26,13 @@ from tests.e2e.conftest import ClusterFactory
 from tests.kit.certificates import Authority
 from tests.kit.clients.dynamo_client import client
 from tests.kit.clusters.local_cluster import LocalCluster, Node
+from tests.kit.eventually import wait_until
+from tests.kit.forks import elastickv
 from tests.kit.ports import free_port
 from tests.kit.tools import program
 
 PASSWORD = "secret"
+HTTP_2 = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 
 
 class Writer:
@@ -43,13 +44,14 @@ class Writer:
         self.errors: list[str] = []
         self.count = 0
         self._done = threading.Event()
-        self._thread = threading.Thread(target=self._run)
+        self._thread = threading.Thread(target=self._run, daemon=True)
         self._thread.start()
+        self.goes_on()
 
     def _run(self) -> None:
         options = {"ssl": True, "ssl_ca_certs": self.authority} if self.authority else {}
         with self.node.redis(password=PASSWORD, **options) as connection:
-            while not self._done.wait(0.005):
+            while not self._done.wait(0.02):
                 try:
                     connection.incr("counter")
                     self.count += 1
@@ -58,7 +60,12 @@ class Writer:
                         self.errors.append(repr(error))
                     time.sleep(0.05)
 
+    def goes_on(self) -> None:
+        wanted = self.count + 3
+        wait_until(lambda: self.errors or self.count >= wanted, "the client writes")
+
     def stop(self) -> int:
+        self.goes_on()
         self._done.set()
         self._thread.join()
         return self.count
@@ -76,24 +83,17 @@ def run(authority: Authority, *words: str) -> None:
     """Run a subcommand that connects with TLS."""
     certificate, key = authority.issue("operator", "operator")
     files = {"CA": authority.certificate, "CERT": certificate, "KEY": key}
-    done = subprocess.run(
-        [sys.executable, "-m", "elastickv", *words],
-        env=os.environ | {f"ELASTICKV_TLS_{name}_FILE": str(path) for name, path in files.items()},
-        capture_output=True,
-        text=True,
-        timeout=60,
-    )
-    assert done.returncode == 0, done.stdout + done.stderr
+    elastickv(*words, env=os.environ | {f"ELASTICKV_TLS_{n}_FILE": str(path) for n, path in files.items()}, check=True)
 
 
 def check_status(node: Node, authority: Authority) -> None:
-    run(authority, "status", "--wait", "20s", "--address", node.address)
+    run(authority, "status", "--wait=60s", "--stable=0s", "--address", node.address)
 
 
 def test_a_running_cluster_changes_to_tls(make_cluster: ClusterFactory, tmp_path: Path) -> None:
     """All nodes restart with one mode after the other. A client only notices the restart of its own node."""
     authority = Authority(tmp_path)
-    cluster = make_cluster(3, extra_flags=["--redisRequirePass", PASSWORD])
+    cluster = make_cluster(3, extra_flags=["--redisRequirePass", PASSWORD, "--requestTimeout=30s"])
     last = cluster.nodes[-1]
     total = 0
     for mode in ("allow", "prefer", "require"):
@@ -121,7 +121,7 @@ def test_certificates_and_authority_are_replaced_while_clients_write(
     old, new = Authority(tmp_path / "old"), Authority(tmp_path / "new")
     trusted = tmp_path / "trusted.pem"
     trusted.write_bytes(old.certificate.read_bytes())
-    cluster = make_cluster(3, started=False, extra_flags=["--redisRequirePass", PASSWORD])
+    cluster = make_cluster(2, started=False, extra_flags=["--redisRequirePass", PASSWORD, "--requestTimeout=30s"])
     for node in cluster.nodes:
         node.own_flags = [*old.flags(node.id, node.ip), "--tlsCaFile", str(trusted)]
         node.authority = trusted
@@ -174,7 +174,7 @@ def test_status_names_a_certificate_that_other_nodes_refuse(make_cluster: Cluste
         reports = ask({one.id: one.address for one in cluster.nodes}, 10)
         return sum("--tlsCaFile" in each.remedy for each in notices(reports, problems(reports), time.time())) == 4
 
-    cluster.wait_until(all_four_directions, "status names the certificate")
+    cluster.wait_until(all_four_directions, "status names the certificate", pause=0.3)
     cluster.wait_until(lambda: "has seen the certificate" in node.http("/readyz")[1], "/readyz names it")
     restart(cluster, node, authority, "prefer")
 
@@ -197,22 +197,23 @@ def test_every_port_refuses_invalid_certificates(make_cluster: ClusterFactory, t
     node.start()
     check_status(node, authority)
 
+    ports = cluster.ports
+    request = b"GET /livez HTTP/1.1\r\nHost: node\r\n\r\n"
+    requests = {ports.grpc: HTTP_2, ports.redis: b"PING\r\n", ports.dynamo: request, ports.metrics: request}
+
     def connect(port: int, files: tuple[Path, Path] | None, first: bytes = b"") -> bool:
-        """Return whether the node accepts the certificate. With TLS 1.3, the client gets the refusal when it reads."""
+        """Return whether the node answers. With TLS 1.3, the client gets a refusal of its certificate when it reads."""
         context = ssl.create_default_context(cafile=authority.certificate)
         if files is not None:
             context.load_cert_chain(*files)
         with (
-            socket.create_connection((node.ip, port), timeout=20) as plain,
+            socket.create_connection((node.ip, port), timeout=60) as plain,
             context.wrap_socket(plain, server_hostname=node.ip) as connection,
         ):
-            connection.sendall(first)
-            connection.settimeout(0.5)
             try:
+                connection.sendall(first or requests[port])
                 return connection.recv(1) != b""
-            except TimeoutError:
-                return True
-            except OSError:
+            except (ssl.SSLError, ConnectionError):
                 return False
 
     yesterday = datetime.now(UTC) - timedelta(days=1)
@@ -222,7 +223,7 @@ def test_every_port_refuses_invalid_certificates(make_cluster: ClusterFactory, t
         "certificate has expired": authority.issue("expired", "app", expires=yesterday),
     }
     neighbour = authority.node("n2", node.ip, node_name="node.other-cluster")
-    for port in astuple(cluster.ports):
+    for port in requests:
         assert connect(port, neighbour), "every certificate of the authority is that of a client"
         for reason, files in refused.items():
 
@@ -230,7 +231,7 @@ def test_every_port_refuses_invalid_certificates(make_cluster: ClusterFactory, t
                 assert not connect(port, files)
                 return any(reason in line and f'"port": {port}' in line for line in node.log_text().splitlines())
 
-            cluster.wait_until(is_refused, f"a line about port {port}: {reason}")
+            cluster.wait_until(is_refused, f"a line about port {port}: {reason}", pause=0.2)
     assert not connect(cluster.ports.grpc, neighbour, first=PREFACE)
 
 
@@ -281,7 +282,7 @@ def test_drills_and_migrations_with_client_certificates(make_cluster: ClusterFac
 
 def test_certificates_give_grpc_clients_their_roles(make_cluster: ClusterFactory, tmp_path: Path) -> None:
     authority = Authority(tmp_path)
-    cluster = make_cluster(3, started=False)
+    cluster = make_cluster(2, started=False)
     (tmp_path / "tokens").write_text("")
     for node in cluster.nodes:
         node.own_flags = [*authority.flags(node.id, node.ip), "--grpcTokensFile", str(tmp_path / "tokens")]

@@ -16,6 +16,7 @@ from elastickv import cli
 from elastickv.admin.cluster import ask_members
 from tests.e2e.conftest import ClusterFactory
 from tests.kit.clusters.local_cluster import Node
+from tests.kit.forks import elastickv
 
 
 def flags(node: Node) -> list[str]:
@@ -23,8 +24,7 @@ def flags(node: Node) -> list[str]:
 
 
 def doctor(node: Node) -> subprocess.CompletedProcess[str]:
-    command = [sys.executable, "-m", "elastickv", "doctor", *flags(node)]
-    return subprocess.run(command, capture_output=True, text=True, timeout=120)
+    return elastickv("doctor", *flags(node))
 
 
 def test_a_dead_node_is_found(make_cluster: ClusterFactory) -> None:
@@ -85,7 +85,7 @@ def test_machines_that_return_after_a_recovery(
         node.start()
     cluster.wait_until(first.ready, "the recovered node serves")
     command = "elastickv.cluster.scale -e elastickv_replace=n2,n3\n"
-    cluster.wait_until(lambda: command in examine(first)[1], "doctor notices both machines")
+    cluster.wait_until(lambda: command in examine(first)[1], "doctor notices both machines", pause=0.3)
     code, text = examine(first)
     assert (code, f"warning: nodes of another cluster, {former}, try" in text) == (0, True)
     code, text = examine(lost[0])

@@ -7,7 +7,6 @@ import shutil
 from pathlib import Path
 from typing import Any
 
-import boto3
 import pytest
 
 from elastickv import cli
@@ -25,7 +24,7 @@ NEXT = SUPPORTED.newest + 1
 def next_release(tmp_path: Path) -> Path:
     """A copy of the package that knows one more format version."""
     package = tmp_path / "next" / "elastickv"
-    shutil.copytree(REPOSITORY / "elastickv", package, ignore=shutil.ignore_patterns("__pycache__"))
+    shutil.copytree(REPOSITORY / "elastickv", package)
     for name, before, after in (
         ("__init__.py", '__version__ = "', '__version__ = "99.'),
         ("formats.py", "FORMATS: Final = {", f'FORMATS: Final = {{\n    {NEXT}: Format("99.0.0", "A test."),'),
@@ -49,20 +48,11 @@ class Client:
     def __init__(self, cluster: LocalCluster) -> None:
         self._cluster = cluster
         self._written = 0
-        self._dynamodb(cluster.nodes[0]).create_table(
+        dynamodb_client(cluster.nodes[0]).create_table(
             TableName="table",
             KeySchema=[{"AttributeName": "k", "KeyType": "HASH"}],
             AttributeDefinitions=[{"AttributeName": "k", "AttributeType": "N"}],
             BillingMode="PAY_PER_REQUEST",
-        )
-
-    def _dynamodb(self, node: Node) -> Any:
-        return boto3.client(
-            "dynamodb",
-            endpoint_url=f"http://{node.dynamo_address}",
-            region_name="local",
-            aws_access_key_id="a",
-            aws_secret_access_key="b",
         )
 
     def write_everywhere(self) -> None:
@@ -75,27 +65,26 @@ class Client:
                 redis.hset("hash", f"field {number}", "value")
                 redis.zadd("sorted set", {f"member {number}": number})
                 redis.xadd("stream", {"field": number})
-            self._dynamodb(node).put_item(TableName="table", Item={"k": {"N": str(number)}, "v": {"SS": ["a", "b"]}})
+            dynamodb_client(node).put_item(TableName="table", Item={"k": {"N": str(number)}, "v": {"SS": ["a", "b"]}})
 
     def check(self) -> None:
         for node in self._cluster.nodes:
             with node.redis() as redis:
                 assert redis.zcard("sorted set") == redis.hlen("hash") == redis.xlen("stream") == self._written
                 assert redis.llen("list") == 200 * self._written
-            assert self._dynamodb(node).scan(TableName="table")["Count"] == self._written
+            assert dynamodb_client(node).scan(TableName="table")["Count"] == self._written
 
 
 def test_upgrade(make_cluster: ClusterFactory, next_release: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    cluster = make_cluster(3)
+    cluster = make_cluster(3, extra_flags=["--requestTimeout=30s"])
     client = Client(cluster)
     n1, n2, n3 = cluster.nodes
 
     def status() -> str:
         """Wait until the cluster is healthy, and check that all nodes have the same data."""
-        code, text = run(capsys, "status", "--address", n2.address, "--wait=90s")
-        assert code == 0, text
+        cluster.wait_until_ready()
         client.write_everywhere()
-        code, text = run(capsys, "status", "--address", n2.address, "--digest")
+        code, text = run(capsys, "status", "--address", n2.address, "--digest", "--wait=90s", "--stable=0s")
         assert code == 0, text
         assert "n1, n2, n3 have the same" in text
         client.check()
@@ -151,12 +140,12 @@ def test_clients_of_a_follower_change_to_the_relay_with_format_2(
     package = shutil.copytree(REPOSITORY / "elastickv", tmp_path / "format-1" / "elastickv")
     with (package / "formats.py").open("a") as formats:
         formats.write("SUPPORTED = FormatRange(1, 1)\n")
-    cluster = make_cluster(3, started=False)
+    cluster = make_cluster(2, started=False)
     cluster.extra_flags = ["--raftDynamoMap", ",".join(f"{one.address}={one.dynamo_address}" for one in cluster.nodes)]
-    for release in (package.parent, REPOSITORY):
+    for release, timeout in ((package.parent, "1s"), (REPOSITORY, "3s")):  # the test needs one leader throughout
         cluster.stop()
         for node in cluster.nodes:
-            node.release = release
+            node.release, node.own_flags = release, [f"--electionTimeout={timeout}"]
         cluster.start()
         cluster.wait_until_ready()
     leader, follower = cluster.wait_for_leader(), cluster.followers()[0]

@@ -12,9 +12,9 @@ from tests.e2e.conftest import ClusterFactory
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 
-@pytest.fixture
-def cluster(make_cluster: ClusterFactory) -> LocalCluster:
-    return make_cluster(3)
+@pytest.fixture(scope="module")
+def cluster(make_shared_cluster: ClusterFactory) -> LocalCluster:
+    return make_shared_cluster(3, steady=True)
 
 
 def ask(node: Node, *words: Any, user: str | None = None, password: str | None = None) -> Any:

@@ -1,6 +1,7 @@
 """All nodes have run once with clocks that were 8 hours ahead, as with a hardware clock in local time."""
 
 import json
+import os
 import time
 
 from elastickv import cli
@@ -29,18 +30,20 @@ def test_the_time_is_put_right(tmp_path, logs, capsys):
         return written.out
 
     wrong = {"PYTHONPATH": f"{FAULTY_MACHINE}:{REPOSITORY}", "WRONG_CLOCK": str(ERROR_SECONDS)}
-    with LocalCluster(tmp_path, nodes=3, base=fresh_network() + "1", environment=wrong) as cluster:
+    with LocalCluster(tmp_path, nodes=3, base=fresh_network() + "1", environment=wrong, forks=True) as cluster:
         logs.append(lambda: "\n".join(node.log_tail() for node in cluster.nodes))
+        cluster.wait_until_ready()
         with cluster.wait_for_leader().redis() as client:
             client.set("kept", "x", ex=600)
             first_id = client.xadd("stream", {"a": 1})
         cluster.kill()
-        del cluster.environment["WRONG_CLOCK"]
+        cluster.environment = dict(os.environ)
         cluster.start()
+        cluster.wait_until_ready()
         leader, follower = cluster.wait_for_leader(), cluster.followers()[0]
         assert hours_ahead(leader) == 8
-        cluster.wait_until(lambda: "clock: " in str(follower.status()["warnings"]), "a follower notices it")
-        status = run("status", "--wait=60s")
+        cluster.wait_until(lambda: "clock: " in str(follower.status()["warnings"]), "a follower notices it", pause=0.3)
+        status = run("status", "--wait=60s", "--stable=0s")
         assert "warning: the cluster time is 8.0 hours ahead of the clocks of n1, n2, n3, which agree" in status
         assert "\n  elastickv correct-time\n" in status
         assert "clock: " not in status
@@ -57,5 +60,7 @@ def test_the_time_is_put_right(tmp_path, logs, capsys):
             assert client.xadd("stream", {"a": 2}) > first_id
         assert '"audit", "message": "CorrectTime"' in leader.log_text()
         assert not json.loads(run("correct-time", "--json"))["changed"]
-        cluster.wait_until(lambda: "clock" not in run("status", "--wait=60s"), "no clock is mentioned")
+        cluster.wait_until(
+            lambda: "clock" not in run("status", "--wait=60s", "--stable=0s"), "no clock is mentioned", pause=0.3
+        )
         assert [hours_ahead(node) for node in cluster.nodes] == [0, 0, 0]
