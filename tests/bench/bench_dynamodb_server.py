@@ -24,6 +24,7 @@ from elastickv.dynamodb_api.operations import OPERATIONS
 from elastickv.kv.batch import Batch
 from elastickv.kv.hooks import Hooks
 from elastickv.kv.ports import Store
+from elastickv.process.budget import Budget
 from tests.bench.dynamodb_load import LOADS, Load, http
 from tests.bench.nowhere import Nowhere
 from tests.kit.clients.dynamo_store import DynamoStore
@@ -41,7 +42,7 @@ class Committing:
     serving = True
 
     def __init__(self, store: DynamoStore) -> None:
-        self.hooks = Hooks()
+        self.hooks, self.budget = Hooks(), Budget()
         self.view = store.view
 
     def settle(self) -> Batch | None:
