@@ -26,7 +26,6 @@ from elastickv.redis_api.values.kinds import KINDS
 from elastickv.redis_api.values.paced_sorting import paced_sorted
 from elastickv.redis_api.values.records import Record, RecordType
 
-_SORTABLE: Final = (RecordType.LIST, RecordType.SET, RecordType.ZSET)
 _NO_NUMBERS: Final = RedisError(b"ERR One or more scores can't be converted into double")
 _BY_DENIED: Final = RedisError(b"ERR BY option of SORT denied due to insufficient ACL permissions.")
 _GET_DENIED: Final = RedisError(b"ERR GET option of SORT denied due to insufficient ACL permissions.")
@@ -90,17 +89,16 @@ def _sorted(call: Call, record: Record | None, request: _Request) -> list[bytes]
     """The sorted elements within LIMIT."""
     if record is None:
         return []
-    loaded = KINDS[record.type].load(call.db, record)
-    elements: list[bytes] = [member for member, _ in loaded] if record.type is RecordType.ZSET else list(loaded)
+    elements, has_order = KINDS[record.type].sortable(call.db, record)
     by = request.by
     keep_order = by is not None and b"*" not in by
     in_script = bool(call.script_time_us)
-    if keep_order and record.type is RecordType.SET and (request.store is not None or in_script):
+    if keep_order and not has_order and (request.store is not None or in_script):
         # As in Redis, stored results and scripts must not depend on the internal order of a set.
         elements = paced_sorted(call.view, elements, reverse=request.descending)
     elif not keep_order:
         elements = _ordered(call, elements, request)
-    elif record.type is RecordType.ZSET and request.descending:
+    elif has_order and request.descending:
         elements.reverse()
     start = min(max(request.start, 0), len(elements))
     return elements[start:] if request.count < 0 else elements[start : start + request.count]
@@ -163,10 +161,7 @@ def _sort(call: Call, *, may_store: bool) -> Reply:
         reads_any_key=user.unrestricted
         or may_read_any_key(user, COMMANDS["sort" if may_store else "sort_ro"], argv, call.db.number),
     )
-    record = call.db.read(call.argv[1])
-    if record is not None and record.type not in _SORTABLE:
-        raise KvError(Fault.WRONG_TYPE)
-    found: list[bytes | None] = list(_sorted(call, record, request))
+    found: list[bytes | None] = list(_sorted(call, call.db.read(call.argv[1]), request))
     if request.get:
         found = [
             _look_up(call, pattern, element) for element in found if element is not None for pattern in request.get

@@ -13,6 +13,7 @@ from typing import Any, Final
 
 from mypy_extensions import mypyc_attr
 
+from elastickv.errors import Fault, KvError
 from elastickv.kv.keyspace import prefix_end
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.codecs.rdb import BadFormat, Reader
@@ -57,6 +58,10 @@ class Kind:
     def memory(self, db: Database, record: Record, samples: int) -> int:
         """The bytes of the elements of a split record for MEMORY USAGE, estimated from `samples` (0: from all)."""
         return estimated(db, record, samples) if samples else measured(db, record)
+
+    def sortable(self, db: Database, record: Record) -> tuple[list[bytes], bool]:
+        """The elements for SORT, and whether their order means something."""
+        raise KvError(Fault.WRONG_TYPE)
 
     def due(self, db: Database, key: bytes, record: Record, time_ms: int) -> int:
         """For a record with FIELD_DEADLINES: the number of elements whose deadline is not after this time."""

@@ -34,7 +34,7 @@ def filled(redis: DirectClient) -> DirectClient:
         (("l", "BY", "weight_*"), [b"2", b"9", b"10", b"11"]),
         (("l", "BY", "h_*->w", "ALPHA"), [b"10", b"11", b"9", b"2"]),
         (("l", "BY", "nosort"), [b"10", b"9", b"2", b"11"]),
-        (("l", "BY", "nosort", "DESC", "LIMIT", 0, 2), [b"10", b"9"]),
+        (("l", "BY", "nosort", "DESC", "LIMIT", 0, 2), [b"11", b"2"]),
         (("l", "GET", "name_*", "GET", "#"), [b"two", b"2", b"nine", b"9", None, b"10", None, b"11"]),
         (("l", "GET", "h_*->f", "LIMIT", 1, 1), [b"field of nine"]),
         (("l", "GET", "h_*->"), [None] * 4),

@@ -50,6 +50,9 @@ class ListKind(Kind):
     def memory(self, db: Database, record: Record, samples: int) -> int:
         return measured(db, record)  # there are few records, each with many elements
 
+    def sortable(self, db: Database, record: Record) -> tuple[list[bytes], bool]:
+        return self.load(db, record), True
+
     def rdb_parts(self, db: Database, record: Record, dialect: str) -> tuple[int, Iterable[Part]]:
         opened = List(db, b"", record)
         return 1, forms.counted(opened.count, map(forms.plain, opened))

@@ -27,6 +27,9 @@ class SetKind(Kind):
     def save(self, db: Database, key: bytes, value: Any, deadline: int) -> None:
         store(db, key, value, loaded(db.databases.limits, value), deadline)
 
+    def sortable(self, db: Database, record: Record) -> tuple[list[bytes], bool]:
+        return self.load(db, record), False
+
     def rdb_parts(self, db: Database, record: Record, dialect: str) -> tuple[int, Iterable[Part]]:
         found = opened(db, record)
         return 2, forms.counted(len(found), map(forms.plain, found.members()))

@@ -47,6 +47,9 @@ class SortedSetKind(Kind):
         tree = measured(db, record, b"", b"m") + measured(db, record, b"n")
         return 2 * tree + read_split(record.payload)[1] * _MEMBER_BYTES
 
+    def sortable(self, db: Database, record: Record) -> tuple[list[bytes], bool]:
+        return [member for member, _ in self.load(db, record)], True
+
     def rdb_parts(self, db: Database, record: Record, dialect: str) -> tuple[int, Iterable[Part]]:
         found = opened(db, b"", record)
         return 5, forms.counted(len(found), map(_written, found.entries()))
