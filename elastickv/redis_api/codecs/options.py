@@ -120,3 +120,7 @@ class Options:
     def deadline(self, now_ms: int) -> int:
         """The deadline in Unix milliseconds; 0 without an expiry option."""
         return deadline_of(self.expiry, self.given[self.expiry], now_ms, self._argv[0]) if self.expiry else 0
+
+
+NO_OPTIONS: Final = Options(Syntax(), [], 0)
+"""Saves a frequent command the allocation."""

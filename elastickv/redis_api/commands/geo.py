@@ -19,7 +19,7 @@ from elastickv.redis_api.codecs.geohash import LATITUDE_LIMIT, LONGITUDE_LIMIT, 
 from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, Raw
 from elastickv.redis_api.commands.sorted_set_ranges import store_result
-from elastickv.redis_api.commands.sorted_sets import CH, NX, XX, add_members
+from elastickv.redis_api.commands.sorted_sets import CH, NX, XX, add_members, leading_flags
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, ONE_KEY, Flag, Handler, KeySpan, KeySpec, Reply
@@ -91,14 +91,7 @@ def _shown_degrees(call: Call, degrees: float) -> Reply:
 )
 def geoadd(call: Call) -> Reply:
     argv = call.argv
-    flags = 0
-    at = 2
-    while at < len(argv):
-        option = _OPTIONS.get(argv[at].upper())
-        if option is None:
-            break
-        flags |= option
-        at += 1
+    flags, at = leading_flags(argv, _OPTIONS)
     words = argv[at:]
     if not words or len(words) % 3 or (flags & NX and flags & XX):
         raise SYNTAX

@@ -8,7 +8,7 @@ from typing import Any, Final
 from elastickv.redis_api.codecs import errors
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.arguments import positive, timeout_seconds
-from elastickv.redis_api.codecs.options import Options, Syntax
+from elastickv.redis_api.codecs.options import NO_OPTIONS, Options, Syntax
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, OK
 from elastickv.redis_api.commands import counted_pops
 from elastickv.redis_api.execution.session import Call
@@ -316,7 +316,7 @@ def ltrim(call: Call) -> Reply:
 def lpos(call: Call) -> Reply:
     argv = call.argv
     rank, count, most = 1, -1, 0
-    options = Options(_OF_LPOS, argv, 3)
+    options = Options(_OF_LPOS, argv, 3) if len(argv) > 3 else NO_OPTIONS
     while option := options.next():
         if option == b"RANK":
             rank = read_integer(options.value)

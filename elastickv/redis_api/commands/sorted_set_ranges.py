@@ -7,7 +7,7 @@ from typing import Final
 
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
-from elastickv.redis_api.codecs.options import Options, Syntax
+from elastickv.redis_api.codecs.options import NO_OPTIONS, Options, Syntax
 from elastickv.redis_api.commands.score_ranges import Range, RankRange, lex_range, score_range
 from elastickv.redis_api.commands.sorted_sets import close_set
 from elastickv.redis_api.execution.session import Call
@@ -71,7 +71,7 @@ def _query(words: list[bytes], *, by: bytes = b"", reverse: bool | None = None, 
     low, high = words[0], words[1]
     with_scores = False
     offset, limit = 0, -1
-    options = Options(_SYNTAX, words, 2)
+    options = Options(_SYNTAX, words, 2) if len(words) > 2 else NO_OPTIONS
     while option := options.next():
         if option == b"WITHSCORES" and not store:
             with_scores = True

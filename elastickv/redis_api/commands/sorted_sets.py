@@ -44,6 +44,15 @@ def close_set(call: Call, name: bytes, found: SortedSet, event: bytes) -> None:
             call.db.notify(events.GENERIC, b"del", name)
 
 
+def leading_flags(argv: list[bytes], known: dict[bytes, int], flags: int = 0) -> tuple[int, int]:
+    """The options after the key, and the position of the next word. `Options` would cost these commands more."""
+    at = 2
+    while at < len(argv) and (option := known.get(argv[at].upper(), 0)):
+        flags |= option
+        at += 1
+    return flags, at
+
+
 def _add(call: Call, given: int) -> Reply:
     argv = call.argv
     if len(argv) == 4 and not given:
@@ -51,14 +60,7 @@ def _add(call: Call, given: int) -> Reply:
         score = string_to_float(argv[2])
         if score is not None:
             return _add_one(call, argv[1], score, argv[3])
-    flags = given
-    at = 2
-    while at < len(argv):
-        option = _OPTIONS.get(argv[at].upper())
-        if option is None:
-            break
-        flags |= option
-        at += 1
+    flags, at = leading_flags(argv, _OPTIONS, given)
     words = len(argv) - at
     if words % 2 or not words:
         raise SYNTAX

@@ -9,7 +9,7 @@ from typing import Final
 from elastickv.formats import Since
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import NO_SUCH_KEY, SYNTAX, RedisError, require_format, wrong_arity
-from elastickv.redis_api.codecs.options import Options, Syntax
+from elastickv.redis_api.codecs.options import NO_OPTIONS, Options, Syntax
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, OK
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import manual
@@ -297,7 +297,7 @@ def _range(call: Call, *, reverse: bool) -> Reply:
     first, second = (argv[3], argv[2]) if reverse else (argv[2], argv[3])
     start, end = ids.interval_start(first), ids.interval_end(second)
     count: int | None = None
-    options = Options(_OF_XRANGE, argv, 4)
+    options = Options(_OF_XRANGE, argv, 4) if len(argv) > 4 else NO_OPTIONS
     while options.next():
         count = max(read_integer(options.value), 0)
     stream = read_stream(call.db, argv[1])

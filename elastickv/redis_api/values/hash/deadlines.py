@@ -15,9 +15,10 @@ When the last deadline is gone, the hash has the form of `plain` again.
 from __future__ import annotations
 
 import struct
+from collections.abc import Iterable
 from typing import Final
 
-from elastickv.kv.keyspace import read_u64, u64
+from elastickv.kv.keyspace import prefix_end, read_u64, u64
 from elastickv.redis_api.values.collections import (
     INLINE,
     LONGEST_ITEM,
@@ -26,6 +27,8 @@ from elastickv.redis_api.values.collections import (
     SPLIT,
     elements,
     member_key,
+    member_of,
+    read_split,
 )
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.hash.plain import InlineHash, SplitHash, inline_payload
@@ -35,6 +38,8 @@ from elastickv.redis_api.values.tree.nodes import pack_texts, read_texts
 from elastickv.thresholds import THRESHOLDS
 
 _BY_FIELD: Final = b"d"
+TimedField = tuple[bytes, bytes, int]
+"""A field, its value, and its deadline or 0."""
 
 
 class InlineDeadlines:
@@ -50,6 +55,9 @@ class InlineDeadlines:
     def of(self, field: bytes) -> int:
         """The deadline of a field, or 0."""
         return self._by_field.get(field, 0)
+
+    def timed_items(self) -> Iterable[TimedField]:
+        return [(field, value, self.of(field)) for field, value in self.plain.items()]
 
     def due(self, time_ms: int) -> int:
         """The number of fields whose deadline is not after this time."""
@@ -131,8 +139,18 @@ class SplitDeadlines:
         return elements(self._second) + _BY_FIELD + place
 
     def of(self, field: bytes) -> int:
-        stored = self._view.get(self._deadline_key(member_key(self._view, b"", field))) if self._timed else None
+        return self._at(member_key(self._view, b"", field))
+
+    def _at(self, place: bytes) -> int:
+        stored = self._view.get(self._deadline_key(place)) if self._timed else None
         return 0 if stored is None else read_u64(stored)
+
+    def timed_items(self) -> Iterable[TimedField]:
+        prefix = elements(read_split(self._header)[0])
+        self._view.will_read(len(self.plain))
+        for physical, stored in self._view.scan(prefix, prefix_end(prefix)):
+            field, value = member_of(physical, stored)
+            yield field, value, self._at(physical[len(prefix) :])
 
     def _opened_tree(self) -> CountedTree:
         tree = self._tree

@@ -16,7 +16,7 @@ from elastickv.redis_api.values import events, members, paced_draws
 from elastickv.redis_api.values.collections import HASHTABLE, INLINE, LONGEST_ITEM, encoding_of
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.hash import plain
-from elastickv.redis_api.values.hash.deadlines import InlineDeadlines, SplitDeadlines, decode_inline
+from elastickv.redis_api.values.hash.deadlines import InlineDeadlines, SplitDeadlines, TimedField, decode_inline
 from elastickv.redis_api.values.hash.plain import NO_RECORD, InlineHash, PlainHash, SplitHash, decode
 from elastickv.redis_api.values.members import Pair
 from elastickv.redis_api.values.records import FIELD_DEADLINES, Record, RecordType, key_of, summary_of
@@ -80,12 +80,10 @@ class ExpiringHash:
         """The number of fields whose deadline is not after this time."""
         return self._deadlines.due(time_ms)
 
-    def timed_items(self) -> Iterator[tuple[bytes, bytes, int]]:
-        """Each field with its value and its deadline."""
-        for field, value in self._plain.items():
-            deadline = self._deadlines.of(field)
-            if not self._passed(deadline):
-                yield field, value, deadline
+    def timed_items(self) -> Iterator[TimedField]:
+        for timed in self._deadlines.timed_items():
+            if not self._passed(timed[2]):
+                yield timed
 
     def items(self) -> Iterable[Pair]:
         return map(itemgetter(0, 1), self.timed_items()) if self._has_expired_fields else self._plain.items()

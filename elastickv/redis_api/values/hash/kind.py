@@ -24,6 +24,7 @@ from elastickv.redis_api.codecs.rdb import BadFormat, Reader
 from elastickv.redis_api.values import rdb_forms as forms
 from elastickv.redis_api.values.collections import ENCODINGS, encoding_of
 from elastickv.redis_api.values.database import Database
+from elastickv.redis_api.values.hash.deadlines import TimedField
 from elastickv.redis_api.values.hash.hashes import ExpiringHash, check_format, create, new, opened
 from elastickv.redis_api.values.hash.plain import SplitHash
 from elastickv.redis_api.values.kind import Kind
@@ -36,9 +37,6 @@ _DEADLINE_BYTES: Final = 160
 """The approximate size of the deadline of a field in a large hash."""
 _LAST_REDIS_DEADLINE: Final = (1 << 46) - 1
 """In the year 4199. Redis accepts no later deadline for a field."""
-
-TimedField = tuple[bytes, bytes, int]
-"""A field, its value, and its deadline or 0."""
 
 VALKEY_TYPE: Final = 22
 REDIS_TYPES: Final = (22, 23, 24, 25)
