@@ -28,6 +28,7 @@ from elastickv.metadata.reports import read_report, reports_in, summary_of
 from elastickv.observability import audit
 from elastickv.observability.http import Answer, Request
 from elastickv.pb import console_pb2 as pb
+from elastickv.redis_api.values.kinds import KINDS
 
 log = logging.getLogger(__name__)
 
@@ -38,10 +39,13 @@ TYPES: Final = {
     "js": "text/javascript; charset=utf-8",
     "svg": "image/svg+xml",
 }
-REDIS_COMMANDS: Final = frozenset((
-    "dbsize", "getrange", "hlen", "hscan", "llen", "lrange", "memory|usage", "object|encoding", "pttl", "scan", "scard",
-    "sscan", "strlen", "type", "xlen", "xrange", "xrevrange", "zcard", "zrange",
-))  # fmt: skip
+_REDIS_TYPES: Final = {
+    type.name.lower(): {"length": kind.length_command.decode(), "read": [word.decode() for word in kind.read_command]}
+    for type, kind in KINDS.items()
+}
+REDIS_COMMANDS: Final = {"dbsize", "memory|usage", "object|encoding", "pttl", "scan", "type"} | {
+    name.decode().lower() for kind in KINDS.values() for name in (kind.length_command, kind.read_command[0])
+}
 """What the page needs to show keys. None of them changes anything, and the page limits how much each returns."""
 DYNAMODB_OPERATIONS: Final = frozenset(("ListTables", "DescribeTable", "DescribeTimeToLive", "Query", "Scan"))
 MOST_COMMANDS: Final = 1000
@@ -179,6 +183,7 @@ class Console:
         if not session.may("info"):
             state["figures"] = {}
         state["node"] = self._node_id
+        state["redis_types"] = _REDIS_TYPES
         state["drill"] = self._drills.progress
         state["newest_report"] = self._newest_report
         state["user"] = {

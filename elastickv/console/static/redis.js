@@ -10,7 +10,6 @@ const SCANNED = 500;        // keys that one SCAN looks at
 const LISTED = 100;         // keys that are added to the list at once
 const MOST_SCANS = 40;      // so that a search that finds nothing ends, too; "Search further" continues it
 const LARGEST = 50;
-const TYPES = ["string", "hash", "list", "set", "zset", "stream"];
 const ORDER = new Intl.Collator("en", {numeric: true});     // user:2 comes before user:10
 
 let list = null;            // the current search
@@ -103,7 +102,7 @@ function filters(app, database) {
   };
   return html`<form class="filters" @submit=${change} @change=${change}>
     <input class="whole" type="search" name="text" aria-label="Search keys" placeholder="Part of a name, or user:*:cart" autocapitalize="off" spellcheck="false">
-    <select name="type" aria-label="Type"><option value="">All types</option>${TYPES.map((type) => html`<option>${type}</option>`)}</select>
+    <select name="type" aria-label="Type"><option value="">All types</option>${Object.keys(app.state.redis_types).map((type) => html`<option>${type}</option>`)}</select>
     <label title="Database">DB <input type="number" name="number" min="0" value=${database}></label>
   </form>`;
 }

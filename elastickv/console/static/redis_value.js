@@ -13,46 +13,44 @@ let form = "text";          // how strings are shown
 
 const pairs = (flat) => Array.from({length: flat.length / 2}, (_, index) => [flat[2 * index], flat[2 * index + 1]]);
 
-/** For each type: the command that returns the length, and a function that returns the next elements, and where the
- * following ones begin; null at the end. */
+/** The heads of a type's table, and a function that returns the next rows, and where the following ones begin; null at the end. */
 const READERS = {
   string: {
-    length: "strlen",
     read: async (database, key, at) => {
       const part = await ask(database, "getrange", key, at, at + TEXT_BYTES - 1);
       return [[part], part.length === TEXT_BYTES ? at + TEXT_BYTES : null];
     },
   },
   hash: {
-    length: "hlen", heads: ["Field", "Value"],
+    heads: ["Field", "Value"],
     read: async (database, key, at) => {
       const [next, found] = await ask(database, "hscan", key, at, "count", ELEMENTS);
       return [pairs(found), next === "0" ? null : next];
     },
   },
   list: {
-    length: "llen", heads: [["Index", "number"], "Element"],
+    heads: [["Index", "number"], "Element"],
     read: async (database, key, at) => {
       const found = await ask(database, "lrange", key, at, at + ELEMENTS - 1);
       return [found.map((element, index) => [at + index, element]), found.length === ELEMENTS ? at + ELEMENTS : null];
     },
   },
   set: {
-    length: "scard", heads: ["Member"],
+    heads: ["Member"],
     read: async (database, key, at) => {
       const [next, found] = await ask(database, "sscan", key, at, "count", ELEMENTS);
       return [found.map((member) => [member]), next === "0" ? null : next];
     },
   },
   zset: {
-    length: "zcard", heads: [["Score", "number"], "Member"],
+    heads: [["Score", "number"], "Member"],
     read: async (database, key, at) => {
       const found = pairs(await ask(database, "zrange", key, at, at + ELEMENTS - 1, "withscores"));
       return [found.map(([member, score]) => [score, member]), found.length === ELEMENTS ? at + ELEMENTS : null];
     },
   },
   stream: {
-    length: "xlen", heads: ["ID", "Fields"],
+    heads: ["ID", "Fields"],
     read: async (database, key, at) => {
       const found = await ask(database, "xrevrange", key, at || "+", "-", "count", ELEMENTS);
       return [found.map(([id, fields]) => [id, pairs(fields).map(([name, value]) => `${name}=${value}`).join("  ")]),
@@ -60,6 +58,15 @@ const READERS = {
     },
   },
 };
+
+/** Any other type shows the reply to the command that the node names for it. */
+function readerOf(app, type) {
+  const [name, ...rest] = app.state.redis_types[type].read;
+  return READERS[type] ?? {
+    heads: [`${name} ${rest.join(" ")}`],
+    read: async (database, key) => [[await ask(database, name, key, ...rest)].flat(Infinity).map((one) => [String(one)]), null],
+  };
+}
 
 async function open(app, database, key) {
   const own = shown = {database, key, parts: [], next: 0, busy: true, error: null};
@@ -69,7 +76,7 @@ async function open(app, database, key) {
     if (type.error) throw new Error(type.error);
     Object.assign(own, {type, ttl, bytes, encoding, readAt: Date.now()});
     if (type !== "none") {
-      own.length = await ask(database, READERS[type].length, key);
+      own.length = await ask(database, app.state.redis_types[type].length, key);
       await more(app, own);
     }
   } catch (error) {
@@ -83,7 +90,7 @@ async function more(app, own) {
   own.busy = true;
   app.redraw();
   try {
-    const [found, next] = await READERS[own.type].read(own.database, own.key, own.next);
+    const [found, next] = await readerOf(app, own.type).read(own.database, own.key, own.next);
     own.parts.push(...found);
     own.next = next;
   } catch (error) {
@@ -110,7 +117,7 @@ export function value(app, database, key) {
         ${encoding?.error ? nothing : fact("Encoding", encoding)}
         <button @click=${again}>Read again</button>
       </dl>
-      ${type === "string" ? text(app, parts.join("")) : table(READERS[type].heads, parts.map((row) =>
+      ${type === "string" ? text(app, parts.join("")) : table(readerOf(app, type).heads, parts.map((row) =>
         row.map((cell) => (typeof cell === "string" ? html`<bdi class="data">${readable(cell, true)}</bdi>` : count(cell)))), {cards: false})}
       ${!busy && next !== null && !error ? html`<button @click=${() => more(app, shown)}>More</button>` : nothing}` : nothing}
     ${busy ? waiting : nothing}`;

@@ -151,7 +151,7 @@ def dump(call: Call) -> Reply:
         return payload
     pieces = rdb_saving.payload_pieces(call.db, record, call.state.rdb_dialect)
     size = sum(map(len, pieces))
-    if record.field_deadlines or size > _COMPACT_BYTES:
+    if kind.has_deadlines(pieces[0][0]) or size > _COMPACT_BYTES:
         if isinstance(call.view, SnapshotView):  # a job, whose reply is never copied as a whole
             return Pieces(deque((b"$%d\r\n" % size, *pieces, b"\r\n")))
         return b"".join(pieces)

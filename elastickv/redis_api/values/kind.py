@@ -19,7 +19,7 @@ from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.codecs.rdb import BadFormat, Reader
 from elastickv.redis_api.values.collections import elements, incarnation_of, read_split, size_between
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.pieces import Encoded, Piece
+from elastickv.redis_api.values.pieces import Encoded, Following, Piece
 from elastickv.redis_api.values.rdb_forms import Forms, Part, Pause, skip
 from elastickv.redis_api.values.records import Record
 
@@ -34,11 +34,21 @@ _MOST_FRAME_BYTES: Final = 16
 
 @mypyc_attr(allow_interpreted_subclasses=True)
 class Kind:
-    def __init__(self, add: bytes, length: bytes, forms: Forms, valkey_forms: Forms | None = None) -> None:
-        """`add` and `length` are the commands that add and count elements. `forms` are the RDB types of Redis that can
-        be read, and those of Valkey unless it has others."""
-        self.add_command = add
-        self.length_command = length
+    def __init__(
+        self,
+        commands: tuple[bytes, bytes, bytes],
+        forms: Forms,
+        valkey_forms: Forms | None = None,
+        following: Following | None = None,
+        format_version: int = 1,
+    ) -> None:
+        """`commands` add elements, count them, and read a few; the last has the arguments that follow its key. `forms`
+        are the RDB types of Redis that can be read, and those of Valkey unless it has others."""
+        self.add_command, self.length_command, read = commands
+        self.read_command = read.split()
+        self.following = following or Following()
+        self.format_version = format_version
+        """The first that has this type."""
         self._forms = forms
         self._valkey_forms = valkey_forms or forms
 
@@ -64,12 +74,12 @@ class Kind:
         raise KvError(Fault.WRONG_TYPE)
 
     def due(self, db: Database, key: bytes, record: Record, time_ms: int) -> int:
-        """For a record with FIELD_DEADLINES: the number of elements whose deadline is not after this time."""
-        raise NotImplementedError
+        """The number of elements whose deadline is not after this time."""
+        raise NotImplementedError("only a type that stores records with FIELD_DEADLINES is asked")
 
     def remove_expired(self, db: Database, key: bytes, record: Record, limit: int) -> int:
-        """For the same: remove about `limit` expired elements at most, and return how many were removed."""
-        raise NotImplementedError
+        """Remove about `limit` expired elements at most, and return how many were removed."""
+        raise NotImplementedError("only a type that stores records with FIELD_DEADLINES is asked")
 
     # writing RDB
 
@@ -83,7 +93,7 @@ class Kind:
 
     def dump_if_small(self, db: Database, record: Record, most_bytes: int) -> bytes | None:
         """The `compact` payload, or None if only the `rdb_parts` can show that it has at most `most_bytes`."""
-        if record.field_deadlines or incarnation_of(record.raw) is not None:
+        if incarnation_of(record.raw) is not None:
             return None
         return self.compact(self.encoding(db, record), self.load(db, record), db.view.pause)
 

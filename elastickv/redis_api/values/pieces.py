@@ -1,8 +1,8 @@
-"""How `elastickv import` writes a value of any size: with commands that each add a small piece (`Kind.pieces`)."""
+"""What `elastickv import` asks of a `Kind`: commands that each add a small piece of a value, and how to follow."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
 from elastickv.redis_api.codecs.rdb import Reader
@@ -22,6 +22,20 @@ class Piece(NamedTuple):
     """Whether these have a deadline."""
     needs_format_2: str = ""
     """Why, if it does."""
+
+
+class Following(NamedTuple):
+    """The commands of a type that cannot simply be taken from the replication stream of another server."""
+
+    rewritten: Mapping[bytes, Callable[[list[bytes]], list[list[bytes]]]] = {}
+    """Command -> the function that gives it the form in which the cluster accepts it from a client."""
+    harmless: tuple[str, ...] = ()
+    """The beginnings of errors that change nothing."""
+    times: Mapping[bytes, int] = {}
+    """Command -> milliseconds per unit of the expiry time after its key; 0 if options such as EX begin there."""
+    resume: str = ""
+    """A script that subtracts ARGV[1] from the postponed deadlines of elements in KEYS, from the cursor ARGV[2] on. It
+    does a limited amount of work, and returns how many keys are done, and the cursor within the next one."""
 
 
 class Encoded(NamedTuple):

@@ -63,7 +63,9 @@ def payload_pieces(db: Database, record: Record, dialect: str) -> list[bytes]:
             crc = crc64(piece, crc)
             pieces.append(bytes(piece))
             piece.clear()
-    piece += (_VERSIONS[dialect] if record.field_deadlines else rdb.WRITTEN_VERSION).to_bytes(2, "little")
+    piece += (_VERSIONS[dialect] if KINDS[record.type].has_deadlines(kind) else rdb.WRITTEN_VERSION).to_bytes(
+        2, "little"
+    )
     return [*pieces, bytes(piece) + crc64(piece, crc).to_bytes(8, "little")]
 
 

@@ -39,7 +39,7 @@ LONG_KEY_FLAG: Final = 0x40
 EDITED: Final = 0x20
 """The string was changed in place (APPEND, SETRANGE): as in Redis, its encoding is "raw", however short it is."""
 FIELD_DEADLINES: Final = 0x10
-"""The key is a hash, and some of its fields have deadlines (`hash.deadlines`)."""
+"""Some elements have deadlines, as fields of hashes may. The SUMMARY and `Kind.due` tell general code which."""
 SUMMARY: Final = Struct(">QQQ")
 """The number of fields with a deadline, the first of these deadlines, and the time at which no field is left."""
 NEVER: Final = (1 << 64) - 1

@@ -15,7 +15,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, cast
 
 import redis
 import xxhash
@@ -25,6 +25,8 @@ from elastickv.dynamodb_api.model.signature import sign
 from elastickv.kv.keyspace import USERS_KEY
 from elastickv.metadata import access_keys
 from elastickv.raft.types import Entry
+from elastickv.redis_api.values.kinds import KINDS
+from elastickv.redis_api.values.records import RecordType
 from elastickv.storage.backup_file import BackupReader, encode_pair
 from elastickv.storage.codec import Corruption
 from elastickv.storage.engine import WriteBatch
@@ -36,16 +38,6 @@ _KEYS_OF_EACH_TYPE: Final = 3
 _KEYS_TO_SEARCH: Final = 100_000
 _MOST_DATABASES: Final = 1 << 14
 _ID: Final = "verify"
-
-_READS: Final[dict[bytes, tuple[bytes | int, ...]]] = {
-    b"string": (b"GETRANGE", 0, 1000),
-    b"list": (b"LRANGE", 0, 100),
-    b"hash": (b"HSCAN", 0),
-    b"set": (b"SSCAN", 0),
-    b"zset": (b"ZRANGE", 0, 100),
-    b"stream": (b"XLEN",),
-}
-"""A command that reads a part of a value, by type: its name, and the arguments after the key."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -146,11 +138,11 @@ def _read_redis(client: redis.Redis) -> dict[str, int]:
     """Read some keys of each type, in any database."""
     found: Counter[str] = Counter()
     for number, key in enumerate(_keys(client)):
-        kind = client.type(key)
-        if kind in _READS and found[kind.decode()] < _KEYS_OF_EACH_TYPE:
-            command, *arguments = _READS[kind]
+        name = cast(bytes, client.type(key)).decode()
+        if name != "none" and found[name] < _KEYS_OF_EACH_TYPE:
+            command, *arguments = KINDS[RecordType[name.upper()]].read_command
             client.execute_command(command, key, *arguments)  # type: ignore[no-untyped-call]
-            found[kind.decode()] += 1
+            found[name] += 1
         if number > _KEYS_TO_SEARCH:
             break
     return dict(found)

@@ -14,6 +14,7 @@ import redis
 
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.values import rdb_values
+from elastickv.redis_api.values.kinds import KINDS
 from elastickv.tools.frame import Show
 from elastickv.tools.migration.databases import ask, census, scan
 from elastickv.tools.migration.progress import Progress
@@ -22,16 +23,12 @@ POSTPONED_MS: Final = 4_321 * 10**12
 """About 137,000 years. No application is likely to choose such a time, and twice as much is still exact in Lua."""
 
 _MS_PER_UNIT: Final = {
-    b"EXPIRE": 1000,
-    b"EXPIREAT": 1000,
-    b"SETEX": 1000,
-    b"PEXPIRE": 1,
-    b"PEXPIREAT": 1,
-    b"HPEXPIREAT": 1,
-    b"PSETEX": 1,
-    b"RESTORE": 1,
+    **dict.fromkeys((b"EXPIRE", b"EXPIREAT", b"SETEX"), 1000),
+    **dict.fromkeys((b"PEXPIRE", b"PEXPIREAT", b"PSETEX", b"RESTORE"), 1),
+    **dict.fromkeys((b"SET", b"MSETEX"), 0),
+    **{name: unit for kind in KINDS.values() for name, unit in kind.following.times.items()},
 }
-"""The commands that have a time after their key. Redis 7 sends only the absolute ones to its replicas."""
+"""The commands that have a time (`Following.times`). Redis 7 sends only the absolute ones to its replicas."""
 _MS_PER_UNIT_OF_SET: Final = {b"EX": 1000, b"EXAT": 1000, b"PX": 1, b"PXAT": 1}
 
 _RESUME: Final = """
@@ -44,36 +41,6 @@ for _, key in ipairs(KEYS) do
 end
 """
 """A script is atomic, so it does not overwrite an expiry time that the application sets meanwhile."""
-
-_RESUME_FIELDS: Final = """
-local postponed, cursor, examined = tonumber(ARGV[1]), ARGV[2], 0
-for done, key in ipairs(KEYS) do
-    while redis.call('TYPE', key).ok == 'hash' do
-        if examined >= 2000 then
-            return {done - 1, cursor}
-        end
-        local fields
-        cursor, fields = unpack(redis.call('HSCAN', key, cursor, 'COUNT', 500, 'NOVALUES'))
-        for first = 1, #fields, 1000 do
-            local last = math.min(first + 999, #fields)
-            local times = redis.call('HPEXPIRETIME', key, 'FIELDS', last - first + 1, unpack(fields, first, last))
-            for at, time in ipairs(times) do
-                time = time - postponed
-                if time > 0 and time < postponed then
-                    redis.call('HPEXPIREAT', key, string.format('%.0f', time), 'FIELDS', 1, fields[first + at - 1])
-                end
-            end
-        end
-        examined = examined + #fields
-        if cursor == '0' then
-            break
-        end
-    end
-    cursor = '0'
-end
-return {#KEYS, '0'}
-"""
-"""Does a limited amount of work. Returns how many keys are done, and the cursor within the next one."""
 
 
 def postponed(time: int, ms_per_unit: int = 1) -> int:
@@ -98,11 +65,11 @@ def with_postponed_expiry(words: Sequence[bytes]) -> list[bytes]:
 
 def _times(name: bytes, words: Sequence[bytes]) -> Iterator[tuple[int, int]]:
     """Yield the position and the unit of each time."""
-    if name in _MS_PER_UNIT:
+    if _MS_PER_UNIT.get(name):
         yield 2, _MS_PER_UNIT[name]
-    elif name in (b"SET", b"MSETEX", b"HSETEX"):
+    elif name in _MS_PER_UNIT:
         at = 3 if name == b"SET" else 2 + 2 * int(words[1]) if name == b"MSETEX" else 2
-        while at < len(words) and (option := words[at].upper()) != b"FIELDS":
+        while at < len(words) and not (option := words[at].upper()).isdigit():  # elements follow their count
             if unit := _MS_PER_UNIT_OF_SET.get(option):
                 yield at + 1, unit
             at += 2 if unit or option.startswith(b"IF") else 1  # the value of a condition may look like an option
@@ -129,14 +96,14 @@ def resume_expiry(cluster: redis.Redis, show: Show) -> None:
         for names in scan(cluster, database):
             if count.expiring:
                 ask(cluster, database, [("EVAL", _RESUME, len(names), *names, POSTPONED_MS)])
-            left, cursor = names if count.with_expiring_fields else [], b"0"
             done += len(names)
-            while True:
-                progress(f"setting the real expiry times: {done - len(left)} keys examined, of about {total}")
-                if not left:
-                    break
-                ((finished, cursor),) = ask(
-                    cluster, database, [("EVAL", _RESUME_FIELDS, len(left), *left, POSTPONED_MS, cursor)]
-                )
-                left = left[finished:]
+            for kind in KINDS.values():
+                script = kind.following.resume
+                left, cursor = names if script and count.with_expiring_fields else [], b"0"
+                while left:
+                    progress(f"setting the real expiry times: {done - len(left)} keys examined, of about {total}")
+                    command = ("EVAL", script, len(left), *left, POSTPONED_MS, cursor)
+                    ((finished, cursor),) = ask(cluster, database, [command])
+                    left = left[finished:]
+            progress(f"setting the real expiry times: {done} keys examined, of about {total}")
     show("all keys have their real expiry times")

@@ -25,6 +25,7 @@ from elastickv.redis_api.values import rdb_forms as forms
 from elastickv.redis_api.values.collections import ENCODINGS, encoding_of
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.hash.deadlines import TimedField
+from elastickv.redis_api.values.hash.following import FOLLOWING
 from elastickv.redis_api.values.hash.hashes import ExpiringHash, check_format, create, new, opened
 from elastickv.redis_api.values.hash.plain import SplitHash
 from elastickv.redis_api.values.kind import Kind
@@ -99,7 +100,9 @@ class HashKind(Kind):
         return rdb.framed(4, forms.strings(len(value), words, pause))
 
     def dump_if_small(self, db: Database, record: Record, most_bytes: int) -> bytes | None:
-        found = None if record.field_deadlines else opened(db, record)
+        if record.field_deadlines:
+            return None
+        found = opened(db, record)
         if isinstance(found, SplitHash) and len(found) <= THRESHOLDS.dumped_members:
             return self._dump_few(db, record, found.items(), most_bytes)
         return super().dump_if_small(db, record, most_bytes)
@@ -213,4 +216,4 @@ _OF_REDIS: Final[forms.Forms] = {
     25: ("8s", partial(read_fields, kind=25)),
 }
 _OF_VALKEY: Final[forms.Forms] = {VALKEY_TYPE: ("*ss8", partial(read_fields, kind=VALKEY_TYPE))}
-KIND: Final = HashKind(b"HSET", b"HLEN", _COMMON | _OF_REDIS, _COMMON | _OF_VALKEY)
+KIND: Final = HashKind((b"HSET", b"HLEN", b"HSCAN 0"), _COMMON | _OF_REDIS, _COMMON | _OF_VALKEY, FOLLOWING)

@@ -95,4 +95,4 @@ _FORMS: Final[forms.Forms] = {
     14: ("*s", _read_quicklist),
     18: ("*ls", _read_quicklist_2),
 }
-KIND: Final = ListKind(b"RPUSH", b"LLEN", _FORMS)
+KIND: Final = ListKind((b"RPUSH", b"LLEN", b"LRANGE 0 100"), _FORMS)

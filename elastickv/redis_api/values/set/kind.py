@@ -57,4 +57,4 @@ def _read_intset(reader: Reader) -> Iterator[bytes]:
 
 
 _FORMS: Final[forms.Forms] = {2: ("*s", forms.read_strings), 11: ("s", _read_intset), 20: ("s", Reader.listpack)}
-KIND: Final = SetKind(b"SADD", b"SCARD", _FORMS)
+KIND: Final = SetKind((b"SADD", b"SCARD", b"SSCAN 0"), _FORMS)

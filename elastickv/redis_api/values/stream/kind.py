@@ -19,6 +19,7 @@ from elastickv.redis_api.values.pieces import Encoded, Piece
 from elastickv.redis_api.values.rdb_forms import Part, Pause
 from elastickv.redis_api.values.records import Record
 from elastickv.redis_api.values.stream import ids, rdb_streams
+from elastickv.redis_api.values.stream.following import FOLLOWING
 from elastickv.redis_api.values.stream.groups import UNKNOWN, Group, Pending, all_groups, new_group
 from elastickv.redis_api.values.stream.producers import Producers, message_of
 from elastickv.redis_api.values.stream.streams import Stream
@@ -191,4 +192,5 @@ def _entries(value: Encoded) -> Iterator[Any]:
 
 
 _FORMS: Final[forms.Forms] = dict.fromkeys(rdb_streams.READ, (_NODES, None))
-KIND: Final = StreamKind(b"XADD", b"XLEN", _FORMS, {kind: _FORMS[kind] for kind in _FORMS if kind <= rdb_streams.NEW})
+_OF_VALKEY: Final = {kind: _FORMS[kind] for kind in _FORMS if kind <= rdb_streams.NEW}
+KIND: Final = StreamKind((b"XADD", b"XLEN", b"XREVRANGE + - COUNT 1"), _FORMS, _OF_VALKEY, FOLLOWING)

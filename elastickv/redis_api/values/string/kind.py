@@ -78,4 +78,4 @@ def _pieces(value: Encoded) -> Iterator[Piece]:
         yield Piece([b"SETRANGE", value.name, b"%d" % offset, part])
 
 
-KIND: Final = StringKind(b"SETRANGE", b"STRLEN", {rdb.TYPE_STRING: ("s", None)})
+KIND: Final = StringKind((b"SETRANGE", b"STRLEN", b"GETRANGE 0 1000"), {rdb.TYPE_STRING: ("s", None)})

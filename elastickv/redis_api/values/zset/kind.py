@@ -115,4 +115,4 @@ _FORMS: Final[forms.Forms] = {
     12: ("s", lambda reader: _scored(forms.read_ziplist(reader))),
     17: ("s", lambda reader: _scored(reader.listpack())),
 }
-KIND: Final = SortedSetKind(b"ZADD", b"ZCARD", _FORMS)
+KIND: Final = SortedSetKind((b"ZADD", b"ZCARD", b"ZRANGE 0 100"), _FORMS)
