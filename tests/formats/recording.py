@@ -42,6 +42,7 @@ from elastickv.raft.types import (
     SnapshotMeta,
     Transition,
 )
+from elastickv.redis_api.values.kinds import KINDS
 from elastickv.relay import frames
 from elastickv.runtime import comparisons, copies
 from elastickv.runtime.standing import Standing
@@ -53,6 +54,8 @@ from elastickv.transport import wire
 from elastickv.transport.base import Hello, Refusal
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.dynamo_store import DynamoStore
+from tests.kit.clients.examples import large_keys
+from tests.kit.clients.resp import words
 from tests.kit.fakes.view import FakeView
 from tests.kit.thresholds import thresholds
 
@@ -336,6 +339,8 @@ REDIS_WRITES: tuple[tuple[object, ...], ...] = (
     ("XGROUP", "CREATE", "stream", "group", 0),
     ("XREADGROUP", "GROUP", "group", "consumer", "COUNT", 1, "STREAMS", "stream", ">"),
 )
+LATER_TYPES = [type.name.lower() for type, kind in KINDS.items() if kind.format_version > 1]
+"""Their example keys are written in each version. Those before their own must refuse that."""
 REDIS_READS: tuple[tuple[object, ...], ...] = (
     *(("GET", key) for key in ("text", "number", "long key " * 50, "expiring", "edited", "bits")),
     ("PEXPIRETIME", "expiring"),
@@ -362,6 +367,9 @@ def _write_redis(version: int) -> tuple[Data, Replies]:
     redis.store.view.format_version = version
     for command in REDIS_WRITES:
         redis.run(*command)
+    for name, size in itertools.product(LATER_TYPES, (3, 300)):
+        for call in (*large_keys(size)[name], ("RENAME", name, f"later {name} {size}")):
+            redis.reply(words(*call))
     return dict(redis.store.engine.data), _read_redis(redis.store.engine.data)
 
 
@@ -370,6 +378,7 @@ def _read_redis(data: Data, commands: tuple[tuple[object, ...], ...] = REDIS_REA
     redis.store.engine.data.clear()
     redis.store.engine.data.update(data)
     redis.databases.load()
+    commands += tuple(("DUMP", key.decode()) for key in sorted(redis.run("KEYS", "later *")))
     return {" ".join(map(str, command)): repr(redis.run(*command)).encode() for command in commands}
 
 

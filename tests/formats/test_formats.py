@@ -6,7 +6,7 @@ import pytest
 
 from elastickv.formats import FORMATS, SUPPORTED
 from elastickv.redis_api.values.records import TYPE_NAMES
-from tests.formats.recording import APIS, REDIS_WRITES, path_of, read, record, records
+from tests.formats.recording import APIS, LATER_TYPES, REDIS_WRITES, path_of, read, record, records
 from tests.kit.clients.direct_client import DirectClient
 
 VERSIONS = range(SUPPORTED.oldest, SUPPORTED.newest + 1)
@@ -53,4 +53,4 @@ def test_every_type_is_recorded() -> None:
     for command in REDIS_WRITES:
         redis.run(*command)
     keys = {str(command[1]) for command in REDIS_WRITES} - {"CREATE", "GROUP"}
-    assert {redis.run("TYPE", key) for key in keys} == set(TYPE_NAMES.values())
+    assert {redis.run("TYPE", key) for key in keys} == set(TYPE_NAMES.values()) - set(map(str.encode, LATER_TYPES))

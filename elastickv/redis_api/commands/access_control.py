@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import secrets
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Final
 
-from elastickv.formats import Since, needs_finalize
+from elastickv.formats import SUPPORTED, Since, needs_finalize
 from elastickv.redis_api.acl import rules
 from elastickv.redis_api.acl.categories import CATEGORIES, members
 from elastickv.redis_api.acl.permissions import denial
@@ -18,7 +18,7 @@ from elastickv.redis_api.codecs.replies import OK, Members
 from elastickv.redis_api.commands.help import container
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import documentation_of, manual
-from elastickv.redis_api.table.registry import COMMANDS, Command, Flag, Handler, Reply
+from elastickv.redis_api.table.registry import COMMANDS, Flag, Handler, Reply
 
 _OPEN: Final = Flag.NOSCRIPT | Flag.LOADING | Flag.STALE | Flag.LOCAL
 _AT_LEADER: Final = Flag.ADMIN | Flag.NOSCRIPT | Flag.LOADING | Flag.STALE
@@ -118,9 +118,10 @@ def acl_setuser(call: Call) -> Reply:
         raise RedisError(b"ERR Unmatched parenthesis in acl selector starting at '%b'." % error.word) from None
     except RuleError as error:
         raise RedisError(b"ERR Error in ACL SETUSER modifier '%b': %b" % (error.word, error.reason)) from None
-    if call.view.format_version < Since.REDIS_7_4 and (rule := _new_in_format_2(user)):
-        reason = needs_finalize("this rule", Since.REDIS_7_4).encode()
-        raise RedisError(b"ERR Error in ACL SETUSER modifier '%b': %b" % (rule, reason))
+    for rule, version in _formats_of(user) if call.view.format_version < SUPPORTED.newest else ():
+        if call.view.format_version < version:
+            reason = needs_finalize("this rule", version).encode()
+            raise RedisError(b"ERR Error in ACL SETUSER modifier '%b': %b" % (rule, reason))
     users.acting = call.session
     try:
         users.put(user)
@@ -131,20 +132,16 @@ def acl_setuser(call: Call) -> Reply:
     return OK
 
 
-def _new_in_format_2(user: User) -> bytes:
-    """Return a rule for which a node of the release before would disable the user; b"" if there is none."""
+def _formats_of(user: User) -> Iterator[tuple[bytes, int]]:
+    """Yield rules with the format that they need, because a node of the release before would disable the user."""
     for selector in user.selectors:
         if selector.databases is not None:
-            return selector.describe_databases() or b"resetdbs"
+            yield selector.describe_databases() or b"resetdbs", Since.REDIS_7_4
         for rule in selector.rules.values():
-            command = COMMANDS.named(rule[1:]) or COMMANDS.named(rule[1:].partition(b"|")[0])
-            if command is not None and (command.name == "restore-asking" or _since(command) > (7, 2)):
-                return rule
-    return b""
-
-
-def _since(command: Command) -> tuple[int, ...]:
-    return tuple(map(int, documentation_of(command).since.split(".")[:2]))
+            if command := COMMANDS.named(rule[1:]) or COMMANDS.named(rule[1:].partition(b"|")[0]):
+                since = tuple(map(int, documentation_of(command).since.split(".")[:2]))
+                is_new = command.name == "restore-asking" or since > (7, 2)
+                yield rule, max(command.format_version, Since.REDIS_7_4 if is_new else 1)
 
 
 @manual("""

@@ -83,6 +83,7 @@ def _shown_degrees(call: Call, degrees: float) -> Reply:
     Adds members with coordinates to a geospatial index, and returns how many are new.
     since: 3.2.0, complexity: O(log(N)) for each place, in a set of N
     history: 6.2.0 Options CH, NX and XX.
+    key (geo): GEOADD geo [{j%179} {j%83} m{j}]
     example: GEOADD geo 1 2 new{i}
     large: GEOADD new [1 2 m{j}]
 """)

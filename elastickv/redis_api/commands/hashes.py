@@ -39,6 +39,7 @@ def _set(call: Call, name: bytes, pairs: list[bytes]) -> int:
     Sets fields of a hash, and returns how many are new.
     since: 2.0.0, complexity: O(N) for N fields
     history: 4.0.0 Takes several fields.
+    key (hash): HSET hash [m{j} v{j}]
     example: HSET hash new{i} x
     example: HEXPIRE hash 1000 FIELDS {n} [m{j}] => HSET hash m{i} x
     large: HSET new [m{j} v{j}]

@@ -93,6 +93,8 @@ def _store(call: Call, name: bytes, record: Record | None, sketch: HyperLogLog) 
     PFADD key [element...]
     Adds elements to a HyperLogLog, and returns whether its estimate may have changed.
     since: 2.8.9, complexity: O(1) for each element
+    key (hll): PFADD hll [m{j}]
+    key (other-hll): PFADD other-hll [m{2*j}]*{(n+1)//2}
     example: PFADD hll new{i}
     large: PFADD hll [m{j}]
 """)

@@ -13,7 +13,7 @@ from typing import Any, Final
 from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.redis_api.codecs import rdb
 from elastickv.redis_api.codecs.arguments import integer as read_integer
-from elastickv.redis_api.codecs.errors import BUSY_KEY, RedisError
+from elastickv.redis_api.codecs.errors import BUSY_KEY, RedisError, require_format
 from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.codecs.pieces import Pieces
 from elastickv.redis_api.codecs.rdb_foreign import Unsupported
@@ -191,6 +191,7 @@ def restore(call: Call) -> Reply:
     if ttl < 0:
         raise RedisError(b"ERR Invalid TTL value, must be >= 0")
     type, value = _restored(call, payload)
+    require_format(call.view.format_version, KINDS[type].format_version, f"the type {type.name.lower()}")
     deadline = ttl if b"ABSTTL" in options.given or not ttl else ttl + call.view.now_ms
     # In Redis, a sum beyond 63 bits wraps around to the distant past.
     if deadline and (deadline <= call.view.now_ms or deadline >= 1 << 63):

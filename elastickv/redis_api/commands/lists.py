@@ -75,6 +75,7 @@ manual("""
     Appends elements to a list, creates the list if it does not exist, and returns its length.
     since: 1.0.0, complexity: O(1) for each element; O(N) for N of them
     history: 2.4.0 Takes several elements.
+    key (list): RPUSH list [m{j}]
     example: RPUSH list x
     large: RPUSH new [m{j}]
 

@@ -25,6 +25,8 @@ _READ: Final = Flag.READONLY | Flag.FAST
     Adds members to a set, and returns how many are new.
     since: 1.0.0, complexity: O(N) for N members
     history: 2.4.0 Takes several members.
+    key (set): SADD set [m{j}]
+    key (other-set): SADD other-set [m{2*j} n{2*j}]*{(n+1)//2}
     example: SADD set new{i}
     large: SADD new [m{j}]
     large: SADD set [m{j}]

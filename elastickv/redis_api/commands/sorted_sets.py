@@ -158,6 +158,8 @@ def _increment(call: Call, name: bytes, step: float, member: bytes, flags: int) 
     history: 2.4.0 Takes several members.
     history: 3.0.2 Options XX, NX, CH and INCR.
     history: 6.2.0 Options GT and LT.
+    key (zset): ZADD zset [{j} m{j}]
+    key (other-zset): ZADD other-zset [{2*j} m{2*j} {2*j} n{2*j}]*{(n+1)//2}
     example: ZADD zset {middle} new{i}
     large: ZADD new [{j} m{j}]
     large: ZADD zset INCR 1 m1

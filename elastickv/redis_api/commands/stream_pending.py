@@ -9,7 +9,7 @@ from typing import Final
 from elastickv.formats import Since
 from elastickv.redis_api.codecs.arguments import INT64_MAX, integer_between
 from elastickv.redis_api.codecs.arguments import integer as read_integer
-from elastickv.redis_api.codecs.errors import SYNTAX, RedisError, c_string, require_format
+from elastickv.redis_api.codecs.errors import SYNTAX, RedisError, c_string
 from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.codecs.replies import NULL_ARRAY
 from elastickv.redis_api.commands.stream_groups import no_group
@@ -109,9 +109,10 @@ def _nack_options(argv: list[bytes]) -> tuple[list[bytes], int | None, bool]:
     example (Redis 8): XNACK stream group FAIL IDS 1 {middle}-1
     large (Redis 8): XNACK stream group FAIL IDS {n} [{j+2}-1]
 """)
-@command("xnack", arity=-7, flags=Flag.WRITE | Flag.FAST, key_access=("RW UPDATE",))
+@command(
+    "xnack", arity=-7, flags=Flag.WRITE | Flag.FAST, key_access=("RW UPDATE",), format_version=Since.STREAM_RECORDS
+)
 def xnack(call: Call) -> Reply:
-    require_format(call.view.format_version, Since.STREAM_RECORDS, "XNACK")
     stream, group = _needed_group(call)
     mode = call.argv[3].upper()
     if mode not in (b"SILENT", b"FAIL", b"FATAL"):

@@ -7,7 +7,7 @@ from typing import Final
 
 from elastickv.formats import Since
 from elastickv.redis_api.codecs.arguments import integer as read_integer
-from elastickv.redis_api.codecs.errors import NO_SUCH_KEY, RedisError, require_format
+from elastickv.redis_api.codecs.errors import NO_SUCH_KEY, RedisError
 from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.codecs.replies import OK
 from elastickv.redis_api.execution.session import Call
@@ -17,14 +17,13 @@ from elastickv.redis_api.values.stream import ids
 from elastickv.redis_api.values.stream.producers import LARGEST_SIZE, LONGEST_DURATION, Producers, message_of
 from elastickv.redis_api.values.stream.streams import Stream, open_stream
 
-command = partial(COMMANDS.command, group="stream", key_access=("RW UPDATE",))
+command = partial(COMMANDS.command, group="stream", key_access=("RW UPDATE",), format_version=Since.STREAM_RECORDS)
 
 _SYNTAX: Final = Syntax("IDMP-DURATION seconds", "IDMP-MAXSIZE entries")
 _SETTINGS: Final = {b"IDMP-DURATION": (LONGEST_DURATION, b"seconds"), b"IDMP-MAXSIZE": (LARGEST_SIZE, b"entries")}
 
 
 def _stream(call: Call) -> Stream:
-    require_format(call.view.format_version, Since.STREAM_RECORDS, call.argv[0].decode().upper())
     stream = open_stream(call.db, call.argv[1])
     if stream is None:
         raise NO_SUCH_KEY

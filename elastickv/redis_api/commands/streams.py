@@ -201,6 +201,8 @@ def _idempotence(found: _Options, argv: list[bytes], at: int) -> int:
     history: 7.0.0 IDs of the form <ms>-*.
     history: 8.2.0 KEEPREF, DELREF and ACKED.
     history: 8.6.0 IDMP and IDMPAUTO.
+    key (stream): [XADD stream {j+1}-1 field v{j}]*{n+1} ; XGROUP CREATE stream group 0
+        ; XREADGROUP GROUP group one COUNT {n} STREAMS stream >
     example (varies): XADD stream * f v
     example (varies): XADD stream MAXLEN {n} * f v
     example (varies): XADD stream MAXLEN ~ {n} * f v

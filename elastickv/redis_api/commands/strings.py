@@ -86,6 +86,8 @@ def get(call: Call) -> Reply:
     history: 7.0.0 NX and GET may be used together.
     history: 8.1.0 Option IFEQ.
     history: 8.4.0 Options IFNE, IFDEQ and IFDNE.
+    key (string): SET string {'x'*length}
+    key (other-string): SET other-string {'y'*length}
     example: SET m{i} x
     example: SET m{i} x EX 1000
     example (once): SET string x
@@ -260,6 +262,7 @@ def _string_or_none(db: Database, name: bytes) -> Record | None:
     MSET <data: key value>...
     Sets the string values of several keys.
     since: 1.0.1, complexity: O(N) for N keys
+    key (*): MSET [m{j} v{j}]
     example: MSET m{i} x new y
     large: MSET [m{j} v{j}]
 """)

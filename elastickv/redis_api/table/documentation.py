@@ -6,6 +6,7 @@ It stands above the declaration, and is parsed when it is needed first:
     Returns the string stored at a key.                     the summary; a refused command has none
     since: 6.2.0, complexity: O(1)
     history: 7.0.0 Option PERSIST.                          one line for each change
+    key (string): SET string {'x'*length}                   how to create a key that examples use
     example: GETEX m{i} EX 1000                             calls that tests make (tests/kit/clients/examples.py)
     large: GETEX string EX 99
 
@@ -26,7 +27,7 @@ from elastickv.redis_api.table.registry import COMMANDS, Command, Handler
 from elastickv.redis_api.table.syntax import Argument, parse_syntax
 
 _TEXTS: Final[list[str]] = []
-_EXAMPLE: Final = r"(example|large|many)(?: \((.+?)\))?: (.+)"
+_EXAMPLE: Final = r"(key|example|large|many)(?: \((.+?)\))?: (.+)"
 _ENTRY: Final = (
     r"(?P<syntax>.+)\n(?:(?P<summary>[A-Z].*)\n)?since: (?P<since>[\d.]+)(?:, complexity: (?P<complexity>.+))?\n"
     r"(?P<history>(?:history: .+\n)*)"

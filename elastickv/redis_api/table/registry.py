@@ -13,6 +13,8 @@ from enum import auto
 from math import inf
 from typing import Any, Final, Protocol
 
+from elastickv.redis_api.codecs.errors import require_format
+
 Reply = object
 """The result of a handler; `codecs.replies` says which Python value becomes which RESP type."""
 
@@ -172,6 +174,8 @@ class Command:
     """For commands with Flag.LOCAL: whether these arguments need the leader all the same."""
     wait_seconds: WaitSeconds | None = None
     """For commands with Flag.BLOCKING, unless a follower may simply send them again."""
+    format_version: int = 1
+    """Until the cluster has this format, the command is refused, and so are ACL rules that name it."""
     subcommands: dict[str, Command] = field(default_factory=dict)
 
     def accepts(self, words: int) -> bool:
@@ -216,6 +220,7 @@ class Registry(dict[str, Command]):
         refusal: str = "",
         at_leader: Callable[[Sequence[bytes]], bool] | None = None,
         wait_seconds: WaitSeconds | None = None,
+        format_version: int = 1,
     ) -> Callable[[Handler], Handler]:
         """Declare the decorated function as the handler of `name` ("container|sub" for a subcommand).
 
@@ -235,12 +240,16 @@ class Registry(dict[str, Command]):
             raise ValueError(f"{name}: arity includes the name")
 
         def declare(handler: Handler) -> Handler:
+            def checked(call: Any) -> Reply:
+                require_format(call.view.format_version, format_version, name.upper())
+                return handler(call)
+
             command = Command(
                 name=name,
                 arity=arity,
                 flags=flags,
                 keys=keys or NO_KEYS,
-                handler=handler,
+                handler=handler if format_version == 1 else checked,
                 group=group,
                 categories=categories,
                 find_keys=find_keys,
@@ -251,6 +260,7 @@ class Registry(dict[str, Command]):
                 refusal=refusal,
                 at_leader=at_leader,
                 wait_seconds=wait_seconds,
+                format_version=format_version,
             )
             container, _, sub = name.partition("|")
             table: dict[str, Command] = self[container].subcommands if sub else self

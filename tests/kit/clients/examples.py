@@ -5,6 +5,7 @@ prepares the example. `{i}` counts its repetitions from 1, `{middle}` is n / 2 +
 
 | kind | what it is | `tests.bench.growth` expects |
 |---|---|---|
+| key | Creates the key of `large_keys` that its note names, with n elements | |
 | example | A call on the keys of `large_keys`; without them, on the n small keys | the same cost for each n |
 | large | One that processes many elements; "none" if another command stands for it | the documented complexity |
 | many | One with n arguments, which creates its own keys | a cost in proportion to n |
@@ -36,22 +37,6 @@ BYTES_PER_ELEMENT = 420
 """Strings have this many bytes for each element of the collections."""
 _SCRIPT = "return(redis.call('hget',KEYS[1],'m1'))"
 _NOTES = {"once", "linear", "may fail", "no reference", "Redis 8", "varies"}
-_KEYS = {
-    "set": "SADD set [m{j}]",
-    "other-set": "SADD other-set [m{2*j} n{2*j}]*{(n+1)//2}",
-    "hash": "HSET hash [m{j} v{j}]",
-    "zset": "ZADD zset [{j} m{j}]",
-    "other-zset": "ZADD other-zset [{2*j} m{2*j} {2*j} n{2*j}]*{(n+1)//2}",
-    "geo": "GEOADD geo [{j%179} {j%83} m{j}]",
-    "list": "RPUSH list [m{j}]",
-    "string": "SET string {'x'*length}",
-    "other-string": "SET other-string {'y'*length}",
-    "hll": "PFADD hll [m{j}]",
-    "other-hll": "PFADD other-hll [m{2*j}]*{(n+1)//2}",
-    "*": "MSET [m{j} v{j}]",
-    "stream": "[XADD stream {j+1}-1 field v{j}]*{n+1} ; XGROUP CREATE stream group 0"
-    " ; XREADGROUP GROUP group one COUNT {n} STREAMS stream >",
-}
 
 
 @dataclass(frozen=True)
@@ -74,7 +59,7 @@ def examples(*kinds: str) -> list[Example]:
     for command in all_commands():
         for kind, notes, text in documentation_of(command).examples:
             noted = frozenset(filter(None, notes.split(", ")))
-            assert noted <= _NOTES, f"{command.name} has an unknown note: {notes}"
+            assert kind == "key" or noted <= _NOTES, f"{command.name} has an unknown note: {notes}"
             before, choices, after = (*re.split(r"(?<= )<(\S+\|\S+)>", text), "", "")[:3]
             if kind in kinds and text != "none":
                 found += (Example(command, kind, noted, before + one + after) for one in choices.split("|"))
@@ -93,12 +78,12 @@ def calls(text: str, n: int, i: int = 1, **more: object) -> list[Words]:
 @cache
 def large_keys(size: int) -> dict[str, list[Words]]:
     """The commands that create each key. "*" stands for as many small keys, which are named like the members."""
-    return {key: calls(text, size) for key, text in _KEYS.items()}
+    return {key: calls(one.text, size) for one in examples("key") for key in one.notes}
 
 
 def keys_in(commands: Iterable[Words]) -> set[str]:
     """Those of `large_keys` that the commands need."""
-    return {word for command in commands for word in (*command[1:12], *command[-2:]) if word in _KEYS} or {"*"}
+    return {word for one in commands for word in (*one[1:12], *one[-2:])} & large_keys(1).keys() or {"*"}
 
 
 @cache
