@@ -378,13 +378,8 @@ container("function", group="scripting")
 
 
 def _function(name: str, arity: int, flags: Flag) -> Callable[[Handler], Handler]:
-    return command(
-        f"function|{name}",
-        arity=arity,
-        flags=Flag.NOSCRIPT | flags,
-        keys=None,
-        find_keys=_no_keys if Flag.WRITE in flags else None,
-    )
+    find_keys = _no_keys if Flag.WRITE in flags else None
+    return command(f"function|{name}", arity=arity, flags=Flag.NOSCRIPT | flags, find_keys=find_keys)
 
 
 def _no_keys(argv: object) -> list[bytes]:

@@ -7,11 +7,12 @@ texts for COMMAND DOCS and HELP stand beside them (`documentation`).
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import KW_ONLY, dataclass, field, replace
 from enum import Flag as BitFlag
 from enum import auto
+from functools import partial
 from math import inf
-from typing import Any, Final, Protocol
+from typing import Any, Concatenate, Final, ParamSpec, Protocol
 
 from elastickv.redis_api.codecs.errors import require_format
 
@@ -143,17 +144,22 @@ def timeout_at(position: int, per_second: int = 1) -> WaitSeconds:
 NO_KEYS: Final = KeySpan(0, 0, 0)
 ONE_KEY: Final = KeySpan(1, 1, 1)
 ALL_KEYS: Final = KeySpan(1, -1, 1)
+_UNDECLARED: Final = KeySpan(0, 0, 0)
+_Fields = ParamSpec("_Fields")
 
 
 @dataclass(frozen=True, slots=True)
 class Command:
     name: str
     """Lower case; a subcommand is "container|sub"."""
+    _: KW_ONLY
     arity: int
     """The number of arguments including the name; negative: at least that many."""
     flags: Flag
-    keys: KeySpan
-    handler: Handler
+    keys: KeySpan = _UNDECLARED
+    """With `key_access` alone, the first argument is the only key."""
+    handler: Handler = NotImplemented
+    """The function that the declaration decorates."""
     group: str
     """The group in Redis' documentation: string, generic, bitmap, transactions, connection, server, …"""
     categories: tuple[str, ...] = ()
@@ -187,6 +193,12 @@ class Command:
         return self.keys.of(argv) if self.keys.first else []
 
 
+def _declaring(
+    make: Callable[_Fields, Command],
+) -> Callable[Concatenate[Registry, _Fields], Callable[[Handler], Handler]]:
+    return lambda registry, /, *name, **fields: partial(registry.declare, make(*name, **fields))
+
+
 class Registry(dict[str, Command]):
     """All commands by lower-case name."""
 
@@ -203,73 +215,34 @@ class Registry(dict[str, Command]):
             return found.subcommands.get(argv[1].decode("latin-1").lower())
         return found
 
-    def command(
-        self,
-        name: str,
-        *,
-        arity: int,
-        flags: Flag,
-        group: str,
-        keys: KeySpan | None = None,
-        categories: tuple[str, ...] = (),
-        find_keys: KeyFinder | None = None,
-        key_access: tuple[str, ...] = (),
-        key_specs: tuple[KeySpec, ...] = (),
-        channels: KeySpan = NO_KEYS,
-        channel_patterns: bool = False,
-        refusal: str = "",
-        at_leader: Callable[[Sequence[bytes]], bool] | None = None,
-        wait_seconds: WaitSeconds | None = None,
-        format_version: int = 1,
-    ) -> Callable[[Handler], Handler]:
-        """Declare the decorated function as the handler of `name` ("container|sub" for a subcommand).
+    command = _declaring(Command)
+    """Takes the fields of a `Command`, and returns the decorator for its handler."""
 
-        With `key_access` alone, the first argument is the only key. Raises ValueError at import when the declaration
-        contradicts itself.
-        """
-        if keys is None and find_keys is None:
-            if key_access:
-                keys = ONE_KEY
+    def declare(self, command: Command, handler: Handler) -> Handler:
+        """Raises ValueError at import when the declaration contradicts itself."""
+        name, flags = command.name, command.flags
+        if command.keys is _UNDECLARED and command.find_keys is None:
+            if command.key_access:
+                command = replace(command, keys=ONE_KEY)
             elif Flag.WRITE in flags:
                 raise ValueError(f"{name}: a write command must declare its keys")
         if Flag.WRITE in flags and Flag.READONLY in flags:
             raise ValueError(f"{name}: a command is either WRITE or READONLY")
-        if (Flag.BLOCKING in flags and Flag.REPEATABLE not in flags) != (wait_seconds is not None):
+        if (Flag.BLOCKING in flags and Flag.REPEATABLE not in flags) != (command.wait_seconds is not None):
             raise ValueError(f"{name}: a blocking command, and no other, must declare how long it waits")
-        if arity == 0:
+        if command.arity == 0:
             raise ValueError(f"{name}: arity includes the name")
 
-        def declare(handler: Handler) -> Handler:
-            def checked(call: Any) -> Reply:
-                require_format(call.view.format_version, format_version, name.upper())
-                return handler(call)
+        def checked(call: Any) -> Reply:
+            require_format(call.view.format_version, command.format_version, name.upper())
+            return handler(call)
 
-            command = Command(
-                name=name,
-                arity=arity,
-                flags=flags,
-                keys=keys or NO_KEYS,
-                handler=handler if format_version == 1 else checked,
-                group=group,
-                categories=categories,
-                find_keys=find_keys,
-                key_access=key_access,
-                key_specs=key_specs,
-                channels=channels,
-                channel_patterns=channel_patterns,
-                refusal=refusal,
-                at_leader=at_leader,
-                wait_seconds=wait_seconds,
-                format_version=format_version,
-            )
-            container, _, sub = name.partition("|")
-            table: dict[str, Command] = self[container].subcommands if sub else self
-            if (sub or container) in table:
-                raise ValueError(f"{name}: declared twice")
-            table[sub or container] = command
-            return handler
-
-        return declare
+        container, _, sub = name.partition("|")
+        table: dict[str, Command] = self[container].subcommands if sub else self
+        if (sub or container) in table:
+            raise ValueError(f"{name}: declared twice")
+        table[sub or container] = replace(command, handler=handler if command.format_version == 1 else checked)
+        return handler
 
 
 COMMANDS: Final = Registry()
