@@ -15,8 +15,8 @@ from tests.conformance.words import (
     key,
     lifetimes,
     milliseconds,
-    pattern,
     repeated,
+    scan,
     seconds,
     small,
     small_safe,
@@ -54,18 +54,6 @@ def _draw(rng: Random) -> Words:
         if rng.random() < 0.5:
             words.append(cased(rng, rng.choice((b"WITHVALUES", b"WITHVALUES", b"WITHVALUE"))))
     return words
-
-
-def _scan(rng: Random) -> Words:
-    cursor = rng.choice((b"0", b"0", b"0", b"0", b"x", b"", b"18446744073709551616"))
-    options = some(
-        rng,
-        lambda rng: [cased(rng, b"MATCH"), pattern(rng)],
-        lambda rng: [cased(rng, b"COUNT"), rng.choice((b"1000", b"0", b"-1", b"x"))],
-        lambda rng: [cased(rng, b"TYPE"), b"hash"],
-        token_of(b"NOVALUES"),
-    )
-    return [b"HSCAN", key(rng), cursor, *options, b"COUNT", b"1000"]
 
 
 def _named(rng: Random, words: Words, each: int = 1) -> Words:
@@ -134,7 +122,7 @@ COMMANDS: tuple[Maker, ...] = (
     lambda rng: [b"OBJECT", b"ENCODING", key(rng)],
     lambda rng: [b"DEL", key(rng)],
     _draw,
-    _scan,
+    lambda rng: scan(rng, b"HSCAN", lambda rng: [cased(rng, b"TYPE"), b"hash"], token_of(b"NOVALUES")),
     _expire,
     _expire,
     _get_and_expire,

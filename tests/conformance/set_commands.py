@@ -6,7 +6,7 @@ from random import Random
 from typing import Final
 
 from tests.conformance.group import Group, Maker, how_many, shuffled
-from tests.conformance.words import Words, cased, integer, key, keys, pattern, repeated, some, value
+from tests.conformance.words import Words, cased, integer, key, keys, repeated, scan, some, value
 
 
 def member(rng: Random) -> bytes:
@@ -37,16 +37,6 @@ def _cardinality(rng: Random) -> Words:
     return [b"SINTERCARD", count, *names, *options]
 
 
-def _scan(rng: Random) -> Words:
-    cursor = rng.choice((b"0", b"0", b"0", b"0", b"x", b"", b"18446744073709551616"))
-    options = some(
-        rng,
-        lambda rng: [cased(rng, b"MATCH"), pattern(rng)],
-        lambda rng: [cased(rng, b"COUNT"), rng.choice((b"1000", b"0", b"-1", b"x"))],
-    )
-    return [b"SSCAN", key(rng), cursor, *options, b"COUNT", b"1000"]
-
-
 def _scanned(words: Words, reply: object) -> object:
     if not isinstance(reply, list) or b"1000" not in words:
         # The number of elements per call may differ.
@@ -73,7 +63,7 @@ COMMANDS: tuple[Maker, ...] = (
     lambda rng: [b"SPOP", key(rng), rng.choice((b"1000", b"0", b"-1", b"x", b"9223372036854775807"))],
     lambda rng: [b"OBJECT", b"ENCODING", key(rng)],
     lambda rng: [b"DEL", key(rng)],
-    _scan,
+    lambda rng: scan(rng, b"SSCAN"),
 )  # fmt: skip
 
 GROUP: Final = Group(

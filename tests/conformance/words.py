@@ -170,3 +170,14 @@ def pattern(rng: Random) -> bytes:
             (b"*", b"**", b"?", b"key:*", b"k*:?", b"[ab]", b"[^a]", b"[a-b]*", b"\\[x\\]\\*\\?", b"", b"a", b"*1")
         )
     return bytes(rng.choice(b"*?[]^-\\abk:1") for _ in range(rng.randint(0, 6)))
+
+
+def scan(rng: Random, name: bytes, *more: Callable[[Random], Words]) -> Words:
+    cursor = rng.choice((b"0", b"0", b"0", b"0", b"x", b"", b"18446744073709551616"))
+    options = some(
+        rng,
+        lambda rng: [cased(rng, b"MATCH"), pattern(rng)],
+        lambda rng: [cased(rng, b"COUNT"), rng.choice((b"1000", b"0", b"-1", b"x"))],
+        *more,
+    )
+    return [name, key(rng), cursor, *options, b"COUNT", b"1000"]

@@ -18,8 +18,8 @@ from tests.conformance.words import (
     integer,
     key,
     keys,
-    pattern,
     repeated,
+    scan,
     some,
     token_of,
 )
@@ -173,17 +173,6 @@ def _draw(rng: Random) -> Words:
     return words
 
 
-def _scan(rng: Random) -> Words:
-    cursor = rng.choice((b"0", b"0", b"0", b"0", b"x", b"", b"18446744073709551616"))
-    options = some(
-        rng,
-        lambda rng: [cased(rng, b"MATCH"), pattern(rng)],
-        lambda rng: [cased(rng, b"COUNT"), rng.choice((b"1000", b"0", b"-1", b"x"))],
-        *map(token_of, (b"NOSCORES", b"NOSCORES", b"NOVALUES")),
-    )
-    return [b"ZSCAN", key(rng), cursor, *options, b"COUNT", b"1000"]
-
-
 def numbers(_: Words, reply: object) -> object:
     """Doubles by value: the last digit may differ where two texts are the same double. And a zero has no sign: the
     reference keeps it in large sets and not in small ones."""
@@ -246,7 +235,7 @@ COMMANDS: tuple[Maker, ...] = (
     _difference,
     lambda rng: [b"ZINTERCARD", *_sources(rng), *some(rng, lambda rng: [cased(rng, b"LIMIT"), _count(rng)])],
     _draw,
-    _scan,
+    lambda rng: scan(rng, b"ZSCAN", *map(token_of, (b"NOSCORES", b"NOSCORES", b"NOVALUES"))),
     lambda rng: [b"OBJECT", b"ENCODING", key(rng)],
     lambda rng: [b"DEL", key(rng)],
     lambda rng: [b"COPY", key(rng), key(rng), b"REPLACE"],

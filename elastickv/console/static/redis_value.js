@@ -13,6 +13,16 @@ let form = "text";          // how strings are shown
 
 const pairs = (flat) => Array.from({length: flat.length / 2}, (_, index) => [flat[2 * index], flat[2 * index + 1]]);
 
+const byCursor = (name, rowsOf) => async (database, key, at) => {
+  const [next, found] = await ask(database, name, key, at, "count", ELEMENTS);
+  return [rowsOf(found), next === "0" ? null : next];
+};
+
+const byIndex = (name, rowsOf, ...options) => async (database, key, at) => {
+  const rows = rowsOf(await ask(database, name, key, at, at + ELEMENTS - 1, ...options), at);
+  return [rows, rows.length === ELEMENTS ? at + ELEMENTS : null];
+};
+
 /** The heads of a type's table, and a function that returns the next rows, and where the following ones begin; null at the end. */
 const READERS = {
   string: {
@@ -21,34 +31,10 @@ const READERS = {
       return [[part], part.length === TEXT_BYTES ? at + TEXT_BYTES : null];
     },
   },
-  hash: {
-    heads: ["Field", "Value"],
-    read: async (database, key, at) => {
-      const [next, found] = await ask(database, "hscan", key, at, "count", ELEMENTS);
-      return [pairs(found), next === "0" ? null : next];
-    },
-  },
-  list: {
-    heads: [["Index", "number"], "Element"],
-    read: async (database, key, at) => {
-      const found = await ask(database, "lrange", key, at, at + ELEMENTS - 1);
-      return [found.map((element, index) => [at + index, element]), found.length === ELEMENTS ? at + ELEMENTS : null];
-    },
-  },
-  set: {
-    heads: ["Member"],
-    read: async (database, key, at) => {
-      const [next, found] = await ask(database, "sscan", key, at, "count", ELEMENTS);
-      return [found.map((member) => [member]), next === "0" ? null : next];
-    },
-  },
-  zset: {
-    heads: [["Score", "number"], "Member"],
-    read: async (database, key, at) => {
-      const found = pairs(await ask(database, "zrange", key, at, at + ELEMENTS - 1, "withscores"));
-      return [found.map(([member, score]) => [score, member]), found.length === ELEMENTS ? at + ELEMENTS : null];
-    },
-  },
+  hash: {heads: ["Field", "Value"], read: byCursor("hscan", pairs)},
+  set: {heads: ["Member"], read: byCursor("sscan", (found) => found.map((member) => [member]))},
+  list: {heads: [["Index", "number"], "Element"], read: byIndex("lrange", (found, at) => found.map((one, index) => [at + index, one]))},
+  zset: {heads: [["Score", "number"], "Member"], read: byIndex("zrange", (found) => pairs(found).map((one) => one.reverse()), "withscores")},
   stream: {
     heads: ["ID", "Fields"],
     read: async (database, key, at) => {
