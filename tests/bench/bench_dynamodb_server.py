@@ -11,9 +11,7 @@ from __future__ import annotations
 
 import argparse
 import asyncio
-import gc
 import random
-import time
 from typing import Any, cast
 
 from elastickv.dynamodb_api.http.connection import Connection
@@ -26,14 +24,12 @@ from elastickv.kv.hooks import Hooks
 from elastickv.kv.ports import Store
 from elastickv.process.budget import Budget
 from tests.bench.dynamodb_load import LOADS, Load, http
-from tests.bench.nowhere import Nowhere
+from tests.bench.nowhere import Nowhere, microseconds
 from tests.kit.clients.dynamo_store import DynamoStore
 from tests.kit.fakes.relay import lone_relay
 from tests.kit.fakes.store import FakeStore
 
 CONNECTIONS = 50
-GROUPS = 100
-ROUNDS = 40
 
 
 class Committing:
@@ -79,21 +75,7 @@ async def measure(load: Load) -> float:
             for n in range(start, start + 25)
         ]
         tables.call("BatchWriteItem", RequestItems={"bench": puts})
-    requests = [http(load.operation, load.request(rng)) for _ in range(CONNECTIONS * GROUPS)]
-    best = [float("inf")] * GROUPS
-    for _ in range(ROUNDS):
-        gc.collect()
-        gc.disable()
-        for group in range(GROUPS):
-            batch = requests[group * CONNECTIONS : (group + 1) * CONNECTIONS]
-            started = time.thread_time()
-            for connection, request in zip(connections, batch, strict=True):
-                connection.data_received(request)
-            store.commit()
-            best[group] = min(best[group], time.thread_time() - started)
-        gc.enable()
-    lower = sorted(best)[: GROUPS // 2]
-    return sum(lower) / len(lower) / CONNECTIONS * 1e6
+    return await microseconds(connections, lambda: http(load.operation, load.request(rng)), store.commit)
 
 
 def main() -> None:

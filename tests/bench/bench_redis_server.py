@@ -12,10 +12,8 @@ from __future__ import annotations
 
 import argparse
 import asyncio
-import gc
 import random
 import tempfile
-import time
 from pathlib import Path
 from typing import Any, cast
 
@@ -26,13 +24,11 @@ from elastickv.config.load import load
 from elastickv.redis_api.client.connection import Connection
 from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.runtime.settings import FLUSH_SECONDS
-from tests.bench.nowhere import Nowhere
+from tests.bench.nowhere import Nowhere, microseconds
 from tests.kit.eventually import eventually
 from tests.kit.ports import free_port
 
 CONNECTIONS = 50
-GROUPS = 100
-ROUNDS = 40
 KEYS = 100_000
 VALUE = b"x" * 64
 
@@ -50,26 +46,11 @@ async def fill(connection: Connection) -> None:
 
 async def measure(connections: list[Connection], pipeline: int) -> float:
     rng = random.Random(1)
-    requests = [
-        b"".join(encode_command([b"GET", key(rng.randrange(KEYS))]) for _ in range(pipeline))
-        for _ in range(CONNECTIONS * GROUPS)
-    ]
-    hub = connections[0].hub
-    best = [float("inf")] * GROUPS
-    for _ in range(ROUNDS):
-        await asyncio.sleep(0)  # let the node renew its lease
-        gc.collect()
-        gc.disable()
-        for group in range(GROUPS):
-            batch = requests[group * CONNECTIONS : (group + 1) * CONNECTIONS]
-            started = time.thread_time()
-            for connection, request in zip(connections, batch, strict=True):
-                connection.data_received(request)
-            hub.sender.send_all()
-            best[group] = min(best[group], time.thread_time() - started)
-        gc.enable()
-    lower = sorted(best)[: GROUPS // 2]
-    return sum(lower) / len(lower) / CONNECTIONS / pipeline * 1e6
+
+    def request() -> bytes:
+        return b"".join(encode_command([b"GET", key(rng.randrange(KEYS))]) for _ in range(pipeline))
+
+    return await microseconds(connections, request, connections[0].hub.sender.send_all) / pipeline
 
 
 async def run(pipelines: list[int], directory: Path) -> None:

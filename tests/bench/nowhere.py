@@ -1,6 +1,29 @@
-"""A transport for measurements without sockets."""
+"""Measurements without sockets."""
 
-from __future__ import annotations
+import asyncio
+import gc
+import time
+
+GROUPS = 100
+ROUNDS = 40
+
+
+async def microseconds(connections, make_request, conclude) -> float:
+    """The CPU time per request. In a turn, each connection receives one; then `conclude` is called."""
+    groups = [[make_request() for _ in connections] for _ in range(GROUPS)]
+    best = [float("inf")] * GROUPS
+    for _ in range(ROUNDS):
+        await asyncio.sleep(0)  # let a node renew its lease
+        gc.collect()
+        gc.disable()
+        for group, requests in enumerate(groups):
+            started = time.thread_time()
+            for connection, request in zip(connections, requests, strict=True):
+                connection.data_received(request)
+            conclude()
+            best[group] = min(best[group], time.thread_time() - started)
+        gc.enable()
+    return sum(sorted(best)[: GROUPS // 2]) / (GROUPS // 2) / len(connections) * 1e6
 
 
 class Nowhere:

@@ -50,3 +50,9 @@ def shuffled(_: Words, reply: object) -> object:
 def how_many(_: Words, reply: object) -> object:
     """Return only the number of elements, for replies with random elements."""
     return len(reply) if isinstance(reply, list) else reply is None
+
+
+def scanned(words: Words, reply: object, ordered: Callable[[Words, object], object] = shuffled) -> object:
+    if not isinstance(reply, list) or b"1000" not in words:
+        return "some"  # the number of elements per call may differ
+    return [reply[0], ordered(words, reply[1])]

@@ -5,11 +5,12 @@ from __future__ import annotations
 from random import Random
 from typing import Final
 
-from tests.conformance.group import Group, Maker, how_many, shuffled
+from tests.conformance.group import Group, Maker, how_many, scanned, shuffled
 from tests.conformance.words import (
     NEVER,
     Words,
     cased,
+    draw,
     fraction,
     integer,
     key,
@@ -44,16 +45,6 @@ def _count(rng: Random) -> bytes:
     return rng.choice(
         (b"9223372036854775807", b"4611686018427387904", b"-9223372036854775808", b"-9223372036854775809", b"x", b"0")
     )
-
-
-def _draw(rng: Random) -> Words:
-    words = [b"HRANDFIELD", key(rng)]
-    if rng.random() < 0.9:
-        count = _count(rng)
-        words.append(count)
-        if rng.random() < 0.5:
-            words.append(cased(rng, rng.choice((b"WITHVALUES", b"WITHVALUES", b"WITHVALUE"))))
-    return words
 
 
 def _named(rng: Random, words: Words, each: int = 1) -> Words:
@@ -96,11 +87,8 @@ def _pairwise(_: Words, reply: object) -> object:
 
 
 def _scanned(words: Words, reply: object) -> object:
-    if not isinstance(reply, list) or b"1000" not in words:
-        # The number of elements per call may differ.
-        return "some"
     names_only = b"NOVALUES" in [word.upper() for word in words]
-    return [reply[0], (shuffled if names_only else _pairwise)(words, reply[1])]
+    return scanned(words, reply, shuffled if names_only else _pairwise)
 
 
 COMMANDS: tuple[Maker, ...] = (
@@ -121,7 +109,7 @@ COMMANDS: tuple[Maker, ...] = (
     lambda rng: [b"HINCRBY", key(rng), field(rng), small(rng)],
     lambda rng: [b"OBJECT", b"ENCODING", key(rng)],
     lambda rng: [b"DEL", key(rng)],
-    _draw,
+    lambda rng: draw(rng, b"HRANDFIELD", _count, b"WITHVALUES"),
     lambda rng: scan(rng, b"HSCAN", lambda rng: [cased(rng, b"TYPE"), b"hash"], token_of(b"NOVALUES")),
     _expire,
     _expire,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from random import Random
 from typing import Final
 
-from tests.conformance.group import Group, Maker, how_many, shuffled
+from tests.conformance.group import Group, Maker, how_many, scanned, shuffled
 from tests.conformance.words import Words, cased, integer, key, keys, repeated, scan, some, value
 
 
@@ -35,13 +35,6 @@ def _cardinality(rng: Random) -> Words:
     count = b"%d" % len(names) if rng.random() < 0.85 else rng.choice((b"0", b"-1", b"x", b"9", b"1"))
     options = some(rng, lambda rng: [cased(rng, b"LIMIT"), rng.choice((b"0", b"1", b"3", b"-1", b"x", b"100"))])
     return [b"SINTERCARD", count, *names, *options]
-
-
-def _scanned(words: Words, reply: object) -> object:
-    if not isinstance(reply, list) or b"1000" not in words:
-        # The number of elements per call may differ.
-        return "some"
-    return [reply[0], shuffled(words, reply[1])]
 
 
 COMMANDS: tuple[Maker, ...] = (
@@ -76,7 +69,7 @@ GROUP: Final = Group(
         b"SDIFF": shuffled,
         b"SPOP": shuffled,
         b"SRANDMEMBER": how_many,
-        b"SSCAN": _scanned,
+        b"SSCAN": scanned,
     },
     whole=frozenset((b"SPOP",)),
     small={"set-max-intset-entries": 12, "set-max-listpack-entries": 6, "set-max-listpack-value": 20},

@@ -181,3 +181,12 @@ def scan(rng: Random, name: bytes, *more: Callable[[Random], Words]) -> Words:
         *more,
     )
     return [name, key(rng), cursor, *options, b"COUNT", b"1000"]
+
+
+def draw(rng: Random, name: bytes, count: Callable[[Random], bytes], option: bytes) -> Words:
+    words = [name, key(rng)]
+    if rng.random() < 0.9:
+        words.append(count(rng))
+        if rng.random() < 0.5:
+            words.append(cased(rng, rng.choice((option, option, option[:-1]))))
+    return words

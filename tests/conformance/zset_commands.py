@@ -14,6 +14,7 @@ from tests.conformance.words import (
     Words,
     cased,
     decimal,
+    draw,
     fraction,
     integer,
     key,
@@ -164,15 +165,6 @@ def _blocking_mpop(rng: Random) -> Words:
     return [b"BZMPOP", _timeout(rng), *_mpop(rng)[1:]]
 
 
-def _draw(rng: Random) -> Words:
-    words = [b"ZRANDMEMBER", key(rng)]
-    if rng.random() < 0.9:
-        words.append(_count(rng))
-        if rng.random() < 0.5:
-            words.append(cased(rng, rng.choice((b"WITHSCORES", b"WITHSCORES", b"WITHSCORE"))))
-    return words
-
-
 def numbers(_: Words, reply: object) -> object:
     """Doubles by value: the last digit may differ where two texts are the same double. And a zero has no sign: the
     reference keeps it in large sets and not in small ones."""
@@ -234,7 +226,7 @@ COMMANDS: tuple[Maker, ...] = (
     _union,
     _difference,
     lambda rng: [b"ZINTERCARD", *_sources(rng), *some(rng, lambda rng: [cased(rng, b"LIMIT"), _count(rng)])],
-    _draw,
+    lambda rng: draw(rng, b"ZRANDMEMBER", _count, b"WITHSCORES"),
     lambda rng: scan(rng, b"ZSCAN", *map(token_of, (b"NOSCORES", b"NOSCORES", b"NOVALUES"))),
     lambda rng: [b"OBJECT", b"ENCODING", key(rng)],
     lambda rng: [b"DEL", key(rng)],
