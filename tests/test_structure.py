@@ -4,7 +4,7 @@ import re
 import tomllib
 from pathlib import Path
 
-from elastickv.redis_api.values.records import RecordType
+from elastickv.redis_api.values.kinds import KINDS
 
 PROJECT = Path(__file__).resolve().parents[1]
 
@@ -18,11 +18,13 @@ def test_the_picture_of_the_packages_is_the_contract():
 
 def test_only_its_package_and_commands_know_a_data_type():
     """Everything else asks its `Kind`. Strings are the exception, because `Database` and `import` write them whole."""
-    general = re.compile(r"(?!.*/(commands/|migration/translation|_moved))|.*/(keys|key_objects|diagnostics)\.py")
-    found = []
+    general = re.compile(r"(?!.*/(commands/|_moved))|.*/(keys|key_objects|diagnostics|sorting)\.py")
+    found = set()
     for path in (PROJECT / "elastickv").rglob("*.py"):
-        others = "|".join(one.name for one in RecordType if one.name.lower() not in ("string", path.parent.name))
+        others = [one for one in KINDS if one.name.lower() not in ("string", path.parent.name)]
+        knowledge = [rf"RecordType\.{one.name}|values\.{one.name.lower()}\b" for one in others]
+        knowledge += [f'b"{KINDS[one].add_command.decode()}' for one in others]
+        knowledge += [r"\.field_deadlines\b"] * (path.parent.name != "hash")
         if general.match(path.relative_to(PROJECT).as_posix()):
-            names = re.findall(rf"\b(?:RecordType\.(?:{others})|values\.(?:{others.lower()}))\b", path.read_text())
-            found += [f"{path}: {name}" for name in names]
-    assert found == []
+            found |= {f"{path.name}: {name}" for name in re.findall("|".join(knowledge), path.read_text())}
+    assert found == {"sorting.py: RecordType.LIST", "sorting.py: values.hash"}  # for STORE, and for key->field

@@ -45,7 +45,8 @@ async def test_keys_may_contain_any_bytes(browser: Browser) -> None:
     key, value = bytes(range(256)), b"\xff\x00<b>"
     await browser.administer(b"SET", key, value)
     assert (await browser.redis("scan", 0))[1] == [key.decode("latin-1")]
-    assert await browser.redis("getrange", key, 0, -1) == value.decode("latin-1")
+    name, *arguments = (await browser.post("state", seconds=0))[1]["redis_types"]["string"]["read"]
+    assert await browser.redis(name, key, *arguments) == value.decode("latin-1")
 
 
 @pytest.mark.parametrize("command", ["set", "del", "flushall", "eval", "keys", "config", "acl", "blpop", "subscribe"])

@@ -3,14 +3,12 @@
 import pkgutil
 from importlib import import_module
 
-from elastickv.redis_api import values
 from elastickv.redis_api.commands.internal import INTERNAL
 from elastickv.redis_api.table.registry import COMMANDS
 
-for _module in pkgutil.iter_modules(__path__, f"{__name__}."):
-    import_module(_module.name)
-for _module in pkgutil.walk_packages(values.__path__, f"{values.__name__}."):
-    if _module.name.endswith(".commands"):  # a data type may bring its own
-        import_module(_module.name)
+for _package in (__name__, "elastickv.redis_api.values"):
+    for _module in pkgutil.walk_packages(import_module(_package).__path__, f"{_package}."):
+        if "commands" in _module.name.split("."):  # a data type may bring its own
+            import_module(_module.name)
 
 __all__ = ["COMMANDS", "INTERNAL"]

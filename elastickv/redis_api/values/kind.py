@@ -43,12 +43,11 @@ class Kind:
         format_version: int = 1,
     ) -> None:
         """`commands` add elements, count them, and read a few; the last has the arguments that follow its key. `forms`
-        are the RDB types of Redis that can be read, and those of Valkey unless it has others."""
+        are the RDB types of Redis, and of Valkey unless it has others. `format_version` is the first with this type."""
         self.add_command, self.length_command, read = commands
         self.read_command = read.split()
         self.following = following or Following()
         self.format_version = format_version
-        """The first that has this type."""
         self._forms = forms
         self._valkey_forms = valkey_forms or forms
 

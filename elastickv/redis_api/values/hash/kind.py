@@ -100,12 +100,10 @@ class HashKind(Kind):
         return rdb.framed(4, forms.strings(len(value), words, pause))
 
     def dump_if_small(self, db: Database, record: Record, most_bytes: int) -> bytes | None:
-        if record.field_deadlines:
-            return None
         found = opened(db, record)
         if isinstance(found, SplitHash) and len(found) <= THRESHOLDS.dumped_members:
             return self._dump_few(db, record, found.items(), most_bytes)
-        return super().dump_if_small(db, record, most_bytes)
+        return None if record.field_deadlines else super().dump_if_small(db, record, most_bytes)
 
     def has_deadlines(self, kind: int) -> bool:
         return kind in REDIS_TYPES
