@@ -38,9 +38,9 @@ def time_of(option: bytes, deadline: int, now_ms: int) -> int:
 
 
 class _Option:
-    def __init__(self, name: bytes, values: int, bit: int) -> None:
+    def __init__(self, name: bytes, words: int, bit: int) -> None:
         self.name = name
-        self.values = values
+        self.words = words
         self.bit = bit
         self.excluded = 0
         """The bits of the options that it may not follow."""
@@ -61,7 +61,7 @@ class Syntax:
                 option.excluded |= sum([other.bit for other in options if other is not option or group in once])
 
     def _option(self, words: list[bytes]) -> _Option:
-        return self.known.setdefault(words[0], _Option(words[0], len(words) - 1, 1 << len(self.known)))
+        return self.known.setdefault(words[0], _Option(words[0], len(words), 1 << len(self.known)))
 
 
 class Options:
@@ -91,24 +91,23 @@ class Options:
         if at >= len(argv):
             return b""
         option = self._known.get(argv[at].upper())
-        if option is None or at + option.values >= len(argv) or self._seen & option.excluded:
+        if option is None or (end := at + option.words) > len(argv) or self._seen & option.excluded:
             raise SYNTAX if self._refuse is None else self._refuse(argv[at])
         self._seen |= option.bit
-        self._start = at + 1
-        self.at = at + 1 + option.values
-        self.given[option.name] = self.value = argv[at + 1] if option.values else b""
+        self._start, self.at = at, end
+        self.given[option.name] = self.value = argv[at + 1] if option.words > 1 else b""
         if option.is_expiry:
             self.expiry = option.name
         return option.name
 
     def read_all(self) -> dict[bytes, bytes]:
-        while self.next():
-            pass
+        while self.at < len(self._argv):
+            self.next()
         return self.given
 
     def values(self) -> list[bytes]:
         """All values of the present option."""
-        return self._argv[self._start : self.at]
+        return self._argv[self._start + 1 : self.at]
 
     def take(self, count: int, too_few: RedisError = SYNTAX) -> list[bytes]:
         """Read further values, whose number the syntax cannot tell."""

@@ -99,7 +99,7 @@ def set_(call: Call) -> Reply:
     if len(argv) == 3:
         _set(call, argv[1], argv[2])
         return OK
-    _, name, value, *_ = argv
+    name, value = argv[1], argv[2]
     options = Options(_OF_SET, argv, 3)
     given = options.read_all()
     deadline = options.deadline(call.view.now_ms)
