@@ -34,7 +34,7 @@ class Log:
         self.sent = 0
         self.lease = EndlessLease()
         self.paused = False
-        self.fault: KvError | None = None
+        self.fault: Exception | None = None
         self.rounds: list[ReadRound] = []
 
     def propose(self, data: bytes) -> int:
@@ -309,6 +309,16 @@ def test_reads_on_a_follower_do_not_count_as_reads_with_a_lease(leader: Leader) 
     assert leader.executor.lease_reads == 1
 
 
+def test_a_leader_that_gives_up_its_lease_confirms_reads_and_a_follower_still_answers(leader: Leader) -> None:
+    assert leader.executor.has_lease
+    leader.executor.give_up_lease()
+    assert (leader.executor.has_lease, leader.read().results) == (False, [])
+    leader.executor.end()
+    clients: list[Client] = []
+    leader.executor.read_locally(lambda: leader.executor.give_up_lease() or clients.append(leader.read()))
+    assert clients[0].results == ["at once"]
+
+
 def test_a_read_of_an_uncommitted_write_waits_for_its_commit(leader: Leader) -> None:
     leader.write(b"k")
     leader.end_turn()
@@ -413,20 +423,24 @@ def test_after_the_timeout_writes_in_flight_and_later_ones_fail(leader: Leader) 
     assert leader.executor.failed_batches == 2
 
 
-def test_writes_are_undone_when_the_proposal_fails(leader: Leader) -> None:
+@pytest.mark.parametrize("writes", [1, 512])
+def test_writes_are_undone_when_the_proposal_fails(leader: Leader, writes: int) -> None:
     reloads: list[bool] = []
     leader.executor.hooks.on_serving.append(lambda: reloads.append(True))
     leader.log.fault = KvError(Fault.OVERLOAD)
-    client = leader.write()
+    leader.view.pin()
+    client = write_many(leader, b"k", writes)
     leader.end_turn()
     assert client.results == ["OVERLOAD"]
-    assert leader.view.get(b"k") is None
+    assert leader.view.get(b"k0") is None
+    assert leader.read().results == ["at once"]
     assert reloads == [True], "caches of dropped writes must be reloads"
 
 
-def test_writes_wait_for_the_end_of_a_leadership_transfer(leader: Leader) -> None:
+@pytest.mark.parametrize("writes", [1, 512])
+def test_writes_wait_for_the_end_of_a_leadership_transfer(leader: Leader, writes: int) -> None:
     leader.log.paused = True
-    client = leader.write()
+    client = write_many(leader, b"k", writes)
     leader.end_turn()
     assert client.results == []
     assert leader.log.entries == []
@@ -436,9 +450,10 @@ def test_writes_wait_for_the_end_of_a_leadership_transfer(leader: Leader) -> Non
     assert client.results == ["released"]
 
 
-def test_with_a_full_disk_writes_fail_and_reads_work(leader: Leader) -> None:
+@pytest.mark.parametrize("writes", [1, 512])
+def test_with_a_full_disk_writes_fail_and_reads_work(leader: Leader, writes: int) -> None:
     leader.executor.refusal = KvError(Fault.DISK_FULL)
-    client = leader.write()
+    client = write_many(leader, b"k", writes)
     leader.end_turn()
     assert client.results == ["DISK_FULL"]
     assert leader.read(b"other").results == ["at once"]
@@ -449,6 +464,9 @@ def test_waiting_reads_fail_when_leadership_is_lost(leader: Leader) -> None:
     reader = leader.read()
     leader.executor.end()
     assert reader.results == ["NOT_LEADER"]
+    later = leader.read()
+    leader.end_turn()
+    assert (later.results, leader.log.rounds) == (["NOT_LEADER"], [])
 
 
 def test_time_during_which_the_event_loop_was_blocked_does_not_count(leader: Leader) -> None:
@@ -511,8 +529,11 @@ def test_large_batches_are_encoded_in_several_turns_and_keep_their_order(leader:
     assert not leader.view.overloaded
 
 
-@pytest.mark.parametrize("fault", [Fault.OVERLOAD, Fault.NOT_LEADER], ids=lambda fault: fault.name)
-def test_a_sealed_batch_that_cannot_be_logged_is_dropped_with_the_later_ones(leader: Leader, fault: Fault) -> None:
+@pytest.mark.parametrize(
+    ("error", "fault"),
+    [(KvError(Fault.OVERLOAD), Fault.OVERLOAD), (MemoryError(), Fault.OVERLOAD), (None, Fault.NOT_LEADER)],
+)
+def test_a_sealed_batch_that_cannot_be_logged_is_dropped_with_the_later_ones(leader, error, fault) -> None:
     logged = leader.write(b"logged")
     leader.end_turn()
     leader.view.pin()
@@ -522,7 +543,7 @@ def test_a_sealed_batch_that_cannot_be_logged_is_dropped_with_the_later_ones(lea
         leader.executor.end()
         leader.executor.begin(term=4)
     else:
-        leader.log.fault = KvError(fault)
+        leader.log.fault = error
     leader.end_turns()
     assert [client.results for client in clients] == [[fault.name]] * 4
     assert [leader.view.get(key) for key in (b"a", b"b0", b"forming")] == [None] * 3

@@ -5,6 +5,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from elastickv.kv.layers import Layer
+from elastickv.thresholds import THRESHOLDS
 
 ALL = [b"", b"a", b"b", b"c", b"d", b"e"]
 KEYS = st.sampled_from(ALL)
@@ -36,6 +37,13 @@ def test_adjacent_deleted_ranges_are_joined() -> None:
     assert layer.ranges == [(b"a", b"")]
     layer.delete_range(b"", b"a")
     assert layer.masks(b"z")
+
+
+def test_writes_into_a_gap_do_not_add_gaps_without_limit() -> None:
+    layer = Layer()
+    layer.merge_parts({}, [(b"a", b"z")])
+    layer.merge_parts({b"k%d" % number: b"" for number in range(THRESHOLDS.layer_gaps)}, [])
+    assert not layer.gaps
 
 
 @pytest.mark.parametrize("new", [1, 8, 9, 200, 1249, 1251, 20_000])

@@ -141,6 +141,17 @@ def test_a_key_between_two_gaps_reports_its_layer() -> None:
     assert 0 in met
 
 
+def test_a_scan_sees_a_gap_change_while_it_is_suspended() -> None:
+    engine, applied = DictEngine(), Layer()
+    applied.merge_parts(dict.fromkeys(b"%05d" % number for number in range(100)), [])
+    applied.gaps = [b"0", b"1", b"1\0", b"2", b"2\0", b"3"]
+    engine.data[b"2"] = b"old"
+    pairs = scan([Layer(), applied], engine, b"", b"", False)
+    assert next(pairs) == (b"2", b"old")
+    applied.merge_parts({b"2\0": b"new"}, [])
+    assert list(pairs) == [(b"2\0", b"new")]
+
+
 def test_a_walk_over_deleted_keys_offers_pauses() -> None:
     view, pauses = FakeStore().view, []
     view.applied.merge_parts(dict.fromkeys(b"z%05d" % number for number in range(4000)), [])

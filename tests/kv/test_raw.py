@@ -15,7 +15,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv import raw
 from elastickv.kv.batch import Batch
 from elastickv.kv.hybrid_clock import earliest
-from elastickv.kv.keyspace import MAX_ENGINE_KEY
+from elastickv.kv.keyspace import MAX_ENGINE_KEY, prefix_end
 from elastickv.kv.view import View
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.fakes.clock import ManualClock
@@ -195,6 +195,14 @@ def test_illegal_keys_are_refused_everywhere(key: bytes, fault: Fault) -> None:
             call()
         assert caught.value.fault is fault
     assert view.dump() == {}
+
+
+def test_a_key_whose_version_is_missing_is_not_reported_as_absent() -> None:
+    view = FakeView()
+    view.run(lambda v: raw.put(v, b"k", bytes(THRESHOLDS.inline_raw_bytes + 1)))
+    view.delete_range(raw.VERSION, prefix_end(raw.VERSION))
+    with pytest.raises(KvError, match="of key b'k' is missing"):
+        raw.get(view, b"k")
 
 
 def test_a_timestamp_ahead_of_the_clock_is_refused() -> None:

@@ -4,6 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from elastickv.errors import NotServing
 from elastickv.kv.local_reads import LocalReads
 from elastickv.kv.spacing import MEMORY_SECONDS, Distance
 from tests.kit.eventually import eventually
@@ -56,3 +57,13 @@ async def test_reads_are_not_answered_by_an_earlier_question_to_a_distant_leader
     assert results == [("a", True)]
     questions[1](False)
     assert results == [("a", True), ("b", False), ("c", False)]
+
+
+async def test_reads_are_forwarded_if_the_state_turns_out_to_be_damaged():
+    class Damaged(LocalReads):
+        def prepare(self):
+            raise NotServing("damaged")
+
+    results = []
+    Damaged(SimpleNamespace(read_locally=lambda answer: answer(True)), ManualClock()).join(results.append)
+    assert results == [False]

@@ -1,6 +1,7 @@
 """The view returns the same data as a dict, whatever layers the data is in."""
 
 from collections.abc import Iterator
+from types import SimpleNamespace
 
 import pytest
 from hypothesis import example, given, settings
@@ -37,6 +38,7 @@ STEPS = st.lists(
     ),
     max_size=30,
 )
+FROZEN = [("propose",), ("commit",), ("freeze",)]
 
 
 def play(view: View, engine: DictEngine, model: dict[bytes, bytes], steps: list[tuple[object, ...]]) -> None:  # noqa: C901
@@ -85,6 +87,7 @@ def play(view: View, engine: DictEngine, model: dict[bytes, bytes], steps: list[
 @given(STEPS, KEYS, ENDS)
 @example([("put", b"c", b""), ("propose",), ("delete_range", b"d", b"b"), ("delete_range", b"b", b"")], b"a", b"")
 @example([("put", b"c", b""), ("propose",), ("delete_range", b"a", b"d"), ("delete_range", b"d", b"b")], b"a", b"")
+@example([("put", b"b", b""), *FROZEN, ("flush",), ("delete_range", b"a", b"c"), *FROZEN], b"b", b"")
 def test_any_history_reads_like_a_dict(steps: list[tuple[object, ...]], start: bytes, end: bytes) -> None:
     view, engine = new_view()
     model: dict[bytes, bytes] = {}
@@ -252,6 +255,15 @@ def test_an_unwritten_record_is_encoded_when_it_is_read() -> None:
     counter.add()
     assert list(view.scan(b"", b"")) == [(b"k", b"4"), (b"k/beside", b"4")]
     assert counter.encoded == 2
+
+
+def test_an_unwritten_record_may_read_another_one_while_it_is_encoded() -> None:
+    view, _ = new_view()
+    view.put_unwritten(b"copy", SimpleNamespace(written=lambda: view.get(b"k")))
+    counter = Counter(view, b"k")
+    counter.add()
+    view.write_out()
+    assert (view.get(b"copy"), view.get(b"k"), counter.encoded) == (b"1", b"1", 1)
 
 
 def test_encoding_an_unwritten_record_creates_no_dependency() -> None:

@@ -68,6 +68,15 @@ def test_a_backup_reads_a_block_that_has_many_more_keys_than_the_engine() -> Non
     assert list(buffer.over(engine.scan(b"", b""))) == [(key, b"v") for key in KEYS]
 
 
+def test_a_key_is_found_among_deleted_ones_that_scans_jump_over() -> None:
+    buffer = WriteBuffer(DictEngine())
+    add(buffer, dict.fromkeys(KEYS), most_keys=len(KEYS))
+    assert not list(buffer.scan(b"", b""))
+    assert buffer.blocks[0].gaps
+    add(buffer, {KEYS[300]: b"v"}, most_keys=len(KEYS))
+    assert list(buffer.scan(b"", b"")) == [(KEYS[300], b"v")]
+
+
 def test_a_scan_continues_while_its_blocks_are_written_and_split() -> None:
     engine = DictEngine()
     buffer = WriteBuffer(engine)
