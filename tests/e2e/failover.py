@@ -92,6 +92,11 @@ def transfer(leader: Node) -> None:
         client.change(pb.LeadershipTransferRequest())
 
 
+def _wait_for_two_writes(load: Load) -> None:
+    for client in (ON_FOLLOWER, ON_LEADER) * 2:
+        load.wait_for_write(client, asked_after=time.monotonic())
+
+
 def transfer_leadership(
     cluster: LocalCluster, load: Load, rounds: int, figures: Figures, chance: random.Random
 ) -> None:
@@ -102,14 +107,13 @@ def transfer_leadership(
         leader = cluster.wait_for_leader()
         load.steer(ON_LEADER, leader)
         load.steer(ON_FOLLOWER, another(cluster, leader, chance))
-        for client in (ON_FOLLOWER, ON_LEADER):
-            load.wait_for_write(client, asked_after=time.monotonic() + 0.05)
+        _wait_for_two_writes(load)
         quiet_since = time.monotonic()
+        _wait_for_two_writes(load)
         time.sleep(0.6)
         begun_at = time.monotonic()
         transfer(leader)
-        for client in (ON_FOLLOWER, ON_LEADER):
-            load.wait_for_write(client, asked_after=time.monotonic())
+        _wait_for_two_writes(load)
         time.sleep(0.3)
         ended_at = time.monotonic()
         for client in (ON_FOLLOWER, ON_LEADER):
@@ -149,13 +153,19 @@ def table(figures: Figures, findings: Findings) -> str:
 
 
 def run(
-    cluster: LocalCluster, *, kills: int, transfers: int, seed: int = 1, say: Callable[[str], None] = lambda text: None
+    cluster: LocalCluster,
+    *,
+    kills: int,
+    transfers: int,
+    seed: int = 1,
+    say: Callable[[str], None] = lambda text: None,
+    **pauses: float,
 ) -> tuple[Figures, Findings]:
-    """Kill leaders, then transfer the leadership, on a cluster that was just started."""
+    """Kill leaders, then transfer the leadership, on a cluster that was just started. `pauses` are for `Load`."""
     figures, chance = Figures(), random.Random(seed)
     cluster.wait_for_leader()
     cluster.wait_until_ready()
-    with Load(cluster, writers=(ON_FOLLOWER, ON_LEADER), seed=seed) as load:
+    with Load(cluster, writers=(ON_FOLLOWER, ON_LEADER), seed=seed, **pauses) as load:
         if kills:
             say(f"killing the leader {kills} times")
             kill_leaders(cluster, load, kills, figures, chance)

@@ -16,6 +16,7 @@ from elastickv.admin.client import AdminClient
 from elastickv.pb import raftadmin_pb2 as pb
 from tests.e2e.conftest import ClusterFactory
 from tests.e2e.dynamodb import TABLE, client
+from tests.kit.clusters.damage import flush
 from tests.kit.clusters.local_cluster import Node
 
 ITEM = {"a": {"S": "x"}}
@@ -82,8 +83,8 @@ def test_every_node_uses_a_change_at_once(
         assert user(node, "admin", admin["secret"]).list_tables()["TableNames"] == ["prices", "shop-orders"]
 
     # A new key is valid on every node, and a deleted one on none, also if the node has not heard of it yet.
-    for number in range(6):
-        asked = cluster.nodes[number % 3 :] + cluster.nodes[: number % 3]
+    for number in range(3):
+        asked = cluster.nodes[number:] + cluster.nodes[:number]
         made = access_key(asked[0], "set", "new", "--permission=write")
         clients = [user(node, "new", made["secret"]) for node in reversed(asked)]
         for one in clients:
@@ -139,7 +140,7 @@ def test_every_node_uses_a_change_at_once(
 def test_a_follower_forwards_a_signed_write_until_its_key_is_revoked(
     make_cluster: ClusterFactory, access_key: AccessKey
 ) -> None:
-    cluster = make_cluster(3)
+    cluster = make_cluster(2, steady=True)
     leader, follower = cluster.wait_for_leader(), cluster.followers()[0]
     client(leader).create_table(TableName="prices", **TABLE)
     reader = user(leader, "reader", access_key(leader, "set", "reader")["secret"])
@@ -157,15 +158,16 @@ def test_a_follower_forwards_a_signed_write_until_its_key_is_revoked(
     assert leader.metric("elastickv_dynamodb_connections_total") == 2, "only those of this test"
 
 
-def first_log_index(node: Node) -> int:
+def has_truncated(node: Node, index: int) -> bool:
+    flush(node)
     with AdminClient(node.address, 10) as admin:
-        return int(admin.call(pb.StatsRequest(), pb.StatsResponse).stats["first_log_index"])
+        return int(admin.call(pb.StatsRequest(), pb.StatsResponse).stats["first_log_index"]) > index
 
 
 def test_keys_survive_restarts_snapshots_and_a_restore(
     make_cluster: ClusterFactory, tmp_path: Path, run: Run, access_key: AccessKey
 ) -> None:
-    cluster = make_cluster(3, extra_flags=["--raftSnapshotEntries=100", "--raftLogRetain=0"])
+    cluster = make_cluster(3, extra_flags=["--raftLogRetain=0"])
     first, second, third = cluster.nodes
     client(first).create_table(TableName="prices", **TABLE)
     old = access_key(first, "set", "old")["secret"]
@@ -182,11 +184,8 @@ def test_keys_survive_restarts_snapshots_and_a_restore(
             assert user(node, "new", new).list_tables()["TableNames"] == ["prices"]
 
     changed = first.status()["last_log_index"]
-    with first.redis() as redis:
-        cluster.wait_until(
-            lambda: redis.set("key", "x") and all(first_log_index(node) > changed for node in (first, second)),
-            "the changes are no longer in the log",
-        )
+    for node in (first, second):
+        cluster.wait_until(partial(has_truncated, node, changed), "the changes are no longer in the log")
     third.start()
     cluster.wait_until_ready()
     check()

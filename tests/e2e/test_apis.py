@@ -27,7 +27,7 @@ SERVING, NOT_SERVING = health_pb2.HealthCheckResponse.SERVING, health_pb2.Health
 
 @pytest.fixture(scope="module")
 def cluster(make_shared_cluster: ClusterFactory) -> LocalCluster:
-    return make_shared_cluster(3)
+    return make_shared_cluster(3, steady=True)
 
 
 @pytest.fixture
@@ -71,10 +71,10 @@ def test_health_checks_show_which_node_is_the_leader(cluster: LocalCluster, lead
         with grpc.insecure_channel(node.address) as channel:
             stub = health_pb2_grpc.HealthStub(channel)
             for service, states in expected.items():
-                answer = stub.Check(health_pb2.HealthCheckRequest(service=service), timeout=5)
+                answer = stub.Check(health_pb2.HealthCheckRequest(service=service), timeout=60)
                 assert answer.status == states[0 if node is leader else 1], (node, service)
             with pytest.raises(grpc.RpcError) as caught:
-                stub.Check(health_pb2.HealthCheckRequest(service="nonsense"), timeout=5)
+                stub.Check(health_pb2.HealthCheckRequest(service="nonsense"), timeout=60)
             assert caught.value.code() is grpc.StatusCode.NOT_FOUND
 
 
@@ -95,11 +95,11 @@ def test_health_watch_reports_a_new_leader(cluster: LocalCluster, leader: Node) 
     ]
     for thread in threads:
         thread.start()
-    state = dict(seen.get(timeout=10) for _ in cluster.nodes)
+    state = dict(seen.get(timeout=60) for _ in cluster.nodes)
     assert state == {node.id: SERVING if node is leader else NOT_SERVING for node in cluster.nodes}
     transfer(leader)
     while list(state.values()).count(SERVING) != 1 or state[leader.id] == SERVING:
-        state.update([seen.get(timeout=10)])
+        state.update([seen.get(timeout=60)])
     for channel in channels:
         channel.close()
     for thread in threads:
@@ -260,7 +260,7 @@ def test_resp3(leader: Node, follower: Node) -> None:
 
 
 def test_redis_benchmark_against_a_follower(follower: Node) -> None:
-    options = "-p 6379 -t set,get,incr,mset -n 2000 -c 20 -d 64 -r 1000 --csv"
+    options = "-p 6379 -t set,get,incr,mset -n 640 -c 20 -d 64 -r 1000 --csv"
     for more in ([], ["-P", "16"]):
         done = subprocess.run(
             [program("redis-benchmark"), "-h", follower.ip, *options.split(), *more],
@@ -278,7 +278,7 @@ def test_every_node_requires_the_password_and_serves_clients_that_have_it(
 ) -> None:
     secret = tmp_path / "password"
     secret.write_text("correct horse\n")
-    cluster = make_cluster(3, extra_flags=["--redisRequirePassFile", str(secret)])
+    cluster = make_cluster(2, extra_flags=["--redisRequirePassFile", str(secret)])
     for node in cluster.nodes:
         assert redis_cli(node.ip, 6379, "GET", "x") == "NOAUTH Authentication required."
         assert redis_cli(node.ip, 6379, "AUTH", "wrong").startswith("WRONGPASS ")

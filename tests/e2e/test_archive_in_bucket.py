@@ -9,7 +9,6 @@ import time
 from contextlib import ExitStack, closing
 from itertools import count
 
-import pyrage
 import pytest
 import xxhash
 
@@ -31,7 +30,7 @@ from elastickv.tools.backups.store import Displaced
 from elastickv.tools.restore import restore
 from elastickv.tools.verify import verify
 from tests.kit.certificates import Authority
-from tests.kit.object_storage import BUCKET, READ_ONLY_KEYS, Proxy, seaweedfs, use_password
+from tests.kit.object_storage import BUCKET, READ_ONLY_KEYS, Proxy, cheap_key, seaweedfs, use_password
 
 PASSWORD = "the pässword"
 CLUSTER = "c" * 32
@@ -47,11 +46,6 @@ def authority(tmp_path_factory):
 def server(tmp_path_factory, authority):
     with seaweedfs(tmp_path_factory.mktemp("seaweedfs"), authority.issue("s3", "127.0.0.1")) as started:
         yield started
-
-
-@pytest.fixture(scope="module")
-def key():
-    return pyrage.passphrase.encrypt(f"{pyrage.x25519.Identity.generate()}\n".encode(), PASSWORD)
 
 
 class Place:
@@ -86,7 +80,7 @@ class Place:
 
 
 @pytest.fixture
-def place(server, key, monkeypatch):
+def place(server, monkeypatch):
     use_password(monkeypatch, PASSWORD)
     monkeypatch.setattr(signal, "signal", lambda *_: None)
     monkeypatch.setattr(bucket_writer.BucketWriter, "start", lambda _: None)
@@ -94,7 +88,7 @@ def place(server, key, monkeypatch):
     monkeypatch.setattr("botocore.retries.standard.ExponentialBackoff.delay_amount", lambda *_: 0)
     with ExitStack() as stack:
         made = Place(server, stack)
-        server.write(f"{made.prefix}/key.age", key)
+        server.write(f"{made.prefix}/key.age", cheap_key(PASSWORD))
         yield made
 
 

@@ -1,13 +1,15 @@
-"""Several clusters use one repository, one after the other. restic is real; `docker` stands for any cluster."""
+"""Several clusters and machines use one repository. restic is real; `docker` stands for any cluster."""
 
 import json
 import os
+import shutil
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 
+from tests.kit.eventually import wait_until
 from tests.kit.restic import create_repository
 
 PROGRAM = Path(__file__).resolve().parents[2] / "roles/elastickv_backup/files/elastickv_backup.py"
@@ -20,13 +22,16 @@ case "$1 $3 $5" in
     run*) grep -q "data of $CLUSTER" ;;
 esac
 """
+RESTIC = '#!/bin/sh\necho "$@" >>{root}/calls\nexec {restic} "$@"\n'
 
 
 class Machines:
     def __init__(self, root: Path) -> None:
         self.root = root
-        (root / "docker").write_text(DOCKER)
-        (root / "docker").chmod(0o755)
+        for name, text in (("docker", DOCKER), ("restic", RESTIC.format(root=root, restic=shutil.which("restic")))):
+            (root / name).write_text(text)
+            (root / name).chmod(0o755)
+        (root / "calls").touch()
         create_repository(root / "repository", "secret")
         self.environment = {
             "PATH": f"{root}:{os.environ['PATH']}",
@@ -43,6 +48,22 @@ class Machines:
 
     def task(self, cluster: str, *words: str, code: int = 0) -> str:
         return self.run(sys.executable, str(PROGRAM), *words, cluster=cluster, code=code)
+
+    def start(self, *words: str, **environment: str) -> subprocess.Popen[str]:
+        environment |= self.environment | {"CLUSTER": "A"}
+        pipe = subprocess.PIPE
+        return subprocess.Popen(words, env=environment, cwd=self.root, stdin=pipe, stdout=pipe, text=True)
+
+    def create_with_wrong_clock(self, seconds: int, *options: str) -> subprocess.Popen[str]:
+        clock = f"import runpy, time; now = time.time; time.time = lambda: now() + {seconds}"
+        program = f"{clock}; runpy.run_path('{PROGRAM}', run_name='__main__')"
+        return self.start(sys.executable, "-c", program, "create", "--poll-seconds=0.1", *options)
+
+    def is_locked(self) -> bool:
+        return any((self.root / "repository" / "locks").iterdir())
+
+    def has_waited(self) -> bool:
+        return (self.root / "calls").read_text().count("list locks") > 1
 
     def back_up_as_earlier_releases(self, *options: str) -> None:
         words = ("--host", "elastickv", "--tag", "elastickv", "--stdin", "--stdin-filename", "elastickv.backup")
@@ -105,3 +126,55 @@ def test_a_task_that_has_waited_uses_the_password_of_now(machines):
     machines.environment |= {"RESTIC_PASSWORD": "previous", "ELASTICKV_BACKUP_SETTINGS": "backup.env"}
     machines.task("A", "first")
     assert (machines.root / "reports").read_text() == "A --succeeded --task=create\nA --succeeded --task=verify\n"
+
+
+def test_only_one_machine_makes_a_backup(machines):
+    """The second machine gets the password of the repository only when the first one has finished."""
+    password = "sh -c 'touch waiting; until [ -e finished ]; do sleep 0.1; done; echo secret'"
+    with machines.start(
+        sys.executable, str(PROGRAM), "create", "--delay=1", RESTIC_PASSWORD_COMMAND=password
+    ) as second:
+        try:
+            wait_until((machines.root / "waiting").exists, "the second machine has begun")
+            assert "made the backup " in machines.task("A", "create")
+        finally:
+            (machines.root / "finished").touch()
+        assert "another machine has made the backup " in second.communicate(timeout=60)[0]
+    assert len(machines.listed()[1]) == 1
+
+
+def test_another_machine_uses_the_repository(machines):
+    """restic removes old backups only if no other machine uses the repository."""
+    create = ("A", "create", "--keep=--keep-last=2")
+    with machines.start("restic", "backup", "--quiet", "--stdin", "--host", "other"):
+        wait_until(machines.is_locked)
+        assert "old backups were not removed: restic forget failed" in machines.task(*create)
+    assert "not removed" not in machines.task(*create)
+
+
+def test_a_machine_waits_for_a_backup_that_takes_longer_than_its_delay(machines):
+    tags = "elastickv,charge=0,cluster=A"
+    with machines.start("restic", "backup", "--quiet", "--stdin", "--host", "elastickv", "--tag", tags) as first:
+        wait_until(machines.is_locked)
+        with machines.create_with_wrong_clock(-600, "--delay=0.1") as second:  # it has begun with the first one
+            try:
+                wait_until(machines.has_waited)
+            finally:
+                first.communicate("data")
+            assert "another machine has made the backup " in second.communicate(timeout=60)[0]
+    assert len(machines.listed()[1]) == 1
+
+
+def test_a_lock_stays_until_restic_calls_it_stale(machines):
+    """To the machine that waits, whose clock is ahead, the lock seems to be 20 minutes old."""
+    with machines.start("restic", "key", "passwd") as owner:
+        wait_until(machines.is_locked)
+        with machines.create_with_wrong_clock(1200, "--keep=--keep-last=2") as waiting:
+            try:
+                wait_until(machines.has_waited)
+                assert machines.is_locked()
+                assert "backup" not in (machines.root / "calls").read_text().split()
+            finally:
+                owner.kill()
+                owner.wait()
+            assert "made the backup " in waiting.communicate(timeout=60)[0]

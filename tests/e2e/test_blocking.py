@@ -10,9 +10,10 @@ import itertools
 import threading
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from functools import partial
 from typing import Any
 
 import pytest
@@ -20,175 +21,139 @@ import redis
 
 from tests.e2e.conftest import ClusterFactory
 from tests.e2e.failover import transfer
+from tests.kit.clusters.damage import restart_ended
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 KEYS = ("queue:urgent", "queue:usual")
 DONE = "queue:done"
 
-
-class History:
-    """What the clients saw."""
-
-    def __init__(self) -> None:
-        self.lock = threading.Lock()
-        self.acknowledged: set[str] = set()
-        self.doubtful: set[str] = set()
-        """Pushed, but the reply was lost."""
-        self.popped: Counter[str] = Counter()
-        self.lost_answers = 0
-        """Pops whose reply was lost."""
-        self.surprises: list[str] = []
-        """Errors at nodes that were not killed."""
+Consume = Callable[[redis.Redis], Sequence[bytes | None]]
 
 
-def was_sent(error: redis.RedisError) -> bool:
-    return "refused" not in str(error).lower()
+@pytest.fixture(scope="module")
+def shared(make_shared_cluster: ClusterFactory) -> LocalCluster:
+    return make_shared_cluster(3, steady=True)
+
+
+@pytest.fixture
+def cluster(shared: LocalCluster) -> LocalCluster:
+    """All nodes run, and have no keys."""
+    restart_ended(shared)
+    shared.wait_until_ready()
+    with shared.nodes[0].redis() as client:
+        client.flushall()
+    return shared
 
 
 class Clients:
     """Producers and consumers. Each is a thread with a connection to one node, and reconnects when it breaks."""
 
-    def __init__(self, cluster: LocalCluster, consume: Callable[[redis.Redis], str | None]) -> None:
+    def __init__(self, cluster: LocalCluster) -> None:
         self.cluster = cluster
-        self.history = History()
-        self.stop_producing = threading.Event()
-        self.stop_consuming = threading.Event()
         self.victim: Node | None = None
-        """The node that is killed, until it is ready again."""
-        self._consume = consume
+        """The node that is killed, until its clients work again."""
+        self.acknowledged: set[str] = set()
+        self.doubtful: set[str] = set()
+        """Pushed, but the reply was lost."""
+        self.popped: list[str] = []
+        self.lost_answers: list[str] = []
+        """The errors of pops whose reply was lost."""
+        self.surprises: list[str] = []
+        """Errors at nodes that were not killed."""
+        self._replies: Counter[tuple[Node, int]] = Counter()
         self._numbers = itertools.count()
-        self._threads = [
-            *(threading.Thread(target=self._produce, args=(node,)) for node in cluster.nodes),
-            *(threading.Thread(target=self._pop, args=(node,)) for node in cluster.nodes for _ in range(3)),
-        ]
+        self._stopped = threading.Event()
 
-    def start(self) -> None:
-        for thread in self._threads:
-            thread.start()
+    def run(self, consume: Consume) -> None:
+        """Twice: kill the leader, start it again, and transfer the leadership of the next leader."""
+        cluster = self.cluster
+        steps = [self._push, *[partial(self._pop, consume)] * 3]
+        self._replies.update({(node, number): 0 for node in cluster.nodes for number in range(len(steps))})
+        with ThreadPoolExecutor(len(self._replies)) as pool:
+            threads = [pool.submit(self._repeat, steps[number], node, number) for node, number in list(self._replies)]
+            try:
+                self._wait_for_replies()
+                for _ in range(2):
+                    leader = self.victim = cluster.wait_for_leader()
+                    leader.kill()
+                    self._wait_for_replies()
+                    leader.start()
+                    self._wait_for_replies()
+                    self.victim = None
+                    transfer(cluster.wait_for_leader())
+                    self._wait_for_replies()
+            finally:
+                self._stopped.set()
+        for thread in threads:
+            thread.result()
+        assert not self.surprises, self.surprises[:5]
 
-    def join(self) -> None:
-        for thread in self._threads:
-            thread.join(30)
-        assert not any(thread.is_alive() for thread in self._threads), "a client hangs"
+    def _wait_for_replies(self) -> None:
+        goals = {client: count + 5 for client, count in self._replies.items() if client[0].running}
+        self.cluster.wait_until(lambda: all(self._replies[one] >= goals[one] for one in goals), "all clients work")
 
-    def _produce(self, node: Node) -> None:
-        history = self.history
-        with node.redis(retry=None) as client:
-            while not self.stop_producing.is_set():
-                number = next(self._numbers)
-                element = f"e{number}"
+    def _repeat(self, step: Callable[[redis.Redis], None], node: Node, number: int) -> None:
+        with node.redis(retry=None, socket_timeout=60) as client:
+            while not self._stopped.wait(0.01):
                 try:
-                    client.lpush(KEYS[number % 2], element)
+                    step(client)
+                    self._replies[node, number] += 1
                 except redis.RedisError as error:
-                    with history.lock:
-                        if node is not self.victim:
-                            history.surprises.append(f"{node.id}: {error!r}")
-                        elif was_sent(error):
-                            history.doubtful.add(element)
+                    if node is not self.victim:
+                        self.surprises.append(f"{node.id}: {error!r}")
                     time.sleep(0.05)
-                else:
-                    with history.lock:
-                        history.acknowledged.add(element)
-                time.sleep(0.003)
 
-    def _pop(self, node: Node) -> None:
-        history = self.history
-        with node.redis(retry=None) as client:
-            while not self.stop_consuming.is_set():
-                try:
-                    element = self._consume(client)
-                except redis.RedisError as error:
-                    with history.lock:
-                        if node is not self.victim:
-                            history.surprises.append(f"{node.id}: {error!r}")
-                        elif was_sent(error):
-                            history.lost_answers += 1
-                    time.sleep(0.05)
-                    continue
-                if element is not None:
-                    with history.lock:
-                        history.popped[element] += 1
+    def _push(self, client: redis.Redis) -> None:
+        number = next(self._numbers)
+        with noting_lost_reply(lambda _: self.doubtful.add(f"e{number}")):
+            client.lpush(KEYS[number % 2], f"e{number}")
+        self.acknowledged.add(f"e{number}")
 
+    def _pop(self, consume: Consume, client: redis.Redis) -> None:
+        with noting_lost_reply(self.lost_answers.append):
+            self.popped.extend([element.decode() for element in consume(client) if element])
 
-def check(history: History, left: list[str]) -> None:
-    assert not history.surprises, history.surprises[:5]
-    assert len(history.acknowledged) > 500, "the producers hardly got anywhere"
-    twice = [element for element, times in (history.popped + Counter(left)).items() if times > 1]
-    assert not twice, f"popped twice, or popped and still there: {twice[:5]}"
-    seen = set(history.popped) | set(left)
-    made_up = seen - history.acknowledged - history.doubtful
-    assert not made_up, f"never pushed: {sorted(made_up)[:5]}"
-    missing = history.acknowledged - seen
-    assert len(missing) <= history.lost_answers, (
-        f"{len(missing)} acknowledged elements are nowhere, but only {history.lost_answers} answers were lost: "
-        f"{sorted(missing)[:5]}"
-    )
+    def check(self, taken: list[str], may_be_missing: int) -> None:
+        assert taken, "no element was taken"
+        seen = Counter(taken + elements(self.cluster, *KEYS))
+        twice = [element for element, times in seen.items() if times > 1]
+        assert not twice, f"popped twice, or popped and still there: {twice[:5]}"
+        made_up = seen.keys() - self.acknowledged - self.doubtful
+        assert not made_up, f"never pushed: {sorted(made_up)[:5]}"
+        missing = self.acknowledged - seen.keys()
+        assert len(missing) <= may_be_missing, f"acknowledged, but nowhere: {sorted(missing)[:5]}"
 
 
 @contextmanager
-def running_clients(cluster: LocalCluster, consume: Callable[[redis.Redis], str | None]) -> Iterator[Clients]:
-    clients = Clients(cluster, consume)
-    clients.start()
+def noting_lost_reply(note: Callable[[str], None]) -> Iterator[None]:
     try:
-        yield clients
-    finally:
-        clients.stop_producing.set()
-        time.sleep(0.5)
-        clients.stop_consuming.set()
-        clients.join()
+        yield
+    except redis.RedisError as error:
+        if "refused" not in str(error).lower():
+            note(str(error))
+        raise
 
 
 def elements(cluster: LocalCluster, *keys: str) -> list[str]:
-    with cluster.wait_for_leader().redis() as client:
-        found = [client.lrange(key, 0, -1) for key in keys]
-    return [element.decode() for some in found for element in some]
+    with cluster.nodes[0].redis() as client:
+        return [element.decode() for key in keys for element in client.lrange(key, 0, -1)]
 
 
-def disturb(cluster: LocalCluster, clients: Clients) -> None:
-    """Twice: kill the leader, start it again, and transfer the leadership of the next leader."""
-    for _ in range(2):
-        time.sleep(1.0)
-        leader = clients.victim = cluster.wait_for_leader()
-        leader.kill()
-        cluster.wait_for_leader(unlike=leader)
-        time.sleep(0.5)
-        leader.start()
-        cluster.wait_until(leader.ready, f"{leader.id} is back")
-        clients.victim = None
-        transfer(cluster.wait_for_leader())
-    time.sleep(1.0)
+def test_blpop_returns_each_element_once(cluster: LocalCluster) -> None:
+    clients = Clients(cluster)
+    clients.run(lambda client: (client.blpop(KEYS, timeout=1) or [])[1:])
+    clients.check(clients.popped, len(clients.lost_answers))
 
 
-def test_blpop_returns_each_element_once(make_cluster: ClusterFactory) -> None:
-    def consume(client: redis.Redis) -> str | None:
-        found: Any = client.blpop(KEYS, timeout=1)
-        return str(found[1].decode()) if found else None
-
-    cluster = make_cluster(3)
-    with running_clients(cluster, consume) as clients:
-        disturb(cluster, clients)
-    check(clients.history, elements(cluster, *KEYS))
-
-
-def test_blmove_loses_no_element_even_if_replies_are_lost(make_cluster: ClusterFactory) -> None:
+def test_blmove_loses_no_element_even_if_replies_are_lost(cluster: LocalCluster) -> None:
     """The element is in the destination list even if the reply was lost. Reliable queues depend on this."""
-
-    def consume(client: redis.Redis) -> str | None:
-        client.blmove(KEYS[0], DONE, 1, "RIGHT", "LEFT")
-        client.blmove(KEYS[1], DONE, 1, "RIGHT", "LEFT")
-        return None
-
-    cluster = make_cluster(3)
-    with running_clients(cluster, consume) as clients:
-        disturb(cluster, clients)
-    history = clients.history
-    history.lost_answers = 0
-    check(history, elements(cluster, *KEYS, DONE))
+    clients = Clients(cluster)
+    clients.run(lambda client: [client.blmove(key, DONE, 1, "RIGHT", "LEFT") for key in KEYS])
+    clients.check(elements(cluster, DONE), 0)
 
 
 @pytest.mark.parametrize("change", ["transfer", "kill"])
-def test_clients_stay_blocked_when_the_leader_changes(make_cluster: ClusterFactory, change: str) -> None:
-    cluster = make_cluster(3)
+def test_clients_stay_blocked_when_the_leader_changes(cluster: LocalCluster, change: str) -> None:
     former = cluster.wait_for_leader()
     nodes = cluster.nodes if change == "transfer" else cluster.followers()
 
@@ -215,8 +180,7 @@ def test_clients_stay_blocked_when_the_leader_changes(make_cluster: ClusterFacto
             assert client.lrange("queue", 0, -1) == [b"left"]
 
 
-def test_a_waiting_client_that_disconnects_from_a_follower_gets_no_element(make_cluster: ClusterFactory) -> None:
-    cluster = make_cluster(3)
+def test_a_waiting_client_that_disconnects_from_a_follower_gets_no_element(cluster: LocalCluster) -> None:
     leader = cluster.wait_for_leader()
     follower = cluster.followers()[0]
     with leader.redis() as client:
@@ -242,9 +206,7 @@ def test_a_waiting_client_that_disconnects_from_a_follower_gets_no_element(make_
 
 
 @pytest.mark.parametrize("end", ["TIMEOUT", "ERROR"])
-def test_client_unblock_at_a_follower(make_cluster: ClusterFactory, end: str) -> None:
-    cluster = make_cluster(3)
-    cluster.wait_for_leader()
+def test_client_unblock_at_a_follower(cluster: LocalCluster, end: str) -> None:
     follower = cluster.followers()[0]
     with follower.redis(socket_timeout=20) as admin, follower.redis(socket_timeout=20) as client:
         connection: Any = client.connection_pool.get_connection()

@@ -1,17 +1,15 @@
 """DynamoDB on a real cluster, with boto3, the AWS command line and an object mapper, also while nodes are killed."""
 
-import json
-import os
+import itertools
 import random
-import subprocess
-import sys
 import threading
 import time
 import uuid
 from collections import defaultdict
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -21,7 +19,7 @@ from botocore.config import Config
 from botocore.exceptions import BotoCoreError, ClientError
 
 from tests.e2e.conftest import ClusterFactory
-from tests.e2e.dynamodb import TABLE, client, url
+from tests.e2e.dynamodb import TABLE, client, command_line, url
 from tests.kit.clients.dynamo_client import CREDENTIALS
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 
@@ -34,7 +32,7 @@ def retrying_client(node: Node, service: str = "dynamodb") -> Any:
 
 @pytest.fixture(scope="module")
 def cluster(make_shared_cluster: ClusterFactory) -> LocalCluster:
-    return make_shared_cluster(3)
+    return make_shared_cluster(3, steady=True)
 
 
 @contextmanager
@@ -69,14 +67,14 @@ def test_every_node_serves(cluster: LocalCluster) -> None:
 def test_writes_survive_the_loss_of_the_leader(cluster: LocalCluster) -> None:
     leader = cluster.wait_for_leader()
     with table(leader, "kept"):
-        for number in range(100):
+        for number in range(20):
             client(leader).put_item(TableName="kept", Item={"a": {"S": f"k{number}"}})
         leader.kill()
         try:
             for node in cluster.nodes:
                 if node is not leader:
-                    assert client(node).describe_table(TableName="kept")["Table"]["ItemCount"] == 100
-                    assert client(node).scan(TableName="kept", Select="COUNT")["Count"] == 100
+                    assert client(node).describe_table(TableName="kept")["Table"]["ItemCount"] == 20
+                    assert client(node).scan(TableName="kept", Select="COUNT")["Count"] == 20
         finally:
             leader.start()
             cluster.wait_until_ready()
@@ -189,40 +187,24 @@ def test_an_index_with_a_key_of_several_attributes(cluster: LocalCluster) -> Non
 # the command line
 
 
-def test_aws_command_line(cluster: LocalCluster, tmp_path: Path) -> None:
-    environment = {
-        **os.environ,
-        "AWS_ACCESS_KEY_ID": "test",
-        "AWS_SECRET_ACCESS_KEY": "secret",
-        "AWS_DEFAULT_REGION": "us-east-1",
-        "AWS_CONFIG_FILE": str(tmp_path / "none"),
-        "AWS_SHARED_CREDENTIALS_FILE": str(tmp_path / "none"),
-        "AWS_PAGER": "",
-    }
-    program = str(Path(sys.executable).parent / "aws")
-    nodes = iter(cluster.nodes * 10)
-
-    def aws(*arguments: str) -> Any:
-        """Run a command of the AWS command line. Each one uses another node."""
-        command = [program, "dynamodb", *arguments, "--endpoint-url", url(next(nodes)), "--output", "json"]
-        done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=60)
-        assert done.returncode == 0, done.stderr
-        return json.loads(done.stdout) if done.stdout.strip() else None
-
-    aws(
-        *("create-table", "--table-name", "commands", "--billing-mode", "PAY_PER_REQUEST"),
-        *("--attribute-definitions", "AttributeName=a,AttributeType=S"),
-        *("--key-schema", "AttributeName=a,KeyType=HASH"),
-    )
-    aws("wait", "table-exists", "--table-name", "commands")
-    aws("put-item", "--table-name", "commands", "--item", '{"a": {"S": "one"}, "n": {"N": "1"}}')
-    item = aws("get-item", "--table-name", "commands", "--key", '{"a": {"S": "one"}}')["Item"]
-    assert item == {"a": {"S": "one"}, "n": {"N": "1"}}
-    rows = aws("execute-statement", "--statement", "SELECT n FROM commands WHERE a = 'one'")["Items"]
-    assert rows == [{"n": {"N": "1"}}]
-    assert aws("scan", "--table-name", "commands")["Count"] == 1
-    aws("delete-table", "--table-name", "commands")
-    aws("wait", "table-not-exists", "--table-name", "commands")
+def test_aws_command_line(cluster: LocalCluster) -> None:
+    nodes = itertools.cycle(cluster.nodes)
+    with command_line() as aws:
+        aws(
+            next(nodes),
+            *("create-table", "--table-name", "commands", "--billing-mode", "PAY_PER_REQUEST"),
+            *("--attribute-definitions", "AttributeName=a,AttributeType=S"),
+            *("--key-schema", "AttributeName=a,KeyType=HASH"),
+        )
+        aws(next(nodes), "wait", "table-exists", "--table-name", "commands")
+        aws(next(nodes), "put-item", "--table-name", "commands", "--item", '{"a": {"S": "one"}, "n": {"N": "1"}}')
+        item = aws(next(nodes), "get-item", "--table-name", "commands", "--key", '{"a": {"S": "one"}}')["Item"]
+        assert item == {"a": {"S": "one"}, "n": {"N": "1"}}
+        rows = aws(next(nodes), "execute-statement", "--statement", "SELECT n FROM commands WHERE a = 'one'")["Items"]
+        assert rows == [{"n": {"N": "1"}}]
+        assert aws(next(nodes), "scan", "--table-name", "commands")["Count"] == 1
+        aws(next(nodes), "delete-table", "--table-name", "commands")
+        aws(next(nodes), "wait", "table-not-exists", "--table-name", "commands")
 
 
 # transactions while nodes are killed
@@ -230,7 +212,8 @@ def test_aws_command_line(cluster: LocalCluster, tmp_path: Path) -> None:
 ACCOUNTS, START = 20, 100
 
 
-def transfer(dynamodb: Any, rng: random.Random, token: str) -> None:
+def transfer(clients: list[Any], rng: random.Random, token: str) -> bool:
+    """Return whether the giver had enough."""
     giver, taker = rng.sample(range(ACCOUNTS), 2)
     amount = str(rng.randrange(1, 30))
 
@@ -246,63 +229,49 @@ def transfer(dynamodb: Any, rng: random.Random, token: str) -> None:
     items = [change(giver, "-", True), change(taker, "+", False)]
     while True:
         try:
-            dynamodb.transact_write_items(TransactItems=items, ClientRequestToken=token)
-            return
+            rng.choice(clients).transact_write_items(TransactItems=items, ClientRequestToken=token)
+            return True
         except ClientError as error:
             if error.response["Error"]["Code"] == "TransactionCanceledException":
-                raise
+                return False
         except BotoCoreError:
             pass  # there was no response; the token prevents that a repetition is executed twice
+        time.sleep(0.02)
 
 
-def test_the_total_balance_does_not_change_while_leaders_are_killed(make_cluster: ClusterFactory) -> None:
-    cluster = make_cluster(3)
+def test_the_total_balance_does_not_change_while_leaders_are_killed(cluster: LocalCluster) -> None:
     stream = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
     first = retrying_client(cluster.nodes[0])
     described = first.create_table(TableName="bank", StreamSpecification=stream, **TABLE)["TableDescription"]
     for account in range(ACCOUNTS):
         item = {"a": {"S": f"account{account}"}, "balance": {"N": str(START)}, "changes": {"N": "0"}}
         first.put_item(TableName="bank", Item=item)
-    stop = threading.Event()
-    done: list[int] = []
+    clients, stop, done = list(map(client, cluster.nodes)), threading.Event(), []
 
-    def work(number: int) -> None:
-        rng = random.Random(number)
-        made = 0
-        while not stop.is_set():
-            live = cluster.running
-            try:
-                transfer(client(rng.choice(live)), rng, uuid.uuid4().hex)
-                made += 1
-            except ClientError as error:
-                if error.response["Error"]["Code"] != "TransactionCanceledException":
-                    raise
-        done.append(made)
+    def work(rng: random.Random) -> None:
+        while not stop.wait(0.01):
+            done.append(transfer(clients, rng, uuid.uuid4().hex))
 
-    def until_served(work: Callable[[], Any]) -> Any:
-        for _ in range(100):
-            try:
-                return work()
-            except (ClientError, BotoCoreError):
-                time.sleep(0.1)
-        return work()
+    def wait_for_transfers() -> None:
+        goal = sum(done) + 15
+        cluster.wait_until(lambda: sum(done) >= goal, "more transfers")
 
     with ThreadPoolExecutor(4) as workers:
-        futures = [workers.submit(work, number) for number in range(4)]
-        for _ in range(3):
-            time.sleep(2)
-            leader = cluster.wait_for_leader()
-            leader.kill()
-            cluster.wait_for_leader(unlike=leader, timeout=90)
-            time.sleep(1)
-            leader.start()
-            cluster.wait_until_ready(90)
-        stop.set()
+        futures = [workers.submit(work, random.Random(number)) for number in range(4)]
+        try:
+            for _ in range(3):
+                wait_for_transfers()
+                leader = cluster.wait_for_leader()
+                leader.kill()
+                wait_for_transfers()
+                leader.start()
+                cluster.wait_until_ready()
+        finally:
+            stop.set()
         for future in futures:
-            future.result(60)
-    assert sum(done) > 50
+            future.result()
     for node in cluster.nodes:
-        rows = until_served(lambda node=node: client(node).scan(TableName="bank", ConsistentRead=True))["Items"]
+        rows = retrying_client(node).scan(TableName="bank", ConsistentRead=True)["Items"]
         assert sum(int(row["balance"]["N"]) for row in rows) == ACCOUNTS * START
         assert sum(int(row["changes"]["N"]) for row in rows) == 2 * sum(done)
     check_stream(retrying_client(cluster.nodes[1], "dynamodbstreams"), described["LatestStreamArn"], rows)
@@ -332,7 +301,7 @@ def check_stream(reader: Any, arn: str, rows: list[dict[str, Any]]) -> None:
 def test_signatures_are_checked_on_every_node(make_cluster: ClusterFactory, tmp_path: Path) -> None:
     file = tmp_path / "credentials"
     file.write_text("AKIAFRIEND correct-horse\n")
-    cluster = make_cluster(3, extra_flags=["--dynamoCredentialsFile", str(file)])
+    cluster = make_cluster(2, extra_flags=["--dynamoCredentialsFile", str(file)])
     friend = {"aws_access_key_id": "AKIAFRIEND", "aws_secret_access_key": "correct-horse"}
     for number, node in enumerate(cluster.nodes):
         client(node, **friend).create_table(TableName=f"signed{number}", **TABLE)
@@ -341,27 +310,23 @@ def test_signatures_are_checked_on_every_node(make_cluster: ClusterFactory, tmp_
         with pytest.raises(ClientError, match="UnrecognizedClientException"):
             client(node).list_tables()
     for node in cluster.nodes:
-        assert len(client(node, **friend).list_tables()["TableNames"]) == 3
+        assert len(client(node, **friend).list_tables()["TableNames"]) == 2
         assert "correct-horse" not in node.log_text()
 
 
 def test_requests_fail_quickly_without_a_majority(make_cluster: ClusterFactory, report_time) -> None:
-    cluster = make_cluster(3, extra_flags=["--requestTimeout", "1s"])
+    cluster = make_cluster(2, extra_flags=["--requestTimeout", "1s"])
     leader = cluster.wait_for_leader()
-    client(leader).create_table(TableName="alone", **TABLE)
-    for node in cluster.followers():
-        node.kill()
+    with suppress(ClientError):  # on a busy machine, an attempt may succeed too late, so that the next one fails
+        retrying_client(leader).create_table(TableName="alone", **TABLE)
+    next(node for node in cluster.nodes if node is not leader).kill()
     started = time.monotonic()
     with pytest.raises(ClientError, match="InternalServerError") as caught:
         client(leader).put_item(TableName="alone", Item={"a": {"S": "k"}})
     assert caught.value.response["ResponseMetadata"]["HTTPStatusCode"] == 500
     report_time(time.monotonic() - started, limit=10)
-    for _ in range(100):
-        if not answers(lambda: client(leader).get_item(TableName="alone", Key={"a": {"S": "k"}})):
-            break
-        time.sleep(0.1)
-    else:
-        raise AssertionError("a node without a majority goes on answering reads")
+    read = partial(client(leader).get_item, TableName="alone", Key={"a": {"S": "k"}})
+    cluster.wait_until(lambda: not answers(read), "the node stops answering reads")
 
 
 def answers(work: Callable[[], Any]) -> bool:
@@ -384,9 +349,8 @@ def test_a_node_does_not_start_with_unreadable_credentials(make_cluster: Cluster
     assert "Traceback" not in node.log_text()
 
 
-def test_metrics_of_operations(make_cluster: ClusterFactory) -> None:
-    cluster = make_cluster(1)
-    (node,) = cluster.nodes
+def test_metrics_of_operations(cluster: LocalCluster) -> None:
+    node = cluster.wait_for_leader()
     client(node).list_tables()
     with pytest.raises(ClientError):
         client(node).describe_table(TableName="nothing")

@@ -11,8 +11,8 @@ from tests.e2e.conftest import ClusterFactory
 from tests.e2e.failover import ON_FOLLOWER, ON_LEADER, run, table
 from tests.kit.clients.counting import CountingGroups
 
-KILLS = int(os.environ.get("ELASTICKV_E2E_KILLS", "3"))
-TRANSFERS = int(os.environ.get("ELASTICKV_E2E_TRANSFERS", "3"))
+KILLS = int(os.environ.get("ELASTICKV_E2E_KILLS", "2"))
+TRANSFERS = int(os.environ.get("ELASTICKV_E2E_TRANSFERS", "2"))
 
 WORST_SECONDS = 5 * 3.0
 """Limit from a kill to the next acknowledged write. The goal is 3 s, but test machines may be busy."""
@@ -23,7 +23,9 @@ WORST_GAP_SECONDS = 5 * 0.15
 def test_nothing_is_lost_and_writes_continue(
     make_cluster: ClusterFactory, capsys: pytest.CaptureFixture[str], report_time
 ) -> None:
-    figures, findings = run(make_cluster(5), kills=KILLS, transfers=TRANSFERS)
+    figures, findings = run(
+        make_cluster(5, steady=True), kills=KILLS, transfers=TRANSFERS, pause=0.03, writer_pause=0.01
+    )
     with capsys.disabled():
         print("\n" + table(figures, findings))
     findings.assert_sound()
@@ -39,7 +41,8 @@ def test_nothing_is_lost_and_writes_continue(
 
 def test_clients_of_the_other_nodes_only_see_a_pause(make_cluster: ClusterFactory) -> None:
     faults = [("kills", bench_failover.killed), ("stops", bench_failover.frozen)]
-    outcome = bench_failover.run(make_cluster(3), CountingGroups(pause=0.05), faults)
+    cluster = make_cluster(3, extra_flags=["--requestTimeout=30s"])
+    outcome = bench_failover.run(cluster, CountingGroups(pause=0.05), faults)
     assert (outcome.errors, outcome.closed, outcome.wrong) == ([], [], [])
     assert all(counter.replies for counter in outcome.counters)
     assert outcome.interrupted

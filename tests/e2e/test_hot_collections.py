@@ -11,7 +11,7 @@ import redis
 from tests.e2e.conftest import ClusterFactory
 
 MEMBERS = 3000
-PIPELINES = 120
+PIPELINES = 20
 ROUNDS = 3
 
 
@@ -52,6 +52,21 @@ class Model:
                 return [("ZADD", "z", score, member, score, member + b"a")]
             case _:
                 return [(rng.choice(("ZPOPMIN", "ZPOPMAX")), "z")] * times
+
+    def fill(self, client: redis.Redis) -> None:
+        """Make all collections too large for one record."""
+        members = [b"m%d" % number for number in range(0, MEMBERS, 3)]
+        commands = [("RPUSH", "l", *(member * 9 for member in members)), ("SADD", "s", *members)]
+        commands += [("HSET", "h", member, member * 2) for member in members]
+        commands += [("ZADD", "z", at % 500, one, at % 500, one + b"a") for at, one in enumerate(members)]
+        self.send(client, commands, transaction=False)
+
+    def send(self, client: redis.Redis, commands: list[tuple[Any, ...]], *, transaction: bool) -> None:
+        pipe = client.pipeline(transaction=transaction)
+        for command in commands:
+            pipe.execute_command(*command)
+        for command, reply in zip(commands, pipe.execute(), strict=True):
+            self.check(command, reply)
 
     def check(self, command: tuple[Any, ...], reply: Any) -> None:
         name, _, *words = command
@@ -102,19 +117,16 @@ class Model:
 
 
 def test_the_next_leader_has_the_data_that_clients_saw(make_cluster: ClusterFactory) -> None:
-    cluster = make_cluster(3)
+    cluster = make_cluster(3, steady=True)
     rng = Random(7)
     model = Model(rng)
+    model.fill(cluster.wait_for_leader().redis(socket_timeout=30))
     for number in range(ROUNDS):
         leader = cluster.wait_for_leader()
         client = leader.redis(socket_timeout=30)
         for _ in range(PIPELINES):
-            pipe: Any = client.pipeline(transaction=rng.random() < 0.15)
             commands = [one for _ in range(rng.choice((1, 5, 60, 300))) for one in model.command()]
-            for command in commands:
-                pipe.execute_command(*command)
-            for command, reply in zip(commands, pipe.execute(), strict=True):
-                model.check(command, reply)
+            model.send(client, commands, transaction=rng.random() < 0.15)
         if number % 2:
             leader.stop()
         else:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import hashlib
+import hmac
 import http.client
 import json
 import os
@@ -9,6 +11,7 @@ import socket
 import subprocess
 import threading
 import time
+from base64 import b64encode
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass
@@ -21,6 +24,9 @@ import botocore.session
 import pyrage
 import pytest
 from botocore.exceptions import BotoCoreError, ClientError
+from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
+from cryptography.hazmat.primitives.hashes import SHA256
+from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 
 from tests.kit.ports import free_port
 from tests.kit.tools import program
@@ -30,6 +36,7 @@ KEYS = {"AWS_ACCESS_KEY_ID": "writer", "AWS_SECRET_ACCESS_KEY": "the-secret-of-t
 READ_ONLY_KEYS = {"AWS_ACCESS_KEY_ID": "reader", "AWS_SECRET_ACCESS_KEY": "the-secret-of-the-reader"}
 ISOLATED = {"AWS_EC2_METADATA_DISABLED": "true", "AWS_CONFIG_FILE": "/dev/null", "NO_PROXY": "127.0.0.1"}
 _open_key = cache(pyrage.passphrase.decrypt)
+_create_loader = cache(botocore.session.create_loader)
 
 
 @dataclass(frozen=True)
@@ -55,13 +62,27 @@ class Server:
 
 def use_password(monkeypatch: pytest.MonkeyPatch, password: str) -> None:
     """Give this process and its children all that they need for an archive. A key is opened only once, which takes
-    a second."""
+    a second, and botocore reads its descriptions of services only once."""
     for name in list(os.environ):
         if name.startswith(("AWS_", "ELASTICKV_ARCHIVE_PASSWORD")):
             monkeypatch.delenv(name)
     for name, value in (KEYS | ISOLATED | {"ELASTICKV_ARCHIVE_PASSWORD": password}).items():
         monkeypatch.setenv(name, value)
     monkeypatch.setattr(pyrage.passphrase, "decrypt", _open_key)
+    monkeypatch.setattr(botocore.session, "create_loader", _create_loader)
+
+
+def cheap_key(password: str) -> bytes:
+    """Return a key.age whose scrypt takes no time. The format is at age-encryption.org/v1."""
+    secret, salt, nonce = (os.urandom(16) for _ in range(3))
+    wrapping = hashlib.scrypt(password.encode(), salt=b"age-encryption.org/v1/scrypt" + salt, n=2, r=8, p=1, dklen=32)
+    wrapped = ChaCha20Poly1305(wrapping).encrypt(bytes(12), secret, None)
+    header = b"age-encryption.org/v1\n-> scrypt %s 1\n%s\n---" % (b64encode(salt), b64encode(wrapped))
+    header = header.replace(b"=", b"")
+    mac = hmac.digest(HKDF(SHA256(), 32, b"", b"header").derive(secret), header, "sha256")
+    cipher = ChaCha20Poly1305(HKDF(SHA256(), 32, nonce, b"payload").derive(secret))
+    payload = cipher.encrypt(bytes(11) + b"\1", f"{pyrage.x25519.Identity.generate()}\n".encode(), None)
+    return b"%s %s\n%s%s" % (header, b64encode(mac).rstrip(b"="), nonce, payload)
 
 
 @contextmanager
