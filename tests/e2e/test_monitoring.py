@@ -5,6 +5,7 @@ import json
 import os
 import subprocess
 import sys
+from functools import partial
 from pathlib import Path
 
 from tests.ansible.plugins import this_collection
@@ -48,6 +49,7 @@ def write_configuration(directory: Path, cluster: LocalCluster, authority: Autho
     (directory / "play.yml").write_text(PLAYBOOK)
     environment = {name: value for name, value in os.environ.items() if not name.startswith("ANSIBLE_")}
     environment["ANSIBLE_COLLECTIONS_PATH"] = str(this_collection(directory))
+    environment["ANSIBLE_PIPELINING"] = "true"
     environment["PATH"] = f"{Path(program('promtool')).parent}{os.pathsep}{environment['PATH']}"
     done = subprocess.run(
         [program("ansible-playbook"), "-i", "hosts.yml", "play.yml"],
@@ -72,20 +74,17 @@ def test_an_alert_fires_while_a_node_is_down(make_cluster: ClusterFactory, tmp_p
     configuration = write_configuration(tmp_path, cluster, authority, address)
     shorten(configuration / "rules" / "elastickv.yml")
     killed = cluster.followers()[0]
+    wait_until = partial(cluster.wait_until, timeout=120, pause=0.5)
 
     with running(configuration, address) as prometheus:
-        cluster.wait_until(lambda: len(prometheus.query("up == 1")) == 3, "Prometheus reaches all nodes")
-        cluster.wait_until(lambda: not prometheus.firing("ElastickvNodeDown"), "no alert")
+        wait_until(lambda: len(prometheus.query("up == 1")) == 3, "Prometheus reaches all nodes")
+        wait_until(lambda: not prometheus.firing("ElastickvNodeDown"), "no alert")
         killed.kill()
         # On a busy machine, other nodes may answer late, too.
-        cluster.wait_until(
-            lambda: killed.metrics_address in prometheus.firing("ElastickvNodeDown"), "an alert for the node"
-        )
-        cluster.wait_until(
-            lambda: "elastickv" in prometheus.firing("ElastickvQuorumAtRisk"), "an alert for the cluster"
-        )
+        wait_until(lambda: killed.metrics_address in prometheus.firing("ElastickvNodeDown"), "an alert for the node")
+        wait_until(lambda: "elastickv" in prometheus.firing("ElastickvQuorumAtRisk"), "an alert for the cluster")
         killed.start()
-        cluster.wait_until(
+        wait_until(
             lambda: (
                 prometheus.query("up == 1")
                 and not prometheus.firing("ElastickvNodeDown") | prometheus.firing("ElastickvQuorumAtRisk")

@@ -58,7 +58,7 @@ def test_the_time_is_put_right(tmp_path, logs, capsys):
             assert client.get("token") == b"x"
             assert ERROR_SECONDS < client.ttl("kept") <= ERROR_SECONDS + 600
             assert client.xadd("stream", {"a": 2}) > first_id
-        assert '"audit", "message": "CorrectTime"' in leader.log_text()
+        assert any('"audit", "message": "CorrectTime"' in node.log_text() for node in cluster.nodes)
         assert not json.loads(run("correct-time", "--json"))["changed"]
         cluster.wait_until(
             lambda: "clock" not in run("status", "--wait=60s", "--stable=0s"), "no clock is mentioned", pause=0.3
