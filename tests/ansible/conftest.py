@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from tests.ansible.controller import Controller
 from tests.ansible.plugins import PROJECT
 
 
@@ -15,3 +16,8 @@ def compiled_modules_are_kept() -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("PYTHONPATH", str(PROJECT / "molecule" / "node" / "python"), prepend=os.pathsep)
         yield
+
+
+@pytest.fixture
+def controller(tmp_path):
+    return Controller(tmp_path)

@@ -1,18 +1,15 @@
 """Inventories and playbooks that were written for earlier releases keep their effect (docs/compatibility.md)."""
 
 import json
-import os
-import re
-import subprocess
+import socket
 import sys
-from pathlib import Path
 from typing import Any
 
 import pytest
 import yaml
 
-from tests.ansible.plugins import PROJECT, filters, this_collection
-from tests.kit.clusters.local_cluster import LocalCluster
+from tests.ansible.controller import SHORT_OUTPUT
+from tests.ansible.plugins import PROJECT, filters
 
 topology, old_names = filters("elastickv_topology"), filters("elastickv_old_names")
 
@@ -48,7 +45,7 @@ MODULES = """
   tasks:
     - elastickv_info: {nodes: "{{ nodes }}", wait: 60, stable: 0.2, tolerate_silent: 1}
       register: info
-    - elastickv_info: {nodes: "{{ nodes | combine({'n4': '127.0.0.1:1'}) }}", wait: 0.1, stable: 0, tolerate_silent: 1}
+    - elastickv_info: {nodes: "{{ nodes | combine({'n4': silent}) }}", wait: 0.1, stable: 0, tolerate_silent: 1}
       register: too_many
       ignore_errors: true
     - elastickv_member: {nodes: "{{ nodes }}", id: n3, state: absent}
@@ -60,29 +57,21 @@ MODULES = """
 """
 
 
-def play(tmp_path: Path, playbook: str, variables: dict[str, Any]) -> tuple[str, Any]:
+def play(controller, playbook, variables, **options):
     """Run a playbook from the project's directory with the short output. Return the output and result.json."""
-    host = {"ansible_host": "127.0.88.1", "ansible_connection": "local", "ansible_python_interpreter": sys.executable}
-    (tmp_path / "hosts.yml").write_text(yaml.safe_dump({"elastickv": {"hosts": {"n1": host | variables}}}))
-    (tmp_path / "play.yml").write_text(playbook)
-    environment = {name: value for name, value in os.environ.items() if not name.startswith("ANSIBLE_")} | {
-        "ANSIBLE_COLLECTIONS_PATH": str(this_collection(tmp_path)),
-        "ANSIBLE_STDOUT_CALLBACK": "elastickv.cluster.elastickv_progress",
-        "NO_COLOR": "1",
-    }
-    command = [Path(sys.executable).with_name("ansible-playbook"), "-i", tmp_path / "hosts.yml", tmp_path / "play.yml"]
-    done = subprocess.run(command, cwd=PROJECT, env=environment, capture_output=True, text=True, timeout=240)
-    output = re.sub(r"\s+", " ", done.stdout + done.stderr)
-    assert (tmp_path / "result.json").exists(), output
-    return output, json.loads((tmp_path / "result.json").read_text())
+    file = controller.write("play.yml", playbook)
+    output = controller.run(controller.hosts(n1=variables), file, cwd=PROJECT, **SHORT_OUTPUT, **options)
+    assert (controller.root / "result.json").exists(), output
+    return output, json.loads((controller.root / "result.json").read_text())
 
 
 @pytest.mark.e2e
-def test_old_variables_have_their_effect_and_name_the_new_ones(tmp_path: Path) -> None:
+def test_old_variables_have_their_effect_and_name_the_new_ones(controller):
     more = {"elastickv_verify_grpcurl": sys.executable, "elastickv_rejoin_host": "n9"}
-    output, result = play(tmp_path, VARIABLES, OLD_VARIABLES | more)
+    output, result = play(controller, VARIABLES, OLD_VARIABLES | more, fails=True)
     logs = {"max-size": "7m", "max-file": "3"}
-    assert result == [logs, 123, "/opt/elastickv", "localhost", "127.0.88.1:50051=127.0.88.1:6379"]
+    host = f"{controller.network}1"
+    assert result == [logs, 123, "/opt/elastickv", "localhost", f"{host}:50051={host}:6379"]
     advice = yaml.safe_load((PROJECT / "roles" / "elastickv" / "vars" / "main.yml").read_text())
     assert set(advice["_elastickv_old_variables"]) == set(OLD_VARIABLES)
     for name, text in advice["_elastickv_old_variables"].items():
@@ -92,12 +81,14 @@ def test_old_variables_have_their_effect_and_name_the_new_ones(tmp_path: Path) -
 
 
 @pytest.mark.e2e
-def test_modules_work_without_a_program_and_with_their_short_names(tmp_path: Path) -> None:
-    with LocalCluster(tmp_path / "nodes", base="127.79.1.1", nodes=3) as cluster:
+def test_modules_work_without_a_program_and_with_their_short_names(controller):
+    with controller.cluster(3) as cluster, socket.socket() as silent:
+        silent.bind((f"{controller.network}4", 50051))
         cluster.wait_until_ready()
         cluster["n3"].stop()
         nodes = {node.id: node.address for node in cluster.nodes}
-        output, (info, too_many, removed, table) = play(tmp_path, MODULES, {"nodes": nodes})
+        variables = {"nodes": nodes, "silent": f"{controller.network}4:50051"}
+        output, (info, too_many, removed, table) = play(controller, MODULES, variables)
         assert cluster["n2"].leads()
     assert (info["silent"], info["problems"]) == (["n3"], [])
     assert info["members"] == [{"id": id, "address": address, "suffrage": "voter"} for id, address in nodes.items()]
