@@ -21,6 +21,8 @@ class Controller:
     def __init__(self, root):
         self.root = root
         self.network = fresh_network()
+        # The playbooks must work without the project's ansible.cfg. This one only saves processor time while they wait.
+        self.write("ansible.cfg", "[defaults]\ninternal_poll_interval = 0.01\n")
 
     def hosts(self, count=1, **changes):
         """Return an inventory like inventories/local, with other directories and addresses."""
@@ -92,13 +94,11 @@ class Controller:
         """Return the output, with spaces for line breaks, and without JSON's escapes for quotes."""
         environment = {k: v for k, v in os.environ.items() if not k.startswith("ANSIBLE_")} | {
             "ANSIBLE_COLLECTIONS_PATH": str(this_collection(self.root)),
-            "ANSIBLE_INTERNAL_POLL_INTERVAL": "0.01",
             "ANSIBLE_LOCAL_TEMP": str(self.root / "tmp"),
             "DOCKER_HOST": f"unix://{self.root}/no-engine",
             "NO_COLOR": "1",
             "COLUMNS": "10000",
         }
-        # The playbooks must also work without ansible.cfg.
         done = subprocess.run(
             command, capture_output=True, text=True, timeout=240, cwd=cwd or self.root, env=environment | settings
         )
