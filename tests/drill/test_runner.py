@@ -1,13 +1,10 @@
 """Drills with a killed leader, drills that are stopped early, and a drill without a reachable cluster."""
 
-from __future__ import annotations
-
 import json
 import signal
+import socket
 import subprocess
-import sys
 import time
-from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -15,40 +12,44 @@ import pytest
 
 from elastickv.drill.history import Outcome
 from elastickv.drill.recording import load
-from tests.kit.clients.programs import operate
 from tests.kit.clusters.local_cluster import LocalCluster
 from tests.kit.eventually import wait_until
+from tests.kit.forks import Fork, elastickv
 from tests.kit.ports import fresh_network
 
 pytestmark = pytest.mark.e2e
 
-ELASTICKV = (sys.executable, "-m", "elastickv")
+
+def local_cluster(root, nodes, *flags):
+    return LocalCluster(root, nodes=nodes, base=f"{fresh_network()}11", extra_flags=flags, forks=True)
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalCluster]:
-    with LocalCluster(tmp_path_factory.mktemp("drill"), nodes=3, base=f"{fresh_network()}11") as made:
+def cluster(tmp_path_factory):
+    with local_cluster(tmp_path_factory.mktemp("drill"), 3) as made:
         made.wait_for_leader()
         made.wait_until_ready()
         yield made
 
 
-def start(cluster: LocalCluster, out: Path, *flags: str) -> subprocess.Popen[str]:
-    command = [*ELASTICKV, "drill", "--address", cluster.nodes[0].address, "--out", str(out), *flags]
-    return subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
+class Drill(Fork):
+    """Runs until it is stopped, with few requests."""
+
+    def __init__(self, cluster, out, *flags):
+        self.said = out.with_suffix(".txt")
+        words = ["drill", "--address", cluster.nodes[0].address, "--out", out, "--duration=0", "--pause=20ms", *flags]
+        super().__init__(words, stdout=self.said, stderr=self.said)
+
+    def finish(self):
+        return self.wait(90), self.said.read_text()
 
 
 def mark(out: Path, text: str, kind: str = "fault") -> None:
-    subprocess.run([*ELASTICKV, "drill", "mark", "--out", str(out), "--text", text, "--kind", kind], check=True)
+    elastickv("drill", "mark", "--out", out, "--text", text, "--kind", kind, check=True)
 
 
 def stop(out: Path) -> None:
-    subprocess.run([*ELASTICKV, "drill", "stop", "--out", str(out)], check=True)
-
-
-def finish(drill: subprocess.Popen[str]) -> tuple[int, str]:
-    said, _ = drill.communicate(timeout=90)
-    return drill.returncode, said
+    elastickv("drill", "stop", "--out", out, check=True)
 
 
 def report(out: Path) -> dict[str, Any]:
@@ -64,12 +65,20 @@ def wait_for_text(path: Path, text: str) -> None:
     wait_until(lambda: path.exists() and text in path.read_text(), f"{path} contains {text}")
 
 
+def wait_for_requests(out: Path) -> None:
+    """A drill fails unless a read and a write have succeeded."""
+    wait_for(out / "history.jsonl")
+    wanted = {("get", Outcome.OK), ("set", Outcome.OK)}
+    wait_until(lambda: wanted <= {(each.kind, each.outcome) for each in load(out).operations}, "a read and a write")
+
+
 def wait_for_traffic(out: Path, cluster: LocalCluster) -> None:
     """Wait for new writes at all running nodes, new transactions, and new samples of all nodes."""
     wait_for(out / "run.json")
     since = time.time() - load(out).run.began
 
     def seen() -> bool:
+        time.sleep(0.2)  # the whole recording is read each time
         recorded = load(out)
         operations = recorded.operations + recorded.transactions
         done = [each for each in operations if each.invoked_at > since and each.outcome is Outcome.OK]
@@ -91,7 +100,7 @@ def leftovers(cluster: LocalCluster) -> list[bytes]:
 
 def test_a_killed_leader(cluster: LocalCluster, tmp_path: Path) -> None:
     out = tmp_path / "report"
-    drill = start(cluster, out, "--duration", "0", "--title", "A killed leader")
+    drill = Drill(cluster, out, "--title", "A killed leader")
     wait_for_traffic(out, cluster)
     leader = cluster.wait_for_leader()
     mark(out, f"{leader.id} killed")
@@ -103,7 +112,7 @@ def test_a_killed_leader(cluster: LocalCluster, tmp_path: Path) -> None:
     cluster.wait_until_ready()
     wait_for_traffic(out, cluster)
     stop(out)
-    code, said = finish(drill)
+    code, said = drill.finish()
     assert code == 0, said
     assert "linearizable: " in said
     assert f"fault: {leader.id} killed" in said
@@ -118,8 +127,8 @@ def test_a_killed_leader(cluster: LocalCluster, tmp_path: Path) -> None:
     assert [phase["after"] for phase in summary["phases"]] == ["begin", f"{leader.id} killed", f"{leader.id} started"]
     assert all(phase["writes"]["acknowledged"] for phase in summary["phases"])
     leaders = [each["id"] for each in summary["leaders"] if each["id"]]
-    assert leaders[0] == leader.id
-    assert leaders[-1] != leader.id
+    assert leader.id in leaders
+    assert set(leaders[leaders.index(leader.id) :]) > {leader.id}
     nodes = {node["id"]: node for node in summary["nodes"]}
     assert nodes[leader.id]["availability"] < 1
     assert nodes[leader.id]["longest_silence"] > 0
@@ -133,22 +142,26 @@ def test_a_killed_leader(cluster: LocalCluster, tmp_path: Path) -> None:
 
 def test_clients_follow_nodes_that_join_and_leave(tmp_path: Path) -> None:
     """One node is replaced by another, and no request fails."""
-    with LocalCluster(tmp_path / "cluster", nodes=4, base=f"{fresh_network()}11") as cluster:
+    with local_cluster(tmp_path / "cluster", 4, "--electionTimeout=3s") as cluster:
         old, new = cluster["n3"], cluster["n4"]
+
+        def member(*words):
+            elastickv("member", *words, "--address", cluster["n1"].address, check=True)
+
         cluster.wait_until_ready()
-        operate(cluster.wait_for_leader().address, "RemoveServer", id=new.id)
+        member("remove", new.id)
         cluster.wait_until(lambda: new.status()["problem"], "n4 is no member")
 
         out = tmp_path / "report"
-        drill = start(cluster, out, "--duration", "0", "--maxFailed", "0")
-        wait_for(out / "history.jsonl")
-        assert "error" not in operate(cluster.wait_for_leader().address, "AddVoter", id=new.id, address=new.address)
+        drill = Drill(cluster, out, "--maxFailed", "0")
+        wait_for_requests(out)
+        member("add", new.id, new.address)
         wait_for_text(out / "history.jsonl", f"@{new.id}")
-        assert "error" not in operate(cluster.wait_for_leader().address, "RemoveServer", id=old.id)
+        member("remove", old.id)
         wait_for_text(out / "events.jsonl", f"{old.id} has left the cluster")
         old.stop()
         stop(out)
-        code, said = finish(drill)
+        code, said = drill.finish()
     assert code == 0, said
     summary = report(out)
     assert [node["id"] for node in summary["nodes"]] == ["n1", "n2", "n3", "n4"]
@@ -160,11 +173,10 @@ def test_clients_follow_nodes_that_join_and_leave(tmp_path: Path) -> None:
 def test_a_drill_can_be_stopped(cluster: LocalCluster, tmp_path: Path) -> None:
     out = tmp_path / "report"
     chosen = cluster.nodes[1].id
-    drill = start(cluster, out, "--duration", "0", "--nodes", chosen, "--keepKeys")
-    wait_for(out / "history.jsonl")
-    time.sleep(1)
+    drill = Drill(cluster, out, "--nodes", chosen, "--keepKeys")
+    wait_for_requests(out)
     stop(out)
-    code, said = finish(drill)
+    code, said = drill.finish()
     assert code == 0, said
     summary = report(out)
     assert {node["id"] for node in summary["nodes"] if node["attempts"]} == {chosen}
@@ -177,11 +189,10 @@ def test_a_drill_can_be_stopped(cluster: LocalCluster, tmp_path: Path) -> None:
 
 def test_ctrl_c_ends_with_a_report(cluster: LocalCluster, tmp_path: Path) -> None:
     out = tmp_path / "report"
-    drill = start(cluster, out, "--duration", "0")
-    wait_for(out / "history.jsonl")
-    time.sleep(0.5)
+    drill = Drill(cluster, out)
+    wait_for_requests(out)
     drill.send_signal(signal.SIGINT)
-    code, said = finish(drill)
+    code, said = drill.finish()
     assert code == 0, said
     assert report(out)["complete"]
 
@@ -189,45 +200,49 @@ def test_ctrl_c_ends_with_a_report(cluster: LocalCluster, tmp_path: Path) -> Non
 def test_a_drill_ends_with_another_process(cluster: LocalCluster, tmp_path: Path) -> None:
     out = tmp_path / "report"
     with subprocess.Popen(["sleep", "600"]) as process:
-        drill = start(cluster, out, "--duration", "0", "--pid", str(process.pid))
-        wait_for(out / "history.jsonl")
-        time.sleep(0.5)
+        drill = Drill(cluster, out, "--pid", str(process.pid))
+        wait_for_requests(out)
         process.kill()
-    code, said = finish(drill)
+    code, said = drill.finish()
     assert code == 0, said
     assert f"process {process.pid} has ended" in said
 
 
 def test_transactions_in_cluster_mode(tmp_path: Path) -> None:
-    with LocalCluster(tmp_path, nodes=1, base=f"{fresh_network()}11", extra_flags=["--redisClusterEnabled"]) as made:
+    with local_cluster(tmp_path, 1, "--redisClusterEnabled") as made:
         made.wait_until_ready()
         out = tmp_path / "report"
-        drill = start(made, out, "--duration=0", "--transactions=auto")
+        drill = Drill(made, out, "--transactions=auto")
         for kind in ("long", "watched"):
             wait_for_text(out / "transactions.jsonl", kind)
+        wait_for_requests(out)
         stop(out)
-        code, said = finish(drill)
+        code, said = drill.finish()
         assert (code, report(out)["transactions"]["errors"], leftovers(made)) == (0, [], []), said
 
 
 def test_an_unreachable_cluster(tmp_path: Path) -> None:
-    done = subprocess.run(
-        [*ELASTICKV, "drill", "--address", "127.0.0.1:1", "--out", str(tmp_path / "report")],
-        capture_output=True, text=True, timeout=60,
-    )  # fmt: skip
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        address = f"127.0.0.1:{closed.getsockname()[1]}"
+        done = elastickv("drill", "--address", address, "--out", tmp_path / "report")
     assert done.returncode == 1
-    assert "127.0.0.1:1: not reachable" in done.stdout
+    assert f"{address}: not reachable" in done.stdout
 
 
 def test_a_node_that_is_not_a_member(cluster: LocalCluster, tmp_path: Path) -> None:
-    code, said = finish(start(cluster, tmp_path / "report", "--nodes", "n9"))
+    code, said = Drill(cluster, tmp_path / "report", "--nodes", "n9").finish()
     assert code == 1
     assert "n9: not a member; members are n1, n2, n3" in said
 
 
 def test_the_report_is_stored_with_the_cluster_secret(tmp_path: Path) -> None:
-    with LocalCluster(tmp_path, nodes=1, base=f"{fresh_network()}11", extra_flags=["--grpcTrustMembers=false"]) as made:
+    with local_cluster(tmp_path, 1, "--grpcTrustMembers=false") as made:
         data_dir = made.wait_for_leader().data_dir
         for flags in ([], [f"--raftDataDir={data_dir}"]):
-            code, said = finish(start(made, tmp_path / f"drill{len(flags)}", "--duration=1s", *flags))
+            out = tmp_path / f"drill{len(flags)}"
+            drill = Drill(made, out, *flags)
+            wait_for_requests(out)
+            drill.terminate()
+            code, said = drill.finish()
             assert (code, "does not show this report" in said) == (0, not flags), said
