@@ -11,6 +11,7 @@ import json
 import os
 import subprocess
 import sys
+import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -38,9 +39,13 @@ def run(*command: str, timeout: float = 120, check: bool = True) -> subprocess.C
     return done
 
 
-def inside(*command: str) -> str:
-    """Run a program in a new container as the image's user, and return its output."""
-    return run("docker", "run", "--rm", "--network", "none", IMAGE, *command).stdout.strip()
+def container(*words: str, check: bool = True) -> subprocess.CompletedProcess[str]:
+    return run("docker", "run", "--rm", "--network", "none", *words, check=check)
+
+
+def shell(*commands: str) -> list[str]:
+    """Run the commands in one new container as the image's user, and return the lines of their output."""
+    return container(IMAGE, "sh", "-ec", "\n".join(commands)).stdout.splitlines()
 
 
 def inspect(name: str, kind: str = "container") -> dict[str, Any]:
@@ -88,6 +93,12 @@ class Machine:
         state: dict[str, Any] = inspect(self.name)["State"]
         return state
 
+    def healthy(self) -> bool:
+        """Waits a little if it is not, because Docker checks only every 15 s."""
+        found = self.state["Health"]["Status"] == "healthy"
+        time.sleep(0 if found else 1)
+        return found
+
     def redis(self, *words: str) -> str:
         return redis_cli(self.ip, 6379, *words)
 
@@ -123,7 +134,7 @@ def test_the_guide_word_for_word(machines: list[Machine]) -> None:
     assert first.redis("SET", "health", "ok") == "OK"
     assert second.redis("GET", "health") == "ok"
     for machine in machines:
-        wait_until(lambda m=machine: m.state["Health"]["Status"] == "healthy", f"{machine.name} is healthy", 90)
+        wait_until(machine.healthy, f"{machine.name} is healthy", 90)
         assert machine.directory.stat().st_uid == UID, "the node's user owns its data"
         assert all(path.stat().st_uid == UID for path in machine.directory.rglob("*"))
 
@@ -160,7 +171,7 @@ def test_the_metadata_of_the_image(image: dict[str, Any]) -> None:
     config = image["Config"]
     labels = config["Labels"]
     assert labels["org.opencontainers.image.title"] == "elastickv"
-    assert labels["org.opencontainers.image.version"] == inside("version").split()[1]
+    assert labels["org.opencontainers.image.version"] == __version__
     assert labels["org.opencontainers.image.licenses"] == "Apache-2.0"
     assert config["StopSignal"] == "SIGTERM"
     assert config["Healthcheck"]["Test"] == ["CMD", "/app", "health"]
@@ -171,7 +182,7 @@ def test_the_metadata_of_the_image(image: dict[str, Any]) -> None:
     "options", [[], ["--user", "10001"], ["--read-only", "--cap-drop", "ALL", "--user", "10001:10001"]]
 )
 def test_the_image_does_not_run_as_root(image: dict[str, Any], options: list[str]) -> None:
-    status = run("docker", "run", "--rm", *options, IMAGE, "cat", "/proc/self/status").stdout
+    status = container(*options, IMAGE, "cat", "/proc/self/status").stdout
     fields = dict(line.split(":\t", 1) for line in status.splitlines() if ":\t" in line)
     assert set(fields["Uid"].split()) == {str(UID)}
     assert int(fields["CapEff"], 16) == 0
@@ -179,31 +190,25 @@ def test_the_image_does_not_run_as_root(image: dict[str, Any], options: list[str
         assert fields["NoNewPrivs"] == "1"
 
 
-def test_the_hot_modules_are_compiled(image: dict[str, Any]) -> None:
-    assert inside("version").endswith(", compiled)")
+def test_the_hot_modules_are_compiled_and_the_path_of_the_program_can_be_omitted(image: dict[str, Any]) -> None:
+    assert image["Config"]["Entrypoint"] == ["/app"]
+    first, *others = shell("/app /app version", "/app version", "/app /app --version", "/app --version")
+    assert first.startswith(f"elastickv {__version__} ")
+    assert first.endswith(", compiled)")
+    assert [line.split()[0] for line in others] == ["elastickv"] * 3
 
 
-@pytest.mark.parametrize("program", ["gcc", "cc", "make", "pip", "pip3"])
-def test_the_image_has_no_build_tools(image: dict[str, Any], program: str) -> None:
-    assert inside("sh", "-c", f"command -v {program} || echo none") == "none"
-
-
-def test_the_image_has_no_caches(image: dict[str, Any]) -> None:
-    assert (
-        inside("sh", "-c", "find / -xdev -path '*/.cache/*' -o -path '*/lib/apt/lists/*' -type f 2>/dev/null; true")
-        == ""
-    )
-    assert inside("python3", "-c", "import importlib.util as u; print(u.find_spec('pip'))") == "None"
-
-
-@pytest.mark.parametrize("words", [["/app", "version"], ["version"], ["/app", "--version"], ["--version"]])
-def test_the_path_of_the_program_can_be_omitted(image: dict[str, Any], words: list[str]) -> None:
-    assert inside(*words).startswith("elastickv ")
+def test_the_image_has_no_build_tools_and_no_caches(image: dict[str, Any]) -> None:
+    assert shell(
+        *(f"command -v {program} || true" for program in ("gcc", "cc", "make", "pip", "pip3")),
+        "find / -xdev -path '*/.cache/*' -o -path '*/lib/apt/lists/*' -type f 2>/dev/null || true",
+        "python3 -c \"import importlib.util as u; print(u.find_spec('pip'))\"",
+    ) == ["None"]
 
 
 def test_the_image_has_the_tools_of_the_guide(image: dict[str, Any]) -> None:
-    assert inside("redis-cli", "--version").startswith("redis-cli ")
-    assert run("docker", "run", "--rm", IMAGE, "grpcurl", "--version").stderr == "grpcurl v1.9.3\n"
+    redis, grpcurl = shell("redis-cli --version", "grpcurl --version 2>&1")
+    assert (redis.split()[0], grpcurl) == ("redis-cli", "grpcurl v1.9.3")
 
 
 def test_the_error_explains_how_to_change_the_owner_of_the_data_directory(
@@ -211,10 +216,7 @@ def test_the_error_explains_how_to_change_the_owner_of_the_data_directory(
 ) -> None:
     directory = tmp_path / "data"
     directory.mkdir(mode=0o700)
-    done = run(
-        *("docker", "run", "--rm", "--cap-drop", "CHOWN", "-v", f"{directory}:/var/lib/elastickv", IMAGE),
-        check=False,
-    )
+    done = container("--cap-drop", "CHOWN", "-v", f"{directory}:/var/lib/elastickv", IMAGE, check=False)
     assert done.returncode != 0
     assert "chown -R 10001:10001" in done.stderr
 
@@ -235,13 +237,24 @@ def test_a_drill_in_a_container_leaves_its_report_on_the_host(machines: list[Mac
 
 
 def test_a_wrong_flag_causes_exit_code_2(image: dict[str, Any]) -> None:
-    done = run("docker", "run", "--rm", IMAGE, "/app", "--adress", "127.0.0.1:1", check=False)
+    done = container(IMAGE, "/app", "--adress", "127.0.0.1:1", check=False)
     assert done.returncode == 2
     assert "did you mean --address" in done.stderr
 
 
+BUILD_WITHOUT_COMPRESSION = """
+import sys, zlib
+compressor = zlib.compressobj
+zlib.compressobj = lambda level, *more: compressor(0, *more)
+sys.path.insert(0, "images")
+import build
+sys.exit(build.main())
+"""
+
+
 def test_an_archive_contains_the_image_that_was_built(image: dict[str, Any], tmp_path: Path) -> None:
-    run(sys.executable, "images/build.py", "--archive", str(tmp_path), timeout=900)
+    """Compression would take most of the time. The Molecule scenario `default` loads a compressed archive."""
+    run(sys.executable, "-c", BUILD_WITHOUT_COMPRESSION, "--archive", str(tmp_path), timeout=900)
     identity = inspect(IMAGE, "image")["Id"]
     done = subprocess.run(["sha256sum", "-c", "SHA256SUMS"], cwd=tmp_path, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
