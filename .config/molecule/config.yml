@@ -18,8 +18,12 @@ ansible:
       display_skipped_hosts: false
       interpreter_python: /usr/bin/python3
       forks: 10
+      # By default, the controller looks for results 1000 times a second.
+      internal_poll_interval: 0.01
       retry_files_enabled: false
     ssh_connection:
+      # Ansible's default without -C, which would compress the archive of the image again for each machine.
+      ssh_args: -o ControlMaster=auto -o ControlPersist=60s
       pipelining: true
       retries: 3
   playbooks:

@@ -7,7 +7,6 @@ import os
 import re
 import subprocess
 import sys
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -48,22 +47,14 @@ def left_over(scenario: str) -> list[str]:
     return names
 
 
-@pytest.fixture
-def scenario(request: pytest.FixtureRequest) -> Iterator[str]:
-    name: str = request.param
+def test_the_default_scenario() -> None:
     try:
-        yield name
+        code, output = run(str(BIN / "molecule"), "test", "-s", "default")
     finally:
-        code, output = run(str(BIN / "molecule"), "destroy", "-s", name)
-        assert code == 0, output
-        assert left_over(name) == []
-
-
-@pytest.mark.parametrize("scenario", ["default"], indirect=True)
-def test_scenario(scenario: str) -> None:
-    code, output = run(str(BIN / "molecule"), "test", "-s", scenario)
+        if left := left_over("default"):
+            run(str(BIN / "molecule"), "destroy", "-s", "default")
     print(output)  # noqa: T201  shown when the test fails
-    assert code == 0, f"{scenario} ended with {code}"
+    assert (code, left) == (0, [])
     recap = re.findall(r"^\S+\s*: actions=.*$", output, re.MULTILINE)
     assert len(recap) == 1, recap
     assert re.search(r"\bmissing=0\b", recap[0]), recap
