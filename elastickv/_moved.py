@@ -2,46 +2,12 @@
 
 from __future__ import annotations
 
-import re
 import sys
 from importlib import import_module
 from importlib.machinery import ModuleSpec
 from importlib.util import find_spec
 from types import ModuleType
 from typing import Final
-
-_VALUES: Final = {
-    "counted_tree": "tree.counted_tree",
-    "databases": "database",
-    "expiring_hashes": "hash.deadlines hash.hashes",
-    "hashes": "hash.plain hash.hashes",
-    "list_chunks": "list.chunks",
-    "list_directory": "list.directory",
-    "list_ends": "list.ends",
-    "list_reading": "list.lists",
-    "lists": "list.lists",
-    "lookups": "database",
-    "rdb_hashes": "hash.kind",
-    "rdb_streams": "stream.rdb_streams",
-    "score_keys": "zset.score_keys",
-    "sets": "set.sets",
-    "sizes": "database",
-    "sorted_sets": "zset.sorted_sets",
-    "stream_appending": "stream.streams",
-    "stream_backlog": "stream.backlog",
-    "stream_entries": "stream.streams",
-    "stream_groups": "stream.groups",
-    "stream_ids": "stream.ids",
-    "stream_producers": "stream.producers",
-    "stream_values": "stream.values",
-    "streams": "stream.streams",
-    "strings": "string.strings",
-    "tree_cache": "tree.cache",
-    "tree_nodes": "tree.nodes",
-    "tree_reading": "tree.counted_tree",
-    "tree_store": "tree.store",
-}
-"""The part of MOVED that is within `redis_api.values`."""
 
 MOVED: Final = {
     "admin.access_keys": "tools.access_key",
@@ -73,9 +39,37 @@ MOVED: Final = {
     "redis_api.migration": "tools.migration",
     "redis_api.migration.command": "tools.import_ tools.export",
     "redis_api.migration.transfer": "tools.migration.from_file tools.migration.from_server tools.migration.to_file",
+    "redis_api.values.counted_tree": "redis_api.values.tree.counted_tree",
+    "redis_api.values.databases": "redis_api.values.database",
+    "redis_api.values.expiring_hashes": "redis_api.values.hash.deadlines redis_api.values.hash.hashes",
+    "redis_api.values.hashes": "redis_api.values.hash.plain redis_api.values.hash.hashes",
+    "redis_api.values.list_chunks": "redis_api.values.list.chunks",
+    "redis_api.values.list_directory": "redis_api.values.list.directory",
+    "redis_api.values.list_ends": "redis_api.values.list.ends",
+    "redis_api.values.list_reading": "redis_api.values.list.lists",
+    "redis_api.values.lists": "redis_api.values.list.lists",
+    "redis_api.values.lookups": "redis_api.values.database",
+    "redis_api.values.rdb_hashes": "redis_api.values.hash.kind",
+    "redis_api.values.rdb_streams": "redis_api.values.stream.rdb_streams",
+    "redis_api.values.score_keys": "redis_api.values.zset.score_keys",
+    "redis_api.values.sets": "redis_api.values.set.sets",
+    "redis_api.values.sizes": "redis_api.values.database",
+    "redis_api.values.sorted_sets": "redis_api.values.zset.sorted_sets",
+    "redis_api.values.stream_appending": "redis_api.values.stream.streams",
+    "redis_api.values.stream_backlog": "redis_api.values.stream.backlog",
+    "redis_api.values.stream_entries": "redis_api.values.stream.streams",
+    "redis_api.values.stream_groups": "redis_api.values.stream.groups",
+    "redis_api.values.stream_ids": "redis_api.values.stream.ids",
+    "redis_api.values.stream_producers": "redis_api.values.stream.producers",
+    "redis_api.values.stream_values": "redis_api.values.stream.values",
+    "redis_api.values.streams": "redis_api.values.stream.streams",
+    "redis_api.values.strings": "redis_api.values.string.strings",
+    "redis_api.values.tree_cache": "redis_api.values.tree.cache",
+    "redis_api.values.tree_nodes": "redis_api.values.tree.nodes",
+    "redis_api.values.tree_reading": "redis_api.values.tree.counted_tree",
+    "redis_api.values.tree_store": "redis_api.values.tree.store",
     "runtime.digests": "runtime.copies",
     "tools.load": "admin.load",
-    **{f"redis_api.values.{old}": re.sub(r"\S+", r"redis_api.values.\g<0>", new) for old, new in _VALUES.items()},
 }
 """The new path of each module, or several if it was split. The modules of a package move with it."""
 

@@ -90,8 +90,7 @@ def modules_of(commit: str) -> set[str]:
 @pytest.mark.slow
 def test_the_modules_of_released_commits_can_be_imported() -> None:
     """This needs the history of the repository. Modules of eccaadb3 that 0.1.0 did not have any more are left out."""
-    gone = {"elastickv.redis_api.client.repeated"}  # a fast path that was deleted
-    for name in sorted((modules_of("9c6147a4") | modules_of("9de5d4c1")) - gone - {"elastickv.__main__"}):
+    for name in sorted((modules_of("9c6147a4") | modules_of("9de5d4c1")) - {"elastickv.__main__"}):
         importlib.import_module(name)
 
 
