@@ -49,6 +49,14 @@ def run(capsys, node, *words):
     return written.out
 
 
+def check_after_finalize(capsys, cluster, version, answers):
+    """Each node then writes all its records again, with checksums. The first node is asked for them."""
+    nodes = cluster.running
+    assert f"changed from {max(version, 1)} to {SUPPORTED.newest}" in run(capsys, nodes[0], "finalize")
+    cluster.wait_until(lambda: not any(node.status()["lacks_checksums"] for node in nodes), "checksums")
+    assert contents.read(nodes[0], version) == answers
+
+
 @pytest.mark.parametrize("ended", ["stopped", "killed"])
 @pytest.mark.parametrize("version", released.COMMITS)
 def test_all_nodes_give_the_answers_of_the_release(version, ended, unpacked, cluster, tmp_path, capsys):
@@ -56,23 +64,17 @@ def test_all_nodes_give_the_answers_of_the_release(version, ended, unpacked, clu
     status = run(capsys, n1, "status", "--wait=90s")
     assert "3 of 3 nodes answer" in status
     assert (format_0.PUBLIC_SECRET in status) == (version == 0)
-    for node in (n1, n2, n3):
-        assert contents.read(node) == unpacked["end"], node
+    for node in (n2, n3):
+        assert contents.read(node, version) == unpacked["end"], node
     with contents.connect(n2, contents.FLAG_PASSWORD, retry=None) as client, pytest.raises(redis.AuthenticationError):
         client.ping()
-
-    assert f"changed from 1 to {SUPPORTED.newest}" in run(capsys, n1, "finalize")
-    with contents.connect(n3) as client:
-        members = client.execute_command("ZRANGE", "deep tree", 0, -1)
-        for member in members[:600:7]:
-            client.execute_command("ZINCRBY", "deep tree", 10_000, member)
-        moved = members[:600:7]
-        assert client.execute_command("ZRANGE", "deep tree", 0, -1) == [m for m in members if m not in moved] + moved
+    check_after_finalize(capsys, cluster, version, unpacked["end"])
+    contents.check_further_work(n3, version)
     assert "n1, n2, n3 have the same" in run(capsys, n1, "status", "--digest")
 
 
 @pytest.mark.parametrize("version", [1])
-def test_a_release_that_no_longer_writes_a_format_opens_it(unpacked, cluster, tmp_path, capsys):
+def test_a_release_that_no_longer_writes_a_format_opens_it(version, unpacked, cluster, tmp_path, capsys):
     """So releases can be skipped."""
     later = tmp_path / "later"
     shutil.copytree(REPOSITORY / "elastickv", later / "elastickv")
@@ -82,12 +84,12 @@ def test_a_release_that_no_longer_writes_a_format_opens_it(unpacked, cluster, tm
         node.release = later
     n1, _, n3 = start(cluster, tmp_path / "killed")
     run(capsys, n1, "status", "--wait=90s")
-    assert contents.read(n3) == unpacked["end"]
+    assert contents.read(n3, version) == unpacked["end"]
     assert json.loads((n3.data_dir / "identity.json").read_text())["format"] == 8
 
 
 @pytest.mark.parametrize("version", [0])
-def test_a_migrated_cluster_gets_a_secret_and_a_new_member(unpacked, cluster, tmp_path, capsys):
+def test_a_migrated_cluster_gets_a_secret_and_a_new_member(version, unpacked, cluster, tmp_path, capsys):
     secret = "0123456789abcdef" * 4
     for name in ("n1", "n2", "n3"):
         (tmp_path / "killed" / name / "cluster-secret").write_text(f"{secret}\r\n")
@@ -97,17 +99,20 @@ def test_a_migrated_cluster_gets_a_secret_and_a_new_member(unpacked, cluster, tm
     assert "warning: the cluster secret" not in run(capsys, n1, "status", "--wait=90s")
     run(capsys, n1, "member", "add", "n4", n4.address)
     run(capsys, n1, "leader", "--to=n4")
-    assert contents.read(n4) == unpacked["end"]
+    assert contents.read(n4, version) == unpacked["end"]
     assert json.loads((n4.data_dir / "identity.json").read_text())["cluster_secret"] == secret
     assert not (n1.data_dir / "cluster-secret").exists()
 
 
 @pytest.mark.parametrize(("source", "moment"), [("backup", "end"), ("archive", "end"), ("archive", "step 1")])
 @pytest.mark.parametrize("version", [version for version in released.COMMITS if version])
-def test_backups_and_archives_are_restored(source, moment, unpacked, cluster, tmp_path, capsys):
+def test_backups_and_archives_are_restored(version, source, moment, unpacked, cluster, tmp_path, capsys):
     node = cluster["n2"]
     until = [f"--until={datetime.fromtimestamp(unpacked['step 1 at'], UTC)}"] if moment != "end" else []
     run(capsys, node, "restore", str(tmp_path / source), "--raftId=n2", f"--raftDataDir={node.data_dir}", *until)
     node.start()
     run(capsys, node, "status", "--wait=90s")
-    assert contents.read(node) == unpacked[moment]
+    assert contents.read(node, version) == unpacked[moment]
+    if moment == "end":
+        check_after_finalize(capsys, cluster, version, unpacked["end"])
+        contents.check_further_work(node, version)

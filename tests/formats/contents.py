@@ -5,15 +5,19 @@ The data are written in three steps, so that a node can have some in its state, 
 
 from __future__ import annotations
 
+import time
 from contextlib import closing
 from random import Random
 
 import boto3
 import grpc
+import pytest
 import redis
 from botocore.config import Config
+from google.protobuf.message_factory import GetMessageClass
 
-from elastickv.pb import rawkv_pb2 as raw
+from elastickv.pb import distribution_pb2, rawkv_pb2, transactionalkv_pb2
+from tests.kit.eventually import wait_until
 
 FLAG_PASSWORD = "in the flag"
 PASSWORD = "changed"
@@ -23,6 +27,14 @@ YEAR_2100 = 4_102_444_800
 SCRIPT = "return redis.call('GET', KEYS[1])"
 UNCERTAIN = b"never acknowledged"
 """A key that may exist or not."""
+SOON = 100
+"""Some fields and items expire so many seconds after step 3: after the recording, and before the tests begin."""
+EXPIRING_TABLE, EXPIRING_DATABASE = "expiring", 7
+SERVICES = {
+    name: service
+    for module in (distribution_pb2, rawkv_pb2, transactionalkv_pb2)
+    for name, service in module.DESCRIPTOR.services_by_name.items()
+}
 
 ITEM = {
     "text": {"S": "ä"}, "number": {"N": "1.5"}, "bytes": {"B": b"\0"}, "yes": {"BOOL": True}, "nothing": {"NULL": True},
@@ -49,11 +61,19 @@ def aws(node, service="dynamodb"):
     )
 
 
-def call_raw(node, method, **fields):
-    request, response = getattr(raw, f"Raw{method}Request"), getattr(raw, f"Raw{method}Response")
+def call(node, path, **fields):
+    service, name = path.split("/")
+    method = SERVICES[service].methods_by_name[name]
+    request, response = GetMessageClass(method.input_type), GetMessageClass(method.output_type)
     with grpc.insecure_channel(node.address, [("grpc.enable_http_proxy", 0)]) as channel:
-        call = channel.unary_unary(f"/RawKV/Raw{method}", request.SerializeToString, response.FromString)
-        return call(request(**fields), timeout=30)
+        send = channel.unary_unary(f"/{path}", request.SerializeToString, response.FromString)
+        return send(request(**fields), timeout=30)
+
+
+def _commit(node, transaction):
+    start_ts = int(call(node, "RawKV/RawGet", key=b"start of " + transaction).value)
+    reply = call(node, "TransactionalKV/Commit", start_ts=start_ts)
+    return reply.success, reply.commit_ts, [error.reason for error in reply.errors]
 
 
 # ---- writes ---------------------------------------------------------------------------------------------------------
@@ -73,8 +93,16 @@ def write(node, step, version):
     with closing(aws(node)) as dynamodb:
         _write_dynamodb(dynamodb, step, version)
     for key in (b"changed", b"step %d" % step):
-        call_raw(node, "Put", key=key, value=b"\0%d" % step)
-    call_raw(node, "Delete", key=b"step %d" % (step - 2))
+        call(node, "RawKV/RawPut", key=key, value=b"\0%d" % step)
+    call(node, "RawKV/RawDelete", key=b"step %d" % (step - 2))
+    if version >= 2:
+        with connect(node) as client:
+            _write_redis_of_format_2(client.execute_command, step)
+        with connect(node, db=6) as client:
+            client.execute_command("SETBIT", "larger than a log entry", step * 10**8, 1)
+        _write_transactions(node, step)
+        if step == 3:
+            _write_what_expires_soon(node)
 
 
 def _write_redis(run, step, rng):
@@ -119,6 +147,65 @@ def _write_redis(run, step, rng):
     run("SCRIPT", "LOAD", f"{SCRIPT} -- {step}")
     run("FUNCTION", "LOAD", f"#!lua name=library{step}\nredis.register_function('f{step}', function() return 7 end)")
     run("CONFIG", "SET", "hash-max-listpack-entries", 100 + step)
+
+
+def _write_redis_of_format_2(run, step):
+    for size, count in (("small", 3), ("large", 300)):
+        key, fields = f"{size} hash with deadlines", [f"{step} {n:0{count // 6}}" for n in range(count)]
+        run("HSET", key, "lasting", step, *(one for field in fields for one in (field, step)))
+        run("HEXPIREAT", key, YEAR_2100 + step, "FIELDS", count, *fields)
+        run("HPERSIST", key, "FIELDS", 1, fields[0])
+        run("HSETEX", key, "EXAT", YEAR_2100 - step, "FIELDS", 2, "changed", step, f"{step}" * 500, "a long field")
+    # Blocks, pages that hide a part of them, and a gap.
+    if step == 1:
+        run("SET", "chunks", "".join(f"{n // 100:7}" for n in range(20_000)), "EXAT", YEAR_2100)
+    run("SETRANGE", "chunks", 65_530 * step, f"edited in step {step}")
+    run("APPEND", "chunks", step)
+    if step == 1:
+        run("XGROUP", "CREATE", "jobs", "workers", 0, "MKSTREAM")
+        run("XCFGSET", "jobs", "IDMP-DURATION", 86_400, "IDMP-MAXSIZE", 150)
+    ids = [run("XADD", "jobs", "IDMP", "producer", f"{step} {n}", "*", "n", n) for n in range(140 if step == 1 else 9)]
+    run("XADD", "jobs", "IDMPAUTO", "other producer", "*", "step", step)
+    run("XREADGROUP", "GROUP", "workers", f"worker {step}", "CLAIM", 10**9, "STREAMS", "jobs", ">")
+    run("XTRIM", "jobs", "ACKED", "MAXLEN", 0)  # remembers that so many entries are pending
+    run("XNACK", "jobs", "workers", "FAIL", "IDS", 2, ids[5], ids[3])
+    run("XACK", "jobs", "workers", ids[-2])
+    run("ACL", "SETUSER", f"tenant{step}", "on", ">tenant", "~*", "+select", "+httl", "db=0,6", "(+get resetdbs)")
+    run("FUNCTION", "LOAD", f"#!lua name=server{step}\nserver.register_function('s{step}', function() return 8 end)")
+    run("CONFIG", "SET", "rdb-dialect", "redis")
+
+
+def _write_transactions(node, step):
+    for outcome in (b"committed", b"rolled back", b"expired", b"pending"):
+        name = b"%b %d" % (outcome, step)
+        call(node, "RawKV/RawPut", key=b"deleted by " + name, value=b"still there")
+        start_ts = call(node, "Distribution/GetTimestamp").timestamp
+        call(node, "RawKV/RawPut", key=b"start of " + name, value=b"%d" % start_ts)
+        mutations = [{"key": name, "value": b"written"}, {"key": b"deleted by " + name, "delete": True}]
+        ttl_ms = 1 if outcome == b"expired" else 600_000
+        reply = call(node, "TransactionalKV/PreWrite", start_ts=start_ts, mutations=mutations, lock_ttl=ttl_ms)
+        assert not reply.errors
+        if outcome == b"rolled back":
+            call(node, "TransactionalKV/Rollback", start_ts=start_ts)
+        time.sleep(0.1)
+        if outcome != b"pending":
+            assert _commit(node, name)[0] == (outcome == b"committed")
+
+
+def _write_what_expires_soon(node):
+    deadline = int(time.time()) + SOON
+    with connect(node, db=EXPIRING_DATABASE) as client:
+        for key, value in (("small", 1), ("large", "x" * 10_000)):
+            client.execute_command("HSETEX", key, "EXAT", deadline, "FIELDS", 2, "a", value, "b", value)
+    with closing(aws(node)) as dynamodb:
+        table = {"TableName": EXPIRING_TABLE}
+        definitions = [{"AttributeName": "ttl", "AttributeType": "N"}]
+        dynamodb.create_table(
+            **table, KeySchema=_keys("ttl"), AttributeDefinitions=definitions, BillingMode="PAY_PER_REQUEST"
+        )
+        dynamodb.update_time_to_live(**table, TimeToLiveSpecification={"Enabled": True, "AttributeName": "ttl"})
+        for ttl in (deadline, YEAR_2100):
+            dynamodb.put_item(**table, Item={"ttl": {"N": str(ttl)}})
 
 
 def _keys(*names):
@@ -167,7 +254,7 @@ def _write_dynamodb(dynamodb, step, version):
 # ---- reads ----------------------------------------------------------------------------------------------------------
 
 
-def read(node):
+def read(node, version):
     """Return the answers by the names of their requests, as texts."""
     found = {}
     for database in range(6):
@@ -183,9 +270,11 @@ def read(node):
         found["as a user"] = client.execute_command("GET", "string 3")
     with closing(aws(node)) as dynamodb, closing(aws(node, "dynamodbstreams")) as streams:
         found |= _read_tables(dynamodb, streams)
-    changed_at = call_raw(node, "LatestCommitTS", key=b"changed").ts
+    changed_at = call(node, "RawKV/RawLatestCommitTS", key=b"changed").ts
     for name, ts in (("raw", 0), ("raw before the last change", changed_at - 1)):
-        found[name] = [(pair.key, pair.value) for pair in call_raw(node, "ScanAt", limit=100, ts=ts).kv]
+        found[name] = [(pair.key, pair.value) for pair in call(node, "RawKV/RawScanAt", limit=100, ts=ts).kv]
+    if version >= 2:
+        found |= _read_format_2(node)
     return {name: repr(answer) for name, answer in found.items()}
 
 
@@ -212,11 +301,30 @@ def _read_keys(run):
         yield f"{key} has", value
 
 
+def _read_format_2(node):
+    """Return what the other requests do not show of the records of format 2."""
+    found = {}
+    with connect(node) as client:
+        run = client.execute_command
+        for key in ("small hash with deadlines", "large hash with deadlines"):
+            fields = sorted(run("HKEYS", key))
+            found[key] = run("HLEN", key), run("HPEXPIRETIME", key, "FIELDS", len(fields), *fields)
+        found["dialect"] = run("CONFIG", "GET", "rdb-dialect")
+        found["function with server"] = run("FCALL", "s1", 0)
+    with connect(node, db=6) as client:
+        key = "larger than a log entry"
+        found[key] = [
+            client.execute_command(name, key, *rest) for name, *rest in (["STRLEN"], ["BITCOUNT"], ["BITPOS", 1])
+        ]
+    found["transactions"] = [_commit(node, name) for name in (b"committed 1", b"rolled back 1", b"expired 1")]
+    return found
+
+
 def _read_tables(dynamodb, streams):
     found = {"backups": dynamodb.list_backups()["BackupSummaries"]}
     for backup in found["backups"]:
         backup["BackupCreationDateTime"] = backup["BackupCreationDateTime"].timestamp()
-    for table in dynamodb.list_tables()["TableNames"]:
+    for table in set(dynamodb.list_tables()["TableNames"]) - {EXPIRING_TABLE}:
         about = dynamodb.describe_table(TableName=table)["Table"]
         found[f"{table} is"] = (
             [about[name] for name in ("TableId", "KeySchema", "ItemCount", "TableSizeBytes", "LocalSecondaryIndexes")],
@@ -236,3 +344,45 @@ def _read_tables(dynamodb, streams):
             for record in streams.get_records(ShardIterator=start["ShardIterator"])["Records"]
         ]
     return found
+
+
+# ---- further work ---------------------------------------------------------------------------------------------------
+
+
+def check_further_work(node, version):
+    """Change the data of step 3 in ways that need the records which no read shows."""
+    with connect(node) as client:
+        run = client.execute_command
+        members = run("ZRANGE", "deep tree", 0, -1)
+        moved = members[:600:7]
+        for member in moved:
+            run("ZINCRBY", "deep tree", 10_000, member)
+        assert run("ZRANGE", "deep tree", 0, -1) == [member for member in members if member not in moved] + moved
+        if version >= 2:
+            _check_redis_of_format_2(run)
+    if version < 2:
+        return
+    with pytest.raises(grpc.RpcError, match="FAILED_PRECONDITION"):
+        call(node, "RawKV/RawPut", key=b"pending 3", value=b"locked")
+    assert _commit(node, b"pending 3")[0]
+    values = [call(node, "RawKV/RawGet", key=key).value for key in (b"pending 3", b"deleted by pending 3")]
+    assert values == [b"written", b""]
+    with pytest.raises(redis.ResponseError, match="database"), connect(node, "tenant", username="tenant1") as client:
+        client.execute_command("SELECT", 1)
+    # Only the indexes of deadlines lead to these.
+    with connect(node, db=EXPIRING_DATABASE) as client, closing(aws(node)) as dynamodb:
+        wait_until(lambda: client.execute_command("DBSIZE") == 0)
+        wait_until(lambda: dynamodb.scan(TableName=EXPIRING_TABLE)["Items"] == [{"ttl": {"N": str(YEAR_2100)}}])
+
+
+def _check_redis_of_format_2(run):
+    text = run("GET", "chunks")
+    run("SETRANGE", "chunks", 65_000, "x" * 535)
+    assert run("GET", "chunks") == text[:65_000] + b"x" * 535 + text[65_535:]
+    ids = [id for id, _ in run("XRANGE", "jobs", "-", "+")]
+    assert run("XADD", "jobs", "IDMP", "producer", "3 8", "*", "n", 8) == ids[-2]
+    assert run("XADD", "jobs", "IDMPAUTO", "other producer", "*", "step", 3) == ids[-1]
+    ((_, released),) = run("XREADGROUP", "GROUP", "workers", "next", "CLAIM", 10**9, "STREAMS", "jobs", ">")
+    assert [entry[1] for entry in released] == [[b"n", b"5"], [b"n", b"3"]]
+    assert run("XTRIM", "jobs", "ACKED", "MAXLEN", 0) == 1
+    assert [id for id, _ in run("XRANGE", "jobs", "-", "+")] == ids[:-3] + ids[-2:]

@@ -1,11 +1,11 @@
 """What the released commits have really written: data/format-N.tar.xz.
 
-python -m tests.formats.released 0 1     writes these files again; needs the history of the repository
+python -m tests.formats.released 0 1 2   writes these files again; needs the history of the repository
 
 killed/n1 … n3    data directories after kill -9. Their states end at different entries, the rest is only in the
                   logs, n3 lacks the last writes, and the last entry of the leader is on no other node
 stopped/n1 … n3   the same cluster, after it has run again and was stopped in order
-backup, archive   from format 1 on; format 0 has no such commands
+backup, archive   from format 1 on; format 0 has no such commands. From format 2 on, step 1 is in a former timeline
 answers.json      what the released commit has answered about its data (`contents`), after step 1 and at the end
 """
 
@@ -23,11 +23,14 @@ from pathlib import Path
 
 import redis
 
+from elastickv.formats import SUPPORTED
 from tests.formats import contents
 from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster
 
-COMMITS = {0: "eccaadb3", 1: "9c6147a4"}
+COMMITS = {0: "eccaadb3", 1: "9c6147a4", 2: "9de5d4c1"}
 """The released commit of each format version."""
+ROLLING = [version for version in COMMITS if version in SUPPORTED]
+"""The versions from which a cluster is upgraded node by node."""
 
 
 def path_of(version):
@@ -56,6 +59,24 @@ def check_out(version, directory):
     return directory
 
 
+def _set_back(cluster, wait_for_the_archive):
+    """Set all nodes back to copies of their disks, which lack a write that the archive has."""
+    cluster.stop()
+    copies = [shutil.copytree(node.data_dir, node.data_dir.with_name("copy")) for node in cluster.nodes]
+    cluster.start()
+    cluster.wait_until_ready()
+    with contents.connect(cluster.nodes[0]) as client:
+        for _ in range(20):
+            client.execute_command("INCR", "undone")
+    wait_for_the_archive()
+    cluster.stop()
+    for node, copy in zip(cluster.nodes, copies, strict=True):
+        node.wipe()
+        copy.rename(node.data_dir)
+    cluster.start()
+    cluster.wait_until_ready()
+
+
 def record(version, scratch):
     source, out = check_out(version, scratch / "source"), scratch / "out"
     out.mkdir()
@@ -76,6 +97,10 @@ def record(version, scratch):
         for node in cluster.nodes:
             shutil.copytree(node.data_dir, out / name / node.id)
 
+    def wait_for_the_archive():
+        status, now_ms = out / "archive" / n1.status()["cluster_id"] / "status.json", time.time() * 1000
+        cluster.wait_until(lambda: json.loads(status.read_text())["unix_ms"] > now_ms, "archived")
+
     with ExitStack() as stack:
         stack.enter_context(cluster)
         cluster.wait_until_ready()
@@ -87,23 +112,25 @@ def record(version, scratch):
             stack.callback(archiver.kill)
             cluster.wait_until(lambda: list(out.glob("archive/*/*.backup")), "the first backup of the archive")
         contents.write(n1, 1, version)
-        answers = {"step 1": contents.read(n1)}
+        answers = {"step 1": contents.read(n1, version)}
         time.sleep(2)
         answers["step 1 at"] = int(time.time())
         time.sleep(1)
         restart(n1, n2, n3)  # writes their states
+        if version >= 2:
+            _set_back(cluster, wait_for_the_archive)
+            cluster.wait_until(lambda: len(list(out.glob("archive/*/*.backup"))) == 2, "a second timeline")
         contents.write(n1, 2, version)
         restart(n2)
-        contents.write(n1, 3, version)
+        contents.write(cluster.followers()[0], 3, version)  # from format 2 on, the log has the replies
         n3.kill()
         cluster.wait_until_ready()
         with contents.connect(n1) as client:
             client.execute_command("ZINCRBY", "deep tree", 1, "not on n3")
-        answers |= {"end": contents.read(n1), "end at": time.time()}
+        answers |= {"end": contents.read(n1, version), "end at": time.time()}
         if version:
             subprocess.run(program("backup", out / "backup"), check=True, **released)
-            (status,) = out.glob("archive/*/status.json")
-            cluster.wait_until(lambda: json.loads(status.read_text())["unix_ms"] > answers["end at"] * 1000, "archived")
+            wait_for_the_archive()
             archiver.kill()
         leader = n1 if n1.status()["state"] == "leader" else n2
         with contents.connect(leader, socket_timeout=0.3, retry=None) as client, suppress(redis.RedisError):
@@ -114,9 +141,10 @@ def record(version, scratch):
         copy("killed")
         cluster.start()
         cluster.wait_until_ready()
-        assert contents.read(n3) == answers["end"]
+        assert contents.read(n3, version) == answers["end"]
         cluster.stop()
         copy("stopped")
+    assert time.time() < answers["end at"] + contents.SOON / 2, "the machine is too busy: data may have expired"
     (out / "answers.json").write_text(json.dumps(answers, indent=1))
     with tarfile.open(path_of(version), "w:xz", preset=9) as archive:
         for path in sorted(out.iterdir()):

@@ -1,4 +1,11 @@
-"""The last released commit is upgraded node by node while clients work. This needs the history of the repository."""
+"""Each released commit is upgraded node by node while clients work. This needs the history of the repository."""
+
+import json
+import subprocess
+import sys
+import time
+from contextlib import ExitStack
+from functools import partial
 
 import pytest
 
@@ -11,8 +18,9 @@ from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster
 pytestmark = pytest.mark.slow
 
 
-def test_forward_back_and_forward_again_under_load(tmp_path, capsys):
-    old = released.check_out(max(released.COMMITS), tmp_path / "released")
+@pytest.mark.parametrize("version", released.ROLLING)
+def test_forward_back_and_forward_again_under_load(version, tmp_path, capsys):
+    old = released.check_out(version, tmp_path / "released")
     # With a short log, nodes of both releases also send each other snapshots.
     flags = ["--raftLogRetain=100", "--raftSnapshotEntries=100", "--storageFlushInterval=100ms"]
     cluster = LocalCluster(tmp_path, nodes=3, base="127.61.200.11", extra_flags=flags)
@@ -36,7 +44,7 @@ def test_forward_back_and_forward_again_under_load(tmp_path, capsys):
                 node.start()
                 run("status", "--wait=90s")
                 run("leader", f"--to={node.id}")
-            assert f"changed from {max(released.COMMITS)} to {SUPPORTED.newest}" in run("finalize")
+            assert f"changed from {version} to {SUPPORTED.newest}" in run("finalize")
         load.findings(n2).assert_sound()
         assert not load.surprises + load.hung
         assert "n1, n2, n3 have the same" in run("status", "--digest")
@@ -47,3 +55,38 @@ def test_forward_back_and_forward_again_under_load(tmp_path, capsys):
         n1.start()
         assert n1.wait(60) == 1
         assert f"has the format version {SUPPORTED.newest}" in n1.log_tail()
+
+
+@pytest.mark.parametrize("version", released.ROLLING)
+def test_the_archive_of_a_release_is_continued_beyond_finalize(version, tmp_path):
+    old, archive = released.check_out(version, tmp_path / "released"), tmp_path / "archive"
+    cluster = LocalCluster(tmp_path, nodes=1, base="127.61.200.21")
+    (node,) = cluster.nodes
+    flags = [f"--address={node.address}", f"--raftDataDir={node.data_dir}"]
+
+    def is_archived(unix_ms):
+        return any(json.loads(file.read_text())["unix_ms"] > unix_ms for file in archive.glob("*/status.json"))
+
+    def count():
+        with node.redis() as client:
+            client.incr("counter")
+        cluster.wait_until(partial(is_archived, time.time() * 1000), "archived")
+
+    command = [sys.executable, "-m", "elastickv", "archive", archive, *flags]
+    for release in (old, REPOSITORY):
+        node.release = release
+        with cluster, ExitStack() as stack:
+            cluster.wait_until_ready()
+            stack.callback(stack.enter_context(subprocess.Popen(command, cwd=release)).kill)
+            cluster.wait_until(lambda: list(archive.glob("*/*.backup")), "the first backup")
+            count()
+            if release == REPOSITORY:
+                assert cli.main(["finalize", *flags]) == 0
+                count()
+    node.wipe()
+    assert cli.main(["restore", str(archive), "--raftId=n1", *flags]) == 0
+    with cluster:
+        cluster.wait_until_ready()
+        with node.redis() as client:
+            assert client.get("counter") == b"3"
+        assert node.status()["format_version"] == SUPPORTED.newest
