@@ -1,5 +1,5 @@
 ---
-# The cluster runs the last release. Upgrades two of five nodes, goes back, tries a release that does not start,
+# The cluster runs the release before this one. Upgrades two of five nodes, goes back, tries a release that does not start,
 # upgrades all nodes, and finalises the upgrade.
 - name: Upgrade the cluster
   hosts: elastickv
@@ -67,6 +67,6 @@
         argv: "{{ molecule_app + ['finalize'] }}"
       register: molecule_finalized
       changed_when: true
-      failed_when: "'the format version has changed from 1 to 3' not in molecule_finalized.stdout"
+      failed_when: "'the format version has changed from 2 to 3' not in molecule_finalized.stdout"
       delegate_to: "{{ molecule_witness }}"
       run_once: true

@@ -1,11 +1,12 @@
 """Builds the images that the scenarios need: those of the machines, and the node image with an archive.
 
     python molecule/node/make.py [--upgrades] [bookworm] [trixie]
+    python molecule/node/make.py --commit COMMIT
 
 The archive is in build/molecule/image. With --upgrades, the one in build/molecule/upgrades also has the images
-`released` and `broken`; this needs the history of the repository. An image is only built when its inputs have changed.
-The tag of the node image differs from the one of `make image`, so that a scenario never replaces the image of a running
-cluster.
+`released` and `broken`. --commit builds only the node image and molecule-elastickv:COMMIT. Both need the history of
+the repository. An image is only built when its inputs have changed. The tag of the node image differs from the one of
+`make image`, so that a scenario never replaces the image of a running cluster.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ import dockerd  # noqa: E402  images/dockerd.py
 
 RELEASES = ("bookworm", "trixie")
 NODE = "molecule-elastickv:built"
-RELEASED_COMMIT = "9c6147a4"
+RELEASED_COMMIT = "9de5d4c1"
 BUILD = ROOT / "build" / "molecule"
 
 
@@ -50,18 +51,18 @@ def machine(debian: str) -> None:
         build.docker_build(HERE / "Dockerfile", [tag], Path(context), inputs, BASE=base)
 
 
-def release(stage: str) -> str:
-    """Build a stage of releases.Dockerfile, and return its tag."""
-    tag = f"molecule-elastickv:{stage}"
+def release(name: str, commit: str = "") -> str:
+    """Build the image of a commit, or without one the broken image, and return its tag."""
+    tag, stage = f"molecule-elastickv:{name}", "released" if commit else "broken"
     base = build.run("docker", "image", "inspect", "--format", "{{.Id}}", NODE).strip()
     dockerfile = HERE / "releases.Dockerfile"
-    inputs = build.digest(base.encode(), dockerfile.read_bytes(), RELEASED_COMMIT.encode())
+    inputs = build.digest(base.encode(), dockerfile.read_bytes(), commit.encode())
     if build.inputs_of(tag).strip() != inputs:
         build.say(f"building {tag}")
         with tempfile.TemporaryDirectory(prefix="elastickv-release-") as context:
-            if stage == "released":
+            if commit:
                 source = f"{context}/source.tar"
-                build.run("git", "archive", "--output", source, RELEASED_COMMIT, "elastickv", "images")
+                build.run("git", "archive", "--output", source, commit, "elastickv", "images")
                 build.run("tar", "-C", context, "-xf", source)
             build.docker_build(dockerfile, [tag], Path(context), inputs, ["--target", stage], BASE=NODE)
     return tag
@@ -81,6 +82,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="make.py", description=(__doc__ or "").partition("\n")[0])
     parser.add_argument("releases", nargs="*", default=RELEASES, help="the releases of Debian for the machines")
     parser.add_argument("--upgrades", action="store_true", help="also build the images for the scenario day2")
+    parser.add_argument("--commit", help="only build the node image, and the image of this commit")
     arguments = parser.parse_args()
     try:
         with build.only_build():  # scenarios may start at the same time
@@ -89,13 +91,16 @@ def main() -> int:
                 if shutil.which(program) is None:
                     dockerd.apt_install(package)
             build.make_base("auto", fresh=False)
-            for debian in dict.fromkeys(arguments.releases):
-                machine(debian)
             build.fetch_wheels()
             build.make_image([NODE], python_only=True)
+            if arguments.commit:
+                release(arguments.commit, arguments.commit)
+                return 0
+            for debian in dict.fromkeys(arguments.releases):
+                machine(debian)
             archive(BUILD / "image", [NODE])
             if arguments.upgrades:
-                archive(BUILD / "upgrades", [NODE, release("broken"), release("released")])
+                archive(BUILD / "upgrades", [NODE, release("broken"), release("released", RELEASED_COMMIT)])
     except (build.BuildError, dockerd.NoDocker, subprocess.TimeoutExpired) as error:
         build.say(str(error))
         return 1

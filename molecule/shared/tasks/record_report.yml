@@ -21,7 +21,7 @@
       - molecule_figures.complete
       - molecule_figures.verdict.verdict == 'linearizable'
       - molecule_figures.transactions.violations == []
-      # day2 begins with the last release.
+      # day2 begins with a release that has these faults.
       - >-
         (molecule_figures.transactions.long > 0 and molecule_figures.transactions.watched > 0)
         or (molecule_scenario == 'day2' and 'known faults' in molecule_figures.transactions.unchecked)
