@@ -13,7 +13,7 @@ elastickv_learner: false
 elastickv_container_name: elastickv
 elastickv_data_path: /var/lib/elastickv
 elastickv_config_path: /etc/elastickv
-elastickv_image: localhost/elastickv:0.2.0
+elastickv_image: localhost/elastickv:0.3.0
 elastickv_redis_password: ""
 elastickv_redis_previous_passwords: []
 elastickv_dynamo_credentials: {}

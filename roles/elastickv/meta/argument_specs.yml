@@ -65,7 +65,7 @@ argument_specs:
         description: Directory for the node's secrets, the firewall rules and the marker, a file with the cluster's ID.
       elastickv_image:
         type: str
-        default: localhost/elastickv:0.2.0
+        default: localhost/elastickv:0.3.0
         description: Image of the node. The default is the one in the archive of this release. In a registry, use a version or a digest.
       elastickv_redis_password:
         type: str
