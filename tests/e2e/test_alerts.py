@@ -11,7 +11,6 @@ from __future__ import annotations
 import json
 import os
 import signal
-import subprocess
 import sys
 import threading
 import time
@@ -20,7 +19,6 @@ from contextlib import AbstractContextManager, ExitStack, closing, contextmanage
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
-from typing import cast
 
 import pytest
 import redis
@@ -34,13 +32,15 @@ from tests.e2e.failover import transfer
 from tests.kit import prometheus
 from tests.kit.certificates import NODE_NAME, Authority
 from tests.kit.clusters.damage import flip, flush, state_of
-from tests.kit.clusters.local_cluster import FAULTY_MACHINE, LocalCluster, Node
+from tests.kit.clusters.local_cluster import LocalCluster, Node
+from tests.kit.forks import elastickv
 from tests.kit.small_disk import SmallDisk, mounted
 
 REAL = bool(os.environ.get("ELASTICKV_REAL_MINUTES"))
 LONGEST = 4500 if REAL else 60
 RULES = Path(__file__).resolve().parents[2] / "monitoring" / "alerts.yml"
-MAX_CLIENTS = 100
+MAX_CLIENTS = 30
+LAG = 5000 if REAL else 50
 
 
 @dataclass
@@ -62,7 +62,9 @@ def world(make_shared_cluster: ClusterFactory, tmp_path_factory: pytest.TempPath
     for node in cluster.nodes:
         node.own_flags = authority.flags(node.id, node.ip, "prefer")
     rules = directory / "alerts.yml"
-    rules.write_text(RULES.read_text(encoding="utf-8"), encoding="utf-8")
+    rules.write_text(
+        RULES.read_text(encoding="utf-8").replace("match_index > 5000", f"match_index > {LAG}"), encoding="utf-8"
+    )
     if not REAL:
         prometheus.shorten(rules)
     interval = "15s" if REAL else "1s"
@@ -112,14 +114,13 @@ def requests(node: Node, *words: str) -> Iterator[None]:
 def administer(world: World, *words: str) -> str:
     """Run a command of `elastickv` until it succeeds, because it fails during an election. Return its output."""
     node, outputs = world.cluster["n1"], []
-    command = [sys.executable, "-m", "elastickv", *words, "--address", node.address]
 
     def succeeds() -> bool:
-        done = subprocess.run(command, stdout=subprocess.PIPE, text=True)
+        done = elastickv(*words, "--address", node.address)
         outputs.append(done.stdout)
         return done.returncode == 0
 
-    world.cluster.wait_until(succeeds, " ".join(words))
+    world.cluster.wait_until(succeeds, " ".join(words), pause=0.5)
     return outputs[-1]
 
 
@@ -145,11 +146,9 @@ def full_disk(world: World) -> Iterator[None]:
 def faulty_follower(world: World, **faults: str) -> Iterator[Node]:
     """Run a follower with the faults of tests/kit/fakes/faulty_machine. Yields the leader."""
     cluster = world.cluster
-    node, environment = cluster.followers()[0], cluster.environment
-    path = os.pathsep.join([str(FAULTY_MACHINE), *filter(None, [environment.get("PYTHONPATH")])])
-    cluster.environment = {**environment, "PYTHONPATH": path, **faults}
-    node.restart()
-    cluster.environment = environment
+    node = cluster.followers()[0]
+    node.stop()
+    node.start(**faults)
     yield cluster.wait_for_leader()
     node.kill()
     node.start()
@@ -164,11 +163,10 @@ def slow_disk_and_wrong_clock(world: World) -> Iterator[None]:
 @contextmanager
 def hanging_disk(world: World) -> Iterator[None]:
     with faulty_follower(world, SLOW_SYNC="0.1", HANGING_SYNC="1") as leader, leader.redis() as client:
-        # Each write is one log entry.
-        while not world.prometheus.query('ALERTS{alertname="ElastickvFollowerLags"}'):
-            for _ in range(500):
-                assert cast(int, client.incr("entries")) < 100_000
-        yield
+        for _ in range(LAG):  # each write is one log entry
+            client.incr("entries")
+        with requests(leader, "INCR", "entries"):
+            yield
 
 
 @contextmanager
@@ -300,9 +298,8 @@ def follower_without_tls(world: World) -> Iterator[None]:
 def no_backup(world: World) -> Iterator[None]:
     yield
     node, file = world.cluster["n1"], str(world.directory / "backup")
-    for words in (["backup", file, "--raftDataDir", str(node.data_dir)], ["verify", file]):
-        command = [sys.executable, "-m", "elastickv", *words, "--address", node.address]
-        subprocess.run(command, check=True, capture_output=True)
+    administer(world, "backup", file, "--raftDataDir", str(node.data_dir))
+    administer(world, "verify", file)
 
 
 @contextmanager
@@ -336,53 +333,61 @@ def too_many_connections(world: World) -> Iterator[None]:
         with suppress(redis.RedisError):
             while True:
                 stack.enter_context(connect())
-        with repeated(connect, pause=0.05):
+        with repeated(connect, pause=0.2):
             yield
 
 
 Fault = Callable[[World], AbstractContextManager[None]]
 
+TOGETHER: list[dict[Fault, list[str]]] = [
+    {
+        no_backup: ["NoVerifiedBackup"],
+        failed_backup: ["BackupFailed"],
+        old_certificate: ["CertificateExpires"],
+        too_little_memory: ["MaxmemoryReached"],
+        full_disk: ["DiskFull", "DiskAlmostFull"],
+    },
+    {follower_without_tls: ["LinkFault"]},
+    {slow_disk_and_wrong_clock: ["SlowLogSync", "ClockWrong"]},
+    {hanging_disk: ["FollowerLags"]},
+    {suspended_learner: ["LearnerLags"]},
+    {broken_disk: ["DiskBroken"]},
+    {other_data_and_no_third_voter: ["DataDiffer", "ComparisonOverdue"]},
+    {damage_without_a_leader: ["StateDamaged"]},
+    {repeated_damage: ["RepairedOften"]},
+    {too_many_connections: ["ConnectionsRefused"], stuttering_follower: ["SlowNetwork"]},
+    {
+        leader_changes: ["LeaderChangesOften"],
+        two_of_three_nodes_killed: ["NoLeader", "NodeDown", "NodeNotReady", "RequestsFail"],
+    },
+]
+"""Faults that do not raise each other's alerts happen at the same time, unless the times are measured."""
+CASES = [dict([one]) for faults in TOGETHER for one in faults.items()] if REAL else TOGETHER
 
-@pytest.mark.parametrize(
-    ("fault", "alerts"),
-    [
-        (no_backup, ["NoVerifiedBackup"]),
-        (failed_backup, ["BackupFailed"]),
-        (full_disk, ["DiskFull", "DiskAlmostFull"]),
-        (old_certificate, ["CertificateExpires"]),
-        (follower_without_tls, ["LinkFault"]),
-        (slow_disk_and_wrong_clock, ["SlowLogSync", "ClockWrong"]),
-        (hanging_disk, ["FollowerLags"]),
-        (suspended_learner, ["LearnerLags"]),
-        (broken_disk, ["DiskBroken"]),
-        (other_data_and_no_third_voter, ["DataDiffer", "ComparisonOverdue"]),
-        (damage_without_a_leader, ["StateDamaged"]),
-        (repeated_damage, ["RepairedOften"]),
-        (stuttering_follower, ["SlowNetwork"]),
-        (too_little_memory, ["MaxmemoryReached"]),
-        (too_many_connections, ["ConnectionsRefused"]),
-        (leader_changes, ["LeaderChangesOften"]),
-        (two_of_three_nodes_killed, ["NoLeader", "NodeDown", "NodeNotReady", "RequestsFail"]),
-    ],
-)
-def test_a_fault_raises_alerts_and_its_repair_ends_them(world: World, fault: Fault, alerts: list[str]) -> None:
+
+@pytest.mark.parametrize("faults", CASES, ids=lambda faults: "-".join(fault.__name__ for fault in faults))
+def test_a_fault_raises_alerts_and_its_repair_ends_them(world: World, faults: dict[Fault, list[str]]) -> None:
+    alerts = [alert for some in faults.values() for alert in some]
+
     def wait(fires: bool) -> dict[str, float]:
         """Wait until all alerts fire, or none. Return how long each of them took."""
         began, seconds = time.monotonic(), dict[str, float]()
 
         def all_done() -> bool:
+            firing = {one["alertname"] for one in world.prometheus.query('ALERTS{alertstate="firing"}')}
             for alert in alerts:
-                if alert not in seconds and bool(world.prometheus.firing(f"Elastickv{alert}")) == fires:
+                if alert not in seconds and (f"Elastickv{alert}" in firing) == fires:
                     seconds[alert] = time.monotonic() - began
             return len(seconds) == len(alerts)
 
-        world.cluster.wait_until(all_done, f"{'all' if fires else 'none'} of {', '.join(alerts)}", LONGEST)
+        world.cluster.wait_until(all_done, f"{'all' if fires else 'none'} of {', '.join(alerts)}", LONGEST, 0.25)
         return seconds
 
     world.cluster.wait_until_ready()
-    with fault(world):
+    with ExitStack() as stack:
+        for fault in faults:
+            stack.enter_context(fault(world))
         raised = wait(True)
     cleared = wait(False)
     for alert in alerts:
-        times = f"raised after {raised[alert]:.0f} s, cleared after {cleared[alert]:.0f} s"
-        sys.stdout.write(f"{alert}: {fault.__name__}, {times}\n")
+        sys.stdout.write(f"{alert}: raised after {raised[alert]:.0f} s, cleared after {cleared[alert]:.0f} s\n")

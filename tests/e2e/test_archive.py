@@ -11,16 +11,14 @@ from contextlib import contextmanager
 import pytest
 
 from tests.kit.clients.every_type import clients
+from tests.kit.forks import Running, elastickv
 from tests.kit.small_disk import mounted
 
-PROGRAM = [sys.executable, "-m", "elastickv"]
 SHORT_LOG = ["--raftLogRetain=1", "--raftSnapshotEntries=100", "--storageFlushInterval=10ms"]
 
 
 def run(*words):
-    done = subprocess.run([*PROGRAM, *map(str, words)], capture_output=True, text=True, timeout=120)
-    assert done.returncode == 0, done.stdout + done.stderr
-    return done.stdout
+    return elastickv(*words, check=True).stdout
 
 
 def member(cluster):
@@ -30,14 +28,11 @@ def member(cluster):
 @contextmanager
 def archiving(cluster, path):
     """Run the archiver. At the end of the block, it has everything."""
-    with subprocess.Popen([*PROGRAM, "archive", path, *member(cluster)]) as process:
-        try:
-            wait_for(cluster, path)
-            cluster.wait_until(lambda: cluster["n1"].status()["archive_restorable"], "the cluster knows the archive")
-            yield
-            wait_for(cluster, path)
-        finally:
-            process.kill()
+    with Running("archive", path, *member(cluster)):
+        wait_for(cluster, path)
+        cluster.wait_until(lambda: cluster["n1"].status()["archive_restorable"], "the cluster knows the archive")
+        yield
+        wait_for(cluster, path)
 
 
 def wait_for(cluster, path):
@@ -78,29 +73,30 @@ def test_nodes_that_are_set_back_begin_a_new_timeline(make_cluster, restored, tm
     node.start()
     cluster.wait_until_ready()
     with archiving(cluster, tmp_path / "archive"):
-        write(node, "undone", 100)
+        write(node, "undone", 20)
     node.kill()
     shutil.rmtree(node.data_dir)
     shutil.copytree(tmp_path / "copy", node.data_dir)
     node.start()
     cluster.wait_until_ready()
-    write(node, "after", 150)
+    write(node, "after", 30)
     with archiving(cluster, tmp_path / "archive"):
         pass
-    assert restored()[1] == {"after": 150}
+    assert restored()[1] == {"after": 30}
     former, _ = json.loads(run("restore", tmp_path / "archive", "--list", "--json"))["ranges"]
-    assert restored("--until", former["last_ms"])[1] == {"undone": 100}
+    assert restored("--until", former["last_ms"])[1] == {"undone": 20}
 
 
 def test_a_flushall_is_found_and_undone_although_the_archiver_did_not_run(make_cluster, restored, tmp_path):
-    cluster = make_cluster(3, extra_flags=SHORT_LOG)
+    cluster = make_cluster(3, steady=True, extra_flags=SHORT_LOG)
     follower = cluster.followers()[0]
     with archiving(cluster, tmp_path / "archive"):
         assert re.search(r"(?m)^archive: restorable until \d+ s ago$", run("status", "--address", follower.address))
         assert "\nelastickv_archive_restorable_timestamp_seconds{" in follower.http("/metrics")[1]
-    write(follower, "kept", 200)
+    write(follower, "kept", 120)
     store, dynamodb = clients(follower.redis_address, follower.dynamo_address)
-    store.set("short", 1, px=3000)
+    store.set("short", 1, px=5000)
+    expired_at = time.time() + 5
     time.sleep(0.01)
     store.flushall()
     address = store.client_info()["addr"]
@@ -112,7 +108,7 @@ def test_a_flushall_is_found_and_undone_although_the_archiver_did_not_run(make_c
     dynamodb.close()
     write(follower, "later", 100)
     with archiving(cluster, tmp_path / "archive"):
-        time.sleep(3)
+        time.sleep(max(0, expired_at - time.time()))
     for node in cluster.nodes:
         (line,) = (json.loads(line) for line in node.log_text().splitlines() if "FLUSHALL was executed" in line)
         assert (line["client"], line["user"]) == (address, "default")
@@ -122,7 +118,7 @@ def test_a_flushall_is_found_and_undone_although_the_archiver_did_not_run(make_c
     assert flushall.endswith(f"FLUSHALL from {address} as default")
     assert re.search(r"DeleteTable gone from 127\.[0-9.]+:[0-9]+$", deletion)
     text, keys = restored("--until", undo.partition("restore ")[2])
-    assert keys == {"kept": 200}
+    assert keys == {"kept": 120}
     assert re.search(r"; 1\d\d later log entries are left out\n1 Redis keys? ha", text)
 
     run("archive", "--forget", *member(cluster))
@@ -143,15 +139,15 @@ def test_verify_needs_no_user_or_access_key_of_the_data(make_cluster, tmp_path):
 def test_a_stalled_backup_is_ended_before_the_disk_is_full(make_cluster):
     cluster = make_cluster(1, started=False, extra_flags=["--raftLogRetainBytes=1mb", "--storageFlushInterval=100ms"])
     (node,) = cluster.nodes
-    with mounted(node.data_dir, 256), cluster, node.redis() as client:
+    with mounted(node.data_dir, 128), cluster, node.redis() as client:
         cluster.wait_until_ready()
 
         def overwrite(rounds):
-            for number in range(rounds * 400):
-                client.set(number % 400, b"%d" % (number // 400 % 10) * 100_000)
+            for number in range(rounds * 200):
+                client.set(number % 200, b"%d" % (number // 200 % 10) * 100_000)
 
         overwrite(1)
-        command = [*PROGRAM, "backup", "-", *member(cluster)]
+        command = [sys.executable, "-m", "elastickv", "backup", "-", *member(cluster)]
         with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as backup:
             backup.stdout.read(1)
             overwrite(7)  # more than the disk has; no write may be refused

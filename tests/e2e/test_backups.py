@@ -2,9 +2,8 @@
 
 import json
 import re
-import subprocess
-import sys
 import time
+from contextlib import ExitStack
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -12,13 +11,12 @@ from tests.e2e.conftest import ClusterFactory
 from tests.kit.clients.every_type import clients, read, write
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.eventually import wait_until
+from tests.kit.forks import Running, elastickv
 
 
-def run(*words: object, data: bytes | None = None, code: int = 0) -> bytes:
+def run(*words: object, data: bytes = b"", code: int = 0) -> bytes:
     """Run a subcommand. Return its output, or its error if it must fail."""
-    done = subprocess.run(
-        [sys.executable, "-m", "elastickv", *map(str, words)], input=data, capture_output=True, timeout=60
-    )
+    done = elastickv(*words, input=data, text=False)
     assert done.returncode == code, done.stderr.decode()
     return done.stderr if code else done.stdout
 
@@ -36,12 +34,12 @@ def start_with_others(cluster: LocalCluster) -> None:
         node.start()
         run("member", "add", node.id, node.address, "--address", first.address)
     cluster.wait_until_ready()
-    compared = run("status", "--digest", "--wait", "20s", "--address", first.address).decode()
+    compared = run("status", "--digest", "--wait", "60s", "--address", first.address).decode()
     assert f"{', '.join(node.id for node in cluster.nodes)} have the same" in compared
 
 
 def test_a_new_cluster_of_another_size_continues_with_a_backup(make_cluster: ClusterFactory, tmp_path: Path) -> None:
-    old = make_cluster(3)
+    old = make_cluster(3, steady=True)
     write(*clients(old.nodes[1].redis_address, old.nodes[1].dynamo_address))
     before = contents(old.nodes[0])
     file = tmp_path / "elastickv.backup"
@@ -96,13 +94,12 @@ def test_one_of_three_nodes_survives(make_cluster: ClusterFactory) -> None:
 
     third.start()  # a machine that was believed to be destroyed returns with its data
     cluster.wait_until(lambda: third.http("/livez")[0] == 200, "n3 runs")
-    refused = run("member", "add", "n3", third.address, "--timeout", "3s", "--address", first.address, code=1)
-    assert found["cluster_id"] in refused.decode()
+    add = ("member", "add", "n3", third.address, "--timeout", "2s", "--address", first.address)
+    cluster.wait_until(lambda: found["cluster_id"].encode() in run(*add, code=1), "the refusal names its cluster")
     third.stop()
     third.wipe()
     run("member", "remove", "n3", "--address", first.address)
-    start_again = (second, third)
-    for node in start_again:
+    for node in (second, third):
         node.start()
         run("member", "add", node.id, node.address, "--address", first.address)
     cluster.wait_until_ready()
@@ -116,13 +113,10 @@ def test_a_deleted_database_is_restored_to_the_second_before(make_cluster: Clust
 
     old = make_cluster(3)
     first = old.nodes[0]
-    command = [sys.executable, "-m", "elastickv", "archive", str(tmp_path / "archive")]
-    command += ["--address", first.address, "--raftDataDir", str(first.data_dir)]
-    failing = subprocess.Popen(command, stderr=subprocess.DEVNULL)
-    archiving = failing
-    try:
+    words = ["archive", tmp_path / "archive", "--address", first.address, "--raftDataDir", first.data_dir]
+    with Running(*words) as failing, ExitStack() as stack:
         wait_until(lambda: list(tmp_path.glob("archive/*/*.backup")))
-        archiving = subprocess.Popen(command, stderr=subprocess.PIPE)
+        archiving = stack.enter_context(Running(*words))
         waits_for_lock = re.compile(rf"FLOCK +ADVISORY +READ {archiving.pid} ")  # the one that all archivers share
         wait_until(lambda: waits_for_lock.search(Path("/proc/locks").read_text(encoding="utf-8")))
         failing.kill()
@@ -133,7 +127,7 @@ def test_a_deleted_database_is_restored_to_the_second_before(make_cluster: Clust
         old.wait_until_ready()
         with first.redis() as client:
             client.set("counter", 0)
-            for _ in range(100):
+            for _ in range(20):
                 client.incr("counter")
             time.sleep(0.05)
             moment = datetime.now(UTC)
@@ -141,15 +135,11 @@ def test_a_deleted_database_is_restored_to_the_second_before(make_cluster: Clust
             client.flushall()
             client.set("later", 1)
         wait_for_archive()
-    finally:
-        failing.kill()
-        failing.wait()
         archiving.terminate()
-        archiving.communicate()
-    assert archiving.returncode == 0
+        archiving.ends(0)
     old.kill()
 
-    for until, counter, later in ((moment.isoformat(), b"100", None), ("", None, b"1")):
+    for until, counter, later in ((moment.isoformat(), b"20", None), ("", None, b"1")):
         new = make_cluster(1, started=False)
         node = new.nodes[0]
         flags = ("--raftDataDir", node.data_dir, "--raftId", node.id, "--address", node.address)

@@ -2,20 +2,24 @@
 
 import json
 import re
+import sys
 import time
 from collections.abc import Callable, Iterator
+from contextlib import closing
 from functools import partial
 from pathlib import Path
 from typing import Any
 
 import pytest
-from playwright.sync_api import Browser, Locator, Page, Route, expect, sync_playwright
+from playwright.sync_api import Locator, Page, Route, expect, sync_playwright
 
 from elastickv import cli
 from elastickv.config import WITHOUT_TLS
+from elastickv.drill.recording import END, EVENTS, RUN, append_event
 from tests.e2e.conftest import ClusterFactory
 from tests.kit.clients.dynamo_client import client as dynamodb
 from tests.kit.clusters.local_cluster import LocalCluster, Node
+from tests.kit.eventually import wait_until
 from tests.kit.tools import program
 
 PASSWORD = "s3cret"
@@ -27,7 +31,7 @@ expect.set_options(timeout=120_000)
 
 @pytest.fixture(scope="module")
 def cluster(make_shared_cluster: ClusterFactory) -> LocalCluster:
-    cluster = make_shared_cluster(3, extra_flags=["--redisRequirePass", PASSWORD])
+    cluster = make_shared_cluster(3, steady=True, extra_flags=["--redisRequirePass", PASSWORD])
     fill(cluster.nodes[1])
     return cluster
 
@@ -59,37 +63,51 @@ def fill(node: Node) -> None:
 
 
 @pytest.fixture(scope="module")
-def chromium() -> Iterator[Browser]:
-    with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=program("chromium"))
-        yield browser
-        browser.close()
-
-
-def new_page(chromium: Browser) -> Page:
-    page = chromium.new_page()
-    page.set_default_timeout(120_000)
-    return page
+def tab() -> Iterator[Page]:
+    """All tests share it, because a new one takes a second."""
+    with (
+        sync_playwright() as playwright,
+        closing(playwright.chromium.launch(executable_path=program("chromium"), args=["--disable-gpu"])) as browser,
+    ):
+        tab = browser.new_page()
+        tab.set_default_timeout(120_000)
+        yield tab
 
 
 @pytest.fixture
-def page(chromium: Browser, cluster: LocalCluster) -> Iterator[Page]:
-    """A page that is logged in at the first node. The test fails if a script fails, or if it uses another host."""
+def blank(tab: Page) -> Iterator[Page]:
+    """The test fails if a script fails, or if it uses another host."""
     problems: list[str] = []
-    page = new_page(chromium)
-    page.on("pageerror", lambda error: problems.append(str(error)))
-    page.on("console", lambda message: problems.append(message.text) if "Content Security" in message.text else None)
-    page.on("request", lambda request: problems.append(request.url) if "//127." not in request.url else None)
-    log_in(page, cluster.nodes[0])
-    yield page
-    attacked = page.evaluate("window.attacked")
-    page.close()
+    listeners = {
+        "pageerror": lambda error: problems.append(str(error)),
+        "console": lambda message: problems.append(message.text) if "Content Security" in message.text else None,
+        "request": lambda request: problems.append(request.url) if "//127." not in request.url else None,
+    }
+    for event, listener in listeners.items():
+        tab.on(event, listener)
+    yield tab
+    for event, listener in listeners.items():
+        tab.remove_listener(event, listener)
+    tab.unroute_all()
+    tab.set_viewport_size({"width": 1280, "height": 720})
     assert not problems
-    assert attacked is None
+    assert tab.evaluate("window.attacked") is None
+
+
+@pytest.fixture
+def page(blank: Page, cluster: LocalCluster) -> Page:
+    """A page that is logged in at the first node."""
+    log_in(blank, cluster.nodes[0])
+    return blank
+
+
+def visit(page: Page, node: Node) -> None:
+    page.context.clear_cookies()
+    page.goto(f"http://{node.metrics_address}/")
 
 
 def log_in(page: Page, node: Node) -> None:
-    page.goto(f"http://{node.metrics_address}/")
+    visit(page, node)
     page.get_by_label("Password").fill(PASSWORD)
     page.keyboard.press("Enter")
     expect(page.get_by_role("heading", name="Members")).to_be_visible()
@@ -105,7 +123,13 @@ def open_page(page: Page, path: str) -> None:
 
 def pretend(page: Page, change: Callable[[Any], None]) -> None:
     """Show the page again, with a changed state of the cluster."""
-    state = page.request.post(re.sub("#.*", "", page.url) + "api/state", data={"seconds": 600}).json()
+    url, state = re.sub("#.*", "", page.url) + "api/state", {}
+
+    def all_answer() -> bool:
+        state.update(page.request.post(url, data={"seconds": 600}).json())
+        return all(node["reachable"] for node in state["summary"]["nodes"])
+
+    wait_until(all_answer)
     change(state)
 
     def answer(route: Route) -> None:
@@ -120,13 +144,11 @@ def tile(page: Page, name: str) -> Locator:
     return page.locator(".tile").filter(has_text=name)
 
 
-def test_a_wrong_password(chromium: Browser, cluster: LocalCluster) -> None:
-    page = new_page(chromium)
-    page.goto(f"http://{cluster.nodes[2].metrics_address}/")
-    page.get_by_label("Password").fill("wrong")
-    page.get_by_role("button", name="Log in").click()
-    expect(page.get_by_role("alert")).to_have_text("The user or the password is wrong.")
-    page.close()
+def test_a_wrong_password(blank: Page, cluster: LocalCluster) -> None:
+    visit(blank, cluster.nodes[2])
+    blank.get_by_label("Password").fill("wrong")
+    blank.get_by_role("button", name="Log in").click()
+    expect(blank.get_by_role("alert")).to_have_text("The user or the password is wrong.")
 
 
 def test_members_and_load(page: Page, cluster: LocalCluster) -> None:
@@ -194,25 +216,22 @@ def test_the_charts_have_several_different_times(page: Page) -> None:
         assert len([text for text in page.evaluate("[...texts]") if ":" in text]) >= least, (width, seconds)
 
 
-@pytest.mark.parametrize(
-    ("key", "shown"),
-    [
+def test_a_key_of_each_type(page: Page) -> None:
+    open_page(page, "redis")
+    not_the_name = page.locator(":not(h2 *)")  # one key has the same text as its value
+    for key, shown in (
         ("text", "first line\nsecond line"),
         ("json", '{"a": [1, 2]}'),
-        (r"\x00\xff", r"\xfe\x01"),
         (HOSTILE, HOSTILE),
+        (r"\x00\xff", r"\xfe\x01"),
         ("hash", HOSTILE),
         ("list", "element 99"),
         ("set", "member of the set"),
         ("zset", "member of the zset"),
         ("stream", "field=entry of the stream"),
-    ],
-)
-def test_a_key_of_each_type(page: Page, key: str, shown: str) -> None:
-    open_page(page, "redis")
-    page.locator(".list bdi").filter(has_text=re.compile(f"^{re.escape(key)}$")).click()
-    not_the_name = page.locator(":not(h2 *)")  # one key has the same text as its value
-    expect(page.locator("section.value").get_by_text(shown, exact=True).and_(not_the_name)).to_be_visible()
+    ):
+        page.locator(".list bdi").filter(has_text=re.compile(f"^{re.escape(key)}$")).click()
+        expect(page.locator("section.value").get_by_text(shown, exact=True).and_(not_the_name)).to_be_visible()
 
 
 def test_keys_with_the_keyboard(page: Page) -> None:
@@ -293,15 +312,20 @@ def test_items_of_a_table(page: Page) -> None:
 
 
 def test_the_clients_of_all_nodes(page: Page, cluster: LocalCluster) -> None:
+    def all_nodes_answer(search: str) -> bool:
+        page.get_by_label("Search clients").fill(search)
+        page.keyboard.press("Enter")
+        return "are unknown" not in page.get_by_text("those with the most memory first").inner_text()
+
     name = HOSTILE.replace(" ", "/")
     with cluster.nodes[1].redis(password=PASSWORD) as one, cluster.nodes[2].redis(password=PASSWORD) as other:
         one.client_setname(name)
         other.client_setname("shop")
         other.get("text")
         open_page(page, "clients")
+        wait_until(partial(all_nodes_answer, ""))
         expect(page.get_by_role("row").filter(has_text=name)).to_contain_text("n2")
-        page.get_by_label("Search clients").fill("SHOP")
-        page.keyboard.press("Enter")
+        wait_until(partial(all_nodes_answer, "SHOP"))
         expect(page.locator("tbody tr")).to_have_text([re.compile(r"127.*n3\s*shop\s*default.*second.*get.*B", re.S)])
 
 
@@ -323,8 +347,30 @@ def test_the_pages_fit_on_a_phone(page: Page) -> None:
         assert page.evaluate("document.documentElement.scrollWidth") <= 360, path
 
 
-def test_a_drill(page: Page, cluster: LocalCluster) -> None:
+HURRIED = """
+import sys
+from elastickv import cli
+from elastickv.console import drills
+command, drills.DRILL_SECONDS = drills.Drills._command, 3
+drills.Drills._command = lambda *arguments: [*command(*arguments), "--duration=0", "--pause=50ms"]
+sys.exit(cli.main())
+"""
+"""A node whose drill changes the leader after one second and after two, and lasts until it is ended."""
+
+
+def drill_of(node: Node) -> Path:
+    pattern = f"drill-*.draft/drill/{RUN}"
+    wait_until(lambda: any(node.data_dir.glob(pattern)), "the drill runs")
+    return next(node.data_dir.glob(pattern)).parent
+
+
+def test_a_drill(blank: Page, cluster: LocalCluster) -> None:
     """It transfers the leadership twice, and its report is shown by the console of each node."""
+    page, node = blank, cluster.nodes[0]
+    cluster.forks, cluster.executable = False, [sys.executable, "-c", HURRIED]
+    node.restart()
+    cluster.wait_until_ready()
+    log_in(page, node)
     term = cluster.wait_for_leader().status()["term"]
     open_page(page, "reports")
     page.get_by_role("button", name="Start a drill").click()
@@ -335,7 +381,10 @@ def test_a_drill(page: Page, cluster: LocalCluster) -> None:
     page.get_by_role("button", name="Start", exact=True).click()
     expect(page.get_by_role("status")).to_contain_text("A drill is running.")
     report = page.get_by_role("link", name="Drill from the console")
-    expect(report).to_be_visible(timeout=250_000)
+    drill = drill_of(node)
+    wait_until(lambda: (drill / EVENTS).exists() and (drill / EVENTS).read_text().count("transferred to") == 2)
+    append_event(drill, "stopped", END)
+    expect(report).to_be_visible()
     assert cluster.wait_for_leader().status()["term"] >= term + 2
     log_in(page, cluster.nodes[2])
     open_page(page, "reports")
@@ -375,14 +424,14 @@ def test_the_console_can_be_switched_off(make_cluster: ClusterFactory) -> None:
     assert node.http("/metrics")[0] == 200
 
 
-def test_an_access_key_for_some_tables(chromium: Browser, make_cluster: ClusterFactory, tmp_path: Path) -> None:
+def test_an_access_key_for_some_tables(blank: Page, make_cluster: ClusterFactory, tmp_path: Path) -> None:
     node = make_cluster(1, extra_flags=["--redisRequirePass", PASSWORD]).wait_for_leader()
     fill(node)
     (tmp_path / "secret").write_text(PASSWORD)
     flags = [f"--address={node.address}", f"--raftDataDir={node.data_dir}", f"--secretFile={tmp_path / 'secret'}"]
     for name in ("orders", "prices"):
         assert cli.main(["access-key", "set", name, f"--tables={name}", *flags]) == 0
-    page = new_page(chromium)
+    page = blank
 
     def use_key(name: str) -> None:
         page.get_by_label("Access key ID").fill(name)
@@ -398,13 +447,12 @@ def test_an_access_key_for_some_tables(chromium: Browser, make_cluster: ClusterF
     page.get_by_role("button", name="Change the access key").click()
     use_key("orders")
     expect(page.locator("tbody tr")).to_have_count(25)
-    page.close()
 
 
-def test_a_drill_on_a_hardened_node(chromium: Browser, make_cluster: ClusterFactory) -> None:
+def test_a_drill_on_a_hardened_node(blank: Page, make_cluster: ClusterFactory) -> None:
     """The node does not trust its own machine. In a container, it can only write to its data directory."""
     node = make_cluster(1, extra_flags=["--redisRequirePass", PASSWORD, "--grpcTrustMembers=false"]).wait_for_leader()
-    page = new_page(chromium)
+    page = blank
     log_in(page, node)
     open_page(page, "reports")
     page.get_by_role("button", name="Start a drill").click()
@@ -412,9 +460,8 @@ def test_a_drill_on_a_hardened_node(chromium: Browser, make_cluster: ClusterFact
     page.get_by_role("button", name="Start", exact=True).click()
     running = page.get_by_text("A drill is running.")
     expect(running).to_be_visible()
-    assert any(node.data_dir.glob("drill-*.draft"))
-    expect(page.get_by_role("link", name="Drill from the console")).to_be_visible(timeout=250_000)
+    append_event(drill_of(node), "stopped", END)
+    expect(page.get_by_role("link", name="Drill from the console")).to_be_visible()
     expect(page.get_by_role("button", name="Start a drill")).to_be_enabled()
     expect(running).to_have_count(0)
     assert not any(node.data_dir.glob("drill-*"))
-    page.close()

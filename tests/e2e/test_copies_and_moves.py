@@ -4,20 +4,14 @@ from __future__ import annotations
 
 import json
 import shutil
-import subprocess
-import sys
 
 import pytest
 import redis
 
 from tests.e2e.conftest import ClusterFactory
-from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster, Node
+from tests.kit.clusters.local_cluster import LocalCluster, Node
+from tests.kit.forks import elastickv
 from tests.kit.ports import fresh_network
-
-
-def elastickv(*words: object) -> subprocess.CompletedProcess[str]:
-    command = [sys.executable, "-m", "elastickv", *map(str, words)]
-    return subprocess.run(command, capture_output=True, text=True, cwd=REPOSITORY, timeout=120)
 
 
 def move(cluster: LocalCluster, *nodes: Node) -> None:
@@ -35,7 +29,7 @@ def move(cluster: LocalCluster, *nodes: Node) -> None:
 
 
 def test_clones_of_all_machines_are_refused_and_harm_nothing(make_cluster: ClusterFactory) -> None:
-    cluster, clones = make_cluster(3), make_cluster(3, started=False)
+    cluster, clones = make_cluster(3, steady=True), make_cluster(3, started=False)
     leader, (follower, _) = cluster.wait_for_leader(), cluster.followers()
     for node in cluster.nodes:
         shutil.copytree(node.data_dir, clones[node.id].data_dir)
@@ -66,7 +60,7 @@ def test_clones_of_all_machines_are_refused_and_harm_nothing(make_cluster: Clust
 
 
 def test_a_node_that_has_moved_says_so_and_the_remedy_works(make_cluster: ClusterFactory) -> None:
-    cluster = make_cluster(3)
+    cluster = make_cluster(3, steady=True)
     leader, (node, _) = cluster.wait_for_leader(), cluster.followers()
     former, instance = node.address, json.loads((node.data_dir / "identity.json").read_text())["instance"]
     move(cluster, node)

@@ -3,8 +3,6 @@
 import json
 import os
 import signal
-import subprocess
-import sys
 import urllib.request
 from contextlib import suppress
 
@@ -19,7 +17,8 @@ from elastickv.pb import raftadmin_pb2 as pb
 from elastickv.storage import damage
 from tests.e2e.conftest import ClusterFactory
 from tests.kit.clusters.damage import PAGE, flip, flush, is_sound, last_repair, restart_ended, state_of
-from tests.kit.clusters.local_cluster import FAULTY_MACHINE, LocalCluster, Node
+from tests.kit.clusters.local_cluster import LocalCluster, Node
+from tests.kit.forks import elastickv
 
 PASSWORD = "only in the state"
 FLAGS = ["--storageFlushInterval=60s", "--requestTimeout=60s"]
@@ -134,11 +133,8 @@ def test_a_node_that_starts_damaged_lets_the_leader_answer(cluster: LocalCluster
     node.stop()
     flip(node, value)
     damage.record(node.data_dir / "state", "found before the stop")
-    usual = cluster.environment
-    path = os.pathsep.join([str(FAULTY_MACHINE), *filter(None, [usual.get("PYTHONPATH")])])
-    cluster.environment = {**usual, "PYTHONPATH": path, "HANGING_FILES": "incoming"}  # no snapshot arrives
+    node.start(HANGING_FILES="incoming")  # no snapshot arrives
     try:
-        node.start()
         cluster.wait_until(lambda: "elastickv_storage_damaged" in node.http("/metrics")[1], "it listens")
         assert (say(node, "GET", "start"), say(node, "INCR", "starts")) == (value, 1)
         assert "TableNames" in str(ask_dynamodb(node, "ListTables"))
@@ -146,7 +142,6 @@ def test_a_node_that_starts_damaged_lets_the_leader_answer(cluster: LocalCluster
             say(node, "GET", "start", password=None)
         assert last_repair(node) == before
     finally:
-        cluster.environment = usual
         node.kill()
         node.start()
     read_until_repaired(cluster, node, "start", value, before)
@@ -200,8 +195,9 @@ def test_a_single_node_keeps_its_file_until_an_operator_discards_the_damage(make
     assert node.stop() == 0
     assert state_of(node).content == content
 
-    words = ["recover", cluster_id, "--discardDamaged", "--address", node.address, "--raftDataDir", str(node.data_dir)]
-    done = subprocess.run([sys.executable, "-m", "elastickv", *words], capture_output=True, text=True)
+    done = elastickv(
+        "recover", cluster_id, "--discardDamaged", "--address", node.address, "--raftDataDir", node.data_dir
+    )
     assert "damaged records that were discarded: 1" in done.stdout, done.stderr
     assert [file.read_bytes() for file in node.data_dir.glob("state/aside-*")] == [content]
     node.start()

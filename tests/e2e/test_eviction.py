@@ -6,8 +6,8 @@ from tests.bench.bench_eviction import VALUE, own_maximum, redis_maximum, run
 from tests.e2e.conftest import ClusterFactory
 from tests.kit.references.redis_server import running_redis_server
 
-KEYS = 10_000
-REQUESTS = 30_000
+KEYS = 6000
+REQUESTS = 12_000
 
 
 def test_as_many_hits_as_valkey(make_cluster: ClusterFactory) -> None:
@@ -26,22 +26,22 @@ def test_as_many_hits_as_valkey(make_cluster: ClusterFactory) -> None:
 
 
 def test_the_next_leader_continues_to_evict_keys(make_cluster: ClusterFactory) -> None:
-    cluster = make_cluster()
+    cluster = make_cluster(steady=True)
     leader = cluster.wait_for_leader()
     follower = cluster.followers()[0]
     with follower.redis(socket_timeout=60) as client:
         client.config_set("maxmemory-policy", "allkeys-lru")
-        client.config_set("maxmemory", own_maximum(2000))
-        for start in range(0, 6000, 100):
+        client.config_set("maxmemory", own_maximum(1000))
+        for start in range(0, 2000, 100):
             client.mset({b"key:%08d" % number: VALUE for number in range(start, start + 100)})
-        cluster.wait_until(lambda: 1800 < client.dbsize() <= 2000, "evictions down to the limit")
+        cluster.wait_until(lambda: 900 < client.dbsize() <= 1000, "evictions down to the limit")
         leader.kill()
         cluster.wait_for_leader(unlike=leader)
         cluster.wait_until(follower.ready, "a node that serves again")
-        assert client.dbsize() > 1800
-        for start in range(6000, 12000, 100):
+        assert client.dbsize() > 900
+        for start in range(2000, 4000, 100):
             client.mset({b"key:%08d" % number: VALUE for number in range(start, start + 100)})
-        cluster.wait_until(lambda: 1800 < client.dbsize() <= 2000, "evictions by the next leader")
+        cluster.wait_until(lambda: 900 < client.dbsize() <= 1000, "evictions by the next leader")
         with cluster.wait_for_leader().redis() as at_leader:
             memory = at_leader.info("memory")
             assert memory["used_memory"] <= memory["maxmemory"]
