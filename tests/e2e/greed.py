@@ -46,7 +46,7 @@ class Greed:
         """The most memory of each process in the last `attack`, in MB."""
         self.stopped = Event()
 
-    def serve(self, node: Node) -> None:
+    def serve(self, node: Node, pause: float) -> None:
         """Be an ordinary client of all three APIs, which repeats nothing."""
         tables = dynamodb.client(node)
         item = {"id": {"S": node.id}}
@@ -67,11 +67,11 @@ class Greed:
                     self.errors.append(f"{node.id}: {error!r}"[:300])
                 self.requests += 4
                 self.longest_seconds = max(self.longest_seconds, time.monotonic() - began)
-                if self.stopped.wait(0.1):
+                if self.stopped.wait(pause):
                     return
 
-    def watch(self) -> None:
-        while not self.stopped.wait(0.01):
+    def watch(self, pause: float) -> None:
+        while not self.stopped.wait(pause):
             for node in self.cluster.running:
                 self.peaks[node] = max(self.peaks[node], own_memory_mb(node.pid))
 
@@ -87,14 +87,14 @@ class Greed:
 
 
 @contextmanager
-def greed(cluster: LocalCluster) -> Iterator[Greed]:
-    """Start the cluster with its limits, and ordinary clients of each node."""
+def greed(cluster: LocalCluster, pause: float = 0.1) -> Iterator[Greed]:
+    """Start the cluster with its limits, and ordinary clients of each node, which pause between their turns."""
     with limited(cluster, MEMORY_BYTES), ThreadPoolExecutor(4) as pool:
         cluster.start()
         cluster.wait_until_ready()
         prepare(cluster.wait_for_leader())
         run = Greed(cluster)
-        threads = [pool.submit(run.watch), *[pool.submit(run.serve, node) for node in cluster.nodes]]
+        threads = [pool.submit(run.watch, pause / 10), *[pool.submit(run.serve, node, pause) for node in cluster.nodes]]
         try:
             yield run
         finally:

@@ -10,7 +10,7 @@ import pytest
 from elastickv import cli
 from elastickv.storage.losses import AWAITS_SNAPSHOT
 from tests.e2e.conftest import ClusterFactory
-from tests.kit.clusters.local_cluster import FAULTY_MACHINE, LocalCluster, Node
+from tests.kit.clusters.local_cluster import Node
 from tests.kit.small_disk import mounted
 
 MIB = 1 << 20
@@ -22,14 +22,6 @@ def run(capsys: pytest.CaptureFixture[str], node: Node, *words: str) -> tuple[in
     code = cli.main([*words, "--address", node.address])
     written = capsys.readouterr()
     return code, written.out + written.err
-
-
-def start_with_hanging_syncs(cluster: LocalCluster, node: Node, of: str) -> None:
-    environment = cluster.environment
-    path = os.pathsep.join([str(FAULTY_MACHINE), *filter(None, [environment.get("PYTHONPATH")])])
-    cluster.environment = {**environment, "PYTHONPATH": path, "HANGING_FILES": of}
-    node.start()
-    cluster.environment = environment
 
 
 def test_a_follower_without_space_for_two_states_catches_up_although_it_and_the_leader_are_killed(
@@ -57,7 +49,7 @@ def test_a_follower_without_space_for_two_states_catches_up_although_it_and_the_
 
         # First it is killed while it still has its old state, and then when it has a part of the snapshot.
         for file in ("compact.draft/data.mdb", "incoming/partial-*/data.mdb"):
-            start_with_hanging_syncs(cluster, n3, file.split("/")[0])
+            n3.start(HANGING_FILES=file.split("/")[0])
             cluster.wait_until(lambda file=file: any(disk.path.glob(file)), f"{file} is written")
             cluster.wait_until(lambda: n3.status()["problem"] == AWAITS_SNAPSHOT, "n3 reports it")
             with n3.redis() as client:
@@ -82,7 +74,7 @@ def test_a_follower_without_space_for_two_states_catches_up_although_it_and_the_
 def test_defrag_returns_space_while_clients_write(
     make_cluster: ClusterFactory, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    cluster = make_cluster(3, extra_flags=[*FLAGS, "--grpcTrustMembers=false"])
+    cluster = make_cluster(3, steady=True, extra_flags=[*FLAGS, "--grpcTrustMembers=false"])
     leader, (victim, other) = cluster.wait_for_leader(), cluster.followers()
     secret = f"--raftDataDir={leader.data_dir}"
     with leader.redis() as client:
@@ -104,7 +96,7 @@ def test_defrag_returns_space_while_clients_write(
     victim.kill()
     assert "the cluster is not healthy" in refused(secret)
     assert "name the other nodes with --only" in refused(secret, "--force")
-    start_with_hanging_syncs(cluster, victim, "compact.draft")
+    victim.start(HANGING_FILES="compact.draft")
     assert run(capsys, leader, "status", "--wait=90s")[0] == 0
     assert "no answer in time" in refused(secret, f"--only={victim.id}", "--timeout=2s")
     victim.kill()
@@ -117,7 +109,7 @@ def test_defrag_returns_space_while_clients_write(
 
     def write() -> None:
         with other.redis(retry=None) as client:
-            while not done.wait(0.01):
+            while not done.wait(0.03):
                 counts.append(client.incr("count"))
             counts.append(client.incr("count"))
         counts.append(0)

@@ -1,63 +1,84 @@
 """Disks whose syncs hang, and virtual machines that are paused together with their clocks."""
 
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
 
 from elastickv.admin.cluster import ask, problems
 from tests.e2e.conftest import ClusterFactory
-from tests.kit.clusters.local_cluster import FAULTY_MACHINE, LocalCluster
+from tests.kit.clusters.local_cluster import FAULTY_MACHINE, LocalCluster, Node
+from tests.kit.forks import elastickv
 
 
-@pytest.fixture
-def environment(tmp_path: Path) -> dict[str, str]:
-    return {"PYTHONPATH": str(FAULTY_MACHINE), "FAULTS": str(tmp_path)}
+@pytest.fixture(scope="module")
+def cluster(make_shared_cluster: ClusterFactory, faults: Path) -> LocalCluster:
+    """A disk counts as stalled after the request timeout. A leader without answers would have stepped down by then."""
+    environment = {"PYTHONPATH": str(FAULTY_MACHINE), "FAULTS": str(faults)}
+    cluster = make_shared_cluster(3, started=False, environment=environment, extra_flags=["--requestTimeout=11s"])
+    cluster["n1"].own_flags = ["--raftLeaseReads=false"]
+    cluster.start_steady()
+    cluster.wait_until_ready()
+    return cluster
 
 
-def found_problems(cluster: LocalCluster) -> list[str]:
-    return problems(ask({node.id: node.address for node in cluster.nodes}, timeout=10))
+@pytest.fixture(scope="module")
+def faults(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    return tmp_path_factory.mktemp("faults")
 
 
-def test_a_leader_whose_syncs_hang_hands_over_and_says_so(
-    make_cluster: ClusterFactory, environment: dict[str, str], tmp_path: Path
-) -> None:
-    cluster = make_cluster(3, environment=environment, extra_flags=["--requestTimeout=2s"])
+def lead(node: Node) -> Node:
+    elastickv("leader", "--to", node.id, "--address", node.address, check=True)
+    return node
+
+
+def wait_for_stalled(cluster: LocalCluster, *nodes: Node) -> None:
+    """Wait until the status has these problems and no others."""
+    text = "{0.id} reports: disk stalled: a write to {0.data_dir}/log has not ended within 11 s"
+    addresses, expected = {node.id: node.address for node in cluster.nodes}, set(map(text.format, nodes))
+    cluster.wait_until(lambda: set(problems(ask(addresses, timeout=10))) == expected, f"problems: {expected}", pause=1)
+
+
+@contextmanager
+def hanging(cluster: LocalCluster, faults: Path, *nodes: Node) -> Iterator[None]:
+    for node in nodes:
+        (faults / f"{node.pid}.hang").touch()
+    try:
+        yield
+    finally:
+        for node in nodes:
+            (faults / f"{node.pid}.hang").unlink()
+    wait_for_stalled(cluster)
+
+
+def test_a_leader_whose_syncs_hang_hands_over_and_says_so(cluster: LocalCluster, faults: Path) -> None:
     leader = cluster.wait_for_leader()
-    hang = tmp_path / f"{leader.pid}.hang"
-    hang.touch()
-    with leader.redis(socket_timeout=60) as client:
+    with hanging(cluster, faults, leader), leader.redis(socket_timeout=60) as client:
         assert client.set("before", 1)
+        wait_for_stalled(cluster, leader)
         cluster.wait_for_leader(unlike=leader)
         assert client.set("after", 2)
         assert client.mget("before", "after") == [b"1", b"2"]
-    expected = f"{leader.id} reports: disk stalled: a write to {leader.data_dir}/log has not ended within 2 s"
-    assert expected in found_problems(cluster)
-    hang.unlink()
-    cluster.wait_until(lambda: not found_problems(cluster), "the node recovers")
 
 
-def test_followers_whose_syncs_hang_still_answer_heartbeats(
-    make_cluster: ClusterFactory, environment: dict[str, str], tmp_path: Path
-) -> None:
-    cluster = make_cluster(3, environment=environment, extra_flags=["--requestTimeout=3s"])
-    leader, followers = cluster.wait_for_leader(), cluster.followers()
-    term = leader.status(10)["term"]
+def test_followers_whose_syncs_hang_still_answer_heartbeats(cluster: LocalCluster, faults: Path) -> None:
+    leader, followers = lead(cluster["n2"]), cluster.followers()
+    term = leader.status()["term"]
     with leader.redis() as reader, leader.redis() as writer:
         reader.set("other", "value")
-        for node in followers:
-            (tmp_path / f"{node.pid}.hang").touch()
-        writer.connection_pool.get_connection().send_command("SET", "small", "write")
-        cluster.wait_until(lambda: len(found_problems(cluster)) == 2, "both followers report their disks")
-        assert reader.get("other") == b"value"
-    assert (leader.status(10)["state"], leader.status(10)["term"]) == ("leader", term)
+        with hanging(cluster, faults, *followers):
+            writer.connection_pool.get_connection().send_command("SET", "small", "write")
+            wait_for_stalled(cluster, *followers)
+            assert reader.get("other") == b"value"
+            assert (leader.status()["state"], leader.status()["term"]) == ("leader", term)
 
 
 def test_without_lease_reads_a_leader_whose_clock_was_paused_returns_no_old_value(
-    make_cluster: ClusterFactory, environment: dict[str, str], tmp_path: Path
+    cluster: LocalCluster, faults: Path
 ) -> None:
-    cluster = make_cluster(3, environment=environment, extra_flags=["--raftLeaseReads=false"])
-    leader = cluster.wait_for_leader()
+    leader = lead(cluster["n1"])
     other = cluster.followers()[0]
     with leader.redis(socket_timeout=60, single_connection_client=True) as client:
         client.set("k", "old")
@@ -66,10 +87,10 @@ def test_without_lease_reads_a_leader_whose_clock_was_paused_returns_no_old_valu
         paused_at = time.monotonic()
         # The node reads its connections in the order in which data has arrived, so it reads this before the new term.
         client.connection.send_packed_command([b"*2\r\n$3\r\nGET\r\n"])
-        cluster.wait_until(lambda: any(node.leads() for node in cluster.nodes if node is not leader), "an election")
+        cluster.wait_until(lambda: any(node.leads() for node in cluster.nodes[1:]), "an election", pause=0.5)
         with other.redis() as writer:
             writer.set("k", "new")
         client.connection.send_packed_command([b"$1\r\nk\r\n"], check_health=False)
-        (tmp_path / f"{leader.pid}.paused").write_text(str(time.monotonic() - paused_at))
+        (faults / f"{leader.pid}.paused").write_text(str(time.monotonic() - paused_at))
         leader.resume()
         assert client.connection.read_response() == b"new"

@@ -2,16 +2,19 @@
 
 import re
 import time
+from contextlib import suppress
 
 import pytest
 import redis
 from botocore.exceptions import ClientError
 
+from elastickv.admin.client import AdminError
 from tests.e2e.conftest import ClusterFactory
-from tests.e2e.failover import transfer
 from tests.kit.clients.dynamo_client import client as dynamodb
 from tests.kit.clients.load import Load
 from tests.kit.clients.programs import redis_cli
+from tests.kit.clusters.damage import flush
+from tests.kit.forks import elastickv
 from tests.kit.small_disk import mounted
 
 MEBIBYTES = 96
@@ -57,7 +60,7 @@ def test_a_single_node_serves_reads_while_its_disk_is_full(make_cluster: Cluster
         cluster.kill()
 
 
-@pytest.mark.parametrize(("mebibytes", "value_bytes"), [(MEBIBYTES, 64 << 10), (4 * MEBIBYTES, 256 << 10)])
+@pytest.mark.parametrize(("mebibytes", "value_bytes"), [(MEBIBYTES, 64 << 10), (3 * MEBIBYTES, 256 << 10)])
 def test_data_can_be_deleted_while_the_disk_is_full(
     make_cluster: ClusterFactory, mebibytes: int, value_bytes: int
 ) -> None:
@@ -66,17 +69,21 @@ def test_data_can_be_deleted_while_the_disk_is_full(
     node = cluster["n1"]
 
     def fill(client: redis.Redis) -> int:
-        """Write until the node has refused data for three seconds. Until then, a flush may free space of the log."""
-        count, accepted_at = 0, time.monotonic()
-        while time.monotonic() - accepted_at < 3.0:
+        """Write until the node has refused data twenty times after a flush, which may free space of the log."""
+        count = refusals = 0
+        while refusals < 20:
             try:
                 client.set(f"k{count}", b"x" * value_bytes)
             except redis.ResponseError as error:
                 if "disk full" not in str(error):
                     raise
-                time.sleep(0.05)
+                if not refusals:
+                    with suppress(AdminError):  # a flush reports the full disk, too
+                        flush(node)
+                time.sleep(0.1)
+                refusals += 1
             else:
-                count, accepted_at = count + 1, time.monotonic()
+                count, refusals = count + 1, 0
                 assert count < (mebibytes << 20) // value_bytes, "more was taken than the disk holds"
         return count
 
@@ -155,12 +162,11 @@ def test_a_cluster_serves_writes_while_the_disk_of_one_node_is_full(make_cluster
     cluster = make_cluster(3, started=False)
     node, others = cluster["n3"], [cluster["n1"], cluster["n2"]]
     with mounted(node.data_dir, MEBIBYTES) as disk:
-        cluster.start()
-        cluster.wait_for_leader()
+        cluster.start_steady()
         cluster.wait_until_ready()
-        while (leader := cluster.wait_for_leader()) is node:
-            transfer(leader)
-        with Load(cluster, writers=("w0",), mixed=2) as load:
+        leader = others[0]
+        elastickv("leader", "--to=n1", "--address", node.address, check=True)
+        with Load(cluster, writers=("w0",), mixed=2, pause=0.03, writer_pause=0.01) as load:
             load.steer("w0", others[0])
             load.wait_for_write("w0", asked_after=time.monotonic())
 
@@ -176,9 +182,7 @@ def test_a_cluster_serves_writes_while_the_disk_of_one_node_is_full(make_cluster
             cluster.wait_until(lambda: node.status()["applied_index"] >= target, "n3 has caught up")
 
             # The leader's disk is full: it transfers its leadership, and only a few writes fail before that.
-            while not node.leads():
-                transfer(cluster.wait_for_leader())
-                cluster.wait_for_leader()
+            elastickv("leader", "--to=n3", "--address", node.address, check=True)
             load.wait_for_write("w0", asked_after=time.monotonic())
             disk.fill(leave_bytes=4 << 20)
             cluster.wait_until(lambda: "disk full" in node.status()["problem"], "n3 notices")

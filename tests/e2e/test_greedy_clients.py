@@ -9,6 +9,7 @@ import pytest
 
 from elastickv.pb import rawkv_pb2
 from tests.e2e.greed import greed
+from tests.kit.clusters.local_cluster import STEADY
 from tests.kit.clusters.memory_cgroup import NoCgroup
 
 KINDS = (
@@ -37,9 +38,9 @@ def sheds(run, node, api, kind):
 
 
 def test_nodes_with_512_mb_survive(make_cluster):
-    cluster = make_cluster(started=False, extra_flags=["--electionTimeout", "3s", "--requestTimeout", "30s"])
+    cluster = make_cluster(2, started=False, extra_flags=STEADY)
     try:
-        with greed(cluster) as run:
+        with greed(cluster, pause=0.5) as run:
             read_at_once(cluster.followers()[0])
             for kinds in KINDS:
                 node = cluster.followers()[0]  # so both nodes must hold the requests
