@@ -9,7 +9,9 @@ import sys
 from pathlib import Path
 
 from elastickv.admin.client import AdminClient
+from tests.kit.clients.socket_client import connected
 from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster
+from tests.kit.clusters.redis_node import RedisNode
 
 
 def test_an_attempt_that_times_out_does_not_end_a_wait(tmp_path: Path) -> None:
@@ -24,6 +26,19 @@ def test_an_attempt_that_times_out_does_not_end_a_wait(tmp_path: Path) -> None:
 
         LocalCluster(tmp_path).wait_until(answers, "an answer")
     assert not slow
+
+
+async def test_a_reply_that_is_due_ends_the_silence() -> None:
+    async with RedisNode() as node, connected(node.port) as client:
+        client.send("BLPOP k 60")
+        assert await client.silent(30)
+        assert not await client.silent(31)
+        await client.expect("*-1")
+        for command, reply in ("PING", "+PONG"), ("QUIT", "+OK"):
+            client.send(command)
+            assert not await client.silent()
+            await client.expect(reply)
+        assert not await client.silent()
 
 
 def test_the_table_of_make_test_shows_skips_and_failures(tmp_path: Path) -> None:

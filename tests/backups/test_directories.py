@@ -62,7 +62,8 @@ async def test_a_backup_is_consistent_while_clients_write(nodes: GroupCluster, t
     try:
         await eventually(lambda: all(node.store.view.get(b"k0") for node in nodes.running.values()))
         for node in list(nodes.running.values()) * 3:
-            await asyncio.sleep(0.05)
+            before = node.store.view.get(b"k0")
+            await eventually(lambda node=node, before=before: node.store.view.get(b"k0") != before)
             data = await backup(node)
             found = dict(reader(data).pairs())
             assert len({value for key, value in found.items() if key.startswith(b"k")}) == 1

@@ -23,6 +23,8 @@ from tests.kit.clusters.transport_worlds import (
     connect_by_one_stream,
     until,
 )
+from tests.kit.event_loop import pass_time
+from tests.kit.eventually import eventually, turns
 from tests.kit.fakes.snapshots import DirectorySource
 
 
@@ -32,9 +34,7 @@ async def world(request: pytest.FixtureRequest, tmp_path: Path) -> AsyncIterator
     world = make(tmp_path)
     yield world
     await world.close()
-    await asyncio.sleep(0.05)  # until the tasks of grpc and of the proxy have ended
-    left = {task for task in asyncio.all_tasks() if "elastickv" in repr(task.get_coro())}
-    assert not left
+    await until(lambda: not any("elastickv" in repr(task.get_coro()) for task in asyncio.all_tasks()))
 
 
 def refuse(code: str) -> Callable[[Hello], Refusal | None]:
@@ -150,6 +150,7 @@ async def test_a_message_to_an_unknown_node_is_reported_but_not_from_inside_post
 async def occupy(left: Node, right: Node) -> None:
     """Send a message for which TCP needs so long that the next ones must wait."""
     left.transport.post(Message(Kind.APPEND, right.id, left.id, term=0, entries=(Entry(1, 1, bytes(64 << 20)),)))
+    await turns()
     await asyncio.sleep(0.005)  # the simulated network has delivered it then
 
 
@@ -195,7 +196,7 @@ async def test_a_node_learns_that_a_peer_has_closed_its_last_connection(world: W
     await connect(left, right)
     await right.transport.stop()
     await until(lambda: left.inbox.gone)
-    await asyncio.sleep(0.05)
+    await pass_time(0.05)
     assert left.inbox.gone == ["n2"]
     assert right.inbox.gone == []
 
@@ -217,7 +218,7 @@ async def test_after_stop_no_messages_are_sent_or_received(world: World) -> None
     right.say(left)
     left.say(right)
     await until(lambda: left.inbox.lost)
-    await asyncio.sleep(0.05)
+    await pass_time(0.05)
     assert not left.heard()
     assert not right.heard()
 
@@ -266,7 +267,7 @@ async def test_a_refusal_can_end(world: World) -> None:
     left.know(right)
     await until(lambda: left.inbox.refusals)
     right.inbox.refuse = lambda _: None
-    await until(lambda: left.transport.connected("n2"), 2)
+    await until(lambda: left.transport.connected("n2"))
 
 
 async def test_the_stream_of_a_removed_member_is_closed(world: World) -> None:
@@ -275,7 +276,7 @@ async def test_the_stream_of_a_removed_member_is_closed(world: World) -> None:
     right.know()
     left.know()
     await until(lambda: not left.transport.connected("n2") and not right.transport.connected("n1"))
-    await asyncio.sleep(0.2)
+    await pass_time(0.2)
     assert not left.transport.connected("n2")
     assert not right.inbox.gone  # it has closed the streams itself
 
@@ -284,7 +285,7 @@ async def test_a_stream_to_another_instance_than_the_members_is_closed(world: Wo
     left, right = await world.add("n1"), await world.add("n2")
     await connect(left, right)
     left.transport.set_peers({"n2": replace(right.member, instance=right.inbox.own.instance)})
-    await asyncio.sleep(0.05)
+    await pass_time(0.05)
     assert not left.inbox.lost
     left.transport.set_peers({"n2": replace(right.member, instance="another")})
     await until(lambda: "n2" in left.inbox.lost)
@@ -492,7 +493,7 @@ async def test_a_later_snapshot_replaces_an_earlier_one(world: World, tmp_path: 
     make_snapshot(tmp_path / "old")
     contents = make_snapshot(tmp_path / "new", seed=2)
     old = send(left, right, tmp_path / "old")
-    await asyncio.sleep(0.005)
+    await eventually(lambda: any(right.incoming.glob("partial-*")), pause=0)
     newer = replace(META, index=200)
     new = send(left, right, tmp_path / "new", newer)
     await until(lambda: new)
@@ -556,7 +557,7 @@ async def test_a_transfer_ends_when_its_sender_stops_or_the_member_goes(world: W
     await until(lambda: gone)
     left.know(right)
     stopped = send(left, right, tmp_path / "snapshot")
-    await asyncio.sleep(0.005)
+    await eventually(lambda: any(right.incoming.glob("partial-*")), pause=0)
     await left.transport.stop()
     await until(lambda: stopped)
     assert (gone, stopped) == ([False], [False])

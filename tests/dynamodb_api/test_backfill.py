@@ -1,5 +1,4 @@
 import random
-import time
 from typing import Any
 
 import pytest
@@ -11,6 +10,7 @@ from elastickv.dynamodb_api.tables import tables
 from elastickv.thresholds import THRESHOLDS
 from tests.dynamodb_api.definitions import PLAIN, definitions, index
 from tests.kit.clusters.dynamo_node import DynamoNode
+from tests.kit.eventually import wait_until
 
 
 def put(dynamodb: Any, number: int, value: str | None) -> None:
@@ -127,10 +127,7 @@ def test_the_leader_fills_indexes_in_the_background(node: DynamoNode, dynamodb: 
     for number in range(THRESHOLDS.filled_items + 1):
         put(dynamodb, number, "v")
     add_index(dynamodb)
-    for _ in range(1000):
-        if status(dynamodb)[1] == "ACTIVE":
-            break
-        time.sleep(0.01)
+    wait_until(lambda: status(dynamodb)[1] == "ACTIVE")
     assert entries(node) == THRESHOLDS.filled_items + 1
 
 
@@ -160,8 +157,7 @@ def test_an_index_with_a_key_of_several_attributes(node: DynamoNode, dynamodb: A
         ],
         GlobalSecondaryIndexUpdates=[{"Create": index("one", "b", "c", "d")}],
     )
-    while status(dynamodb)[1] != "ACTIVE":
-        time.sleep(0.01)
+    wait_until(lambda: status(dynamodb)[1] == "ACTIVE")
 
     def names() -> list[str]:
         found = dynamodb.get_paginator("query").paginate(

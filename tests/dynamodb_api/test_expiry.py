@@ -1,10 +1,10 @@
-import time
 from typing import Any
 
 from elastickv.dynamodb_api.items.expiry import OLDEST_SECONDS, Expiry
 from elastickv.dynamodb_api.tables.streams import TTL_IDENTITY
 from tests.dynamodb_api.definitions import PLAIN, index
 from tests.kit.clusters.dynamo_node import DynamoNode
+from tests.kit.eventually import wait_until
 
 NOW = 1_700_000_000
 """The time of the fake store, in seconds."""
@@ -74,11 +74,8 @@ def test_expired_items_are_deleted_from_indexes_and_have_stream_records(node: Dy
     )["TableDescription"]
     put(dynamodb, "past", {"N": str(NOW - 1)})
     enable_time_to_live(dynamodb)
-    for _ in range(1000):
-        table = dynamodb.describe_table(TableName="abc")["Table"]
-        if table["ItemCount"] == 0:
-            break
-        time.sleep(0.01)
+    wait_until(lambda: dynamodb.describe_table(TableName="abc")["Table"]["ItemCount"] == 0)
+    table = dynamodb.describe_table(TableName="abc")["Table"]
     assert (table["ItemCount"], table["GlobalSecondaryIndexes"][0]["ItemCount"]) == (0, 0)
     reader = node.client("dynamodbstreams")
     arn = described["LatestStreamArn"]

@@ -9,6 +9,7 @@ from elastickv.kv.view import View
 from elastickv.thresholds import THRESHOLDS
 from tests.dynamodb_api.definitions import PLAIN, definitions, index
 from tests.kit.clients.dynamo_store import DynamoStore, S
+from tests.kit.event_loop import pass_time
 from tests.kit.eventually import eventually
 from tests.kit.fakes.store import FakeStore
 
@@ -28,7 +29,7 @@ async def test_only_the_leader_works() -> None:
     store.run(lambda view: drop(view, 2500))
     store.serving = False
     task = asyncio.create_task(Housekeeping(store, idle_seconds=0.01).run())
-    await asyncio.sleep(0.05)
+    await pass_time(0.05)
     assert store.executions == 0
     store.serving = True
     await eventually(lambda: left(store) == 0)

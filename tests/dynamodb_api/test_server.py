@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import gzip
 import re
+import select
 import socket
 import time
 import zlib
@@ -24,6 +25,8 @@ from elastickv.kv.ports import Ticket
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.dynamo_client import parse, post, read_all
 from tests.kit.clusters.dynamo_node import DynamoNode, running_node
+from tests.kit.event_loop import until_idle
+from tests.kit.eventually import eventually
 from tests.kit.fakes.wire import Wire
 from tests.kit.thresholds import LEAST, set_thresholds
 
@@ -39,11 +42,7 @@ def exchange(node: DynamoNode, data: bytes) -> bytes:
 
 
 def wait_until(node: DynamoNode, done: Callable[[], bool]) -> None:
-    for _ in range(2000):
-        if node.do(done):
-            return
-        time.sleep(0.005)
-    raise AssertionError("it did not happen")
+    asyncio.run_coroutine_threadsafe(eventually(done, timeout=30, pause=0.005), node.loop).result()
 
 
 def ends_while_sending(connection: socket.socket, pieces: list[bytes], pause: float = 0) -> bool:
@@ -330,11 +329,7 @@ def test_the_largest_incomplete_request_is_refused_when_the_budget_is_exhausted(
 
 
 def wait_for_ticket(node: DynamoNode, count: int = 1) -> None:
-    for _ in range(1000):
-        if node.do(lambda: len(node.store.tickets)) >= count:
-            return
-        time.sleep(0.005)
-    raise AssertionError("nothing was settled")
+    wait_until(node, lambda: len(node.store.tickets) >= count)
 
 
 CREATE = post(
@@ -355,10 +350,8 @@ def test_pipelined_requests_wait_for_one_ticket(node: DynamoNode) -> None:
     with node.connect() as connection:
         connection.sendall(CREATE + LIST + b"GET / HTTP/1.1\r\nHost: a\r\n\r\n")
         wait_for_ticket(node)
-        connection.settimeout(0.1)
-        with pytest.raises(TimeoutError):
-            connection.recv(1)
-        connection.settimeout(10)
+        asyncio.run_coroutine_threadsafe(until_idle(), node.loop).result()
+        assert not select.select([connection], [], [], 0)[0]
         assert node.do(lambda: len(node.store.tickets)) == 1
         node.do(node.store.tickets[0].release)
         connection.shutdown(socket.SHUT_WR)

@@ -15,6 +15,7 @@ from elastickv.kv.keyspace import BACKUP_KEY, u64
 from elastickv.metadata.backups import FAILURES_KEY, failures_in
 from elastickv.pb import raftadmin_pb2 as pb
 from tests.kit.clusters.grpc_node import Node, follower_of, grpc_node, refused
+from tests.kit.event_loop import until_idle
 from tests.kit.eventually import eventually
 from tests.kit.fakes.control import healthy_status
 
@@ -173,8 +174,7 @@ async def test_await_blocks_until_the_operation_ends(node: Node) -> None:
     token = (await node.call("RaftAdmin/Snapshot")).operation_token
     error = await refused(node.call("RaftAdmin/Await", operation_token=token, timeout=0.05))
     assert error.code() is grpc.StatusCode.DEADLINE_EXCEEDED
-    waiters = [asyncio.create_task(node.call("RaftAdmin/Await", operation_token=token)) for _ in range(3)]
-    await asyncio.sleep(0.05)
+    waiters = [await node.awaiting(token) for _ in range(3)]
     node.control.gate.set()
     assert [response.index for response in await asyncio.gather(*waiters)] == [43, 43, 43]
 
@@ -186,12 +186,12 @@ async def test_unknown_tokens(node: Node) -> None:
 
 
 async def test_the_clients_deadline_bounds_the_operation(node: Node) -> None:
-    await node.call("RaftAdmin/Barrier", timeout=1.0)
+    await node.call("RaftAdmin/Barrier", timeout=100)
     await node.call("RaftAdmin/Barrier", timeout=None)
     await node.call("RaftAdmin/AddVoter", id="n5", address="h:5", timeout=None)
     given, request_timeout, join_timeout = node.control.timeouts
     assert given is not None
-    assert 0.5 < given < 0.95
+    assert 50 < given < 100
     assert request_timeout == 2.0
     assert join_timeout == 300.0
 
@@ -421,9 +421,11 @@ async def test_a_change_continues_when_the_client_disconnects(node: Node) -> Non
             ended.append("end")
 
     node.control.add_learner = add_learner
-    error = await refused(node.call("RaftAdmin/AddLearner", id="n5", address="h:5", timeout=1))
-    assert error.code() is grpc.StatusCode.DEADLINE_EXCEEDED
-    await asyncio.sleep(0.05)
+    call = asyncio.create_task(node.call("RaftAdmin/AddLearner", id="n5", address="h:5"))
+    await eventually(lambda: node.control.timeouts)
+    call.cancel()
+    await eventually(lambda: node.finished)
+    await until_idle()
     assert ended == []
     node.control.gate.set()
     await eventually(lambda: ended)

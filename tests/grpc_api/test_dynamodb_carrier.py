@@ -9,6 +9,7 @@ import pytest
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Leader
 from tests.kit.clusters.grpc_node import Node, grpc_node
+from tests.kit.event_loop import until_idle
 from tests.kit.eventually import eventually
 
 
@@ -46,7 +47,7 @@ async def follower() -> AsyncIterator[Node]:
         yield node
 
 
-async def carry(follower: Node, address: str, data: bytes = b"request", *, write: bool, timeout: float = 2.0) -> bytes:
+async def carry(follower: Node, address: str, data: bytes = b"request", *, write: bool, timeout: float = 10) -> bytes:
     return await follower.server.dynamodb.carry(Leader("n2", address), data, write=write, timeout=timeout)
 
 
@@ -81,7 +82,7 @@ async def test_requests_wait_while_two_calls_are_in_flight(dynamodb: DynamoDb, l
     tasks = []
     for number in range(10):
         tasks.append(asyncio.create_task(carry(follower, leader.address, b"%d" % number, write=True)))
-        await asyncio.sleep(0.02)
+        await until_idle()
         await eventually(lambda: len(dynamodb.got) >= min(len(tasks), 2))
     assert len(dynamodb.got) == 2
     dynamodb.hold.set()
@@ -100,7 +101,7 @@ async def test_a_cancelled_request_does_not_affect_the_others(dynamodb: DynamoDb
     dynamodb.hold = asyncio.Event()
     first = asyncio.create_task(carry(follower, leader.address, b"one", write=True))
     second = asyncio.create_task(carry(follower, leader.address, b"two", write=True))
-    await asyncio.sleep(0.05)
+    await eventually(lambda: dynamodb.got)
     first.cancel()
     dynamodb.hold.set()
     assert await second == b"reply to two"

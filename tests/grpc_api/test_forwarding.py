@@ -20,6 +20,7 @@ from elastickv.kv.ports import Leader
 from elastickv.pb.console_pb2 import ObserveRequest
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clusters.grpc_node import Node, follower_of, grpc_node, refused
+from tests.kit.eventually import eventually
 from tests.kit.fakes.network import FakeNetwork
 from tests.kit.ports import free_port
 
@@ -149,18 +150,14 @@ async def test_a_call_is_repeated_when_the_leader_has_not_logged_it(leader: Node
 async def test_a_follower_that_becomes_the_leader_executes_the_call(leader: Node, follower: Node) -> None:
     leader.store.change(serving=False, leader=None)
     call = asyncio.create_task(follower.call("RawKV/RawPut", key=b"k", value=b"v"))
-    await asyncio.sleep(0.05)
+    await eventually(lambda: leader.finished)
     follower.store.serving = True
     await call
     assert follower.store.engine.data != {}
 
 
 async def executing(node: Node, before: int) -> None:
-    for _ in range(1000):
-        if node.store.executions > before:
-            return
-        await asyncio.sleep(0.005)
-    raise AssertionError("the call did not arrive")
+    await eventually(lambda: node.store.executions > before)
 
 
 async def test_a_write_is_not_repeated_after_it_was_sent(leader: Node, follower: Node) -> None:
@@ -192,8 +189,9 @@ async def test_a_read_is_repeated_when_the_call_fails(leader: Node, follower: No
 async def test_a_read_has_time_for_another_leader_when_the_first_is_silent(leader: Node, follower: Node) -> None:
     leader.store.gate = asyncio.Event()
     async with grpc_node() as successor:
-        call = asyncio.create_task(follower.call("RawKV/RawGet", key=b"k", timeout=2))
-        await asyncio.sleep(0.1)
+        before = leader.store.executions
+        call = asyncio.create_task(follower.call("RawKV/RawGet", key=b"k", timeout=4))
+        await executing(leader, before)
         follower.store.known_leader = Leader("n3", successor.address)
         assert not (await call).exists
     leader.store.gate.set()
@@ -204,7 +202,7 @@ async def test_a_write_is_repeated_when_there_was_no_connection(leader: Node) ->
     store.known_leader = Leader("n9", f"127.0.0.1:{free_port()}")
     async with grpc_node(store=store, request_timeout=5) as follower:
         call = asyncio.create_task(follower.call("RawKV/RawPut", key=b"k", value=b"v"))
-        await asyncio.sleep(0.1)
+        await eventually(lambda: follower.server._forwarder._channels)
         store.change(serving=False, leader=Leader("n2", leader.address))
         await call
     assert (await leader.call("RawKV/RawGet", key=b"k")).exists
@@ -214,7 +212,7 @@ async def test_a_call_waits_for_a_leader(leader: Node) -> None:
     store = follower_of(None)
     async with grpc_node(store=store) as follower:
         call = asyncio.create_task(follower.call("RawKV/RawPut", key=b"k", value=b"v"))
-        await asyncio.sleep(0.1)
+        await eventually(lambda: store._changed._waiters)
         store.change(serving=False, leader=Leader("n2", leader.address))
         await call
 

@@ -5,6 +5,7 @@ import pytest
 
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.futures import Futures, UnknownToken, new_token
+from tests.kit.event_loop import until_idle
 from tests.kit.fakes.clock import ManualClock
 
 
@@ -81,7 +82,7 @@ async def test_an_operation_continues_when_its_waiter_is_cancelled() -> None:
     token = futures.start(operation)
     waiter = asyncio.create_task(futures.wait(token))
     runner = asyncio.create_task(futures.run(operation))
-    await asyncio.sleep(0.01)
+    await until_idle()
     waiter.cancel()
     runner.cancel()
     await asyncio.gather(waiter, runner, return_exceptions=True)
@@ -133,7 +134,7 @@ async def test_a_new_operation_replaces_the_oldest_result() -> None:
 async def test_close_cancels_operations_and_fails_their_waiters() -> None:
     futures = Futures(ManualClock())
     waiter = asyncio.create_task(futures.wait(futures.start(never)))
-    await asyncio.sleep(0.01)
+    await until_idle()
     await futures.close()
     with pytest.raises(KvError) as caught:
         await waiter
@@ -148,6 +149,6 @@ async def test_collected_waits_for_forget_or_the_timeout() -> None:
     collected = asyncio.create_task(futures.collected(token, 60))
     await asyncio.sleep(0)
     futures.forget(token)
-    await asyncio.wait_for(collected, 1)
+    await asyncio.wait_for(collected, 30)
     await futures.collected(futures.start(returns), 0.01)
     await futures.collected("?", 60)

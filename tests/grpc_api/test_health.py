@@ -9,6 +9,8 @@ from grpc_health.v1.health_pb2 import HealthCheckRequest, HealthCheckResponse
 from elastickv.grpc_api.health import Health
 from elastickv.kv.ports import Leader
 from tests.kit.clusters.grpc_node import Node, grpc_node
+from tests.kit.event_loop import pass_time
+from tests.kit.eventually import eventually
 from tests.kit.fakes.control import FakeControl
 from tests.kit.fakes.store import FakeStore
 
@@ -98,8 +100,10 @@ async def test_watch_notices_changes_that_are_not_reported(node: Node) -> None:
 async def test_watching_an_unknown_service_is_no_error(node: Node) -> None:
     watch = node.stream(WATCH, service="Nothing")
     assert (await watch.read()).status == HealthCheckResponse.SERVICE_UNKNOWN
-    with pytest.raises(TimeoutError):
-        await asyncio.wait_for(asyncio.shield(watch.read()), 0.4)
+    await pass_time(1)
+    await node.call("grpc.health.v1.Health/Check")  # its reply comes after an end of the stream
+    assert not watch.done()
+    assert len(node.control.callbacks) == 1
     watch.cancel()
 
 
@@ -108,11 +112,7 @@ async def test_a_cancelled_watch_is_removed(node: Node) -> None:
     await watch.read()
     assert len(node.control.callbacks) == 1
     watch.cancel()
-    for _ in range(100):
-        if not node.control.callbacks:
-            break
-        await asyncio.sleep(0.01)
-    assert node.control.callbacks == []
+    await eventually(lambda: not node.control.callbacks)
 
 
 async def test_a_node_that_will_stop_reports_not_serving_and_continues_to_serve(node: Node) -> None:

@@ -6,6 +6,7 @@ import pytest
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.raw_purge import RawPurge
 from elastickv.kv import raw, transactions
+from tests.kit.event_loop import pass_time
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.store import FakeStore
 
@@ -14,9 +15,9 @@ def versions(store: FakeStore) -> int:
     return sum(key[:1] == raw.VERSION for key in store.engine.data)
 
 
-async def run(purge: RawPurge, seconds: float = 0.05) -> None:
+async def run(purge: RawPurge) -> None:
     task = asyncio.create_task(purge.run())
-    await asyncio.sleep(seconds)
+    await pass_time(50)
     task.cancel()
     await asyncio.gather(task, return_exceptions=True)
 
@@ -35,7 +36,7 @@ def store(clock: ManualClock) -> FakeStore:
 
 
 async def test_old_versions_are_purged_in_small_steps(store: FakeStore, clock: ManualClock) -> None:
-    purge = RawPurge(store, retention_seconds=60, step=4, busy_seconds=0.001)
+    purge = RawPurge(store, retention_seconds=60, step=4, idle_seconds=100)
     await run(purge)
     assert versions(store) == 9
     clock.advance(61)
@@ -66,6 +67,6 @@ async def test_the_purge_continues_after_a_failure(
 ) -> None:
     clock.advance(3600)
     store.fault = error
-    await run(RawPurge(store, retention_seconds=60, idle_seconds=0.005))
+    await run(RawPurge(store, retention_seconds=60))
     assert versions(store) == 0
     assert bool(caplog.records) == logged

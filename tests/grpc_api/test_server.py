@@ -15,14 +15,13 @@ from elastickv.grpc_api.calls import CallLimit, service
 from elastickv.kv.view import View
 from elastickv.pb import rawkv_pb2
 from tests.kit.clusters.grpc_node import grpc_node
+from tests.kit.event_loop import until_idle
 from tests.kit.eventually import eventually
 
 
 async def test_health_and_administration_work_when_raw_kv_is_at_its_limit() -> None:
     async with grpc_node(max_concurrent_requests=16) as node:
-        node.store.gate = asyncio.Event()
-        held = [asyncio.create_task(node.call("RawKV/RawPut", key=b"%d" % n)) for n in range(16)]
-        await asyncio.sleep(0.2)
+        held = [await held_call(node) for _ in range(16)]
         with pytest.raises(grpc.aio.AioRpcError) as caught:
             await node.call("RawKV/RawGet", key=b"k")
         assert caught.value.code() is grpc.StatusCode.RESOURCE_EXHAUSTED
@@ -78,20 +77,20 @@ async def test_calls_are_counted_by_method_and_status() -> None:
 async def held_call(node):
     """Return a call that has arrived, and waits for the gate of the store."""
     await eventually(lambda: node.store.executions)  # the purge
-    node.store.gate, before = asyncio.Event(), node.store.executions
+    node.store.gate, before = node.store.gate or asyncio.Event(), node.store.executions
     call = asyncio.create_task(node.call("RawKV/RawPut", key=b"k", value=b"v"))
-    await eventually(lambda: node.store.executions > before)
+    await eventually(lambda: node.store.executions > before, pause=0.001)
     return call
 
 
 async def test_stop_lets_calls_in_progress_finish() -> None:
     async with grpc_node() as node:
         call = await held_call(node)
-        stop = asyncio.create_task(node.server.stop(5))
-        await asyncio.sleep(0.1)
+        stop = asyncio.create_task(node.server.stop(30))
+        await until_idle()
         node.store.gate.set()
         assert (await call).success
-        await asyncio.wait_for(stop, 8)
+        await stop
 
 
 async def test_stop_cancels_calls_after_the_grace_period(report_time) -> None:
@@ -109,9 +108,8 @@ async def test_stop_ends_calls_of_await() -> None:
     async with grpc_node() as node:
         node.control.gate = asyncio.Event()
         token = (await node.call("RaftAdmin/Barrier")).operation_token
-        waiting = asyncio.create_task(node.call("RaftAdmin/Await", operation_token=token))
-        await asyncio.sleep(0.1)
-        await node.server.stop(1)
+        waiting = await node.awaiting(token)
+        await node.server.stop(30)
         assert "stopping" in (await waiting).error
 
 

@@ -5,13 +5,19 @@ from __future__ import annotations
 import asyncio
 import socket
 import threading
+import time
 from collections.abc import Iterator
 from contextlib import AbstractAsyncContextManager, contextmanager
 from typing import Any
 
 
 class EventLoop(asyncio.SelectorEventLoop):
-    """Closes the connections that it accepts immediately before the end of a test."""
+    """Closes the connections that it accepts immediately before the end of a test, and can skip time."""
+
+    skipped = 0.0
+
+    def time(self) -> float:
+        return time.monotonic() + self.skipped
 
     def _make_socket_transport(self, sock: socket.socket, *args: Any, server: Any = None, **options: Any) -> Any:
         if server is not None and not server.sockets:
@@ -45,8 +51,23 @@ def in_thread(servers: AbstractAsyncContextManager[Any]) -> Iterator[Any]:
 
 
 async def until_idle() -> None:
-    """Wait until the servers on this event loop only wait for timers or for other processes."""
+    """Wait until the servers on this event loop only wait for timers, threads or other processes.
+
+    An endless script never lets the loop rest, so this ends after more turns than any reply needs."""
     loop, idle_turns = asyncio.get_running_loop(), 0
-    while idle_turns < 3:
+    for _ in range(200):
         await asyncio.sleep(0)
         idle_turns = 0 if loop._ready else idle_turns + 1
+        if idle_turns == 3:
+            return
+
+
+async def pass_time(seconds: float) -> None:
+    """Let the timers of these seconds end without waiting for them, each when the loop has become idle."""
+    loop = asyncio.get_running_loop()
+    await until_idle()
+    now, end = loop.time(), loop.time() + seconds
+    while seconds and now < end:
+        now = min([end, *(timer.when() for timer in loop._scheduled[:1])])
+        loop.skipped += max(0.0, now - loop.time())
+        await until_idle()

@@ -18,6 +18,7 @@ from elastickv.network.tls import Certificate, Port, Tls, TlsError, TlsFiles, op
 from elastickv.transport.packets import PREFACE
 from elastickv.transport.shared_port import SharedPort
 from tests.kit.certificates import NODE_NAME, Authority
+from tests.kit.event_loop import pass_time, until_idle
 from tests.kit.eventually import eventually
 
 
@@ -50,7 +51,7 @@ async def no_open_connections() -> AsyncIterator[None]:
     yield
     while Echo.connections:
         Echo.connections.pop().abort()
-    await asyncio.sleep(0.01)
+    await until_idle()
 
 
 async def ask(port: int, **options: Any) -> bytes:
@@ -89,7 +90,7 @@ async def test_a_client_that_is_silent_at_first_does_not_use_tls(
 ) -> None:
     monkeypatch.setattr(listener, "SILENCE_SECONDS", 0.05)
     reader, writer = await asyncio.open_connection("127.0.0.1", optional[1])
-    await asyncio.sleep(0.2)
+    await pass_time(0.2)
     writer.write(b"late\n")
     assert await reader.readline() == b"late\n"
     writer.close()

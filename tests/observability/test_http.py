@@ -169,7 +169,7 @@ async def test_close_ends_all_connections() -> None:
     server = MetricsServer(Metrics("n1", "a:1"), lambda: HEALTHY, lambda: HEALTHY)
     port = await server.start("127.0.0.1", 0)
     reader, writer = await asyncio.open_connection("127.0.0.1", port)
-    await asyncio.sleep(0.05)
+    await until_idle()
     await server.close()
     assert await asyncio.wait_for(reader.read(), 5) == b""
     writer.close()

@@ -1,7 +1,5 @@
 """Blocking commands on one node: their order, the commit before the reply, and every way in which they can end."""
 
-import asyncio
-
 import pytest
 
 from elastickv.errors import Fault, KvError
@@ -9,6 +7,7 @@ from elastickv.kv.ports import Leader
 from elastickv.redis_api.codecs.resp import encode_command
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.redis_node import RedisNode
+from tests.kit.event_loop import pass_time
 from tests.kit.eventually import eventually, turns
 
 NIL = b"*-1\r\n"
@@ -411,7 +410,7 @@ async def test_claim_waits_until_an_entry_is_idle(node: RedisNode, other: Direct
     make_pending(other, 1)
     waiting = DirectClient(node)
     assert waiting.send("XREADGROUP GROUP g next BLOCK 0 CLAIM 20 STREAMS s >") == b""
-    await asyncio.sleep(0.05)  # the timer ends, but the time of the cluster has stood still
+    await pass_time(0.05)  # the timer ends, but the time of the cluster has stood still
     assert waiting.wire.take() == b""
     node.store.clock.advance(0.025)
     assert (await waiting.later()).endswith(b"$3\r\n1-0\r\n*2\r\n$1\r\nf\r\n$1\r\nv\r\n:25\r\n:1\r\n")

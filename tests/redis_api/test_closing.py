@@ -14,6 +14,7 @@ from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.socket_client import SocketClient, connected
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
+from tests.kit.event_loop import pass_time
 from tests.kit.eventually import eventually, turns
 
 
@@ -36,7 +37,7 @@ async def stopping(node: RedisNode, grace: float = 60.0) -> AsyncIterator[None]:
         await stop
 
     task = asyncio.create_task(stop_while_time_passes())
-    await asyncio.sleep(0.1)
+    await pass_time(0.1)
     yield
     await task
 
@@ -76,7 +77,7 @@ async def test_a_command_in_progress_gets_its_reply(node: RedisNode, client: Soc
     client.send("INCR a", "INCR a")
     await eventually(lambda: bool(node.store.tickets))
     async with stopping(node):
-        assert await client.silent()
+        assert await client.silent(0.1)
         node.store.tickets[0].release()
         assert await rest(client) == b":2\r\n:3\r\n"
 
@@ -84,7 +85,7 @@ async def test_a_command_in_progress_gets_its_reply(node: RedisNode, client: Soc
 async def test_a_command_that_has_arrived_in_part_is_awaited(node: RedisNode, client: SocketClient) -> None:
     client.writer.write(b"*2\r\n$4\r\nINCR\r\n")
     async with stopping(node):
-        await asyncio.sleep(1.2 * IDLE_SECONDS)
+        await pass_time(2 * IDLE_SECONDS)
         client.writer.write(b"$1\r\na\r\n")
         assert await rest(client) == b":2\r\n"
 
@@ -93,7 +94,7 @@ async def test_a_command_that_has_arrived_in_part_is_awaited(node: RedisNode, cl
 async def test_a_transaction_is_not_interrupted(node: RedisNode, client: SocketClient, begin: str) -> None:
     await client.ask(begin, "+OK")
     async with stopping(node):
-        await asyncio.sleep(1.2 * IDLE_SECONDS)
+        await pass_time(2 * IDLE_SECONDS)
         if begin != "MULTI":
             await client.ask("MULTI", "+OK")
         client.send("INCR a")
@@ -153,7 +154,7 @@ async def test_an_element_that_was_removed_for_a_client_arrives(cluster: RedisCl
         other.send("RPUSH k x")
         await eventually(lambda: bool(leader.store.tickets))
         async with stopping(node):
-            assert await blocked.silent()
+            assert await blocked.silent(0.1)
             for ticket in leader.store.tickets:
                 ticket.release()
             assert await rest(blocked) == b"*2\r\n$1\r\nk\r\n$1\r\nx\r\n"
@@ -167,7 +168,7 @@ async def test_a_forwarded_command_gets_its_reply(cluster: RedisCluster) -> None
         client.send("INCR a")
         await eventually(lambda: bool(leader.store.tickets))
         async with stopping(node):
-            assert await client.silent()
+            assert await client.silent(0.1)
             leader.store.tickets[0].release()
             assert await rest(client) == b":1\r\n"
 

@@ -57,8 +57,7 @@ async def test_a_command_may_block_for_longer_than_the_request_timeout(
 ) -> None:
     peer.send("BLPOP k 0", "PING", "GET a")
     await waits(cluster)
-    await asyncio.sleep(1.5)
-    assert await peer.silent()
+    assert await peer.silent(1.5)
     other.send("SET a 1", "LPUSH k x")
     await peer.expect_only(POPPED + b"+PONG\r\n$1\r\n1\r\n")
 
@@ -149,7 +148,7 @@ async def test_the_client_is_disconnected_when_the_leader_is_lost(
     await waits(cluster)
     for session in list(cluster.nodes["n1"].server.hub.clients.values()):
         session.link.abort()
-    async with asyncio.timeout(3):
+    async with asyncio.timeout(30):
         assert await peer.reader.read() == b""
 
 

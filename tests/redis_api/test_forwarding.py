@@ -13,9 +13,9 @@ from elastickv.kv.ports import Leader
 from elastickv.redis_api.client.forwarding.forwarder import COPY_SECONDS
 from elastickv.redis_api.codecs.replies import reply_end
 from elastickv.redis_api.codecs.resp import Parser, encode_command
-from elastickv.redis_api.execution.session import Call
 from tests.kit.clients.socket_client import SocketClient
 from tests.kit.clusters.redis_cluster import RAFT, RedisCluster
+from tests.kit.event_loop import pass_time, until_idle
 from tests.kit.eventually import eventually
 from tests.kit.ports import free_port
 
@@ -119,7 +119,7 @@ async def test_a_lost_watch_makes_exec_nil(cluster: RedisCluster, peer: SocketCl
     peer.send("SET k 1", "WATCH k", "MULTI", "INCR k")
     await peer.expect_only(b"+OK\r\n+OK\r\n+OK\r\n+QUEUED\r\n")
     cluster.lead("n3")
-    await asyncio.sleep(0.05)
+    await until_idle()
     peer.send("EXEC", "GET k")
     await peer.expect_only(b"*-1\r\n$1\r\n1\r\n")
 
@@ -133,17 +133,17 @@ async def test_commands_that_were_not_executed_are_sent_to_the_new_leader(
     # n2 has not heard of the change yet.
     cluster.store("n1").change(serving=False, leader=None)
     peer.send("INCR a", "INCR a", "MULTI", "INCR a", "EXEC")
-    assert await peer.silent()
+    await eventually(lambda: cluster.nodes["n2"].server.state.stats.forward_retries >= 2)
+    assert await peer.silent(0.1)
     cluster.lead("n3")
     await peer.expect_only(b":2\r\n:3\r\n+OK\r\n+QUEUED\r\n*1\r\n:4\r\n")
-    assert cluster.nodes["n2"].server.state.stats.forward_retries >= 2
 
 
 async def test_writes_that_the_leader_dropped_are_repeated(cluster: RedisCluster, peer: SocketClient) -> None:
     leader = cluster.store("n1")
     leader.hold = True
     peer.send("SET a 1", "SET b 2")
-    await asyncio.sleep(0.1)
+    await eventually(lambda: leader.tickets)
     cluster.lead("n3")
     for ticket in leader.tickets:
         ticket.fail(KvError(Fault.NOT_LEADER))
@@ -159,7 +159,7 @@ async def test_after_a_lost_connection_reads_are_repeated_and_writes_are_not(
     leader = cluster.store("n1")
     leader.hold_reads = True
     peer.send("GET a", "SET a 2", "GET a", "MULTI", "GET a", "EXEC", "MULTI", "SET c 1", "EXEC")
-    await asyncio.sleep(0.1)
+    await eventually(lambda: leader.tickets)
     for session in list(cluster.nodes["n1"].server.hub.clients.values()):
         session.link.abort()
     cluster.lead("n3")
@@ -186,7 +186,7 @@ async def test_a_leader_that_does_not_answer(cluster: RedisCluster, peer: Socket
     cluster.store("n1").hold_reads = True
     peer.send("GET a", "SET a 1")
     got = b""
-    async with asyncio.timeout(3):
+    async with asyncio.timeout(30):
         while got.count(b"\r\n") < 2:
             got += await peer.reader.read(65536)
     assert got.startswith(b"-CLUSTERDOWN the leader did not answer in time; nothing was changed\r\n-ERR ")
@@ -206,31 +206,18 @@ async def test_a_leader_may_read_several_strings_for_longer_than_the_timeout(clu
     await peer.expect(reply)
 
 
-@pytest.mark.parametrize("command", ["SUNIONSTORE a b", "SPOP a 9"])
+@pytest.mark.parametrize(("command", "reply"), [("SUNIONSTORE a b", ":0"), ("SPOP a 9", "*0")])
 @pytest.mark.parametrize("in_multi", [False, True])
-async def test_a_leader_may_work_on_many_elements_for_longer_than_the_timeout(
-    cluster: RedisCluster, peer: SocketClient, command: str, in_multi: bool
-) -> None:
+async def test_a_leader_may_work_on_many_elements_for_longer_than_the_timeout(cluster, peer, command, reply, in_multi):
     """The follower answered "outcome unknown", or that the leader was silent."""
-    done = False
-
-    def work(call: Call) -> object:
-        call.view.before_change(1_000_000)
-        while not done:
-            call.view.pause()
-        return b"done"
-
-    route = cluster.nodes["n1"].server.router.find(command.encode().split())
-    route.handler = work
-    follower = cluster.nodes["n2"].server.state
-    follower.facts = replace(follower.facts, request_timeout=0.4)
+    begun, go_on = cluster.suspend("n1", command.split()[0].encode())
     peer.send(*(["MULTI", command, "EXEC"] if in_multi else [command]))
     if in_multi:
         await peer.expect_only(b"+OK\r\n+QUEUED\r\n")
-    for _ in range(10):
-        assert await peer.silent()
-    done = True
-    await peer.expect_only(b"*1\r\n$4\r\ndone\r\n" if in_multi else b"$4\r\ndone\r\n")
+    await begun.wait()
+    assert await peer.silent(1.5)
+    go_on.set()
+    await peer.expect(f"*1 {reply}" if in_multi else reply)
 
 
 async def test_the_follower_becomes_the_leader(cluster: RedisCluster, peer: SocketClient) -> None:
@@ -245,6 +232,7 @@ async def test_the_follower_becomes_the_leader(cluster: RedisCluster, peer: Sock
 
 
 @in_format_1
+@pytest.mark.parametrize("request_timeout", [10.0])
 async def test_an_old_refusal_does_not_shorten_the_time_to_wait_for_a_leader(
     cluster: RedisCluster, peer: SocketClient
 ) -> None:
@@ -252,14 +240,13 @@ async def test_an_old_refusal_does_not_shorten_the_time_to_wait_for_a_leader(
     await peer.expect_only(b"+OK\r\n")
     cluster.store("n1").change(serving=False, leader=None)
     peer.send("INCR a")
-    assert await peer.silent()
+    await eventually(lambda: cluster.nodes["n2"].server.state.stats.forward_retries)
     cluster.lead("n2")
     await peer.expect_only(b":2\r\n")
-    await asyncio.sleep(cluster.nodes["n2"].server.state.facts.request_timeout + 0.1)
+    await pass_time(11)
     cluster.lead(None)
     peer.send("INCR a")
-    for _ in range(5):
-        assert await peer.silent()
+    assert await peer.silent(5)
     cluster.lead("n3")
     await peer.expect_only(b":3\r\n")
 
@@ -329,7 +316,7 @@ async def test_the_client_is_disconnected_after_half_a_reply(
         await reader.read(1000)
         asked.set()
         writer.write(part)
-        await asyncio.sleep(0.05)
+        await until_idle()
         writer.close()
 
     port = free_port()
@@ -341,7 +328,7 @@ async def test_the_client_is_disconnected_after_half_a_reply(
     await asked.wait()
     cluster.lead("n3")
     got = b""
-    async with asyncio.timeout(3):
+    async with asyncio.timeout(30):
         while got.count(b"$-1\r\n") + got.count(b"$1\r\n") < 2:
             chunk = await peer.reader.read(1000)
             if not chunk:
@@ -416,7 +403,7 @@ async def test_a_leader_that_has_lost_its_data_is_replaced_without_errors(
     other.facts = replace(other.facts, request_timeout=10.0)
     facts, state.facts = state.facts, replace(state.facts, node_secret=lambda: b"")
     peer.send("SET a 1")
-    await asyncio.sleep(1.2 * COPY_SECONDS)
+    assert await peer.silent(1.2 * COPY_SECONDS)
     state.facts = facts
     await peer.expect_only(b"+OK\r\n")
 
@@ -433,8 +420,7 @@ async def test_a_former_leader_lets_the_other_node_close_the_connection(cluster:
     await link.expect_only(b"-NOTLEADER token\r\n")
     for _ in range(3):
         link.send("SET a 2")
-        assert await link.silent()
-    assert not link.reader.at_eof()
+        assert await link.silent(0.1)
     link.writer.close()
     await eventually(lambda: not cluster.nodes["n1"].server.hub.clients)
     assert cluster.store("n1").view.get(b"a") is None

@@ -226,7 +226,7 @@ async def test_messages_are_not_sent_within_a_long_reply(node: RedisNode, client
             await other.reader.readline()
     wire = await client.reader.readuntil(b"the-end\r\n")
     message = b">3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$1\r\nx\r\n"
-    async with asyncio.timeout(5):
+    async with asyncio.timeout(30):
         while wire.count(message) < 50:
             wire += await client.reader.read(1 << 16)
     rest = wire.replace(message, b"")

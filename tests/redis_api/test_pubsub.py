@@ -272,9 +272,9 @@ async def test_redis_py_can_subscribe(cluster: RedisCluster) -> None:
     publisher = redis.asyncio.Redis(port=cluster.ports["n3"], password=password)
     pubsub = client.pubsub()
     await pubsub.subscribe("c")
-    await pubsub.get_message(timeout=1)
+    await pubsub.get_message(timeout=30)
     assert await publisher.publish("c", "hello") == 1
-    message = await pubsub.get_message(ignore_subscribe_messages=True, timeout=1)
+    message = await pubsub.get_message(ignore_subscribe_messages=True, timeout=30)
     assert message is not None
     assert message["data"] == b"hello"
     await pubsub.aclose()

@@ -11,6 +11,7 @@ from elastickv.relay import frames
 from elastickv.relay.client import MOST_LOSSES
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.socket_client import SocketClient
+from tests.kit.event_loop import pass_time
 from tests.kit.eventually import eventually
 
 POPPED = b"*2\r\n$1\r\nk\r\n$1\r\nx\r\n"
@@ -437,7 +438,7 @@ async def fall_silent(cluster, peer, command, *, for_long):
     if for_long:
         await eventually(lambda: relay._link is None)
         relay._timeout = 60
-        await asyncio.sleep(0.2)
+        await pass_time(0.2)
 
 
 @pytest.mark.parametrize("for_long", [False, True])
@@ -459,7 +460,7 @@ async def test_a_blocked_client_of_a_silent_follower_is_not_served_and_keeps_wai
 async def test_what_ends_the_patience_of_a_blocked_client(cluster, peer, command, end):
     number = only_client(cluster)
     await fall_silent(cluster, peer, command.format(seconds=1 if end == "timeout" else 99), for_long=True)
-    assert end == "timeout" or await peer.silent()
+    assert end == "timeout" or await peer.silent(0.1)
     if end == "unblock":
         async with cluster.client("n2") as admin:
             await admin.ask(f"CLIENT UNBLOCK {number}", ":1")

@@ -10,6 +10,7 @@ from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.redis_node import RedisNode
+from tests.kit.event_loop import until_idle
 
 GET = encode_command([b"GET", b"a"])
 SET = encode_command([b"SET", b"a", b"2"])
@@ -186,7 +187,7 @@ async def test_a_slow_reader_gets_all_of_it() -> None:
         for _ in range(400):
             writer.write(GET)
             await asyncio.sleep(0)
-        await asyncio.sleep(0.05)
+        await until_idle()
         for _ in range(400):
             assert await reader.readexactly(len(reply)) == reply
         writer.close()

@@ -164,9 +164,7 @@ async def test_a_follower_that_lags_far_behind_gets_a_snapshot(tmp_path: Path) -
         await nodes.stop("n3")
         for number in range(200):
             await nodes.put(b"k%d" % number, b"v%d" % number)
-        await asyncio.sleep(0.3)
-        leader = await nodes.leader()
-        assert leader.group.replica.log.first_index() > 100
+        await eventually(lambda: all(node.group.replica.log.first_index() > 100 for node in nodes.running.values()))
         await nodes.start("n3")
         await nodes.converged()
         late = nodes.running["n3"].group

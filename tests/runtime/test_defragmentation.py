@@ -10,6 +10,7 @@ import pytest
 from elastickv.errors import KvError
 from elastickv.storage.lmdb_copy import LmdbCopy
 from tests.kit.clusters.group_cluster import GroupCluster, RunningNode
+from tests.kit.event_loop import until_idle
 from tests.kit.eventually import eventually
 from tests.kit.small_disk import SmallDisk, mounted
 
@@ -65,7 +66,8 @@ async def test_what_is_written_during_the_copy_is_kept(
     expected = await node.control.defragment(dry_run=True)
     task = await begin(node, disk)
     await single.put(b"k0", VALUE[::2])  # enough for a flush
-    await asyncio.sleep(0.1)
+    node.group.flushing.tick(node.group.replica.clock.monotonic())
+    await until_idle()
     gate.set()
     done = await task
     assert done.bytes_after == pytest.approx(expected.bytes_after, abs=64 << 10)

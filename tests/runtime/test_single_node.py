@@ -4,6 +4,7 @@ import asyncio
 import threading
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -235,12 +236,12 @@ async def test_the_event_loop_runs_while_a_snapshot_waits_for_a_reader_of_the_st
         engine.write(WriteBatch(Applied(1000, group.replica.node.term, group.replica.conf_state), {b"k": b"v"}))
         snapshot = received(engine, tmp_path / "snapshot")
         engine.close()
-        copying = group.replica.engine._environment.in_use
-        copying.acquire()
+        environment = group.replica.engine._environment
+        environment.in_use.acquire()
+        environment.close = closing = Mock(wraps=environment.close)
         group.deliver_snapshot(
             Message(Kind.SNAPSHOT, "n1", "n2", group.replica.node.term + 1, snapshot=snapshot.meta), snapshot.directory
         )
-        for _ in range(10):
-            await asyncio.sleep(0.001)
-        copying.release()
+        await eventually(lambda: closing.called)
+        environment.in_use.release()
         await eventually(lambda: not group.replica.paused and group.replica.view.get(b"k") == b"v")

@@ -17,6 +17,8 @@ from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.log_segment import Record
 from elastickv.storage.log_writer import LogWriter
 from elastickv.thresholds import THRESHOLDS
+from tests.kit.event_loop import until_idle
+from tests.kit.eventually import eventually
 from tests.kit.small_disk import SmallDisk
 
 
@@ -28,7 +30,7 @@ class Bench:
         self.persisted: list[int] = []
         self.errors: list[Exception] = []
         self.recovered = 0
-        self.commits = 0
+        self.attempts = self.commits = 0
         self._changed = asyncio.Event()
         self._count_commits()
         self.writer = LogWriter(
@@ -48,6 +50,7 @@ class Bench:
             *,
             snapshot: SnapshotMeta | None = None,
         ) -> None:
+            self.attempts += 1
             persist(hard_state, entries, snapshot=snapshot)
             self.commits += 1
 
@@ -93,15 +96,6 @@ async def bench(tmp_path: Path) -> AsyncIterator[Bench]:
     bench = Bench(tmp_path / "log")
     yield bench
     bench.close()
-
-
-async def eventually(condition: Callable[[], object]) -> None:
-    """Wait for something that the writer does not report."""
-    for _ in range(500):
-        if condition():
-            return
-        await asyncio.sleep(0.01)
-    raise TimeoutError
 
 
 def entry(index: int, term: int = 1, size: int = 10) -> Entry:
@@ -170,7 +164,7 @@ async def test_the_writer_waits_while_the_disk_is_full(small_disk: SmallDisk) ->
     bench.writer.append(2, None, [entry(2, size=2_000_000)])
     await bench.until(lambda: bench.errors)
     bench.writer.append(3, None, [entry(3)])
-    await asyncio.sleep(0.4)  # several attempts
+    await eventually(lambda: bench.attempts >= 5)
     (error,) = bench.errors
     assert isinstance(error, KvError)
     assert error.fault is Fault.DISK_FULL
@@ -195,7 +189,8 @@ async def test_any_other_error_ends_the_writer(bench: Bench) -> None:
     assert isinstance(bench.errors[0], ValueError)
     assert bench.writer.failed is bench.errors[0]
     bench.writer.append(2, None, [entry(1)])
-    await asyncio.sleep(0.05)
+    bench.writer.stop()
+    await until_idle()
     assert bench.persisted == []
     assert len(bench.errors) == 1
 

@@ -212,7 +212,7 @@ async def test_a_stream_of_the_same_opener_replaces_the_older_one() -> None:
     first = asyncio.create_task(links.carry(older, hello("n2"), opened_by_us=False))
     await until_idle()
     async with carried(links, newer, opened_by_us=False):
-        await asyncio.wait_for(first, 1)
+        await asyncio.wait_for(first, 30)
         links.post(message(1))
         await newer.allow()
         assert newer.terms() == [[1]]
@@ -234,6 +234,6 @@ async def test_stopping_ends_all_streams_and_reports_nothing() -> None:
     await until_idle()
     links.messages.close()
     await links.links.stop()
-    await asyncio.wait_for(task, 1)
+    await asyncio.wait_for(task, 30)
     await asyncio.sleep(0)
     assert inbox.lost == []

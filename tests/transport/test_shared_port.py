@@ -17,6 +17,7 @@ from elastickv.transport.packets import PREFACE, PacketStream
 from elastickv.transport.settings import TransportSettings
 from elastickv.transport.shared_port import SharedPort
 from tests.kit.clusters.grpc_node import Node, grpc_node
+from tests.kit.event_loop import until_idle
 from tests.kit.eventually import eventually
 from tests.kit.ports import free_port
 
@@ -74,7 +75,7 @@ async def test_a_node_is_recognized_by_its_first_bytes(port: Port, size: int) ->
     data = PREFACE + b"\x05\x00\x00\x00hello"
     for start in range(0, len(data), size):
         writer.write(data[start : start + size])
-        await asyncio.sleep(0.002)
+        await until_idle()
     await eventually(lambda: bool(port.streams))
     assert await asyncio.wait_for(port.streams[0].read(), 5) == b"hello"
     writer.close()

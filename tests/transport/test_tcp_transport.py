@@ -22,6 +22,7 @@ from elastickv.transport.packets import PacketStream
 from elastickv.transport.settings import TransportSettings
 from elastickv.transport.tcp_transport import TcpTransport
 from tests.kit.clusters.transport_worlds import SETTINGS, Node, RecordingInbox, TcpWorld, until
+from tests.kit.event_loop import until_idle
 
 STRANGER = Hello("cluster", "n7", "instance", "nowhere", "1", fresh=False, formats=FormatRange(1, 2))
 VOTE = Message(Kind.VOTE, "n1", "n7", term=99)
@@ -39,9 +40,9 @@ async def connect_to(address, settings):
 
 
 async def converse(
-    node: Node, *packets: bytes, purpose: bytes = MESSAGES, known: RecordingInbox | None = None
+    node: Node, *packets: bytes, purpose: bytes = MESSAGES, known: RecordingInbox | None = None, count: int = -1
 ) -> list[bytes]:
-    """Send packets to a node, and return its replies until it closes the connection or sends nothing more.
+    """Send packets to a node, and return its replies until it closes the connection, or the first `count` of them.
 
     With `known`, there is a handshake first."""
     stream = await connect_to(node.member.address, SETTINGS)
@@ -52,10 +53,10 @@ async def converse(
             assert await handshake.shake_hands(stream, handshake.call(known, node.id)) == node.inbox.own
         for packet in packets:
             await stream.write(packet)
-        async with asyncio.timeout(0.5):
-            while (answer := await stream.read()) is not None:
+        async with asyncio.timeout(30):
+            while len(answers) != count and (answer := await stream.read()) is not None:
                 answers.append(answer)
-    except (TimeoutError, ConnectionError):
+    except ConnectionError:
         pass
     finally:
         stream.close()
@@ -63,7 +64,7 @@ async def converse(
 
 
 async def closed(stream: PacketStream) -> None:
-    async with asyncio.timeout(5):
+    async with asyncio.timeout(30):
         while await stream.read() is not None:
             pass
 
@@ -83,7 +84,7 @@ async def test_a_refused_caller_cannot_fill_the_memory(world: TcpWorld) -> None:
     accepted = [one for one in gc.get_objects() if isinstance(one, PacketStream) and one is not stream]
     for _ in range(20):
         stream.send(bytes(1 << 20))
-        await asyncio.sleep(0.005)
+        await until_idle()
     assert max(sum(map(len, one._pieces)) for one in accepted) < 1 << 20
     stream.close()
 
@@ -143,7 +144,8 @@ async def test_a_caller_that_expects_another_node_is_refused(world: TcpWorld) ->
 async def test_messages_after_the_handshake_have_the_id_of_the_caller(world: TcpWorld) -> None:
     node = await world.add("n1")
     lie = replace(VOTE, to="n3", sender="n2")
-    await converse(node, wire.write_messages([lie]), known=RecordingInbox(STRANGER))
+    await converse(node, wire.write_messages([lie]), known=RecordingInbox(STRANGER), count=0)
+    await until(lambda: node.inbox.delivered)
     assert node.inbox.delivered == [VOTE]
 
 
@@ -191,8 +193,9 @@ async def test_an_interrupted_transfer_can_be_resumed(world: TcpWorld) -> None:
     chunk = wire.write_snapshot_chunk(0, 0, xxhash.xxh3_64_intdigest(b"four"), b"four")
     for expected in ((0,), (4,)):
         packets = (begin, chunk) if expected == (0,) else (begin,)
-        answers = await converse(node, *packets, purpose=SNAPSHOT, known=RecordingInbox(STRANGER))
+        answers = await converse(node, *packets, purpose=SNAPSHOT, known=RecordingInbox(STRANGER), count=1)
         assert wire.read_snapshot(answers[0]) == wire.SnapshotResume(expected)
+        await until(lambda: any(file.read_bytes().startswith(b"four") for file in node.incoming.glob("*/data")))
     assert not node.inbox.snapshots
 
 

@@ -1,4 +1,3 @@
-import time
 from typing import Any
 
 import pytest
@@ -8,6 +7,7 @@ from elastickv.dynamodb_api.tables import tables
 from elastickv.kv.view import View
 from tests.dynamodb_api.definitions import PLAIN, definitions, index
 from tests.kit.clusters.dynamo_node import DynamoNode
+from tests.kit.eventually import wait_until
 
 
 def test_a_deleted_table_does_not_exist_any_more(node: DynamoNode, dynamodb: Any) -> None:
@@ -76,12 +76,7 @@ def test_a_new_table_with_the_name_of_a_deleted_one_is_empty(node: DynamoNode, d
     dynamodb.delete_table(TableName="abc")
     dynamodb.create_table(**PLAIN)
     assert node.run(lambda view: tables.table(view, "abc").prefix) != prefix
-    for _ in range(1000):
-        if not node.do(lambda: any(key.startswith(prefix) for key in node.store.engine.data)):
-            break
-        time.sleep(0.01)
-    else:
-        raise AssertionError("the old items are still there")
+    wait_until(lambda: not node.do(lambda: any(key.startswith(prefix) for key in node.store.engine.data)))
     assert not node.do(lambda: any(key.startswith(tables.PURGE) for key in node.store.engine.data))
 
 

@@ -16,6 +16,7 @@ import hiredis
 
 from elastickv.redis_api.codecs.resp import encode_command
 from tests.kit.clients.resp import Word, pipeline, words
+from tests.kit.event_loop import pass_time
 
 
 class NotSent(Exception):
@@ -95,14 +96,10 @@ class SocketClient:
         self.send(command)
         await self.expect(wire)
 
-    async def silent(self) -> bool:
-        """Whether the server sends nothing for a tenth of a second."""
-        try:
-            async with asyncio.timeout(0.1):
-                await self.reader.read(1)
-        except TimeoutError:
-            return True
-        return False
+    async def silent(self, seconds: float = 0.0) -> bool:
+        """Whether a server on this event loop sends nothing and keeps the connection, also while these seconds pass."""
+        await pass_time(seconds)
+        return not (self.reader._buffer or self._parser.has_data() or self.reader.at_eof() or self.reader.exception())
 
 
 @asynccontextmanager

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import grpc.aio
 import pytest
@@ -20,6 +22,7 @@ from elastickv.grpc_api.admin import AdminLimits
 from elastickv.grpc_api.server import GrpcServer
 from elastickv.kv.ports import Leader
 from elastickv.observability.health import readiness
+from tests.kit.eventually import eventually
 from tests.kit.fakes.control import FakeControl
 from tests.kit.fakes.network import FakeNetwork
 from tests.kit.fakes.relay import lone_relay
@@ -49,6 +52,13 @@ class Node:
         request, response = message_types(path)
         stub = self.channel.unary_unary(f"/{path}", lambda message: message.SerializeToString(), response.FromString)
         return await stub(request(**fields), timeout=timeout, metadata=metadata)
+
+    async def awaiting(self, token: str) -> asyncio.Task[Any]:
+        """Return a call of Await that has arrived."""
+        with patch.object(self.server._futures, "wait", wraps=self.server._futures.wait) as wait:
+            call = asyncio.create_task(self.call("RaftAdmin/Await", operation_token=token))
+            await eventually(lambda: wait.await_count)
+        return call
 
     def stream(self, path: str, *, timeout: float | None = 10, metadata: Any = None, **fields: Any) -> Any:
         request, response = message_types(path)

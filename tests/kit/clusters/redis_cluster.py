@@ -12,6 +12,7 @@ from elastickv.formats import SUPPORTED
 from elastickv.kv.ports import Leader
 from elastickv.observability.status import MemberStatus
 from elastickv.process.tasks import cancel
+from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.socket_client import SocketClient, connected
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
@@ -103,6 +104,7 @@ class RedisCluster:
         handler, begun, go_on = route.handler, asyncio.Event(), asyncio.Event()
 
         def work(call):
+            self.store(name).clock.step_ns = THRESHOLDS.slice_ns // 8
             call.view.before_change(1_000_000)
             begun.set()
             while not go_on.is_set():

@@ -14,6 +14,7 @@ from elastickv.transport.base import Hello, Refusal
 from elastickv.transport.settings import TransportSettings
 from elastickv.transport.shared_port import SharedPort
 from elastickv.transport.tcp_transport import TcpTransport
+from tests.kit.eventually import eventually
 from tests.kit.fakes.chaos import ChaosProxy
 from tests.kit.fakes.in_memory_transport import InMemoryNetwork, InMemoryTransport
 from tests.kit.fakes.schedulers import LoopScheduler
@@ -116,10 +117,8 @@ class Node:
         return [message.term for message in self.inbox.delivered]
 
 
-async def until(condition: Callable[[], object], seconds: float = 8.0) -> None:
-    async with asyncio.timeout(seconds):
-        while not condition():  # noqa: ASYNC110 - the condition has no event
-            await asyncio.sleep(0.002)
+async def until(condition: Callable[[], object], seconds: float = 30.0) -> None:
+    await eventually(condition, timeout=seconds, pause=0.002)
 
 
 async def connect(left: Node, right: Node) -> None:

@@ -135,10 +135,7 @@ async def test_acl_log(node: RedisNode) -> None:
         await admin.ask("ACL SETUSER u on >pw +get +multi +exec ~a", "+OK")
         client.send("AUTH u wrong", "AUTH u pw", "SET a 1", "SET a 2", "GET b", "MULTI", "DEL x", "EXEC")
         await client.reader.readuntil(b"EXECABORT Transaction discarded because of previous errors.\r\n")
-        admin.send("ACL LOG")
-        await asyncio.sleep(0.05)
-        log = decode(await admin.reader.read(65536))
-        assert isinstance(log, list)
+        log = await admin.call("ACL", "LOG")
         entries = [dict(zip(entry[::2], entry[1::2], strict=True)) for entry in log]
         seen = [(one[b"reason"], one[b"context"], one[b"object"], one[b"username"], one[b"count"]) for one in entries]
         assert seen == [
@@ -295,9 +292,10 @@ async def test_the_flag_applies_to_all_nodes_after_one_has_started(older: bool) 
         return found
 
     async def hold(password: str) -> None:
-        async with asyncio.timeout(5):
-            while await passwords() != [{password}] * 3:  # noqa: ASYNC110 - the nodes have no event for this
-                await asyncio.sleep(0.02)
+        async def everywhere() -> bool:
+            return await passwords() == [{password}] * 3
+
+        await eventually(everywhere)
 
     await hold("first")
     async with connected(cluster.nodes["n2"].port) as client:

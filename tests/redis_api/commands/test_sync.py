@@ -23,6 +23,7 @@ from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.resp import pipeline
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
+from tests.kit.event_loop import until_idle
 from tests.kit.eventually import eventually, wait_until
 from tests.kit.references.redis_server import RedisReference, Server, running_redis_server
 from tests.kit.tools import program
@@ -176,7 +177,7 @@ async def test_a_slow_reader_gets_one_moment_in_little_memory(
     try:
         reader, writer, mark = await begin(node, pipeline("HELLO 3", "SUBSCRIBE news") + REQUEST)
         await eventually(lambda: any(one.link.stats().output_bytes for one in node.server.hub.clients.values()))
-        await asyncio.sleep(0.1)
+        await until_idle()
         assert tracemalloc.get_traced_memory()[1] < large / 8
     finally:
         tracemalloc.stop()

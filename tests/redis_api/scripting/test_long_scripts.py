@@ -17,6 +17,7 @@ from elastickv.redis_api.scripting.scripts import scripts_of
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.socket_client import NoAnswer, SocketClient
 from tests.kit.clusters.redis_node import RedisNode
+from tests.kit.event_loop import until_idle
 from tests.kit.eventually import eventually
 
 FOREVER = "while true do end"
@@ -120,7 +121,7 @@ async def test_other_clients_get_busy_after_the_threshold(node: RedisNode) -> No
     _, task = await run(node, "EVAL", FOREVER, 0)
     other = await client(node)
     waiting = asyncio.create_task(other.call("GET", "k", timeout=60))
-    await asyncio.sleep(0.05)
+    await until_idle()
     assert not waiting.done()
     scripts(node).engine._state.busy_reply_ms = 1
     reply = await waiting
@@ -271,7 +272,7 @@ async def test_the_reply_waits_for_the_commit(node: RedisNode) -> None:
     _, task = await run(node, "EVAL", counting(4_000_000), 1, "k")
     await eventually(lambda: node.server.state.jobs.writer is None)
     [written] = node.store.tickets
-    await asyncio.sleep(0.01)
+    await until_idle()
     assert not task.done()
     written.release()
     assert await task == b"1"
@@ -296,7 +297,6 @@ async def test_messages_of_a_script_are_published_with_its_commit(node: RedisNod
     script = "redis.call('publish', 'news', 'early') " + counting(4_000_000)
     _, task = await run(node, "EVAL", script, 1, "k")
     message = asyncio.create_task(subscriber.call("PING", timeout=60))
-    await asyncio.sleep(0.01)
     assert await task == b"1"
     assert await message == [b"message", b"news", b"early"]
 
