@@ -311,15 +311,13 @@ def test_the_redis_timeout_is_a_number_of_seconds_or_a_duration() -> None:
     assert "whole seconds" in refusal("--redisTimeout=1500ms")
 
 
-@pytest.mark.parametrize("flag", FLAGS.values(), ids=lambda flag: flag.name)
 @given(text=st.text(max_size=20))
-def test_any_value_is_accepted_or_refused_with_a_reason(flag: Flag, text: str) -> None:
-    said = "fine"
-    try:
-        flag.kind.parse(text)
-    except ValueError as error:
-        said = str(error)
-    assert said
+def test_any_value_is_accepted_or_refused_with_a_reason(text: str) -> None:
+    for flag in FLAGS.values():
+        try:
+            flag.kind.parse(text)
+        except ValueError as error:
+            assert str(error), flag.name  # noqa: PT017 - most flags may also accept it
 
 
 # ---- sources -------------------------------------------------------------------------------------------------------

@@ -11,7 +11,7 @@ import time
 from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass
-from itertools import pairwise
+from itertools import chain, pairwise
 from typing import Final
 
 from elastickv.redis_api.commands.parameters import PARAMETERS
@@ -149,8 +149,8 @@ class Pair:
         The commands go straight to the router, which commits after each `batch` of them. Or they go to the node with
         the role `least` in a cluster with the least thresholds.
         """
-        # COPY and MOVE put keys into database 1.
-        asked = [*commands, *self._rules.questions, [b"SELECT", b"1"], *self._rules.questions]
+        questions = self._rules.questions if {*KEYS} & {*chain(*commands)} else [[b"KEYS", b"*"]]
+        asked = [*commands, *questions, [b"SELECT", b"1"], *questions]  # COPY and MOVE put keys there
         self._theirs.reset(protocol, small)
         if not least:
             with thresholds(**_SMALL if small else {}):

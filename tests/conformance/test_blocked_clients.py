@@ -14,6 +14,7 @@ from tests.kit.clients.socket_client import SocketClient
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.event_loop import until_idle
 from tests.kit.references.redis_server import running_redis_server
+from tests.kit.soak import in_soak
 
 CLIENTS = 5
 KEYS = (b"a", b"b", b"c")
@@ -113,7 +114,8 @@ def _moves(rng: Random, number: int) -> Words:
     )
 
 
-@pytest.mark.parametrize("seed", range(8))
+@pytest.mark.hypothesis
+@pytest.mark.parametrize("seed", range(in_soak(16)))
 async def test_blocked_clients_get_the_same_replies_as_in_redis(stages: tuple[Stage, Stage], seed: int) -> None:
     rng = Random(seed)
     history: list[str] = []

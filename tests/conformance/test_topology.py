@@ -6,7 +6,6 @@ names of all fields in their order, and the types of the values.
 
 import random
 import re
-import time
 from collections.abc import AsyncIterator, Iterator
 from contextlib import ExitStack, closing
 
@@ -17,7 +16,7 @@ from elastickv.observability.status import MemberStatus
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.clusters.redis_cluster import RAFT, RedisCluster
-from tests.kit.eventually import eventually
+from tests.kit.eventually import eventually, wait_until
 from tests.kit.ports import free_port
 from tests.kit.references.redis_server import running_redis_server
 
@@ -31,6 +30,7 @@ CLUSTER = """
     SLOTS|SHARDS|NODES|INFO|MYID|REPLICAS x|REPLICAS|KEYSLOT|COUNTKEYSINSLOT 0|COUNTKEYSINSLOT -1|COUNTKEYSINSLOT 16384
     COUNTKEYSINSLOT x|GETKEYSINSLOT 0 10|GETKEYSINSLOT 0 -1|GETKEYSINSLOT -1 0|GETKEYSINSLOT 0 x|SLOTS x|FOO
 """
+AT_ONCE = ("--repl-diskless-sync-delay", "0")
 
 
 def commands(container: str, arguments: str) -> list[bytes]:
@@ -54,10 +54,7 @@ def form(reply: bytes) -> bytes:
 
 
 def wait_for(client: BlockingClient, command: bytes, expected: bytes) -> None:
-    deadline = time.monotonic() + 60
-    while not re.search(expected, client.one(*command.split()), re.DOTALL):
-        assert time.monotonic() < deadline, client.one(*command.split())
-        time.sleep(0.1)
+    wait_until(lambda: re.search(expected, client.one(*command.split()), re.DOTALL), f"{command} has {expected}")
 
 
 @pytest.fixture(scope="module")
@@ -65,8 +62,10 @@ def sentinel(tmp_path_factory: pytest.TempPathFactory) -> Iterator[BlockingClien
     """One of two sentinels, which knows the other one, the master and its replica."""
     directory = tmp_path_factory.mktemp("sentinels")
     with ExitStack() as stack:
-        master = stack.enter_context(running_redis_server())
-        stack.enter_context(running_redis_server("--replicaof", "127.0.0.1", str(master.port)))
+        master = stack.enter_context(running_redis_server(*AT_ONCE))
+        replica = stack.enter_context(running_redis_server("--replicaof", "127.0.0.1", str(master.port)))
+        # What a sentinel misses at its start, it learns ten seconds later.
+        wait_for(stack.enter_context(closing(BlockingClient(replica.port))), b"ROLE", b"connected")
         for number in range(2):
             file = directory / f"{number}.conf"
             file.write_text(f"sentinel monitor mymaster 127.0.0.1 {master.port} 2\n")
@@ -84,7 +83,7 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[BlockingClient]
     """A master in cluster mode that has all slots and a replica."""
     with ExitStack() as stack:
         options = [("--cluster-enabled", "yes", "--cluster-port", str(free_port())) for _ in range(2)]
-        master, replica = (stack.enter_context(running_redis_server(*one)) for one in options)
+        master, replica = (stack.enter_context(running_redis_server(*one, *AT_ONCE)) for one in options)
         client = stack.enter_context(closing(BlockingClient(master.port)))
         other = stack.enter_context(closing(BlockingClient(replica.port)))
         client.one(b"CLUSTER", b"ADDSLOTSRANGE", b"0", b"16383")

@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 from elastickv.raft.types import ConfState, Member
 from elastickv.storage.engine import Applied, Engine, WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
+from tests.kit.soak import in_soak
 
 Open = Callable[[Path], Engine]
 
@@ -216,7 +217,7 @@ batches = st.lists(
 
 
 @given(batches=batches, scans=st.lists(st.tuples(bounds, bounds), min_size=1, max_size=4))
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=in_soak(80))
 @pytest.mark.parametrize("name", OPENERS)
 def test_an_engine_is_a_sorted_dict(
     tmp_path_factory: pytest.TempPathFactory,

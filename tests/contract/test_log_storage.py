@@ -12,6 +12,7 @@ from elastickv.raft.memory_storage import MemoryStorage
 from elastickv.raft.storage import Compacted, LogStorage, SnapshotPending, Unavailable
 from elastickv.raft.types import ConfState, Entry, EntryKind, HardState, SnapshotMeta
 from elastickv.storage.disk_log import DiskLog
+from tests.kit.soak import in_soak
 
 Log: TypeAlias = MemoryStorage | DiskLog
 Open = Callable[[Path], Log]
@@ -173,7 +174,7 @@ steps = st.lists(
 
 
 @given(steps=steps, reopen=st.booleans())
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=in_soak(80))
 @pytest.mark.parametrize("name", [name for name in OPENERS if name != "memory"])
 def test_a_log_behaves_like_the_one_in_memory(
     tmp_path_factory: pytest.TempPathFactory, name: str, steps: list[Step], reopen: bool

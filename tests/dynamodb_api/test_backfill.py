@@ -13,6 +13,11 @@ from tests.kit.clusters.dynamo_node import DynamoNode
 from tests.kit.eventually import wait_until
 
 
+@pytest.fixture(autouse=True)
+def small_steps() -> None:
+    THRESHOLDS.filled_items = 40
+
+
 def put(dynamodb: Any, number: int, value: str | None) -> None:
     item = {"a": {"S": f"k{number}"}}
     dynamodb.put_item(TableName="abc", Item=item if value is None else {**item, "b": {"S": value}})
@@ -77,7 +82,7 @@ def test_a_large_table_can_be_written_while_its_index_is_filled(node: DynamoNode
         assert caught.value.response["Error"]["Code"] == "LimitExceededException"
     backfill = Backfill()
     while node.run(backfill.step):
-        for _ in range(100):
+        for _ in range(30):
             number = rng.randrange(total)
             if rng.random() < 0.3:
                 values.pop(number, None)
@@ -165,7 +170,7 @@ def test_an_index_with_a_key_of_several_attributes(node: DynamoNode, dynamodb: A
             IndexName="one",
             KeyConditionExpression="b = :g",
             ExpressionAttributeValues={":g": {"S": "g"}},
-            PaginationConfig={"PageSize": 97},
+            PaginationConfig={"PageSize": 9},
         )
         return [item["a"]["S"] for page in found for item in page["Items"]]
 

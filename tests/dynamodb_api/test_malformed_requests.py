@@ -173,11 +173,12 @@ def send(view: View, operation: str, body: object) -> tuple[int, Any]:
     return int(head.split()[1]), orjson.loads(answer or b"{}")
 
 
-def statuses(view: View, operation: str, body: object) -> list[int]:
-    """Return the status of a request, and of reads of what it has written. Nothing is kept."""
+def statuses(view: View, operation: str, body: object, seen: set[object]) -> list[int]:
+    """Return the status of a request, and of reads of what it has written, unless that was `seen`. Nothing is kept."""
     view.begin()
     found = [send(view, operation, body)[0]]
-    if view.forming:
+    if view.forming and (written := (*view.forming.puts.items(), *view.forming.ranges)) not in seen:
+        seen.add(written)
         for read in ("DescribeTable", "DescribeContinuousBackups", "Scan"):
             found += [send(view, read, {"TableName": name})[0] for name in ("abc", "new")]
     view.undo()
@@ -186,11 +187,10 @@ def statuses(view: View, operation: str, body: object) -> list[int]:
 
 @pytest.mark.parametrize("operation", sorted(TARGETS))
 def test_damaged_requests(operation: str) -> None:
-    store = DynamoStore()
-    failed = []
+    store, failed, seen = DynamoStore(), [], set()
     for valid in valid_requests(store)[operation]:
-        assert statuses(store.view, operation, valid)[0] == (400 if operation == "GetResourcePolicy" else 200), valid
+        assert statuses(store.view, operation, valid, seen)[0] == (400 if operation == "GetResourcePolicy" else 200)
         for body in damaged(valid, TARGETS[operation].shape):
-            if not set(statuses(store.view, operation, body)) <= {200, 400}:
+            if not set(statuses(store.view, operation, body, seen)) <= {200, 400}:
                 failed.append(re.sub(rb"(.{1,12}?)\1{9,}", rb"\1...", orjson.dumps(body)))
     assert not failed

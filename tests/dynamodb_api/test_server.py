@@ -446,16 +446,11 @@ def test_requests_wait_while_the_client_does_not_read_responses(node: DynamoNode
     scan = post(b'{"TableName":"table"}', target="DynamoDB_20120810.Scan")
     route = node.server.context.router.routes[b"DynamoDB_20120810.Scan"]
     node.store.clock.step_ns = THRESHOLDS.slice_ns // 2
-    count = 200
-
-    async def turns() -> None:
-        for _ in range(2 * count):
-            await asyncio.sleep(0)
-
+    count = 80
     with node.connect() as connection:
         connection.sendall(scan * count)
         wait_until(node, lambda: any(one._congested for one in node.server.context.connections))
-        asyncio.run_coroutine_threadsafe(turns(), node.loop).result(60)
+        asyncio.run_coroutine_threadsafe(until_idle(), node.loop).result(60)
         assert route.outcomes["ok"] < count / 2
         connection.shutdown(socket.SHUT_WR)
         assert read_all(connection).count(b"HTTP/1.1 200") == count

@@ -20,6 +20,7 @@ from elastickv.kv.view import View
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.view import FakeView
+from tests.kit.soak import in_soak
 
 ALWAYS = 1 << 46
 """A retention window in milliseconds that includes all versions."""
@@ -164,7 +165,7 @@ class RawMachine(RuleBasedStateMachine):
 
 
 TestRawAgainstModel = RawMachine.TestCase
-TestRawAgainstModel.settings = settings(max_examples=100, stateful_step_count=40, deadline=None)
+TestRawAgainstModel.settings = settings(max_examples=in_soak(100), stateful_step_count=40)
 
 
 @given(st.binary(min_size=1, max_size=raw.MAX_KEY_BYTES), VALUES)

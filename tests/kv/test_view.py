@@ -14,6 +14,7 @@ from elastickv.kv.view import View
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.engine import DictEngine
+from tests.kit.soak import in_soak
 
 
 def new_view() -> tuple[View, DictEngine]:
@@ -83,7 +84,7 @@ def play(view: View, engine: DictEngine, model: dict[bytes, bytes], steps: list[
                 list(view.scan(key, b""))  # sorts the keys of the layers
 
 
-@settings(max_examples=400)
+@settings(max_examples=in_soak(400))
 @given(STEPS, KEYS, ENDS)
 @example([("put", b"c", b""), ("propose",), ("delete_range", b"d", b"b"), ("delete_range", b"b", b"")], b"a", b"")
 @example([("put", b"c", b""), ("propose",), ("delete_range", b"a", b"d"), ("delete_range", b"d", b"b")], b"a", b"")

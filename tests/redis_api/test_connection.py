@@ -19,6 +19,7 @@ from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually, turns
+from tests.kit.soak import in_soak
 
 
 async def test_a_pipeline_is_answered_with_one_write(client: DirectClient) -> None:
@@ -406,7 +407,7 @@ def loop() -> Iterator[asyncio.AbstractEventLoop]:
 
 
 @given(st.lists(st.integers(1, len(STREAM) - 1), max_size=10), st.booleans())
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=in_soak(80))
 def test_pipelines_may_arrive_in_any_pieces(loop: asyncio.AbstractEventLoop, cuts: list[int], hold: bool) -> None:
     async def run(places: list[int], hold: bool) -> bytes:
         node = RedisNode()

@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 
 from elastickv.redis_api.codecs.glob import literal, matcher
 from elastickv.redis_api.codecs.patterns import Patterns
+from tests.kit.soak import in_soak
 
 
 def matches(pattern: bytes, string: bytes, nocase: bool = False) -> bool:
@@ -104,7 +105,7 @@ def test_patterns(pattern: bytes, yes: list[bytes], no: list[bytes]) -> None:
         assert not matches(pattern, string), string
 
 
-@settings(max_examples=1500)
+@settings(max_examples=in_soak(1500))
 @given(
     st.lists(st.sampled_from([b"a", b"b", b"B", b"z", b"*", b"?", b"[", b"]", b"^", b"-", b"\\", b"\xff"]), max_size=9),
     st.lists(st.sampled_from([b"a", b"b", b"B", b"z", b"]", b"[", b"-", b"^", b"\\", b"\xff"]), max_size=6),

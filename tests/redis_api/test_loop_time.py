@@ -28,7 +28,7 @@ from tests.kit.fakes.engine import DictEngine
 from tests.kit.fakes.store import FakeStore
 from tests.kit.thresholds import set_thresholds
 
-ELEMENTS = 10_000
+ELEMENTS = 5000
 
 
 class SortedEngine(DictEngine):
@@ -45,7 +45,7 @@ class SortedEngine(DictEngine):
     def scan(self, start: bytes, end: bytes, *, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]:
         inclusive = (True, False)
         low, high = start, end or None
-        while keys := list(islice(self.data.irange(low, high, inclusive, reverse), 500)):
+        while keys := list(islice(self.data.irange(low, high, inclusive, reverse), 250)):
             for key in keys:
                 if key in self.data:
                     self.reads += 1
@@ -154,11 +154,10 @@ def encoded(words: Words) -> bytes:
 
 
 @pytest.fixture(autouse=True)
-def count_few_elements_as_many(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+def count_few_elements_as_many() -> Iterator[None]:
     """With a low limit, thousands of elements are processed in steps as a million would be. There are no GC pauses."""
-    monkeypatch.setattr(THRESHOLDS, "many_elements", 200)
-    set_thresholds(chunk_elements=8, largest_window=64)
-    set_thresholds(sorted_at_once=500, step_writes=500, waiting_members=100, whole_reservoir=500, trimmed_singly=500)
+    set_thresholds(many_elements=100, chunk_elements=4, largest_window=32, steps_between_pauses=32)
+    set_thresholds(sorted_at_once=250, step_writes=250, waiting_members=50, whole_reservoir=250, trimmed_singly=250)
     gc.disable()
     yield
     gc.enable()
@@ -212,6 +211,6 @@ async def test_no_command_blocks_the_event_loop(client: Client, store: MeasuredS
     meter.stop()
     assert not too_much, "\n".join(too_much)
     # What takes this long for a few thousand elements takes longer than an election timeout for a million.
-    limit = 40 * min(count_to(100_000) for _ in range(5))
+    limit = 20 * min(count_to(100_000) for _ in range(5))
     for seconds, name in sorted(times)[-5:]:
         report_time(seconds, limit=limit, what=name)

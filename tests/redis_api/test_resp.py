@@ -14,6 +14,7 @@ from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.codecs.resp import INLINE_MAX_BYTES, REFUSED, Parser, Words, encode_command, split_words
 from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.references.redis_server import RedisReference
+from tests.kit.soak import in_soak
 
 words = st.one_of(
     st.binary(max_size=8),
@@ -54,7 +55,7 @@ def test_a_long_value_is_copied_while_it_arrives(last_cuts: tuple[int, ...]) -> 
 
 
 @given(commands, st.lists(st.integers(0, 10_000), max_size=12))
-@settings(max_examples=300, deadline=None)
+@settings(max_examples=in_soak(300))
 def test_commands_can_arrive_in_any_pieces(expected: list[Words], cuts: list[int]) -> None:
     data = b"".join(map(encode_command, expected))
     assert parse(pieces(data, cuts)) == (expected, None)
@@ -70,7 +71,7 @@ def test_commands_can_arrive_in_any_pieces(expected: list[Words], cuts: list[int
         ).map(b"\r\n".join),
     )
 )
-@settings(max_examples=500, deadline=None)
+@settings(max_examples=in_soak(500))
 def test_parse_single_returns_the_same_command_as_feed_or_none(data: bytes) -> None:
     argv = Parser().parse_single(data)
     assert argv is None or parse([data]) == ([argv], None)
@@ -100,7 +101,7 @@ def test_parse_single_returns_none_after_an_incomplete_command() -> None:
 
 
 @given(commands)
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=in_soak(80))
 def test_byte_by_byte_and_one_at_a_time(expected: list[Words]) -> None:
     data = b"".join(map(encode_command, expected))
     assert parse([data[at : at + 1] for at in range(len(data))]) == (expected, None)
@@ -111,7 +112,6 @@ def test_byte_by_byte_and_one_at_a_time(expected: list[Words]) -> None:
     st.lists(st.one_of(st.lists(inline_words, min_size=1, max_size=4), st.lists(words, min_size=1, max_size=3))),
     st.data(),
 )
-@settings(max_examples=100, deadline=None)
 def test_inline_between_multibulk(expected: list[Words], data: st.DataObject) -> None:
     stream = b""
     for words in expected:
@@ -123,7 +123,7 @@ def test_inline_between_multibulk(expected: list[Words], data: st.DataObject) ->
 
 
 @given(st.binary(max_size=200), st.lists(st.integers(0, 200), max_size=6))
-@settings(max_examples=300, deadline=None)
+@settings(max_examples=in_soak(300))
 def test_random_bytes_have_the_same_result_in_any_pieces(garbage: bytes, cuts: list[int]) -> None:
     assert parse(pieces(garbage, cuts)) == parse([garbage])
 
@@ -140,7 +140,7 @@ fragments = st.lists(
 
 
 @given(fragments, st.lists(st.integers(0, 200), max_size=6))
-@settings(max_examples=300, deadline=None)
+@settings(max_examples=in_soak(300))
 def test_nearly_valid_input_has_the_same_result_in_any_pieces(stream: bytes, cuts: list[int]) -> None:
     assert parse(pieces(stream, cuts)) == parse([stream])
 

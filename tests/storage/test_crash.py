@@ -8,8 +8,13 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
+import pytest
+
 from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.lmdb_engine import LmdbEngine
+from tests.kit.soak import in_soak
+
+pytestmark = pytest.mark.hypothesis
 
 LOG_PROGRAM = """
 import random, sys
@@ -55,16 +60,17 @@ def killed_at_random(process: subprocess.Popen[str], chance: random.Random) -> l
     assert process.stdout is not None
     with process:
         assert process.stdout.readline() == "open\n"
+        first = process.stdout.readline() if chance.random() < 0.7 else ""  # so that slow machines write, too
         time.sleep(chance.random() * 0.1)
         process.kill()
-        lines = process.stdout.read().split("\n")
+        lines = (first + process.stdout.read()).split("\n")
     return lines[:-1]  # the last line may be incomplete
 
 
 def test_the_log_keeps_all_reported_entries(tmp_path: Path, python: Callable[..., subprocess.Popen[str]]) -> None:
     chance = random.Random(1)
     rounds_with_reports = 0
-    for round_number in range(20):
+    for round_number in range(in_soak(40)):
         reports = killed_at_random(python(LOG_PROGRAM, tmp_path, round_number), chance)
         log = DiskLog(tmp_path, segment_bytes=20_000)
         assert log.damage == ""
@@ -86,7 +92,7 @@ def test_the_state_always_matches_its_applied_index(
     tmp_path: Path, python: Callable[..., subprocess.Popen[str]]
 ) -> None:
     chance = random.Random(2)
-    for round_number in range(10):
+    for round_number in range(in_soak(20)):
         reports = killed_at_random(python(ENGINE_PROGRAM, tmp_path, round_number), chance)
         engine = LmdbEngine(tmp_path)
         mark = engine.applied().index

@@ -52,23 +52,14 @@ def messages(draw: st.DrawFn) -> Message:
 
 
 @given(st.lists(messages(), max_size=4))
-def test_what_is_written_is_read(batch: list[Message]) -> None:
-    assert wire.read_messages(wire.write_messages(batch), "n1", "n2") == batch
-
-
-@given(st.lists(messages(), max_size=4))
-def test_a_packet_is_plain_protobuf(batch: list[Message]) -> None:
-    parsed = peer_pb2.Packet.FromString(wire.write_messages(batch))
-    data = b"".join(entry.data for message in batch for entry in message.entries)
-    assert parsed.data == data
-    assert parsed.data_bytes == len(data)
-    assert [message.index for message in parsed.messages] == [message.index for message in batch]
-
-
-@given(st.lists(messages(), max_size=4))
-def test_a_packet_of_the_ordinary_serializer_is_read(batch: list[Message]) -> None:
-    packet = peer_pb2.Packet.FromString(wire.write_messages(batch)).SerializeToString()
+def test_what_is_written_is_read_and_is_plain_protobuf(batch: list[Message]) -> None:
+    packet = wire.write_messages(batch)
     assert wire.read_messages(packet, "n1", "n2") == batch
+    parsed = peer_pb2.Packet.FromString(packet)
+    data = b"".join(entry.data for message in batch for entry in message.entries)
+    assert (parsed.data, parsed.data_bytes) == (data, len(data))
+    assert [message.index for message in parsed.messages] == [message.index for message in batch]
+    assert wire.read_messages(parsed.SerializeToString(), "n1", "n2") == batch
 
 
 @given(st.lists(messages(), min_size=1, max_size=2), st.data())

@@ -13,6 +13,7 @@ from elastickv.redis_api.values.tree.nodes import COUNTS, NODE, SLOT, Inner, Lea
 from elastickv.redis_api.values.zset.score_keys import score_key
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.fakes.store import FakeStore
+from tests.kit.soak import in_soak
 from tests.kit.thresholds import SMALL_TREES, set_thresholds
 
 PREFIX = b"E12345678"
@@ -166,7 +167,7 @@ def test_the_tree_equals_a_sorted_list(shape: dict[str, int], seed: int) -> None
     play(TreeAndList(shape), Random(seed), 250)
 
 
-@settings(max_examples=40, deadline=None, suppress_health_check=list(HealthCheck))
+@settings(max_examples=in_soak(80), suppress_health_check=list(HealthCheck))
 @given(st.randoms(use_true_random=False), st.integers(0, 120), st.sampled_from(SHAPES[:3]))
 def test_a_filled_tree_equals_a_sorted_list(rng: Random, size: int, shape: dict[str, int]) -> None:
     members = {_member(rng) if rng.random() < 0.3 else b"%d" % number for number in range(size)}

@@ -28,6 +28,7 @@ from elastickv.redis_api.values.records import HAS_DEADLINE, Record, RecordType
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.fakes.clock import ManualClock
 from tests.kit.fakes.engine import DictEngine
+from tests.kit.soak import in_soak
 
 START = 1_700_000_000_000
 NUMBERS = 3
@@ -315,7 +316,7 @@ class AgainstADict(RuleBasedStateMachine):
 
 TestAgainstADict = AgainstADict.TestCase
 TestAgainstADict.settings = settings(
-    max_examples=60, stateful_step_count=40, deadline=None, suppress_health_check=list(HealthCheck)
+    max_examples=in_soak(80), stateful_step_count=40, suppress_health_check=list(HealthCheck)
 )
 
 
