@@ -47,9 +47,9 @@ def write_configuration(directory: Path, cluster: LocalCluster, authority: Autho
     inventory = {"elastickv": {"hosts": nodes, "vars": common}, "elastickv_monitoring": watchers}
     (directory / "hosts.yml").write_text(json.dumps(inventory))
     (directory / "play.yml").write_text(PLAYBOOK)
+    (directory / "ansible.cfg").write_text("[defaults]\ninternal_poll_interval=0.02\n[connection]\npipelining=true\n")
     environment = {name: value for name, value in os.environ.items() if not name.startswith("ANSIBLE_")}
     environment["ANSIBLE_COLLECTIONS_PATH"] = str(this_collection(directory))
-    environment["ANSIBLE_PIPELINING"] = "true"
     environment["PATH"] = f"{Path(program('promtool')).parent}{os.pathsep}{environment['PATH']}"
     done = subprocess.run(
         [program("ansible-playbook"), "-i", "hosts.yml", "play.yml"],
