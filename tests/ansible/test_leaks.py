@@ -1,14 +1,12 @@
 """The search for secrets finds the leaks that playbooks can have."""
 
 import json
-import os
-import subprocess
-import sys
-from pathlib import Path
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from tests.ansible.leaks import ProcessLists, leaks
+from tests.kit.eventually import wait_until
 
 pytestmark = pytest.mark.e2e
 
@@ -19,7 +17,7 @@ PLAYBOOK = """
   vars_files: [secrets.json]
   tasks:
     - ansible.builtin.command:
-        argv: ["{{ ansible_playbook_python }}", -c, "import time; time.sleep(1)", "{{ secrets[0] }}"]
+        argv: [sh, -c, "until [ -e {{ playbook_dir }}/seen ]; do sleep 0.1; done", "{{ secrets[0] }}"]
       no_log: true
     - ansible.builtin.debug: {msg: "{{ secrets[1] }}"}
     - ansible.builtin.slurp: {src: "{{ playbook_dir }}/file"}
@@ -28,13 +26,15 @@ PLAYBOOK = """
 """
 
 
-def test_leaks_of_a_playbook_are_found(tmp_path: Path) -> None:
-    (tmp_path / "secrets.json").write_text(json.dumps({"secrets": SECRETS}))
-    (tmp_path / "file").write_text(f"a password: {SECRETS[2]}\n")
-    (tmp_path / "playbook.yml").write_text(PLAYBOOK)
-    command = [str(Path(sys.executable).parent / "ansible-playbook"), "-vvvv", str(tmp_path / "playbook.yml")]
-    with ProcessLists(SECRETS) as processes:
-        done = subprocess.run(command, capture_output=True, timeout=120, env=os.environ | {"ANSIBLE_PIPELINING": "1"})
-    assert done.returncode == 0, done.stdout
-    assert leaks(SECRETS, done.stdout) == ["planted-message", "planted-file"]
+def test_leaks_of_a_playbook_are_found(controller, tmp_path):
+    controller.write("secrets.json", json.dumps({"secrets": SECRETS}))
+    controller.write("file", f"a password: {SECRETS[2]}\n")
+    with ProcessLists(SECRETS) as processes, ThreadPoolExecutor() as pool:
+        playbook = controller.write("playbook.yml", PLAYBOOK)
+        output = pool.submit(controller.playbook, "-vvvv", playbook, ANSIBLE_PIPELINING="1")
+        try:
+            wait_until(lambda: processes.found or output.done(), "the argument is seen")
+        finally:
+            (tmp_path / "seen").touch()
+    assert leaks(SECRETS, output.result()) == ["planted-message", "planted-file"]
     assert {name for line in processes.found for name in leaks(SECRETS, line)} == {"planted-argument"}

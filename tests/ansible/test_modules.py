@@ -353,7 +353,7 @@ def test_a_bundle_has_the_output_of_commands_without_secrets(tmp_path: Path) -> 
         "secrets": str(secrets),
         "directory": "n1",
         "dest": str(tmp_path / "n1.tar.gz"),
-        "timeout": 1,
+        "timeout": 3,
     }
     with patch.object(loaded, "AnsibleModule", return_value=ansible):
         loaded.main()
@@ -364,5 +364,5 @@ def test_a_bundle_has_the_output_of_commands_without_secrets(tmp_path: Path) -> 
     assert found["log.txt"] == "admin uses ********, ********, ********\n"
     assert found["inspect.txt"] == '["--metricsToken=********", "ELASTICKV_METRICS_TOKEN=********"]\n'
     assert "No such file" in found["missing.txt"]
-    assert found["slow.txt"] == "begun\n\nThe command did not end within 1 s.\n"
+    assert found["slow.txt"] == "begun\n\nThe command did not end within 3 s.\n"
     assert found["failed.txt"] == "reason\n"

@@ -11,6 +11,7 @@ from elastickv.drill.checker import Verdict, check
 from elastickv.drill.clients import Client, Keys, Shared, SteadyClient
 from elastickv.drill.history import Operation, Outcome, Recorder
 from elastickv.drill.recording import Node
+from tests.kit.eventually import turns
 
 CLOSE = b""
 """Instead of a reply, the node closes the connection."""
@@ -37,7 +38,9 @@ class FakeNode:
     async def close_connections(self) -> None:
         for writer in self._writers:
             writer.close()
-        await asyncio.sleep(0.05)  # until the clients' event loop has noticed it
+        await turns()
+        await asyncio.sleep(0.05)  # until the kernel has told the clients
+        await turns()
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self._writers.append(writer)
