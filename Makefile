@@ -108,7 +108,7 @@ generated: $(READY)
 
 .PHONY: playbooks-lint
 playbooks-lint: $(READY) ## run ansible-lint and yamllint, and check the READMEs of the roles
-	@ansible-lint --offline -q
+	@$(PYTHON) -m tests.ansible.lint --offline -q
 	@yamllint -s .ansible-lint .yamllint .config site.yml playbooks/*.yml playbooks/parts playbooks/tasks roles inventories molecule monitoring
 	@$(PYTHON) -m tests.ansible.role_docs --check
 
