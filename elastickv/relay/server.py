@@ -328,8 +328,7 @@ class RelayServer:
                 follower.close()
 
     def closed(self, follower: Follower) -> None:
-        if self.followers.get(follower.node_id) is follower:
-            del self.followers[follower.node_id]
+        self.followers.pop(follower.node_id, None)  # a stream is closed before the next one takes its place
         for service in self.services.values():
             service.closed(follower)
 

@@ -300,11 +300,9 @@ class Blocking:
             or session.call.denial(block.route.command, blocked.argv) is not None
         ):
             return False
-        for earlier in block.keys:
+        for earlier in block.keys[: block.keys.index(key) + 1]:
             if call.view.get(database.physical(earlier)) is not None:
                 return False
-            if earlier == key:
-                break
         if not self._state.store.has_lease:
             return False
         reached("an element is handed over without an entry")

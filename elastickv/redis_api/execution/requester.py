@@ -37,7 +37,8 @@ class Requester(Client):
             unfinished.job.on_end = partial(self._resume, unfinished)
         elif isinstance(unfinished, Later):
             self.task = asyncio.get_running_loop().create_task(self._await(unfinished))
-        elif isinstance(unfinished, Block):
+        else:
+            assert isinstance(unfinished, Block)
             self.block(unfinished)
 
     async def _await(self, later: Later) -> None:
