@@ -6,9 +6,10 @@ from contextlib import AsyncExitStack
 
 import pytest
 
-from elastickv.errors import Fault, KvError
+from elastickv.errors import Fault, KvError, NotServing
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
+from tests.kit.event_loop import until_idle
 from tests.kit.eventually import eventually
 
 SLOW = "EVAL return(redis.pcall('strlen','x')) 0"
@@ -92,6 +93,62 @@ async def test_a_job_that_is_aborted_inside_of_pfadd_leaves_no_element_in_the_ca
     node.server.state.jobs.abort_all(KvError(Fault.SHUTTING_DOWN))
     assert (await client.later()).startswith(b"-")
     assert (client.send("PFCOUNT h") or await client.later()) == b":1\r\n"
+
+
+async def test_a_job_that_cannot_read_the_users_between_its_slices_starts_again(cluster, other, gate):
+    def damaged():
+        del users.reload
+        raise NotServing("the state is damaged")
+
+    users = cluster.nodes["n1"].server.state.users
+    other.send(*TRANSFER)
+    await gate.reached()
+    users.reload = damaged
+    await gate.reached(2)
+    gate.open()
+    assert (await output(other)).endswith(b":90\r\n:1\r\n:110\r\n")
+
+
+async def test_a_former_leader_answers_no_reads_itself_until_its_job_is_discarded(cluster, other, gate):
+    reads = cluster.nodes["n1"].server.hub.follower_reads
+    other.send(*TRANSFER)
+    await gate.reached()
+    cluster.lead("n3")
+    assert not reads.allowed
+    assert (await output(other)).endswith(b":90\r\n:0\r\n:110\r\n")
+    assert reads.allowed
+
+
+async def test_a_job_takes_effect_although_nobody_waits_for_it(client):
+    THRESHOLDS.slice_ns, THRESHOLDS.steps_between_pauses = 0, 1
+    client.run("MULTI")
+    client.run("INCR", "a")
+    job = client.router.execute(client.call, [b"EXEC"]).job
+    await eventually(lambda: job.done)
+    assert client.send("GET a") == b"$1\r\n1\r\n"
+
+
+async def test_commands_of_a_deleted_user_are_not_repeated_as_those_of_the_next_one(client, node):
+    admin = DirectClient(node)
+    admin.send("ACL SETUSER u on nopass ~* +@all")
+    client.send("AUTH u x")
+    node.store.hold = True
+    client.send("INCR a", "AUTH default x")
+    node.store.hold = False
+    assert admin.send("ACL DELUSER u", "DEL a") == b":1\r\n:1\r\n"
+    node.store.tickets[0].fail(KvError(Fault.NOT_LEADER))
+    await until_idle()
+    assert (client.wire.closed, admin.send("GET a")) == (True, b"$-1\r\n")
+
+
+async def test_the_deletion_of_a_key_that_had_expired_before_watch_is_no_change(client, node):
+    other = DirectClient(node)
+    for change, reply in (("DEL k", b"*0\r\n"), ("SET k 2", b"*-1\r\n")):
+        other.send("SET k 1 PX 1")
+        node.store.clock.advance(1)
+        client.send("WATCH k")
+        other.send("DEL k", change)
+        assert client.send("MULTI", "EXEC") == b"+OK\r\n" + reply
 
 
 async def test_watch_waits_for_an_uncommitted_edit_of_a_chunk(client, node):

@@ -1,8 +1,10 @@
 """Blocking commands on one node: their order, the commit before the reply, and every way in which they can end."""
 
+from types import SimpleNamespace
+
 import pytest
 
-from elastickv.errors import Fault, KvError
+from elastickv.errors import Fault, KvError, NotServing
 from elastickv.kv.ports import Leader
 from elastickv.redis_api.codecs.resp import encode_command
 from tests.kit.clients.direct_client import DirectClient
@@ -159,6 +161,46 @@ async def test_nothing_is_popped_for_a_client_that_has_disconnected(
     other.send("LPUSH k x")
     assert clients[0].wire.take() == b""
     assert clients[1].wire.take() == popped("k", "x")
+
+
+@pytest.mark.parametrize(
+    ("first", "closed", "replies"),
+    [
+        ("BLPOP k 0", 2, [popped("k", "a"), popped("k", "b"), b""]),
+        ("BLPOP k 0", 0, [b"", popped("k", "b"), popped("k", "c")]),
+        ("BZPOPMIN k 0", 2, [b"", popped("k", "a"), b""]),
+    ],
+)
+async def test_a_client_is_closed_while_the_first_one_is_served(clients, other, first, closed, replies) -> None:
+    """The budget of the clients may shed any of them during any command."""
+    for client, command in zip(clients, (first, "BLPOP k 0", "BLPOP k 0"), strict=False):
+        client.send(command)
+    route = other.router.find([b"blpop"])
+    handler = route.handler
+
+    def close_and_pop(call):
+        route.handler = handler
+        clients[closed].connection.shed()
+        return handler(call)
+
+    route.handler = close_and_pop
+    assert other.send("RPUSH k a b c") == b":3\r\n"
+    assert [client.wire.take() for client in clients[:3]] == replies
+    assert len(other.connection.hub.blocking) == (first != "BLPOP k 0")
+
+
+async def test_a_client_goes_on_waiting_when_its_key_cannot_be_read(clients, other) -> None:
+    def damaged(key):
+        raise NotServing("the state is damaged")
+
+    clients[0].send("BLPOP k 0")
+    view = other.store.view
+    view.use_flushed(SimpleNamespace(get=damaged, scan=damaged))
+    other.state.wake(other.call.db, b"k")
+    other.connection.hub.blocking.serve()
+    view.use_flushed(other.store.engine)
+    other.send("RPUSH k a")
+    assert clients[0].wire.take() == popped("k", "a")
 
 
 async def test_the_reply_waits_for_the_commit(

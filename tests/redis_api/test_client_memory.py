@@ -287,12 +287,15 @@ async def test_commands_that_cannot_pause_have_a_limit_of_arguments(client):
     many = [b"k"] * (MOST_AT_ONCE + 1)
     for start in (["WATCH"], ["ACL", "SETUSER"], ["CLIENT", "TRACKING"], ["PUBSUB", "NUMSUB"], ["COMMAND", "INFO"]):
         assert b"too many arguments" in client.error(*start, *many)
+    assert b"too many arguments" in (client.ask("BLPOP", *many, 0) or await client.later())
     assert b"10000 selectors" in client.error("ACL", "SETUSER", "u", *["(+get)"] * 10_001)
     assert b"50000 rules" in client.error("ACL", "SETUSER", "u", "(" + "+@read " * 50_001 + ")")
     half = ["SUBSCRIBE", *many[: MOST_AT_ONCE // 2]]
     client.run("MULTI")
     client.run(*half)
     assert b"too many arguments" in client.error(*half)
+    client.call.session.queue_words = MOST_WORDS - 1
+    assert b"the transaction has too many arguments" in client.error("GET", "k")
     assert client.receive(b"*%d\r\n$3\r\nDEL\r\n" % (MOST_WORDS + 1)).startswith(b"-ERR the command has too many")
 
 
@@ -311,6 +314,13 @@ async def test_messages_with_many_receivers_are_delivered_in_steps_and_in_order(
     publisher.send("MULTI", *["PUBLISH c lost"] * 8, "EXEC")
     waiting.shed()
     assert [one.wire.closed for one in (publisher, *subscribers)] == [False, True, True]
+
+
+async def test_subscribers_of_other_nodes_are_disconnected_when_waiting_messages_are_dropped(cluster):
+    async with cluster.client("n2") as subscriber:
+        await subscriber.call("SUBSCRIBE", "c")
+        state_of(cluster, "n1").pubsub.waiting.shed()
+        assert await asyncio.wait_for(subscriber.reader.read(), 10) == b""
 
 
 async def test_subscriptions_change_in_steps(cluster):

@@ -4,6 +4,7 @@ import asyncio
 import itertools
 from collections.abc import Iterator
 from dataclasses import replace
+from itertools import islice, product
 
 import pytest
 from hypothesis import given, settings
@@ -435,3 +436,10 @@ async def test_other_clients_get_turns_while_a_large_command_arrives(client: Dir
     await eventually(lambda: client.wire.reading)
     client.connection.data_received(words)
     await eventually(lambda: client.wire.written == b":40000\r\n")
+
+
+async def test_only_a_limited_number_of_spellings_is_remembered(client: DirectClient) -> None:
+    name = "zremrangebyscore"
+    for letters in islice(product(*zip(name, name.upper(), strict=True)), 10_000):
+        assert client.router.find(["".join(letters).encode()]).name == name
+    assert len(client.router.plain) < 10_000

@@ -83,6 +83,18 @@ async def test_used_memory_does_not_depend_on_the_limit(client: DirectClient) ->
     assert 280 < len(names(client)) < 300
 
 
+@pytest.mark.parametrize("size", [1000, 5 << 20])
+async def test_data_that_were_written_without_eviction_count(client: DirectClient, size: int) -> None:
+    limit(client, "allkeys-lru", 10 << 20)
+    await fill(client, "k", 1)
+    limit(client, "noeviction", 10 << 20)
+    assert client.run("SET", "large", b"x" * size) == b"OK"
+    limit(client, "allkeys-lru", 10 << 20)
+    assert figure(client, "used_memory") > size
+    client.state.memory.evict(client.state.stopwatch_ns)  # it may have been due before the limit was raised
+    assert names(client) == {"k0", "large"}
+
+
 async def test_lru_keeps_keys_that_were_used_recently(client: DirectClient, node: RedisNode) -> None:
     limit(client, "allkeys-lru", 1 << 30)
     await fill(client, "k", 200)

@@ -130,6 +130,8 @@ async def play(seed: int, *, lease: bool) -> tuple[list[object], int]:
     workers[0].send("AUTH worker x")
     workers[1].send("HELLO 3")
     seen: list[object] = []
+    executed: list[list[bytes]] = []
+    producer.state.on_executed = lambda _, argv: executed.append(argv)
     for step in range(200):
         if step % 5 == 0:
             producer.send("DEL a b", "ACL SETUSER worker +brpop")
@@ -146,7 +148,7 @@ async def play(seed: int, *, lease: bool) -> tuple[list[object], int]:
         seen += [client.wire.take() for client in (listener, *workers)]
     stats = producer.connection.session.state.commands
     seen.append({name: (one.calls, one.failed, one.rejected) for name, one in stats.items()})
-    return seen, store.entries
+    return [*seen, sorted(executed)], store.entries
 
 
 @pytest.mark.parametrize("seed", range(4))

@@ -87,6 +87,10 @@ def test_transactions_queued_before_may_read_but_not_add(client: DirectClient, n
 def test_transactions_of_other_nodes(full: DirectClient) -> None:
     full.call.session.forwarded_from = "n2"
     assert full.ask("ELASTICKV.EXEC", "2", "GET", "k") == b"*1\r\n$1\r\nv\r\n"
+    assert full.ask("ELASTICKV.EXEC", "1", "NEWER").startswith(b"*1\r\n-ERR unknown command")
+    assert full.ask("ELASTICKV.EXEC", "3", "GET", "k").startswith(
+        b"-EXECABORT Transaction discarded because of previous"
+    )
     aborted = full.ask("ELASTICKV.EXEC", "2", "GET", "k", "3", "SET", "a", "1")
     assert aborted == b"-EXECABORT Transaction discarded because of: " + OOM[1:]
 

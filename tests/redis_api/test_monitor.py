@@ -2,7 +2,7 @@
 
 import re
 
-from elastickv.redis_api.execution.monitor import quoted
+from elastickv.redis_api.execution.monitor import KeySample, quoted
 from tests.kit.clients.socket_client import SocketClient, connected
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
@@ -45,6 +45,14 @@ async def test_commands_are_shown_and_passwords_are_not(node: RedisNode) -> None
         assert await monitor.reader.readuntil(b"+RESET\r\n") == b"+RESET\r\n"
         await other.ask("ECHO x", "$1 x")
         assert await monitor.silent()
+
+
+async def test_a_sample_of_keys_ends_by_itself(client) -> None:
+    sample = KeySample()
+    sample.take(client.state.monitors, 2)
+    for key in "abc":
+        client.ask("GET", key)
+    assert (list(sample.keys), client.state.monitors) == ([(0, b"a"), (0, b"b")], {})
 
 
 async def test_scripts_are_shown_before_what_they_call(node: RedisNode) -> None:

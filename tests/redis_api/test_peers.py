@@ -1,15 +1,21 @@
 """Messages between nodes whose links are slow, silent or replaced, and what their clients are told."""
 
 import asyncio
+import logging
 from dataclasses import replace
 
 import pytest
 
 from elastickv.config import RedisSettings
+from elastickv.errors import Fault, KvError
+from elastickv.redis_api.acl.users import hash_passwords
+from elastickv.redis_api.execution import required_password
 from elastickv.redis_api.messages import streams
 from elastickv.redis_api.messages.pubsub import Kind
 from elastickv.thresholds import THRESHOLDS
+from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.redis_cluster import RAFT
+from tests.kit.event_loop import until_idle
 from tests.kit.eventually import eventually
 from tests.kit.ports import free_port
 
@@ -65,6 +71,25 @@ async def test_nodes_do_not_use_each_others_redis_port(cluster):
     assert [state_of(cluster, name).stats.connections_received for name in RAFT] == [0, 0, 0]
 
 
+async def test_the_newest_passwords_are_sent_again_when_the_leader_has_refused_them(cluster):
+    cluster.store("n1").fault = KvError(Fault.NO_QUORUM)
+    for password in ("first", "second"):
+        cluster.nodes["n2"].server.use_passwords(password)
+    await eventually(lambda: not state_of(cluster, "n2").users.pending_passwords)
+    user = state_of(cluster, "n1").users.default
+    assert [user.accepts_password(one) for one in (b"first", b"second")] == [False, True]
+
+
+async def test_a_part_of_the_passwords_has_no_effect(cluster):
+    line = required_password._Line()
+    cluster.nodes["n2"].network.open("n1", required_password.SERVICE, line)
+    line.transport.write(hash_passwords(b"first"))
+    await until_idle()
+    cluster.link("disconnect", "n2")
+    await until_idle()
+    assert state_of(cluster, "n1").users.default.needs_no_password
+
+
 async def test_no_limit_applies_to_one_large_message(cluster, subscriber, publisher, monkeypatch):
     monkeypatch.setattr(streams, "SLOW_BYTES", 1000)
     state = state_of(cluster, "n2")
@@ -108,6 +133,13 @@ async def test_a_confirmation_waits_for_a_node_only_while_it_is_heard(cluster, p
     cluster.link(end, "n3")
     await publisher.expect(reply)
     await publisher.ask(command, reply)
+
+
+async def test_a_confirmation_does_not_wait_for_nodes_that_fall_silent_in_the_same_turn(cluster):
+    client = DirectClient(cluster.nodes["n1"])
+    assert client.send("SUBSCRIBE c") == b""
+    cluster.link("silence", "n1")
+    assert (await client.later()).split() == SUBSCRIBED.encode().split()
 
 
 async def test_a_node_that_confirms_too_late_is_not_dropped(cluster, subscriber, publisher):
@@ -272,6 +304,47 @@ async def test_an_older_node_that_hangs_is_awaited_once_and_then_dialled_again(c
     for _ in range(6):
         stream.check()
     await eventually(lambda: links.get("n3", stream) is not stream)
+
+
+@with_older_nodes
+async def test_an_older_node_that_reads_slowly_is_not_taken_for_dead(cluster):
+    stream = state_of(cluster, "n2").pubsub.links["n3"]
+    for _ in range(6):
+        stream.check()
+        stream.resume_writing()
+    assert not stream.transport.is_closing()
+
+
+@with_older_nodes
+async def test_the_stream_of_an_older_node_that_sends_nothing_is_closed(cluster):
+    peers = state_of(cluster, "n2").pubsub.nodes
+    stream = peers._streams.incoming["n3"]
+    cluster.store("n2").clock.advance(6)
+    peers.check()
+    await eventually(lambda: peers._streams.incoming.get("n3", stream) is not stream)
+
+
+@with_older_nodes
+async def test_an_older_node_that_closes_each_connection_is_reported_once(cluster, caplog):
+    caplog.set_level(logging.INFO)
+    attempts, node = [], cluster.nodes["n2"].server
+
+    async def close(reader, writer):
+        attempts.append(writer.close())
+
+    async with await asyncio.start_server(close, "127.0.0.1", 0) as listener:
+        address = f"127.0.0.1:{listener.sockets[0].getsockname()[1]}"
+        change_facts(cluster, "n2", redis_map={**node.state.facts.redis_map, RAFT["n1"]: address})
+        await eventually(lambda: len(attempts) >= 3)
+        assert f"needs its Redis listener at {address}" in node.warnings()[0]
+    assert caplog.text.count(f"at {address} cannot be reached") == 1
+
+
+@with_older_nodes
+async def test_an_older_leader_without_an_address_gets_no_passwords(cluster, caplog):
+    change_facts(cluster, "n2", redis_map={}, request_timeout=0.01)
+    cluster.nodes["n2"].server.use_passwords("pw")
+    await eventually(lambda: "n1 has no Redis listener that other nodes can reach" in caplog.text)
 
 
 @with_older_nodes
