@@ -204,6 +204,7 @@ soak: $(READY) ## run with new seeds: property tests, the simulation for MINUTES
 	@$(PYTHON) -m tests.e2e.failover --kills 100 --transfers 100
 	@$(PYTHON) -m tests.e2e.failover --drill --kills 100
 	@$(PYTHON) -m tests.e2e.damage --rounds 300 --seed "$$(date +%s)"
+	@$(PYTHON) -m tests.e2e.greed
 	@ELASTICKV_ARCHIVE_SEEDS=10 pytest -q -m slow tests/backups
 
 .PHONY: bench
