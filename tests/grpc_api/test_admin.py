@@ -185,13 +185,13 @@ async def test_unknown_tokens(node: Node) -> None:
     await node.call("RaftAdmin/Forget", operation_token="f" * 40)
 
 
-async def test_the_clients_deadline_bounds_the_operation(node: Node) -> None:
+async def test_the_clients_deadline_bounds_the_operation(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("elastickv.grpc_api.calls.MARGIN", 10)
     await node.call("RaftAdmin/Barrier", timeout=100)
     await node.call("RaftAdmin/Barrier", timeout=None)
     await node.call("RaftAdmin/AddVoter", id="n5", address="h:5", timeout=None)
     given, request_timeout, join_timeout = node.control.timeouts
-    assert given is not None
-    assert 50 < given < 100
+    assert 50 < given < 95
     assert request_timeout == 2.0
     assert join_timeout == 300.0
 
