@@ -19,6 +19,7 @@ from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.redis_node import RedisNode
+from tests.kit.event_loop import until_idle
 from tests.kit.eventually import eventually, turns
 from tests.kit.soak import in_soak
 
@@ -69,6 +70,46 @@ async def test_a_pipeline_that_was_dropped_is_executed_again_in_order(node: Redi
     assert client.connection.session.call.db.number == 2
 
 
+async def test_a_transaction_that_has_only_read_is_repeated_after_a_dropped_write(node, client):
+    node.store.hold_reads = True
+    client.send("INCR n")
+    client.send("MULTI", "GET n", "SELECT 1", "EXEC", "GET n")
+    node.store.hold_reads = False
+    write, read = node.store.tickets
+    read.release()
+    write.fail(KvError(Fault.NOT_LEADER))
+    await until_idle()
+    assert client.wire.take() == b":2\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n$1\r\n2\r\n+OK\r\n$-1\r\n"
+
+
+async def test_a_dropped_write_is_repeated_when_the_command_behind_it_has_ended(node, client):
+    node.store.hold = True
+    client.send("INCR n")
+    node.store.hold = False
+    client.send("BLPOP k 0")
+    node.store.tickets[0].fail(KvError(Fault.NOT_LEADER))
+    assert DirectClient(node).send(f"CLIENT UNBLOCK {client.connection.session.id}") == b":1\r\n"
+    assert await client.later() == b":2\r\n*-1\r\n"
+
+
+async def test_a_dropped_write_of_a_client_that_is_being_closed_gets_no_reply(node, client):
+    node.store.hold = True
+    client.receive(b"INCR n\r\n*1\r\n+x\r\n")
+    node.store.tickets[0].fail(KvError(Fault.NOT_LEADER))
+    assert (client.wire.take(), client.wire.closed, len(node.store.tickets)) == (b"", True, 1)
+
+
+async def test_dropped_writes_fail_together_if_no_leader_follows(node, client):
+    node.store.hold = True
+    client.send("SET a 1")
+    client.send("SET b 1")
+    node.store.change(serving=False, leader=None)
+    node.store.leaderless = True
+    for ticket in node.store.tickets:
+        ticket.fail(KvError(Fault.NOT_LEADER))
+    assert [line.split()[0] for line in (await client.later()).splitlines()] == [b"-CLUSTERDOWN"] * 2
+
+
 async def test_commands_that_a_transfer_drops_wait_for_the_next_leader(node: RedisNode, client: DirectClient) -> None:
     node.store.hold = True
     client.send("SET a 1")
@@ -108,6 +149,18 @@ async def test_an_unexpected_exception_is_an_error_reply(
     assert "ZeroDivisionError" in caplog.text
 
 
+async def test_a_reply_that_cannot_be_encoded_is_an_error(client):
+    client.router.find([b"CLIENT", b"ID"]).handler = lambda _: object()
+    assert client.send("CLIENT ID", "PING") == b"-ERR internal error\r\n+PONG\r\n"
+
+
+async def test_fast_commands_of_a_slow_pipeline_are_not_in_the_slow_log(client):
+    client.send("CONFIG SET slowlog-log-slower-than 100")
+    client.store.clock.step_ns = 40_000
+    client.send(*["GET a"] * 10)
+    assert client.send("SLOWLOG LEN") == b":0\r\n"
+
+
 async def test_long_pipelines_of_several_clients_take_turns(
     client: DirectClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -144,6 +197,27 @@ async def test_hard_output_limit(node: RedisNode) -> None:
     client.send("PING")
     assert client.wire.closed
     assert node.server.state.stats.output_limit_disconnections == 1
+
+
+async def test_a_client_may_exceed_the_soft_output_limit_for_a_time(client, monkeypatch):
+    client.state.limits.output = OutputLimits(normal=OutputLimit(0, 1000, 60))
+    client.state.settings_changed()
+    for now, unread, closed in ((1, 1001, False), (50, 0, False), (70, 1001, False), (130, 1001, True)):
+        monkeypatch.setattr(asyncio.get_running_loop(), "time", lambda now=now: now)
+        client.wire.unread = unread
+        client.send("PING")
+        monkeypatch.undo()
+        assert client.wire.closed == closed
+
+
+async def test_a_reply_in_pieces_counts_against_the_limit_with_what_is_unread(client):
+    client.send("SETRANGE sparse 5000000 x")
+    client.state.limits.output = OutputLimits(normal=OutputLimit(6_000_000, 0, 0))
+    client.state.settings_changed()
+    client.wire.unread = 2_000_000
+    client.send("GET sparse")
+    await eventually(lambda: client.wire.closed)
+    assert client.wire.take() == b""
 
 
 async def test_a_reply_above_the_hard_limit_is_not_sent(node: RedisNode) -> None:
@@ -189,8 +263,9 @@ async def test_maxclients() -> None:
     assert first.send("PING") == b"+PONG\r\n"
 
 
-async def test_quit_answers_and_drops_the_rest(client: DirectClient) -> None:
-    assert client.send("PING", "QUIT", "SET a 1") == b"+PONG\r\n+OK\r\n"
+@pytest.mark.parametrize("rest", [b"SET a 1\r\n", b"*1\r\n+x\r\n"])
+async def test_quit_answers_and_drops_the_rest(client: DirectClient, rest: bytes) -> None:
+    assert client.receive(b"PING\r\nQUIT\r\n" + rest) == b"+PONG\r\n+OK\r\n"
     assert client.wire.closed
 
 
@@ -232,6 +307,15 @@ async def test_the_end_of_input_waits_for_the_replies(client: DirectClient, node
     assert client.wire.closed
 
 
+async def test_a_client_that_has_closed_its_side_does_not_begin_to_block(client, node):
+    client.connection.pause_writing()
+    client.send("PING", "BLPOP k 0")
+    assert client.connection.eof_received()
+    client.connection.resume_writing()
+    assert (await client.later(), client.wire.closed) == (b"+PONG\r\n", True)
+    assert DirectClient(node).send("RPUSH k x", "LLEN k") == b":1\r\n:1\r\n"
+
+
 # authentication
 
 
@@ -247,6 +331,12 @@ async def test_commands_before_authentication_are_refused(locked: DirectClient) 
     assert locked.send("AUTH wrong").startswith(b"-WRONGPASS ")
     assert locked.send("HELLO 3").startswith(b"-NOAUTH HELLO must be called")
     assert locked.send("AUTH other secret").startswith(b"-WRONGPASS ")
+
+
+async def test_a_node_without_a_leader_refuses_a_wrong_password_itself(locked):
+    locked.store.change(serving=False, leader=None)
+    locked.send("AUTH wrong")
+    assert (await locked.later()).startswith(b"-WRONGPASS ")
 
 
 async def test_commands_after_auth_in_the_same_pipeline_are_executed(locked: DirectClient) -> None:
@@ -379,6 +469,15 @@ async def test_client_pause(client: DirectClient, node: RedisNode) -> None:
     assert client.send("CLIENT UNPAUSE") == b"+OK\r\n"
     await turns()
     assert other.wire.take() == b"+OK\r\n$1\r\n1\r\n"
+
+
+async def test_the_commands_of_a_client_that_is_killed_during_a_pause_are_not_executed(client, node):
+    other = DirectClient(node)
+    client.send("CLIENT PAUSE 60000 WRITE")
+    other.send("SET a 1")
+    client.send(f"CLIENT KILL ID {other.connection.session.id}")
+    await eventually(lambda: not node.server.hub.waiting)
+    assert client.send("CLIENT UNPAUSE", "GET a") == b"+OK\r\n$-1\r\n"
 
 
 async def test_client_kill(client: DirectClient, node: RedisNode) -> None:

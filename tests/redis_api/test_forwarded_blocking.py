@@ -112,8 +112,8 @@ async def test_an_unblock_that_arrives_together_with_its_command(
     """A leader that was busy reads both at once."""
     other.send("ELASTICKV.SESSION n2 0 2 name 0 default o word between-nodes")
     await other.expect_only(b"+OK\r\n")
-    other.send("SET a 1", "BLPOP k 0", f"ELASTICKV.UNBLOCK {how}", "GET a")
-    await other.expect_only(b"+OK\r\n" + reply + b"$1\r\n1\r\n")
+    other.send("SET a 1", "BLPOP k 0", "PING", f"ELASTICKV.UNBLOCK {how}", "GET a")
+    await other.expect_only(b"+OK\r\n" + reply + b"+PONG\r\n$1\r\n1\r\n")
     other.send(f"ELASTICKV.UNBLOCK {how}", "BLPOP k 0")
     await waits(cluster)
     assert await other.silent()

@@ -48,8 +48,8 @@ async def test_replies_stay_in_order(peer: SocketClient) -> None:
 
 async def test_no_reply_overtakes_that_to_a_change_of_users(peer: SocketClient) -> None:
     """The follower answers ACL SETUSER later than the leader, when it has applied the change itself."""
-    peer.send("ACL SETUSER u on", "PING", "ECHO x")
-    await peer.expect_only(b"+OK\r\n+PONG\r\n$1\r\nx\r\n")
+    peer.send("INCR a", "ACL SETUSER u on", "PING", "ECHO x")
+    await peer.expect_only(b":1\r\n+OK\r\n+PONG\r\n$1\r\nx\r\n")
 
 
 async def test_big_pipelines_and_values(peer: SocketClient) -> None:
@@ -148,6 +148,17 @@ async def test_writes_that_the_leader_dropped_are_repeated(cluster: RedisCluster
     for ticket in leader.tickets:
         ticket.fail(KvError(Fault.NOT_LEADER))
     await peer.expect_only(b"+OK\r\n+OK\r\n")
+
+
+@pytest.mark.parametrize("request_timeout", [3600])
+async def test_the_reply_to_a_repeated_command_is_still_skipped(cluster, peer):
+    leader = cluster.store("n1")
+    leader.hold = True
+    peer.send("CLIENT REPLY SKIP", "SET a 1", "GET a")
+    await eventually(lambda: leader.tickets)
+    cluster.lead("n3")
+    leader.tickets[0].fail(KvError(Fault.NOT_LEADER))
+    await peer.expect_only(b"$1\r\n1\r\n")
 
 
 @in_format_1
@@ -300,6 +311,7 @@ async def test_the_error_names_a_leader_without_an_address(cluster: RedisCluster
         (b"$5\r\nab", True),
         (b"$5\r\n", True),
         (b"+O", True),
+        (b":1", True),
         (b"*1\r\n-NOTL", True),
         (b"$9\r\n\r\n-NOTL", True),
     ],

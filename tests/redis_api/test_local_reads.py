@@ -1,4 +1,4 @@
-"""A follower's reads, when the backlog changes while they wait for the leader's answer."""
+"""A follower's reads, when something happens while they wait for the leader's answer."""
 
 import os
 from collections import deque
@@ -10,6 +10,8 @@ from elastickv.redis_api.client.local_reads import ClientReads
 from elastickv.redis_api.client.pending import Answered
 from elastickv.redis_api.commands import COMMANDS
 from elastickv.redis_api.execution.dispatch import Router
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.event_loop import until_idle
 
 
 @pytest.mark.skipif(os.environ.get("USE_MYPYC") == "1", reason="compiled code does not accept mocks")
@@ -25,3 +27,30 @@ def test_a_marker_before_waiting_reads_lets_them_be_forwarded():
     answer(True)
     assert (reads.must_forward, len(owner.backlog)) == (True, 2)
     owner.wake.assert_called_once()
+
+
+@pytest.fixture
+def questions(node):
+    """Makes the node a follower, and collects the functions that take the leader's answers."""
+    asked = []
+    node.store.serving, node.store.read_locally = False, asked.append
+    return asked
+
+
+async def test_reads_are_answered_once_if_the_node_becomes_the_leader(node, client, questions):
+    client.send("GET a")
+    node.store.serving = True
+    assert client.send("SET a 1") == b"$-1\r\n+OK\r\n"
+    questions.pop()(True)
+    await until_idle()
+    assert client.send("GET a") == b"$1\r\n1\r\n"
+
+
+async def test_a_client_whose_reads_fail_does_not_affect_others(node, client, questions):
+    first, other = DirectClient(node), DirectClient(node)
+    for one in (first, client, other):
+        one.send("GET a")
+    questions.pop()(True)  # the other two share the next question
+    client.state.on_executed = Mock(side_effect=[RuntimeError("planted"), None])
+    questions.pop()(True)
+    assert (await other.later(), client.wire.closed) == (b"$-1\r\n", True)

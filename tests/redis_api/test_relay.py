@@ -1,6 +1,7 @@
 """Commands that go over the relay take effect once, and their clients notice neither a lost stream nor a new leader."""
 
 import asyncio
+from unittest.mock import Mock
 
 import pytest
 
@@ -8,8 +9,10 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.batch import Batch
 from elastickv.kv.replicator import ReadRound
 from elastickv.relay import frames
-from elastickv.relay.client import MOST_LOSSES
+from elastickv.relay.client import MOST_LOSSES, Request
 from elastickv.thresholds import THRESHOLDS
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.resp import pipeline
 from tests.kit.clients.socket_client import SocketClient
 from tests.kit.event_loop import pass_time
 from tests.kit.eventually import eventually
@@ -112,6 +115,15 @@ async def test_what_remains_unknown_is_said_and_counted(cluster, peer, reason):
         cluster.lead("n3" if reason == "snapshot" else None)
     assert (await peer.reader.readline()).startswith(b"-ERR outcome unknown: ")
     assert {name for name, count in relay_of(cluster).unknown.items() if count} == {reason}
+
+
+async def test_only_exec_reports_the_unknown_outcome_of_a_pipelined_transaction(cluster, peer):
+    await logged(cluster, peer, "INCR a", "MULTI", "INCR a", "EXEC")
+    relay_of(cluster)._timeout = 0.01
+    cluster.lead(None)
+    replies = [(await peer.reader.readline()).split(b":")[0].strip() for _ in range(4)]
+    assert replies == [b"-ERR outcome unknown", b"+OK", b"+QUEUED", b"-ERR outcome unknown"]
+    assert cluster.nodes["n2"].server.state.stats.outcome_unknown == 2
 
 
 async def test_a_large_read_after_a_write_stays_out_of_the_log(cluster, peer):
@@ -239,15 +251,20 @@ async def test_the_session_is_part_of_each_request(cluster, peer):
         await peer.ask("APPEND a !", ":5")
 
 
+@pytest.mark.parametrize("request_timeout", [3600])
 async def test_a_client_changes_to_the_relay_when_the_format_has_it(cluster):
     for node in cluster.nodes.values():
         node.store.view.format_version = 1
     async with cluster.client("n2") as client:
         await client.ask("INCR a", ":1")
         assert len(cluster.nodes["n1"].server.hub.clients) == 1
+        ticket = await logged(cluster, client, "INCR a")
         for node in cluster.nodes.values():
             node.store.view.format_version = 2
-        await client.ask("INCR a", ":2")
+        client.send("INCR a")
+        await eventually(lambda: cluster.nodes["n2"].server.hub.clients[only_client(cluster)].link.backlog)
+        ticket.release()
+        await client.expect_only(b":2\r\n:3\r\n")
         await eventually(lambda: not cluster.nodes["n1"].server.hub.clients)
 
 
@@ -358,7 +375,9 @@ def lose_stream_in(cluster, command, times):
     route.handler = lose_stream
 
 
-async def test_a_client_whose_stream_ends_while_it_begins_to_block_is_forgotten(cluster, peer):
+@pytest.mark.parametrize("before", ["UNWATCH", "WATCH a"])
+async def test_a_client_whose_stream_ends_while_it_begins_to_block_is_forgotten(cluster, peer, before):
+    await peer.ask(before, "+OK")
     lose_stream_in(cluster, b"blpop", times=1)
     peer.send("BLPOP k 0")
     await eventually(lambda: blocked_at(cluster, "n1"))
@@ -426,6 +445,120 @@ async def test_client_unblock_during_a_job_counts_only_if_the_command_blocks(clu
     await peer.expect_only(POPPED if has_element else b"*-1\r\n")
     peer.send("BLPOP k 0")
     await eventually(lambda: blocked_at(cluster, "n1"))
+
+
+async def test_a_client_unblock_that_comes_after_the_reply_does_not_end_the_next_command(cluster, peer):
+    await peer.ask("WATCH a", "+OK")
+    (remote,) = cluster.nodes["n1"].server.hub.clients.remote.values()
+    remote.link.unblock_at_leader(b"TIMEOUT")
+    peer.send("BLPOP k 0")
+    await eventually(lambda: blocked_at(cluster, "n1"))
+
+
+@pytest.mark.parametrize("request_timeout", [3600])
+@pytest.mark.parametrize(("how", "reply"), [("TIMEOUT", b"*-1"), ("ERROR", b"-UNBLOCKED")])
+async def test_client_unblock_counts_although_the_leader_is_lost_before_it_arrives(cluster, peer, how, reply):
+    peer.send("BLPOP k 0")
+    await eventually(lambda: blocked_at(cluster, "n1"))
+    cluster.link("silence", "n2", "n1", seconds=0)
+    number = only_client(cluster)
+    async with cluster.client("n2") as admin:
+        await admin.ask(f"CLIENT UNBLOCK {number} {how}", ":1")
+    cluster.lead("n3")
+    assert (await asyncio.wait_for(peer.reader.readline(), 10)).split()[0] == reply
+
+
+async def test_a_blocked_client_is_sent_on_by_a_leader_whose_streams_are_still_open(cluster, peer):
+    peer.send("BLPOP k 0")
+    await eventually(lambda: blocked_at(cluster, "n1"))
+    cluster.nodes["n1"].server.on_not_serving()
+    assert DirectClient(cluster.nodes["n1"]).send("RPUSH k x", "LLEN k") == b":1\r\n:1\r\n"
+    await peer.expect_only(POPPED)
+
+
+async def test_a_client_whose_socket_closes_while_its_wait_is_ended(cluster):
+    client = DirectClient(cluster.nodes["n2"])
+    client.send("BLPOP k 0")
+    await eventually(lambda: blocked_at(cluster, "n1"))
+    client.connection.forwarder.end_wait()
+    client.wire.closed, client.wire.write_eof = True, Mock()
+    await eventually(lambda: not client.connection.owes_replies())
+    assert (client.wire.written, client.wire.write_eof.called, blocked_at(cluster, "n1")) == (b"", False, 0)
+
+
+@pytest.mark.parametrize("command", ["BLPOP k 0", "DEL k", "WATCH k"])
+async def test_the_client_of_a_deleted_user_does_nothing_more_at_the_leader(cluster, peer, command):
+    admin = DirectClient(cluster.nodes["n1"])
+    admin.send("ACL SETUSER u on nopass ~* +@all")
+    await peer.ask("AUTH u any", "+OK")
+    admin.store.followers.clear()  # they lag
+    if command == "DEL k":
+        admin.send("CLIENT PAUSE 60000 WRITE")
+    peer.send(command)
+    await eventually(lambda: admin.call.session.clients.remote)
+    assert b"blocked_clients:%d" % (command != "WATCH k") in admin.send("INFO clients")
+    admin.run("ACL", "DELUSER", "u")
+    assert admin.send("CLIENT UNPAUSE", "RPUSH k x") == b"+OK\r\n:1\r\n"
+    if command == "WATCH k":
+        await peer.ask("DEL k", "+OK")  # this is the reply to WATCH
+    assert await asyncio.wait_for(peer.reader.read(), 10) == b""
+    assert admin.send("LLEN k") == b":1\r\n"
+
+
+async def test_a_forwarded_write_waits_for_the_end_of_a_pause(cluster, peer):
+    admin = DirectClient(cluster.nodes["n1"])
+    admin.send("CLIENT PAUSE 60000 WRITE")
+    peer.send("INCR a")
+    await eventually(lambda: admin.connection.hub.waiting)
+    assert admin.send("GET a", "CLIENT UNPAUSE") == b"$-1\r\n+OK\r\n"
+    await peer.expect(":1")
+
+
+async def test_an_idle_client_that_the_leader_evicts_only_loses_its_watches(cluster, peer):
+    await peer.ask("WATCH a", "+OK")
+    (remote,) = cluster.nodes["n1"].server.hub.clients.remote.values()
+    remote.link.shed()
+    peer.send("MULTI", "INCR a", "EXEC", "INCR a")
+    await peer.expect("+OK +QUEUED *-1 :1")
+
+
+HEAD = b"\0".join([b"n2:99", b"address", b"0", b"2", b"0", b"0", b"", b"default"])
+
+
+def submit(cluster, head, body):
+    """Send a request that no follower would make, and return its caller."""
+    caller = Mock()
+    relay_of(cluster).submit(Request(caller), frames.REDIS, head, body)
+    return caller
+
+
+@pytest.mark.parametrize(
+    ("head", "body"), [(HEAD, pipeline("INCR a") + b"*2\r\n"), (HEAD.replace(b"\x002", b"\0x"), pipeline("INCR a"))]
+)
+async def test_a_malformed_request_fails_alone(cluster, peer, head, body):
+    caller = submit(cluster, head, body)
+    await eventually(lambda: caller.failed.called)
+    peer.send("INCR a", "INCR a")
+    await peer.expect_only(b":1\r\n:2\r\n")
+    assert relay_of(cluster).streams == 1
+
+
+@pytest.mark.parametrize(
+    ("command", "reply"),
+    [("ELASTICKV.PEER n3 between-nodes", b"-WRONGPASS"), ("ELASTICKV.QUEUED 1", b"+OK\r\n+QUEUED\r\n")],
+)
+async def test_a_request_that_is_only_an_internal_command(cluster, peer, command, reply):
+    caller = submit(cluster, HEAD, pipeline(command))
+    await eventually(lambda: caller.answered.called)
+    assert caller.answered.call_args.args[1][0].startswith(reply)
+
+
+async def test_a_second_request_of_a_client_that_waits_ends_the_stream(cluster, peer):
+    submit(cluster, HEAD, pipeline("BLPOP k 0"))
+    submit(cluster, HEAD, pipeline("INCR a"))
+    await eventually(lambda: relay_of(cluster).streams == 2)
+    await peer.ask("INCR a", ":1")
+    assert not blocked_at(cluster, "n1")
 
 
 async def fall_silent(cluster, peer, command, *, for_long):
@@ -576,6 +709,16 @@ async def test_a_pipeline_that_loses_its_stream_between_turns_takes_effect_once(
     peer.send(*["INCR a"] * 10)
     await peer.expect_only(b"".join(b":%d\r\n" % (n + 1) for n in range(10)))
     assert (len(executed), relay_of(cluster).streams) == (10, 2)
+
+
+async def test_the_pipeline_of_a_client_that_is_evicted_between_turns_is_not_continued(cluster, peer, monkeypatch):
+    monkeypatch.setattr(THRESHOLDS, "slice_ns", 0)
+    state = cluster.nodes["n1"].server.state
+    state.on_executed = lambda session, _: asyncio.get_running_loop().call_soon(session.link.shed)
+    peer.send("INCR a", "INCR a")
+    assert await asyncio.wait_for(peer.reader.read(), 10) == b""
+    state.on_executed = None
+    assert DirectClient(cluster.nodes["n1"]).send("GET a") == b"$1\r\n1\r\n"
 
 
 async def test_an_interim_answer_that_comes_late_does_not_replace_a_later_one(cluster, peer):

@@ -6,11 +6,13 @@ import pytest
 
 from elastickv.config import OutputLimits
 from elastickv.config.kinds import OutputLimit
+from elastickv.process import allocator
 from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.event_loop import until_idle
+from tests.kit.eventually import eventually
 
 GET = encode_command([b"GET", b"a"])
 SET = encode_command([b"SET", b"a", b"2"])
@@ -200,3 +202,21 @@ async def test_messages_to_a_client_that_was_closed_are_not_kept(client: DirectC
     client.connection.push_out(b"message")
     await asyncio.sleep(0)
     assert client.connection.output.output_bytes() == 0
+
+
+async def test_the_messages_of_one_turn_count_against_the_output_limit(node, client):
+    client.send("SUBSCRIBE c")
+    client.state.limits.output = OutputLimits(pubsub=OutputLimit(100, 0, 0))
+    client.state.settings_changed()
+    DirectClient(node).send(*["PUBLISH c message"] * 4)
+    assert (client.wire.closed, client.wire.written) == (True, b"")
+
+
+async def test_the_memory_of_a_very_long_reply_is_returned_while_it_is_sent(client, monkeypatch):
+    sizes, trimmed_at, size = [], [], 50 << 20
+    client.send(f"SETRANGE sparse {size - 1} x")
+    client.wire.write = lambda data: sizes.append(len(data))
+    monkeypatch.setattr(allocator, "trim", lambda: trimmed_at.append(sum(sizes)))
+    client.send("GET sparse")
+    await eventually(lambda: sum(sizes) == size + len(f"${size}\r\n\r\n"))
+    assert 0 < trimmed_at[0] < size

@@ -195,6 +195,15 @@ async def test_through_a_follower(cluster: RedisCluster) -> None:
 
 
 @pytest.mark.parametrize(("older", "format_version"), [(False, 3), (True, 1)])
+async def test_a_transaction_within_a_pipeline_through_a_follower(cluster):
+    async with cluster.client("n2") as client, cluster.client("n1") as other:
+        await track(client)
+        client.send("GET a", "MULTI", "GET b", "EXEC")
+        await client.expect("_ +OK +QUEUED *1 _")
+        await other.ask("SET b 1", "+OK")
+        await client.expect(">2 $10 invalidate *1 $1 b")
+
+
 async def test_a_script_through_a_follower(cluster: RedisCluster) -> None:
     async with cluster.client("n2") as client, cluster.client("n1") as other:
         await resp3(client)

@@ -176,7 +176,7 @@ class Commits:
         session, backlog = self._owner.session, self._owner.backlog
         entry = backlog.popleft()
         if isinstance(entry, Answered):
-            self._output.send_replies([entry.reply], session.arrived_at, entry.wrote)
+            self._output.send_reply(entry.reply, session.arrived_at, entry.wrote)
             if entry.last:
                 self._owner.close_after_replies()
         elif isinstance(entry, Transaction):
@@ -185,11 +185,12 @@ class Commits:
             session.database_in_queue = session.call.db.number
             session.update_mode()
             backlog.appendleft([b"EXEC"])
-        elif isinstance(entry, Restore):
+        else:
+            assert isinstance(entry, Restore)
             session.end_transaction()
             session.dirty = entry.saved.watched  # changes of watched keys may have been missed
             if entry.open is not None:
                 queue, session.queue_failed, session.database_in_queue = entry.open
                 session.open_queue(queue)
             session.restore(entry.saved)
-            self._output.send_replies([b""])  # like a command that changes the session, for `_execute_again`
+            self._output.send_reply(b"")  # like a command that changes the session, for `_execute_again`

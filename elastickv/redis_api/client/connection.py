@@ -475,7 +475,7 @@ class Connection(asyncio.Protocol):
 
     def refuse_forwarded(self) -> None:
         self._closed_by_peer = True
-        self.output.send_replies([encode(RedisError(b"NOTLEADER " + self.session.refusal))])
+        self.output.send_reply(encode(RedisError(b"NOTLEADER " + self.session.refusal)))
         self.close_after_replies()
 
     def end_without_reply(self) -> None:
@@ -540,8 +540,8 @@ class Connection(asyncio.Protocol):
         self._own_bytes = 0
         self.stop_waiting()
         self.output.discard()
-        if self.transport is not None:
-            self.transport.abort()
+        assert self.transport is not None
+        self.transport.abort()
 
     def stats(self) -> ConnectionStats:
         now = self._state.stopwatch_ns()

@@ -174,7 +174,7 @@ class GeneralLoop(Requester):
             self.task = self._hub.loop.create_task(self._send_pieces(reply))
             return
         self._output.reply_owed = False
-        self._output.send_replies([b"" if self._before.silent else self._output.encode(argv, reply)])
+        self._output.send_reply(b"" if self._before.silent else self._output.encode(argv, reply))
         self._output.release_pushes()
         self.announce()
         self._owner.wake()

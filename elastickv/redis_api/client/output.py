@@ -150,10 +150,9 @@ class Output:
             log_reply(self._session, argv, len(part))
         return part
 
-    def send_replies(self, parts: list[bytes], arrived_at: int = 0, wrote: bool = False) -> None:
-        """Send replies that only wait for the replies before them."""
-        if parts:
-            self.outbox.append(PendingReplies(parts, arrived_at, wrote))
+    def send_reply(self, part: bytes, arrived_at: int = 0, wrote: bool = False) -> None:
+        """Send a reply that only waits for the replies before it."""
+        self.outbox.append(PendingReplies([part], arrived_at, wrote))
         self.flush()
 
     def push_out(self, data: bytes) -> None:

@@ -185,9 +185,8 @@ class RemoteClient(Requester):
     def continue_waiting(self, now: float) -> None:
         """Continue with a request that had to wait for CLIENT PAUSE, a job or the log."""
         self._hub.forget(self)
-        if self.incoming is not None and self.backlog:
-            self.state.view.now_ms = self.state.clock.wall_ms()
-            self._run()
+        self.state.view.now_ms = self.state.clock.wall_ms()
+        self._continue()
 
     def _continue(self) -> None:
         if self.backlog:  # else the client has ended
@@ -331,7 +330,7 @@ class RemoteClient(Requester):
         return True
 
     def leader_lost(self, blocked: Blocked) -> None:
-        self.end()
+        self.repeat(blocked.argv)
 
     def end(self) -> None:
         """Forget the client. What was executed still gets its receipt; a request that waits has no effect."""

@@ -29,8 +29,7 @@ def _try_to_close(connection: Connection, began: dict[Connection, int]) -> bool:
     """Close the connection if the client waits for no reply and is not about to send a command. Return whether it is
     closed. `began` has the time of the first attempt, in `stopwatch_ns()`."""
     transport, session = connection.transport, connection.session
-    if transport is None:
-        return True
+    assert transport is not None
     if connection.input.closed or transport.is_closing():
         return not transport.get_write_buffer_size()
     now = session.state.stopwatch_ns()

@@ -117,8 +117,8 @@ class Format1Forwarder(Forwarder):
         return self.unanswered
 
     def unblock(self, how: bytes) -> None:
-        if self.upstream is not None:
-            self.upstream.transport.write(encode_command([UNBLOCK, how]))
+        assert self.upstream is not None
+        self.upstream.transport.write(encode_command([UNBLOCK, how]))
 
     def end_wait(self) -> None:
         self._wait_ended = True
@@ -139,7 +139,7 @@ class Format1Forwarder(Forwarder):
         if self.unanswered:
             self.hub.wait(self.owner)
             return False
-        self._drop_upstream()
+        self._drop(self.upstream)
         return True
 
     # sending
@@ -154,7 +154,7 @@ class Format1Forwarder(Forwarder):
         session = self.owner.session
         upstream = self.upstream
         if upstream is not None and (upstream.lost or upstream.address != address) and not self.unanswered:
-            self._drop_upstream()
+            self._drop(upstream)
             upstream = None
         if upstream is None:
             now = self.now()
@@ -338,8 +338,6 @@ class Format1Forwarder(Forwarder):
 
     def sync_refused(self, upstream: Upstream, text: str) -> None:
         """The leader has refused ELASTICKV.SESSION: unknown user, too many clients, or it is no longer the leader."""
-        if self.upstream is not upstream:
-            return
         self.upstream = None
         waited = self.now() - self._waiting_since if self._waiting_since else 0.0
         if text.startswith("NOTLEADER") or (text.startswith("WRONGPASS") and waited < COPY_SECONDS):
@@ -361,7 +359,7 @@ class Format1Forwarder(Forwarder):
         if upstream is not None and upstream.unanswered:
             self._check_unanswered(upstream, now, timeout)
         elif upstream is not None and upstream.syncing >= 0 and now - upstream.waiting_since > timeout:
-            self._drop_upstream()
+            self._drop(upstream)
         late = now - self._waiting_since > timeout or self.hub.state.store.leaderless
         if self._waiting_since and late and not self.unanswered:
             self.stop_clock()
@@ -410,11 +408,10 @@ class Format1Forwarder(Forwarder):
         self.upstream = upstream
         self.advance()
 
-    def _drop_upstream(self) -> None:
-        upstream, self.upstream = self.upstream, None
-        if upstream is not None:
-            upstream.close()
-            self.owner.session.lose_watches()
+    def _drop(self, upstream: Upstream) -> None:
+        self.upstream = None
+        upstream.close()
+        self.owner.session.lose_watches()
 
     def close(self) -> None:
         if self._connecting is not None:

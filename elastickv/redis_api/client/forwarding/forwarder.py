@@ -144,11 +144,11 @@ class Forwarder:
         assert mode is not None
         for request in commands:
             for argv in executed_commands([request]):
-                if route := self.hub.router.get(argv):
-                    mode.caching = mode.caching or (mode.optin and route.name == "client|caching")
-                    remember_reads(self.session, route, argv)
-                    if route.write and not route.blocking:
-                        self.hub.state.tracking.expect_changes(self.session, route.command, argv)
+                route = self.hub.router.find(argv)
+                mode.caching = mode.caching or (mode.optin and route.name == "client|caching")
+                remember_reads(self.session, route, argv)
+                if route.write and not route.blocking:
+                    self.hub.state.tracking.expect_changes(self.session, route.command, argv)
             mode.caching = False
 
     async def wait_for_copy(self) -> None:
