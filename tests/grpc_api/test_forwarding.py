@@ -62,7 +62,7 @@ async def test_a_link_needs_no_address_and_has_no_limits_of_clients(networks) ->
     ):
         leader.store.gate, before = asyncio.Event(), leader.store.executions
         calls = asyncio.gather(*(follower.call("RawKV/RawPut", key=b"k", value=b"\n" * 50) for _ in range(3)))
-        await executing(leader, before + 2)
+        await eventually(lambda: leader.store.executions > before + 2)
         leader.store.gate.set()
         assert all(put.success for put in await calls)
 
@@ -71,7 +71,7 @@ async def test_a_link_needs_no_address_and_has_no_limits_of_clients(networks) ->
 async def test_a_silent_link_ends_a_call_and_gets_no_other(leader: Node, follower: Node, networks) -> None:
     leader.store.gate, before = asyncio.Event(), leader.store.executions
     call = asyncio.create_task(follower.call("RawKV/RawPut", key=b"k", timeout=3600))
-    await executing(leader, before)
+    await eventually(lambda: leader.store.executions > before)
     networks[0].silence(networks[1], 10)
     assert (await refused(call)).code() is grpc.StatusCode.UNKNOWN
     with pytest.raises(KvError, match="cannot be reached"):
@@ -156,15 +156,11 @@ async def test_a_follower_that_becomes_the_leader_executes_the_call(leader: Node
     assert follower.store.engine.data != {}
 
 
-async def executing(node: Node, before: int) -> None:
-    await eventually(lambda: node.store.executions > before)
-
-
 async def test_a_write_is_not_repeated_after_it_was_sent(leader: Node, follower: Node) -> None:
     leader.store.gate = asyncio.Event()
     before = leader.store.executions
     call = asyncio.create_task(follower.call("RawKV/RawPut", key=b"k", value=b"v"))
-    await executing(leader, before)
+    await eventually(lambda: leader.store.executions > before)
     async with grpc_node() as successor:
         follower.store.known_leader = Leader("n3", successor.address)
         await leader.server.stop(0)
@@ -178,7 +174,7 @@ async def test_a_read_is_repeated_when_the_call_fails(leader: Node, follower: No
     leader.store.gate = asyncio.Event()
     before = leader.store.executions
     call = asyncio.create_task(follower.call("RawKV/RawGet", key=b"k"))
-    await executing(leader, before)
+    await eventually(lambda: leader.store.executions > before)
     async with grpc_node() as successor:
         await successor.call("RawKV/RawPut", key=b"k", value=b"v")
         follower.store.known_leader = Leader("n3", successor.address)
@@ -191,7 +187,7 @@ async def test_a_read_has_time_for_another_leader_when_the_first_is_silent(leade
     async with grpc_node() as successor:
         before = leader.store.executions
         call = asyncio.create_task(follower.call("RawKV/RawGet", key=b"k", timeout=4))
-        await executing(leader, before)
+        await eventually(lambda: leader.store.executions > before)
         follower.store.known_leader = Leader("n3", successor.address)
         assert not (await call).exists
     leader.store.gate.set()

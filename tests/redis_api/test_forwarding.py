@@ -196,12 +196,8 @@ async def test_without_a_leader_commands_fail_in_time(cluster: RedisCluster, pee
 async def test_a_leader_that_does_not_answer(cluster: RedisCluster, peer: SocketClient) -> None:
     cluster.store("n1").hold_reads = True
     peer.send("GET a", "SET a 1")
-    got = b""
-    async with asyncio.timeout(30):
-        while got.count(b"\r\n") < 2:
-            got += await peer.reader.read(65536)
-    assert got.startswith(b"-CLUSTERDOWN the leader did not answer in time; nothing was changed\r\n-ERR ")
-    assert b"outcome unknown" in got
+    assert await peer.reader.readline() == b"-CLUSTERDOWN the leader did not answer in time; nothing was changed\r\n"
+    assert (await peer.reader.readline()).startswith(b"-ERR outcome unknown")
 
 
 @in_format_1

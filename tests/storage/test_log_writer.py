@@ -31,48 +31,30 @@ class Bench:
         self.errors: list[Exception] = []
         self.recovered = 0
         self.attempts = self.commits = 0
-        self._changed = asyncio.Event()
         self._count_commits()
         self.writer = LogWriter(
             self.log,
             asyncio.get_running_loop(),
-            on_persisted=self._on_persisted,
-            on_error=self._on_error,
+            on_persisted=self.persisted.append,
+            on_error=self.errors.append,
             on_recovered=self._on_recovered,
         )
 
     def _count_commits(self) -> None:
         persist = self.log.persist
 
-        def counting(
-            hard_state: HardState | None,
-            entries: list[Entry] | tuple[Entry, ...] = (),
-            *,
-            snapshot: SnapshotMeta | None = None,
-        ) -> None:
+        def counting(*arguments, **options) -> None:
             self.attempts += 1
-            persist(hard_state, entries, snapshot=snapshot)
+            persist(*arguments, **options)
             self.commits += 1
 
         self.log.persist = counting
 
-    def _on_persisted(self, number: int) -> None:
-        self.persisted.append(number)
-        self._changed.set()
-
-    def _on_error(self, error: Exception) -> None:
-        self.errors.append(error)
-        self._changed.set()
-
     def _on_recovered(self) -> None:
         self.recovered += 1
-        self._changed.set()
 
     async def until(self, condition: Callable[[], object]) -> None:
-        async with asyncio.timeout(10):
-            while not condition():
-                self._changed.clear()
-                await self._changed.wait()
+        await eventually(condition, timeout=30, pause=0.001)
 
     def hold(self) -> threading.Event:
         """Make commits wait until the returned event is set."""

@@ -109,11 +109,7 @@ async def test_a_command_that_need_not_wait_does_not_take_later_ones_along(node:
 
 async def test_later_commands_of_the_same_client_are_executed_after_the_script(node: RedisNode) -> None:
     connection = await client(node)
-    replies = await asyncio.gather(
-        connection.call("EVAL", counting(4_000_000), 1, "k", timeout=60),
-        asyncio.sleep(0),
-    )
-    assert replies[0] == b"1"
+    assert await connection.call("EVAL", counting(4_000_000), 1, "k", timeout=60) == b"1"
     assert await connection.call("INCR", "k") == 2
 
 
