@@ -43,7 +43,7 @@ CLUSTER_ID ?=
 # V=1 shows the whole output of Ansible.
 V ?=
 
-API_TESTS := tests/redis_api tests/dynamodb_api tests/conformance
+OF_COMPILED := $(addprefix tests/,redis_api dynamodb_api conformance runtime transport contract raft kv)
 E2E := pytest -q -m e2e --dist loadfile --no-loadscope-reorder
 E2E_OF_NODES := tests/drill tests/e2e
 E2E_OF_PLAYBOOKS := tests/ansible tests/images tests/docs
@@ -120,10 +120,10 @@ alerts: $(READY) ## test the alert rules for Prometheus
 unit: $(READY) ## run the tests that need no cluster of processes, on all cores
 	@pytest -q -n $$(($$(nproc) + 1)) # one more, because many tests wait
 
-# `make test` runs the tests of the APIs only with compiled modules, except one that needs Python source.
+# `make test` runs the tests of the packages that have compiled modules only with these, except one that needs Python source.
 .PHONY: core
 core: $(READY)
-	@pytest -q -n $$(($$(nproc) + 1)) --dist worksteal $(API_TESTS:%=--ignore=%) --ignore=tests/e2e
+	@pytest -q -n $$(($$(nproc) + 1)) --dist worksteal $(OF_COMPILED:%=--ignore=%) --ignore=tests/e2e
 	@pytest -q tests/redis_api/test_local_reads.py
 
 .PHONY: test
@@ -147,7 +147,7 @@ simulate: $(READY) ## run the simulation with SEEDS=600 seeds, and a third as ma
 
 .PHONY: compiled
 compiled: $(READY) ## compile the hot modules, and run their tests
-	@.ci/compiled pytest -q -n 3 --dist worksteal tests/test_compiled.py tests/{runtime,transport,contract,raft,kv} tests/storage/*engine*.py $(API_TESTS)
+	@.ci/compiled pytest -q -n 3 --dist worksteal tests/test_compiled.py tests/storage/*engine*.py $(OF_COMPILED)
 
 # `core` runs the first seeds of each kind.
 .PHONY: compiled-seeds

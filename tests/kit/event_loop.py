@@ -12,7 +12,8 @@ from typing import Any
 
 
 class EventLoop(asyncio.SelectorEventLoop):
-    """Closes the connections that it accepts immediately before the end of a test, and can skip time."""
+    """Can skip time, and closes the connections that are left at the end of a test. Otherwise their warnings would make
+    a later test fail, whenever the garbage collector finds them."""
 
     skipped = 0.0
 
@@ -26,8 +27,10 @@ class EventLoop(asyncio.SelectorEventLoop):
         return super()._make_socket_transport(sock, *args, server=server, **options)
 
     def close(self) -> None:
-        """Let servers refuse new connections before the event loop is closed."""
-        for _ in range(0 if self.is_closed() else 5):
+        for turn in range(0 if self.is_closed() else 10):
+            if turn == 5:  # servers have refused their new connections by now
+                for transport in list(self._transports.values()):
+                    transport.abort()
             self.run_until_complete(asyncio.sleep(0))
         super().close()
 
