@@ -15,7 +15,8 @@ def _row(command: Command) -> str:
     names = [sub.name.partition("|")[2].upper() for sub in command.subcommands.values() if supported(sub)]
     documented = documentation()[command.name]
     what = documented.summary + (f" ({', '.join(names)})" if names else "")
-    return f"| {command.name.upper()} | {documented.since} | {what.replace('|', chr(92) + '|')} |"
+    since = "only here" if documented.only_here else documented.since
+    return f"| {command.name.upper()} | {since} | {what.replace('|', chr(92) + '|')} |"
 
 
 def table() -> str:

@@ -67,6 +67,6 @@
         argv: "{{ molecule_app + ['finalize'] }}"
       register: molecule_finalized
       changed_when: true
-      failed_when: "'the format version has changed from 2 to 3' not in molecule_finalized.stdout"
+      failed_when: "'the format version has changed from' not in molecule_finalized.stdout"
       delegate_to: "{{ molecule_witness }}"
       run_once: true

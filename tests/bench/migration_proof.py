@@ -28,7 +28,7 @@ from typing import Any
 import redis
 
 from elastickv.redis_api.table.registry import Flag
-from tests.kit.clients.examples import examples, on_own_keys
+from tests.kit.clients.examples import examples, on_own_keys, reference_of
 from tests.kit.clients.going_back import going_back
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.ports import fresh_network
@@ -64,7 +64,7 @@ EXAMPLES = [
     on_own_keys(one, f"example{number}:")
     for number, one in enumerate(examples("example", "large"))
     # Redis does not tell its replicas that a consumer has read its pending entries again.
-    if one.command.flags & Flag.WRITE and not one.text.endswith("STREAMS stream 0")
+    if one.command.flags & Flag.WRITE and reference_of(one.command) and not one.text.endswith("STREAMS stream 0")
 ]
 
 
@@ -195,6 +195,7 @@ def parts_of(ask: Any, key: bytes, type: bytes) -> Any:
             return zip(words[::2], map(float, words[1::2]), strict=True)
         case b"hash":
             return fields_of(ask, key)
+    assert type in (b"stream", b"none"), f"parts_of cannot read the type {type!r} of the key {key!r}"
     return stream_of(ask, key) if type == b"stream" else []
 
 

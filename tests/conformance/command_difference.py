@@ -2,9 +2,9 @@
 
     python -m tests.conformance.command_difference
 
-The reasons are in `command_reasons.toml`, in the error of a refused command, or in the note "Redis 8" on all examples
-of a command. The exit status is 1 when a line has no reason, or a reason no line. Prose (summary, complexity, history)
-and the names of arguments are not compared.
+The reasons are in `command_reasons.toml`, in the error of a refused command, or in the manual (`reference_of`).
+The exit status is 1 when a line has no reason, or a reason no line. Prose (summary, complexity, history) and the names
+of arguments are not compared.
 """
 
 from __future__ import annotations
@@ -18,12 +18,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
+from elastickv.redis_api.acl.categories import all_commands
 from elastickv.redis_api.commands import COMMANDS
 from tests.kit.clients.direct_client import DirectClient
-from tests.kit.clients.examples import examples
+from tests.kit.clients.examples import reference_of
 from tests.kit.clients.resp import decode
 from tests.kit.clients.socket_client import BlockingClient
-from tests.kit.references.redis_server import running_redis_server
+from tests.kit.references.redis_server import Server, running_redis_server
 
 NO_REASON: Final = "NO REASON"
 NO_LINE: Final = "A REASON, BUT NO SUCH DIFFERENCE"
@@ -154,10 +155,10 @@ def difference() -> dict[str, list[str]]:
         theirs = table(lambda argv: client.one(*argv))
     listed = tomllib.loads(Path(__file__).with_name("command_reasons.toml").read_text())["difference"]
     reasons = {line: " ".join(entry["reason"].split()) for entry in listed for line in entry["lines"]}
-    all_examples = examples("example", "large")
-    of_valkey = {one.command.name for one in all_examples if "Redis 8" not in one.notes}
-    for name in {one.command.name for one in all_examples} - of_valkey:
-        reasons[f"{name}: only here"] = "Redis 8 has these commands, and Valkey does not."
+    why = {Server.REDIS_8: "Redis 8 has these commands, and Valkey does not.", None: "These commands are our own."}
+    for one in all_commands():
+        if reference_of(one) in why and ("|" not in one.name or one.name.partition("|")[0] in theirs):
+            reasons[f"{one.name}: only here"] = why[reference_of(one)]
     refused = {}
     for name in sorted(ours.keys() & theirs.keys()):
         command = COMMANDS.named(name.encode())

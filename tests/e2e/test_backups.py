@@ -8,7 +8,9 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from tests.e2e.conftest import ClusterFactory
-from tests.kit.clients.every_type import clients, read, write
+from tests.formats.recording import LATER_TYPES
+from tests.kit.clients.every_type import PREFIX, clients, read, write
+from tests.kit.clients.examples import large_keys
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.eventually import wait_until
 from tests.kit.forks import Running, elastickv
@@ -40,7 +42,11 @@ def start_with_others(cluster: LocalCluster) -> None:
 
 def test_a_new_cluster_of_another_size_continues_with_a_backup(make_cluster: ClusterFactory, tmp_path: Path) -> None:
     old = make_cluster(3, steady=True)
-    write(*clients(old.nodes[1].redis_address, old.nodes[1].dynamo_address))
+    store, dynamodb = clients(old.nodes[1].redis_address, old.nodes[1].dynamo_address)
+    write(store, dynamodb)
+    for name in LATER_TYPES:
+        for call in (*large_keys(1000)[name], ("RENAME", name, PREFIX + name)):
+            store.execute_command(*call)
     before = contents(old.nodes[0])
     file = tmp_path / "elastickv.backup"
     assert b"cluster_secret from identity.json" in run("backup", file, "--address", old.nodes[0].address, code=1)
@@ -56,7 +62,8 @@ def test_a_new_cluster_of_another_size_continues_with_a_backup(make_cluster: Clu
         assert float(line.split()[-1]) == made["unix_ms"] / 1000
     old.kill()
     assert found["digest"] == made["digest"]
-    assert found["redis_keys"] == {"string": 3, "hash": 1, "list": 1, "set": 1, "zset": 2, "stream": 1}
+    later = dict.fromkeys(LATER_TYPES, 1)
+    assert found["redis_keys"] == {"string": 3, "hash": 1, "list": 1, "set": 1, "zset": 2, "stream": 1} | later
     assert found["dynamodb_tables"] == 1
     assert list(tmp_path.glob("elastickv-verify-*")) == []
 

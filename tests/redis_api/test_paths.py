@@ -18,17 +18,17 @@ import pytest
 
 from elastickv.redis_api.acl.permissions import keys_with_access
 from elastickv.redis_api.codecs.resp import encode_command
-from elastickv.redis_api.commands import COMMANDS
 from elastickv.redis_api.table.registry import Command, Flag
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.examples import all_commands, reference_of
 from tests.kit.clients.resp import ErrorLine, decode
 from tests.kit.clients.sensible_words import FILLERS, Words, filler, key_of, sensible_words
 from tests.kit.clients.socket_client import BlockingClient
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.eventually import eventually
-from tests.kit.references.redis_server import RedisReference
+from tests.kit.references.redis_server import RedisReference, Server
 
 CHANGE_THE_REST: Final = {
     "flushall": "removes the keys of the others",
@@ -65,15 +65,6 @@ CHANGE_THE_REST: Final = {
     "script|debug": "changes how scripts run",
 }
 """These commands are only sent under conditions in which they are refused."""
-
-
-def all_commands() -> list[Command]:
-    return [
-        command
-        for declared in COMMANDS.values()
-        for command in (declared, *declared.subcommands.values())
-        if not command.subcommands
-    ]
 
 
 @dataclass
@@ -535,16 +526,16 @@ NOT_COMPARED: Final = {
     "pfmerge": "Valkey 9.1.0 does not check the permission for the destination if there is no source",
     "waitaof": "needs an append-only file in the reference",
 }
-ONLY_IN_REDIS: Final = {"delex", "digest", "increx", "xackdel", "xdelex", "xnack", "xcfgset", "xidmprecord"}
 
 
 def compared_commands(condition: Condition, path: Path) -> list[Command]:
     """Return the commands for which Valkey must have the same results on this path."""
-    left_out = {*NOT_COMPARED, *ONLY_IN_REDIS}
     return [
         command
         for command in commands_for(condition, path)
-        if command.group in {*FILLERS, "generic"} and command.name not in left_out
+        if command.group in {*FILLERS, "generic"}
+        and command.name not in NOT_COMPARED
+        and reference_of(command) is Server.VALKEY
     ]
 
 

@@ -4,7 +4,7 @@ It stands above the declaration, and is parsed when it is needed first:
 
     GETEX key [expiration: EX seconds | PERSIST]            the syntax (see `syntax`)
     Returns the string stored at a key.                     the summary; a refused command has none
-    since: 6.2.0, complexity: O(1)
+    since: 6.2.0, complexity: O(1)                          the version of Redis or Valkey; 0.0.0 if neither has it
     history: 7.0.0 Option PERSIST.                          one line for each change
     key (string): SET string {'x'*length}                   how to create a key that examples use
     example: GETEX m{i} EX 1000                             calls that tests make (tests/kit/clients/examples.py)
@@ -46,6 +46,10 @@ class Documentation:
     examples: list[tuple[str, str, str]]
     """(kind, notes, commands) of each."""
     help: str
+
+    @property
+    def only_here(self) -> bool:
+        return self.since == "0.0.0"
 
 
 def manual(text: str) -> Callable[[Handler], Handler]:

@@ -9,7 +9,7 @@ from functools import partial
 from elastickv.redis_api.codecs.resp import encode_command
 from tests.bench.growth import many_calls
 from tests.bench.growth.cases import Case, Growth, Refused, Work
-from tests.bench.growth.redis_cases import REPEATS, Client, name_of
+from tests.bench.growth.redis_cases import REPEATS, Client, has_reference, name_of
 from tests.bench.growth.servers import Target
 from tests.kit.clients.examples import examples
 from tests.kit.clients.repetition import expand
@@ -68,7 +68,8 @@ def _prepare(line: str, repeats: int, errors: bool, target: Target, size: int) -
 def _from_lines(lines: str, growth: Growth, *, repeats: int = 1, errors: bool = False, **more: int) -> Iterator[Case]:
     for line in lines.strip().splitlines():
         name = name_of(expand(line.rpartition(" => ")[2], 1)[-1])
-        yield Case(name, f"many: {line}", growth, partial(_prepare, line, repeats, errors), compared=True, **more)
+        prepare = partial(_prepare, line, repeats, errors)
+        yield Case(name, f"many: {line}", growth, prepare, compared=has_reference(name), **more)
 
 
 def _full_table(keys: int, target: Target, size: int) -> Work:

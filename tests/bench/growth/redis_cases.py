@@ -18,10 +18,11 @@ from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.redis_api.commands import COMMANDS
 from elastickv.redis_api.table.documentation import documentation_of
 from elastickv.redis_api.table.registry import Flag
+from elastickv.redis_api.values.kinds import KINDS
 from tests.bench.growth import redis_calls
 from tests.bench.growth.cases import Case, Growth, Refused, Work
 from tests.bench.growth.servers import Target
-from tests.kit.clients.examples import all_commands, calls, examples, keys_in, large_keys
+from tests.kit.clients.examples import all_commands, calls, examples, keys_in, large_keys, reference_of
 from tests.kit.clients.resp import Word, words
 
 REPEATS = 20
@@ -90,6 +91,10 @@ def name_of(command: Words) -> str:
     return found.name
 
 
+def has_reference(name: str) -> bool:
+    return reference_of(COMMANDS.named(name.encode())) is not None
+
+
 def _prepare(line: str, repeats: int, target: Target, size: int, *, errors: bool = False) -> Work:
     before, _, measured = line.rpartition(" => ")
     node = Client(target).send(["CLUSTER", "MYID"]).decode() if "{node}" in measured else ""
@@ -113,7 +118,7 @@ def _case(
     if "linear" in notes:
         growth, repeats = Growth.LINEAR, 3 if group == "cluster" else 1
     prepare = partial(_prepare, line, 1 if "once" in notes else repeats, errors="may fail" in notes)
-    compared = group not in ("cluster", "sentinel") and "no reference" not in notes
+    compared = group not in ("cluster", "sentinel") and "no reference" not in notes and has_reference(name)
     return _Case(
         name, line, growth, prepare, compared=compared, flags=("--redisClusterEnabled",) * (group == "cluster")
     )
@@ -235,8 +240,9 @@ def _megabytes(template: str, kilobytes: int) -> Iterator[Words]:
 
 def _coded_cases() -> Iterator[Case]:
     linear = partial(_Case, growth=Growth.LINEAR, compared=True)
-    for key in ("set", "hash", "zset", "list", "stream", "string"):
-        yield linear("restore", f"RESTORE of the {key}", prepare=partial(_restore, key))
+    for type, kind in KINDS.items():
+        key, compared = type.name.lower(), has_reference(kind.add_command.decode())
+        yield linear("restore", f"RESTORE of the {key}", prepare=partial(_restore, key), compared=compared)
     yield Case("function|restore", "FUNCTION RESTORE", Growth.CONSTANT, _restore_functions, compared=True)
     for option in ("LEN", "IDX"):
         yield linear("lcs", f"LCS a b {option}", prepare=partial(_lcs, option))

@@ -1,4 +1,4 @@
-"""Writes keys of every type of both APIs, or checks that they have not changed.
+"""Writes keys of every type that both APIs have in all releases, or checks that they have not changed.
 
     python -m tests.kit.clients.every_type write 10.213.67.13 FILE
     python -m tests.kit.clients.every_type check 10.213.67.13 FILE

@@ -66,6 +66,15 @@ def examples(*kinds: str) -> list[Example]:
     return found
 
 
+def reference_of(command: Command) -> Server | None:
+    """The server that has this command: none if its manual says so, Redis 8 if all its examples have that note."""
+    documented = documentation_of(command)
+    if documented.only_here:
+        return None
+    of_redis = {"Redis 8" in notes for kind, notes, _ in documented.examples if kind in ("example", "large")}
+    return Server.REDIS_8 if of_redis == {True} else Server.VALKEY
+
+
 def calls(text: str, n: int, i: int = 1, **more: object) -> list[Words]:
     """The commands of an example, or of a part of it."""
     length = n * BYTES_PER_ELEMENT
@@ -94,6 +103,7 @@ def comparable_examples(server: Server) -> list[Example]:
         for one in examples("example", "large")
         if one.command.flags & (Flag.WRITE | Flag.READONLY | Flag.SCRIPT)
         and one.command.group != "cluster"
+        and reference_of(one.command)
         and "varies" not in one.notes
         and ("Redis 8" in one.notes) == (server is Server.REDIS_8)
     ]

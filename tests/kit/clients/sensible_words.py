@@ -10,10 +10,14 @@ from typing import Any, Final
 
 from elastickv.redis_api.table.documentation import documentation_of
 from elastickv.redis_api.table.registry import Command
+from tests.kit.clients.examples import calls, examples
 
 Words = list[bytes]
 
 FILLERS: Final[dict[str, list[Words]]] = {
+    one.command.group: [[b"" if word in one.notes else word.encode() for word in call] for call in calls(one.text, 5)]
+    for one in reversed(examples("key"))
+} | {
     "string": [[b"SET", b"", b"5"]],
     "list": [[b"RPUSH", b"", b"1", b"2", b"3", b"4", b"5"]],
     "set": [[b"SADD", b"", b"1", b"2", b"3", b"4", b"5"]],
@@ -23,8 +27,8 @@ FILLERS: Final[dict[str, list[Words]]] = {
     "hyperloglog": [[b"PFADD", b"", b"1", b"2"]],
     "stream": [[b"XADD", b"", b"1-1", b"1", b"1"], [b"XGROUP", b"CREATE", b"", b"1", b"0"]],
 }
-"""Commands that create a value, by command group. The other groups work with any value or none. The empty word stands
-for the key."""
+"""Commands that create a value, by command group: the first `key` line in its manual, or one with the member 1. The
+other groups work with a string. The empty word stands for the key."""
 
 _BY_TYPE: Final = {"pattern": b"*", "unix-time": b"4102444800"}
 _BY_NAME: Final = {

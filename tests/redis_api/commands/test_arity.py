@@ -1,13 +1,11 @@
-"""The commands for keys and their values refuse too few and too many arguments."""
+"""All commands refuse too few and too many arguments. EXEC has another error, because it ends the transaction."""
 
 import pytest
 
 from elastickv.redis_api.commands import COMMANDS
 
-GROUPS = ("generic", "string", "bitmap", "list", "set", "hash", "sorted-set", "geo")
 
-
-@pytest.mark.parametrize("name", sorted(name for name, command in COMMANDS.items() if command.group in GROUPS))
+@pytest.mark.parametrize("name", sorted(COMMANDS.keys() - {"exec"}))
 def test_arity(redis, name):
     error = b"ERR wrong number of arguments for '%b' command" % name.encode()
     arity = COMMANDS[name].arity
