@@ -127,7 +127,7 @@ core: $(READY)
 	@pytest -q tests/redis_api/test_local_reads.py
 
 .PHONY: test
-test: $(READY) ## run all checks and tests but the long Molecule scenarios, and show how long each phase took
+test: $(READY) ## run what CI runs: all checks and tests but the slow ones and the long Molecule scenarios, and show how long each phase took
 	@.ci/test
 
 .PHONY: e2e
@@ -157,7 +157,7 @@ compiled-seeds: $(READY) ## run the simulation with the hot modules compiled: 20
 	@.ci/compiled python -m tests.kit.sim --quiet --start 40 --seeds 100 --server
 
 .PHONY: compiled-all
-compiled-all: $(READY) ## run unit, e2e and simulate with the hot modules compiled
+compiled-all: $(READY) ## run the unit tests, those with real nodes and the simulation with the hot modules compiled
 	@.ci/compiled pytest -q -n auto
 	@$(MAKE) e2e-nodes
 	@ELASTICKV_SIM_SEEDS=$(SEEDS) .ci/compiled pytest -q -m slow tests/simulation
@@ -197,7 +197,7 @@ scenario-%:
 		echo "$*: passed after $$SECONDS s"
 
 .PHONY: soak
-soak: $(READY) ## run with new seeds: property tests, the simulation for MINUTES_OF_SOAK=30 minutes, 5000 of the whole server; then long tests of failover and damage
+soak: $(READY) ## run with new seeds: property tests, the simulation for MINUTES_OF_SOAK=30 minutes, 5000 of the whole server; then long tests of failover, damage, greedy clients and the archive
 	@pytest -q -n auto -m hypothesis --hypothesis-profile=soak
 	@$(PYTHON) -m tests.kit.sim --seeds 100000000 --start "$$(date +%s)" --minutes $(MINUTES_OF_SOAK)
 	@$(PYTHON) -m tests.kit.sim --server --seeds 5000 --start "$$(date +%s)"
