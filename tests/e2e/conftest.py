@@ -13,6 +13,8 @@ import pytest
 from tests.kit.clusters.local_cluster import LocalCluster
 from tests.kit.ports import fresh_network
 
+_LONGEST = {"sentinel_and_cluster", "released_data", "alerts", "networks", "zones", "tls", "console", "guide"}
+"""These files come first, so that the workers end at about the same time."""
 _LOGS: list[Callable[[], str]] = []
 """Functions that return the logs to show when a test fails."""
 
@@ -32,6 +34,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:
         if item.path.is_relative_to(here):
             item.add_marker(pytest.mark.e2e)
+    items.sort(key=lambda item: not (item.path.parent == here and item.path.stem.removeprefix("test_") in _LONGEST))
 
 
 @pytest.fixture

@@ -257,7 +257,7 @@ def test_a_worker_keeps_waiting_if_its_node_returns(net, nodes, key):
     leader, follower, _ = nodes
     with workers(follower, key, 1) as (worker,):
         net.separate(follower)
-        wait_until(lambda: any(f'"{follower.id}"' in line for line in faults(leader)), "the leader notices it")
+        wait_until(lambda: follower.id not in leader.status()["heard_members"], "the leader notices it")
         call(leader, "LPUSH", key, "job")
         assert call(leader, "LLEN", key) == 1
         net.heal()

@@ -30,7 +30,8 @@ class EventLoop(asyncio.SelectorEventLoop):
         for turn in range(0 if self.is_closed() else 10):
             if turn == 5:  # servers have refused their new connections by now
                 for transport in list(self._transports.values()):
-                    transport.abort()
+                    if transport._sock is not None:
+                        transport.abort()
             self.run_until_complete(asyncio.sleep(0))
         super().close()
 

@@ -527,7 +527,10 @@ HEAD = b"\0".join([b"n2:99", b"address", b"0", b"2", b"0", b"0", b"", b"default"
 
 def submit(cluster, head, body):
     """Send a request that no follower would make, and return its caller."""
-    caller = Mock()
+    returning_none = {
+        name: Mock(return_value=None) for name in ("answered", "again", "failed")
+    }  # compiled code checks it
+    caller = Mock(**returning_none)
     relay_of(cluster).submit(Request(caller), frames.REDIS, head, body)
     return caller
 

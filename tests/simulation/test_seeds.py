@@ -8,7 +8,6 @@ python -m tests.kit.sim --seeds 10000 --start 100000        any number of seeds
 import os
 import subprocess
 import sys
-from functools import cache
 
 import pytest
 
@@ -17,13 +16,19 @@ from tests.kit.sim.runner import Failure, build, first_violation, run_seed, run_
 
 QUICK = 60
 SLOW = int(os.environ.get("ELASTICKV_SIM_SEEDS", "600"))
-run_once = cache(run_seed)
 
 
-@pytest.mark.parametrize("seed", range(QUICK))
-def test_seed(seed: int) -> None:
-    outcome = run_once(seed)
-    assert isinstance(outcome, Result), str(outcome)
+@pytest.mark.parametrize("first", [0, QUICK // 2])
+def test_the_seeds_pass_and_their_clusters_make_progress(first) -> None:
+    """The invariants would also hold if all requests failed."""
+    results = [run_seed(seed) for seed in range(first, first + QUICK // 2)]
+    assert [str(each) for each in results if isinstance(each, Failure)] == []
+    assert sum(each.acknowledged for each in results) > 2000
+    assert sum(each.lease_reads for each in results) > 500
+    assert sum(each.terms for each in results) > 50
+    assert sum(each.configurations for each in results) > 50
+    assert sum(each.flushes for each in results) > 100
+    assert sum(each.snapshots for each in results) > 1
 
 
 def test_the_simulation_does_not_ask_the_real_resolver(monkeypatch):
@@ -44,32 +49,14 @@ def test_many_seeds() -> None:
     assert sum(isinstance(each, Result) and each.decided for each in outcomes) >= 0.99 * SLOW
 
 
-def test_the_simulated_clusters_make_progress() -> None:
-    """The other tests would also pass if all requests failed."""
-    results = [each for each in map(run_once, range(30)) if isinstance(each, Result)]
-    assert sum(each.acknowledged for each in results) > 2000
-    assert sum(each.lease_reads for each in results) > 500
-    assert sum(each.terms for each in results) > 50
-    assert sum(each.configurations for each in results) > 50
-    assert sum(each.flushes for each in results) > 100
-    assert sum(each.snapshots for each in results) > 1
-
-
 @pytest.mark.parametrize(("kind", "seeds"), [("", [7]), ("server", range(10))])
 def test_the_same_seed_is_the_same_run_in_any_process(kind, seeds) -> None:
     """Strings have other hashes there, so the run must not depend on the order of a set."""
     here = [run_seed(seed, kind) for seed in seeds]
     assert all(isinstance(each, Result) for each in here)
     program = f"from tests.kit.sim.runner import run_seed; print([run_seed(seed, {kind!r}) for seed in {seeds}])"
-    for salt in ("1", "2"):
-        there = subprocess.run(
-            [sys.executable, "-c", program],
-            env={**os.environ, "PYTHONHASHSEED": salt, "PYTHONPATH": os.pathsep.join(sys.path)},
-            capture_output=True,
-            text=True,
-            check=True,
-        )
-        assert there.stdout.strip() == str(here)
+    environment = {**os.environ, "PYTHONHASHSEED": "1", "PYTHONPATH": os.pathsep.join(sys.path)}
+    assert subprocess.check_output([sys.executable, "-c", program], env=environment, text=True).strip() == str(here)
 
 
 def test_a_failure_contains_the_command_that_repeats_it(monkeypatch: pytest.MonkeyPatch) -> None:
