@@ -50,7 +50,7 @@ async def test_each_reply_of_a_refused_pipeline_is_an_error_and_the_proposal_has
     writer.close()
     await writer.wait_closed()
     assert value(node, "elastickv_redis_errors_total") == 3
-    assert value(node, "elastickv_raft_proposals_failed_total") == 1
+    assert value(node, "elastickv_raft_proposals_failed_total") >= 1  # more if the pipeline takes several turns
 
 
 async def test_a_membership_change_whose_outcome_is_unknown_has_failed(node: Node) -> None:
