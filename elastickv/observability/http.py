@@ -220,14 +220,16 @@ class _Connection:
         try:
             if self._console is None or _path(request) in _OWN_PATHS:
                 return self._answer(request)
-            host, port, *_ = self._writer.get_extra_info("peername")
+            peer = self._writer.get_extra_info("peername")
+            if peer is None:  # the client has reset the connection before it was accepted
+                return _plain(HTTPStatus.BAD_REQUEST, connection="close")
             return await self._console(
                 Request(
                     request.method.decode(),
                     _path(request).decode("latin-1"),
                     _headers(request),
                     body,
-                    str(Address(host, port)),
+                    str(Address(*peer[:2])),
                     self._writer.get_extra_info("ssl_object") is not None,
                 )
             )

@@ -242,3 +242,14 @@ async def test_headers_are_not_searched_once_for_each_header(monkeypatch: pytest
     await server.close()
     assert body_of(reply) == b", ".join([b"b"] * 500)
     assert len(reads) < 20 * 500
+
+
+async def test_a_request_of_a_client_that_is_gone_does_not_reach_the_console(monkeypatch, caplog) -> None:
+    monkeypatch.setattr(asyncio.StreamWriter, "get_extra_info", lambda *_: None)
+    server = MetricsServer(Metrics("n1", "a:1"), lambda: HEALTHY, lambda: HEALTHY, console=pytest.fail)
+    port = await server.start("127.0.0.1", 0)
+    try:
+        assert (await ask(port, b"GET /console/ HTTP/1.1\r\nHost: a\r\n\r\n")).startswith(b"HTTP/1.1 400")
+    finally:
+        await server.close()
+    assert "failed" not in caplog.text
