@@ -97,3 +97,9 @@ def test_the_modules_of_released_commits_can_be_imported() -> None:
 def test_a_module_that_never_existed_is_not_found_in_a_moved_package() -> None:
     with pytest.raises(ModuleNotFoundError, match=r"elastickv\.backups\.nothing"):
         importlib.import_module("elastickv.backups.nothing")
+
+
+def test_the_former_fast_path_for_equal_commands_declines() -> None:
+    from elastickv.redis_api.client.repeated import run_together
+
+    assert run_together(None, None, [[b"INCR", b"a"]] * 2) == []

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Generator, Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any, Protocol
 
 import pytest
 
-from tests.kit.clusters.local_cluster import LocalCluster
+from tests.kit.clusters.local_cluster import ClusterError, LocalCluster
 from tests.kit.ports import fresh_network
 
 _LONGEST = {"sentinel_and_cluster", "released_data", "alerts", "networks", "zones", "tls", "console", "guide"}
@@ -57,6 +57,11 @@ class ClusterFactory(Protocol):
     ) -> LocalCluster: ...
 
 
+def _try_to_stop(cluster: LocalCluster) -> None:
+    with suppress(ClusterError):  # some tests have a long --drainTime
+        cluster.stop()
+
+
 def _factory(root: Path, stack: ExitStack) -> ClusterFactory:
     def make(nodes: int = 3, *, started: bool = True, steady: bool = False, **options: Any) -> LocalCluster:
         """Return a new cluster. With `started`, it has a leader and all nodes are ready.
@@ -67,7 +72,7 @@ def _factory(root: Path, stack: ExitStack) -> ClusterFactory:
         made = LocalCluster(root / network.rstrip("."), nodes=nodes, base=f"{network}11", **options)
         stack.callback(made.kill)
         if "COVERAGE_PROCESS_CONFIG" in os.environ:  # a node that is killed cannot save what was measured
-            stack.callback(made.stop)
+            stack.callback(_try_to_stop, made)
         _LOGS.append(lambda: "\n".join(node.log_tail() for node in made.nodes if node.process is not None))
         if started:
             (made.start_steady if steady else made.start)()
