@@ -12,6 +12,7 @@ process, whose output is in build/dockerd.log. `stop` only stops a dockerd that 
 from __future__ import annotations
 
 import argparse
+import fcntl
 import os
 import shutil
 import signal
@@ -64,6 +65,12 @@ def ensure() -> str:
         raise NoDocker(f"nothing answers at DOCKER_HOST={host}; unset it to use this machine's own engine")
     if os.geteuid() != 0:
         raise NoDocker("no engine answers; start it, add yourself to the group docker, or run this as root")
+    with Path("/run/elastickv-dockerd.lock").open("w", encoding="utf-8") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # several phases of `make test` need the engine at the same moment
+        return answer() or _install_and_start()
+
+
+def _install_and_start() -> str:
     if shutil.which("dockerd") is None or shutil.which("docker") is None:
         apt_install("docker.io")
     if shutil.which("docker") is None:
