@@ -147,6 +147,7 @@ class Flushing:
             self._space_checked_at = now
             self._space_checked_bytes = self._logged_bytes
             self._check_space()
+            self._truncate_log_if_idle()
         replica.view.buffer.free_some()
         self._begin_if_due(now)
         if replica.engine.lacks_checksums and now >= self._checksums_at and self._may_add_checksums():
@@ -446,6 +447,18 @@ class Flushing:
             self.written_index = max(self.written_index, replica.machine.index)
             self.buffering.take_replayed(Point(replica.applied_mark(), self._logged_bytes))
 
+    def _truncate_log_if_idle(self) -> None:
+        """Without writes no flush follows, but a transfer may have ended since the last one, or the disk filled up.
+
+        Before the first flush, it is not certain that the state on disk is synced."""
+        replica = self._replica
+        idle = self.flushed_index == replica.machine.index and not (self.busy or replica.paused or replica.damage)
+        if idle and self.flushes:
+            before = self._truncated_to
+            self._truncate_log()
+            if self._truncated_to > before:
+                reached("the log is truncated without a flush")
+
     def _truncate_log(self) -> None:
         replica = self._replica
         if replica.stopping:
@@ -457,9 +470,10 @@ class Flushing:
             self._too_old = marks.popleft()[0]
         kept_for_followers = 0 if self.scarce else settings.log_retain
         index = max(self._too_old, replica.machine.index - kept_for_followers)
-        index = self._spare_for_archives(min(index, self.flushed_index, replica.log.needed_from()))
-        due = index - self._truncated_to >= settings.snapshot_entries
-        if due or ((self._too_old > self._truncated_to or self.scarce) and index > self._truncated_to):
+        index = min(index, self.flushed_index, replica.log.needed_from())
+        urgent = self._too_old > self._truncated_to or self.scarce
+        due_at = self._truncated_to + (1 if urgent else settings.snapshot_entries)
+        if index >= due_at and (index := self._spare_for_archives(index)) >= due_at:
             self._truncated_to = index
             self._writer.compact(index)
 

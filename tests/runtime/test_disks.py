@@ -145,6 +145,30 @@ async def test_each_file_system_is_watched(single: GroupCluster, disks: ExitStac
     await eventually(lambda: not node.control.status().problem)
 
 
+async def test_a_disk_that_fills_up_gets_the_space_of_the_log_without_a_write(
+    single: GroupCluster, disks: ExitStack
+) -> None:
+    """Otherwise the node would wait for a flush, and refuse the writes that cause one."""
+    disk = disks.enter_context(mounted(single.root / "n1", 32))
+    single.changes["log_retain"] = 1000
+    await single.start()
+    node = await write(single, 5)
+    assert node.control.status().first_log_index == 1
+    disk.fill(leave_bytes=MIB)
+    await eventually(lambda: node.control.status().first_log_index > 10)
+    await eventually(lambda: not node.control.status().problem)
+
+
+async def test_entries_that_were_kept_for_a_transfer_are_truncated_without_a_write(single: GroupCluster) -> None:
+    await single.start()
+    log = (await single.leader()).group.replica.log
+    log.kept_after = 3
+    await write(single, 2)
+    assert log.first_index() <= 4
+    log.kept_after = None
+    await eventually(lambda: log.first_index() > 4)
+
+
 # -- log/ and state/ on disks of their own ----------------------------------------------------------------------------
 
 
