@@ -4,8 +4,10 @@ import json
 import re
 import time
 from contextlib import ExitStack
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
+
+from redis import Redis
 
 from tests.e2e.conftest import ClusterFactory
 from tests.formats.recording import LATER_TYPES
@@ -25,6 +27,18 @@ def run(*words: object, data: bytes = b"", code: int = 0) -> bytes:
 
 def contents(node: Node) -> dict[str, str]:
     return read(*clients(node.redis_address, node.dynamo_address))
+
+
+def cluster_time(client: Redis) -> datetime:
+    """Archives use this time. After a slow election it is behind the clock of the machine."""
+    seconds, microseconds = client.time()
+    return datetime.fromtimestamp(seconds, UTC) + timedelta(microseconds=microseconds)
+
+
+def verified_at(node: Node) -> float:
+    metric = "elastickv_backup_verified_timestamp_seconds{"
+    (line,) = (line for line in node.http("/metrics")[1].splitlines() if line.startswith(metric))
+    return float(line.split()[-1])
 
 
 def start_with_others(cluster: LocalCluster) -> None:
@@ -56,10 +70,7 @@ def test_a_new_cluster_of_another_size_continues_with_a_backup(make_cluster: Clu
     assert file.stat().st_mode & 0o777 == 0o600
     piped = run("backup", "-", *member)
     found = json.loads(run("verify", file, "--json", "--scratch", tmp_path, "--address", old.nodes[1].address))
-    verified = "elastickv_backup_verified_timestamp_seconds{"
-    for node in old.nodes:
-        (line,) = (line for line in node.http("/metrics")[1].splitlines() if line.startswith(verified))
-        assert float(line.split()[-1]) == made["unix_ms"] / 1000
+    wait_until(lambda: {verified_at(node) for node in old.nodes} == {made["unix_ms"] / 1000}, "all nodes know of it")
     old.kill()
     assert found["digest"] == made["digest"]
     later = dict.fromkeys(LATER_TYPES, 1)
@@ -132,13 +143,12 @@ def test_a_deleted_database_is_restored_to_the_second_before(make_cluster: Clust
         before = contents(first)
         old.wait_for_leader().restart()  # another node is archived then
         old.wait_until_ready()
-        with first.redis() as client:
+        with old.wait_for_leader().redis() as client:
             client.set("counter", 0)
             for _ in range(20):
                 client.incr("counter")
-            time.sleep(0.05)
-            moment = datetime.now(UTC)
-            time.sleep(0.05)
+            moment = cluster_time(client)
+            wait_until(lambda: cluster_time(client) > moment + timedelta(milliseconds=2))
             client.flushall()
             client.set("later", 1)
         wait_for_archive()
