@@ -1,6 +1,5 @@
 """The cluster time, with clocks that are wrong, jump and drift."""
 
-import asyncio
 from itertools import pairwise
 from pathlib import Path
 
@@ -229,6 +228,19 @@ def test_a_small_difference_is_corrected_slowly() -> None:
     assert 275 <= leader.off(cluster.now_ms) <= 300
 
 
+def test_a_vote_that_was_slow_leaves_the_time_behind_until_it_has_caught_up() -> None:
+    cluster = Cluster(*map(Machine, THREE))
+    leader, voter, _ = cluster.machines
+    sent = voter.time.machine_ms()
+    cluster.pass_time(0.2)
+    leader.time.note_member_clock(voter.name, sent)
+    leader.time.begin_as_leader(0, THREE, 0, 0)
+    cluster.run(leader, 10)
+    assert -200 <= leader.off(cluster.now_ms) <= -190
+    cluster.run(leader, 400)
+    assert -25 <= leader.off(cluster.now_ms) <= 0
+
+
 async def test_the_time_continues_when_a_node_with_a_wrong_clock_is_the_leader(tmp_path: Path) -> None:
     """Otherwise two clients could hold the same Redis lock."""
     cluster = GroupCluster(tmp_path, clocks={"n3": OffClock(90_000)})
@@ -254,13 +266,16 @@ async def test_a_leader_that_does_not_know_the_time_yet_sends_none(
 ) -> None:
     """Otherwise the other nodes, and the next leader, would follow the wrong clock of this one."""
     monkeypatch.setattr(ClusterClock, "may_begin", lambda *_: False)
+    replies = []
+    monkeypatch.setattr(ClusterClock, "note_member_clock", lambda *reply: replies.append(reply))
     clocks = {f"n{number}": OffClock(number * 90_000) for number in range(1, 4)}
     cluster = GroupCluster(tmp_path, clocks=dict(clocks))
     await cluster.start()
     try:
         replicas = [node.group.replica for node in cluster.running.values()]
         await eventually(lambda: all(replica.node.leader and replica.node.commit > 1 for replica in replicas))
-        await asyncio.sleep(0.2)  # several heartbeats
+        replies.clear()
+        await eventually(lambda: len(replies) >= 10)  # to heartbeats
         for replica in replicas:
             assert abs(replica.clock.wall_ms() - replica.clock.machine_ms()) < 10_000
     finally:
@@ -275,7 +290,10 @@ async def test_a_leader_whose_clock_jumps_creates_no_timestamps_in_the_future(tm
         leader = await cluster.leader()
         before = await leader.store.execute(lambda view: view.timestamp())
         clocks[leader.group.replica.settings.node_id].off_ms = DECADES
-        await asyncio.sleep(1.2)  # long enough to be noticed twice
+        clock = leader.group.replica.clock
+        for _ in range(2):
+            clock.problem = ""
+            await eventually(lambda: bool(clock.problem))
         after = await (await cluster.leader()).store.execute(lambda view: view.timestamp())
         assert before < after
         assert milliseconds(after) - milliseconds(before) < 60_000
