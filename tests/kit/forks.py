@@ -85,7 +85,8 @@ class Running(Fork):
     """A subcommand that runs meanwhile, as a context manager that kills it at the end."""
 
     def __init__(self, *words):
-        self._descriptor, self._file = tempfile.mkstemp(prefix="elastickv-fork-")
+        descriptor, self._file = tempfile.mkstemp(prefix="elastickv-fork-")
+        os.close(descriptor)
         super().__init__(words, stdout=self._file, stderr=self._file)
 
     def __enter__(self):
@@ -94,7 +95,6 @@ class Running(Fork):
     def __exit__(self, *exception):
         self.kill()
         self.wait()
-        os.close(self._descriptor)
         Path(self._file).unlink()
 
     @property
