@@ -5,6 +5,7 @@ from ast import literal_eval
 import pytest
 
 from elastickv.formats import FORMATS, SUPPORTED
+from elastickv.redis_api.commands import COMMANDS
 from elastickv.redis_api.values.records import TYPE_NAMES
 from tests.formats.recording import APIS, LATER_TYPES, REDIS_WRITES, path_of, read, record, records
 from tests.kit.clients.direct_client import DirectClient
@@ -46,6 +47,13 @@ def test_every_known_format_can_be_read(version: int) -> None:
 def test_each_version_says_what_it_means() -> None:
     assert list(FORMATS) == list(range(1, SUPPORTED.newest + 1))
     assert all(each.release and each.change for each in FORMATS.values())
+
+
+def test_a_new_command_belongs_to_the_next_format_version() -> None:
+    """A node of the release before would disable a user whose rules name it."""
+    declared = [each for command in COMMANDS.values() for each in (command, *command.subcommands.values())]
+    released = sum(each.format_version <= 3 for each in declared)
+    assert released == 423, "declare a new command with the format_version of the next release (CONTRIBUTING.md)"
 
 
 def test_every_type_is_recorded() -> None:
