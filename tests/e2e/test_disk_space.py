@@ -10,7 +10,7 @@ import pytest
 from elastickv import cli
 from elastickv.storage.losses import AWAITS_SNAPSHOT
 from tests.e2e.conftest import ClusterFactory
-from tests.kit.clusters.local_cluster import Node
+from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.small_disk import mounted
 
 MIB = 1 << 20
@@ -24,6 +24,12 @@ def run(capsys: pytest.CaptureFixture[str], node: Node, *words: str) -> tuple[in
     return code, written.out + written.err
 
 
+def wait_until_applied(cluster: LocalCluster) -> None:
+    """A read does not show this, because a follower that lags forwards it."""
+    committed = cluster.wait_for_leader().status()["commit_index"]
+    cluster.wait_until(lambda: all(one.status()["applied_index"] >= committed for one in cluster.running), "applied")
+
+
 def test_a_follower_without_space_for_two_states_catches_up_although_it_and_the_leader_are_killed(
     make_cluster: ClusterFactory, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -31,17 +37,20 @@ def test_a_follower_without_space_for_two_states_catches_up_although_it_and_the_
     n1, n2, n3 = cluster.nodes
     with mounted(n3.data_dir / "state", 32) as disk:
         cluster.start()
-        assert run(capsys, n1, "status", "--wait=90s")[0] == run(capsys, n1, "leader", "--to=n1")[0] == 0
+        assert run(capsys, n1, "status", "--wait=90s")[0] == 0
+        cluster.wait_until(lambda: run(capsys, n1, "leader", "--to=n1")[0] == 0, "n1 leads")
         with n1.redis() as client, n3.redis() as of_n3:
             for number in range(76):
                 client.set(f"k{number}", VALUE)
             assert of_n3.get("k75") == VALUE
+            wait_until_applied(cluster)
             of_n3.save()
             assert disk.free_bytes() < 0.41 * 32 * MIB
             instance = n3.status()["instance"]
             n3.kill()
             client.set("k0", "new")
             client.set("k1", "acknowledged")
+        wait_until_applied(cluster)
         for node in (n1, n2):
             with node.redis() as client:
                 assert client.get("k1") == b"acknowledged"

@@ -2,7 +2,7 @@
 
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 from typing import Any
@@ -14,11 +14,12 @@ from tests.bench.redisson_locks import PROGRAM, java_command
 from tests.e2e.conftest import ClusterFactory
 from tests.kit.clients import dynamo_client
 from tests.kit.clusters.local_cluster import FAULTY_MACHINE, LocalCluster, Node
+from tests.kit.eventually import wait_until
 from tests.kit.tools import QUICK_JAVA
 
 WRITES: tuple[tuple[Any, ...], ...] = (
     ("SET", "s", "value"),
-    ("SET", "expires", "soon", "PX", "100000"),
+    ("SET", "expires", "soon", "PX", "1000000"),
     ("SETBIT", "bits", "7", "1"),
     ("HSET", "h", "f", "1", "g", "2"),
     ("HSETEX", "timed", "EX", "1000", "FIELDS", "600", *range(1200)),
@@ -75,25 +76,40 @@ def gets(client: redis.Redis) -> int:
     return int(statistics.get("cmdstat_get", {}).get("calls", 0))
 
 
+def until_none_is_forwarded(reads: Callable[[], bool]) -> None:
+    """Repeat reads until they report that the leader got none of them.
+
+    If a node stalls for 0.2 s, the follower forwards reads for a second. The replies must be right then, too."""
+    wait_until(reads, "the follower answers all reads itself", 120)
+
+
 def test_a_follower_answers_reads_as_the_leader_does(nodes: tuple[redis.Redis, redis.Redis]) -> None:
     leader, follower = nodes
     for write in WRITES:
         run(leader, write)
-    before = gets(leader)
-    for read in READS:
-        assert run(follower, read) == run(leader, read), read
-    assert gets(leader) == before + 1  # only the one that was sent there
+
+    def reads() -> bool:
+        before = gets(leader)
+        for read in READS:
+            assert run(follower, read) == run(leader, read), read
+        return gets(leader) == before + 1  # only the one that was sent there
+
+    until_none_is_forwarded(reads)
     with pytest.raises(redis.ResponseError, match="WRONGTYPE"):
         follower.get("l")
 
 
 def test_a_follower_shows_each_acknowledged_write(nodes: tuple[redis.Redis, redis.Redis]) -> None:
     leader, follower = nodes
-    before = gets(leader)
-    for number in range(100):
-        leader.set("counter", number)
-        assert follower.get("counter") == b"%d" % number
-    assert gets(leader) == before
+
+    def reads() -> bool:
+        before = gets(leader)
+        for number in range(100):
+            leader.set("counter", number)
+            assert follower.get("counter") == b"%d" % number
+        return gets(leader) == before
+
+    until_none_is_forwarded(reads)
 
 
 def test_a_follower_answers_a_restricted_user_by_the_newest_rules(
@@ -102,17 +118,22 @@ def test_a_follower_answers_a_restricted_user_by_the_newest_rules(
     leader, follower = nodes
     leader.set("shop:k", "v")
     run(leader, ("ACL", "SETUSER", "shop", "on", ">secret", "~shop:*", "+get", "+ping"))
-    assert follower.get("shop:k") == b"v"  # after a read, the follower knows of new permissions
-    with cluster.followers()[0].redis(username="shop", password="secret", retry=None) as shop:
+
+    def reads() -> bool:
         before = gets(leader)
         for taken, given in [("-get", "+get"), ("resetkeys", "~shop:*")] * 10:
+            assert follower.get("shop:k") == b"v"
+            if gets(leader) != before:  # only after a read of its own does the follower know of new permissions
+                return False
             assert shop.get("shop:k") == b"v"
             run(leader, ("ACL", "SETUSER", "shop", taken))
             with pytest.raises(redis.exceptions.NoPermissionError):
                 shop.get("shop:k")
             run(leader, ("ACL", "SETUSER", "shop", given))
-            assert follower.get("shop:k") == b"v"
-        assert gets(leader) == before
+        return gets(leader) == before
+
+    with cluster.followers()[0].redis(username="shop", password="secret", retry=None) as shop:
+        until_none_is_forwarded(reads)
     leader.acl_deluser("shop")
 
 
@@ -187,7 +208,7 @@ def test_a_follower_does_not_miss_a_key_whose_renewal_is_not_committed_yet(make_
             seen = set()
             while not wait([renewed], 0.005).done:
                 seen |= {watcher.get("lock"), *watcher.mget("lock", "lock")}
-            if renewed.result():  # otherwise this machine was too slow
+            if renewed.result() and seen:  # otherwise this machine was too slow
                 assert seen == {b"mine"}
                 renewals += 1
             if renewals == 2:
@@ -292,15 +313,18 @@ def test_a_follower_answers_dynamodb_reads_as_the_leader_does(cluster: LocalClus
         ("list_tables", {}),
     )
     expected = [getattr(leader, operation)(**request) for operation, request in reads]
-    before = requests_of(cluster)
-    assert before
-    for (operation, request), response in zip(reads, expected, strict=True):
-        found = getattr(follower, operation)(**request)
-        del found["ResponseMetadata"], response["ResponseMetadata"]
-        assert found == response, operation
-    with pytest.raises(follower.exceptions.ResourceNotFoundException):
-        follower.get_item(TableName="nothing", Key=item("1"))
-    assert requests_of(cluster) == before
+
+    def read_all() -> bool:
+        before = requests_of(cluster)
+        assert before
+        for (operation, request), response in zip(reads, expected, strict=True):
+            found = getattr(follower, operation)(**request)
+            assert found | {"ResponseMetadata": None} == response | {"ResponseMetadata": None}, operation
+        with pytest.raises(follower.exceptions.ResourceNotFoundException):
+            follower.get_item(TableName="nothing", Key=item("1"))
+        return requests_of(cluster) == before
+
+    until_none_is_forwarded(read_all)
 
 
 def test_a_follower_shows_each_acknowledged_item(dynamodb: tuple[Any, Any]) -> None:

@@ -21,7 +21,7 @@ FOREVER = "while true do end"
 
 
 def ask(node: Node, *words: Any) -> Any:
-    with node.redis(retry=None) as client:
+    with node.redis(retry=None, socket_timeout=60) as client:
         return client.execute_command(*words)
 
 
@@ -98,7 +98,7 @@ def test_the_leader_keeps_its_leadership_during_a_long_script(make_cluster: Clus
     script = "redis.call('set', KEYS[1], 'during') while redis.call('get', 'never') do end " + FOREVER
     quiet = Running(follower, "EVAL", FOREVER, 0)
     wait_until(lambda: is_busy(leader), "others hear BUSY")
-    assert not is_busy(follower)  # it answers reads itself
+    wait_until(lambda: not is_busy(follower), "the follower answers reads itself")  # unless the leader has stalled
     until = time.monotonic() + 4.2  # longer than a request may take, and than any follower waits for an election
     while time.monotonic() < until:
         assert not quiet.ended
