@@ -30,7 +30,7 @@ def archiving(cluster, path):
     """Run the archiver. At the end of the block, it has everything."""
     with Running("archive", path, *member(cluster)):
         wait_for(cluster, path)
-        cluster.wait_until(lambda: cluster["n1"].status()["archive_restorable"], "the cluster knows the archive")
+        cluster.wait_until(lambda: all(node.status()["archive_restorable"] for node in cluster.nodes), "all know it")
         yield
         wait_for(cluster, path)
 

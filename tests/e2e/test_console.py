@@ -154,7 +154,7 @@ def test_a_wrong_password(blank: Page, cluster: LocalCluster) -> None:
 def test_members_and_load(page: Page, cluster: LocalCluster) -> None:
     leader = cluster.wait_for_leader()
     for node in cluster.nodes:
-        expect(row(page, node)).to_contain_text("leader" if node is leader else "follower")
+        expect(row(page, node).locator(".role").first).to_have_text("leader" if node is leader else "follower")
     # On a busy machine, there are warnings about its disk.
     expect(page.locator(".attention h1")).to_have_text(
         re.compile(r"^(Nothing needs attention|\d+ things? to look at)$")
@@ -400,7 +400,7 @@ def test_failures(page: Page, cluster: LocalCluster) -> None:
     open_page(page, "")
     row(page, target).get_by_role("button", name="Make leader").click()
     page.get_by_role("dialog").get_by_role("button", name="Make leader").click()
-    expect(row(page, target)).to_contain_text("leader")
+    expect(row(page, target).locator(".role.leader")).to_be_visible()
     assert cluster.wait_for_leader() is target
 
     target.kill()

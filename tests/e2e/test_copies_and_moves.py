@@ -101,5 +101,5 @@ def test_the_only_node_of_a_cluster_records_its_new_address(make_cluster: Cluste
     former = node.address
     move(cluster, node)
     cluster.wait_until(lambda: node.ready() and node.status(30)["members"][0]["address"] == node.address, "the record")
-    assert f"has moved from {former} to {node.address}" in node.log_text()
+    cluster.wait_until(lambda: f"has moved from {former} to {node.address}" in node.log_text(), "the line in the log")
     assert elastickv("status", "--address", node.address, "--timeout", "30s").returncode == 0

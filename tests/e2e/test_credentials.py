@@ -86,8 +86,8 @@ def test_credentials_are_changed_without_a_restart(make_cluster: ClusterFactory,
         wait_for({"AKIANEW"}, keys)
         assert connected.client_id() == connection, "the connection was not closed"
     for node in cluster.nodes:
+        cluster.wait_until(lambda node=node: "dynamodb_keys_removed" in node.log_text(), "the change is in the log")
         log = node.log_text()
-        assert "dynamodb_keys_removed" in log
         assert "old-secret" not in log
         assert "new-secret" not in log
         assert "Traceback" not in log

@@ -29,7 +29,7 @@ def test_a_single_node_serves_reads_while_its_disk_is_full(make_cluster: Cluster
 
     with mounted(node.data_dir, MEBIBYTES) as disk:
         cluster.start()
-        cluster.wait_for_leader()
+        cluster.wait_until_ready()
         assert say("SET", "before", "1") == "OK"
 
         disk.fill(leave_bytes=4 << 20)
@@ -55,7 +55,7 @@ def test_a_single_node_serves_reads_while_its_disk_is_full(make_cluster: Cluster
 
         node.kill()
         node.start()
-        cluster.wait_for_leader()
+        cluster.wait_until_ready()
         assert [say("GET", key) for key in ("before", "during", "after", "again")] == ["", "", "1", "1"]
         cluster.kill()
 
@@ -89,7 +89,7 @@ def test_data_can_be_deleted_while_the_disk_is_full(
 
     with mounted(node.data_dir, mebibytes), node.redis(retry=None) as client:
         cluster.start()
-        cluster.wait_for_leader()
+        cluster.wait_until_ready()
         tables = dynamodb(f"http://{node.dynamo_address}")
         tables.create_table(
             TableName="table",
@@ -132,7 +132,7 @@ def test_keys_expire_and_are_evicted_while_the_disk_is_full(make_cluster: Cluste
     node = cluster["n1"]
     with mounted(node.data_dir, MEBIBYTES) as disk, node.redis(retry=None) as client:
         cluster.start()
-        cluster.wait_for_leader()
+        cluster.wait_until_ready()
         client.config_set("maxmemory-policy", "allkeys-lru")
         for number in range(200):
             client.set(f"k{number}", b"x" * 16384)
@@ -166,7 +166,7 @@ def test_a_cluster_serves_writes_while_the_disk_of_one_node_is_full(make_cluster
         cluster.wait_until_ready()
         leader = others[0]
         elastickv("leader", "--to=n1", "--address", node.address, check=True)
-        with Load(cluster, writers=("w0",), mixed=2, pause=0.03, writer_pause=0.01) as load:
+        with Load(cluster, writers=("w0",), mixed=2, pause=0.03, writer_pause=0.01, timeout=60) as load:
             load.steer("w0", others[0])
             load.wait_for_write("w0", asked_after=time.monotonic())
 

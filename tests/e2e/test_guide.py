@@ -48,6 +48,8 @@ class Machines:
             self.vms[number - 1].run(start_block(number))
         endpoints = " ".join(f"10.0.0.{10 + number}" for number in numbers)
         self.vms[0].run(WAIT_FOR_ALL.replace("10.0.0.11 10.0.0.12 10.0.0.13 10.0.0.14 10.0.0.15", endpoints))
+        for number in numbers:  # a node opens its Redis port after its gRPC port
+            wait_until(lambda number=number: self.redis(number, "PING") == "PONG", f"n{number} serves Redis clients")
 
     def stop(self, *numbers: int) -> None:
         for number in numbers:

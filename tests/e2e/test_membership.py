@@ -89,7 +89,7 @@ def test_a_running_node_that_was_removed_can_be_added_again(cluster: LocalCluste
                     node.start()
                     adding.result()
         cluster.wait_until(node.ready, "the node is back")
-        assert members(others[0])[node.id] == "voter"
+        cluster.wait_until(lambda: members(others[0]).get(node.id) == "voter", "n1 knows that it votes")
         assert say(node, "GET", "turn") == str(turn)
     assert len(node.log_text().splitlines()) < 400
 

@@ -52,7 +52,7 @@ def test_a_data_directory_belongs_to_one_node_and_one_process(make_cluster: Clus
     assert str(node.data_dir) in message
     assert "belongs to node 'n1'" in message
     node.start()
-    cluster.wait_for_leader()
+    cluster.wait_until_ready()
     assert redis_cli(node.ip, 6379, "GET", "whose") == "n1's"
 
 

@@ -71,6 +71,13 @@ class World:
             except redis.RedisError:
                 return False
 
+    def admits(self, user):
+        with self.redis(0) as client:
+            try:
+                return client.auth(PASSWORD, user)
+            except redis.AuthenticationError:
+                return False
+
     def words(self, *words, source=None):
         api = ["--redisAddress", self.node.redis_address, *self.password]
         if "--table" in words:
@@ -294,6 +301,7 @@ def test_a_user_copies_keys_of_a_backup_to_another_place(world, capsys):
     elastickv("backup", world.path / "backup", *world.member, check=True)
     with world.redis(10) as client:
         client.execute_command("ACL", "SETUSER", "helper", "on", f">{PASSWORD}", *RULES.split(), r"~\[old\]*")
+        world.cluster.wait_until(partial(world.admits, "helper"), "the node knows the user")
         client.mset({"[old]app:newer": 1, "oapp:a": 1})
         words = ("--database", 4, "--match", "app:*", "--intoDatabase", 10, "--redisUser", "helper", "--replace")
         world.undo(*words, "--prefix", "[old]", source=world.path / "backup")

@@ -58,7 +58,8 @@ def test_the_time_is_put_right(tmp_path, logs, capsys):
             assert client.get("token") == b"x"
             assert ERROR_SECONDS < client.ttl("kept") <= ERROR_SECONDS + 600
             assert client.xadd("stream", {"a": 2}) > first_id
-        assert any('"audit", "message": "CorrectTime"' in node.log_text() for node in cluster.nodes)
+        audited = '"audit", "message": "CorrectTime"'
+        cluster.wait_until(lambda: any(audited in node.log_text() for node in cluster.nodes), "the audit record")
         assert not json.loads(run("correct-time", "--json"))["changed"]
         cluster.wait_until(
             lambda: "clock" not in run("status", "--wait=60s", "--stable=0s"), "no clock is mentioned", pause=0.3
