@@ -265,10 +265,19 @@ def stuttering_follower(world: World) -> Iterator[None]:
 
 @contextmanager
 def leader_changes(world: World) -> Iterator[None]:
-    for _ in range(5):
+    def changes() -> bool:
         leader = world.cluster.wait_for_leader()
-        transfer(leader)
+        try:
+            transfer(leader)
+        except AdminError:  # a node has stalled for an election timeout
+            return False
         world.cluster.wait_for_leader(unlike=leader)
+        return True
+
+    counter = 'elastickv_raft_leader_changes_seen_total{node_id="n1"}'
+    world.cluster.wait_until(lambda: world.prometheus.query(counter), "Prometheus knows the number before the changes")
+    for _ in range(5):
+        world.cluster.wait_until(changes, "the leadership is transferred")
     yield
 
 

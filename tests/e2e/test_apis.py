@@ -43,7 +43,7 @@ def follower(cluster: LocalCluster, leader: Node) -> Node:
 @pytest.fixture(params=["leader", "follower"])
 def client(request: pytest.FixtureRequest, leader: Node, follower: Node) -> Iterator[redis.Redis]:
     node = leader if request.param == "leader" else follower
-    with node.redis(retry=None) as client:
+    with node.redis(retry=None, socket_timeout=60) as client:
         client.flushall()
         yield client
 

@@ -66,8 +66,15 @@ def start(node: Node) -> None:
 def replace(cluster: LocalCluster, node: Node) -> None:
     """Remove the node and add it again, as operators do after the loss of a disk."""
     others = ",".join(one.address for one in cluster.nodes if one is not node)
-    for words in (("remove", node.id), ("add", node.id, node.address)):
-        elastickv("member", *words, f"--address={others}", check=True)
+
+    def succeeds(*words: str) -> bool:
+        """An election makes the command fail, and a stall of either voter causes one."""
+        done = elastickv("member", *words, f"--address={others}")
+        print(done.stderr)  # noqa: T201
+        return done.returncode == 0
+
+    cluster.wait_until(lambda: succeeds("remove", node.id), f"{node.id} is removed")
+    cluster.wait_until(lambda: succeeds("add", node.id, node.address), f"{node.id} is added")
     cluster.wait_until(node.ready, f"{node.id} is back")
 
 

@@ -155,7 +155,6 @@ def test_writes_and_expiry_in_the_source_are_no_difference(stack, new):
     old = start_redis(stack)
     old.execute_command("DEBUG", "SET-ACTIVE-EXPIRE", 0)  # so that it counts keys that have expired
     old.xgroup_create("stream", "group", mkstream=True)
-    new.set("own", 1)
 
     def write(number):
         with old.pipeline() as changes:
@@ -164,10 +163,16 @@ def test_writes_and_expiry_in_the_source_are_no_difference(stack, new):
             changes.xadd("stream", {"n": number}, maxlen=20).xreadgroup("group", "reader", {"stream": ">"})
             changes.delete(f"key{(number + 45) % 90}").execute()
 
-    with writing(write):
+    def notices_the_writes():
+        """It cannot if this process stalls during the comparison."""
+        new.flushall()
+        new.set("own", 1)
         shown = Import(stack, old, new).until().stop()
-    assert "(it had 1 before the import)" in shown
-    assert "clients still write to the source" in shown
+        assert "(it had 1 before the import)" in shown
+        return "clients still write to the source" in shown
+
+    with writing(write):
+        wait_until(notices_the_writes)
 
 
 def test_a_cluster_that_differs_from_the_source_fails(stack, new):

@@ -88,7 +88,7 @@ def test_a_node_that_hangs_does_not_delay_publishers(cluster: LocalCluster) -> N
     with ExitStack() as stack:
         subscribe(hung, stack)
         listener = subscribe(other, stack)
-        publisher: redis.Redis = stack.enter_context(leader.redis(retry=None))
+        publisher: redis.Redis = stack.enter_context(leader.redis(retry=None, socket_timeout=60))
         hung.pause()
         try:
             payload = b"x" * 50_000

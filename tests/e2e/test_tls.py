@@ -20,6 +20,8 @@ from elastickv.admin.client import AdminClient
 from elastickv.admin.cluster import ask, problems
 from elastickv.admin.notices import notices
 from elastickv.config import WITHOUT_TLS
+from elastickv.drill.history import Outcome
+from elastickv.drill.recording import load
 from elastickv.pb import raftadmin_pb2 as pb
 from elastickv.transport.packets import PREFACE
 from tests.e2e.conftest import ClusterFactory
@@ -27,7 +29,7 @@ from tests.kit.certificates import Authority
 from tests.kit.clients.dynamo_client import client
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.eventually import wait_until
-from tests.kit.forks import elastickv
+from tests.kit.forks import Running, elastickv
 from tests.kit.ports import free_port
 from tests.kit.tools import program
 
@@ -268,7 +270,14 @@ def test_drills_and_migrations_with_client_certificates(make_cluster: ClusterFac
     node.own_flags = [*authority.flags(node.id, node.ip), "--tlsAuthClients=yes"]
     node.start()
     check_status(node, authority)
-    run(authority, "drill", "--duration", "1s", "--address", node.address, "--out", str(tmp_path / "drill"))
+    out, (certificate, key) = tmp_path / "drill", authority.issue("drill", "drill")
+    files = ["--tlsCaFile", authority.certificate, "--tlsCertFile", certificate, "--tlsKeyFile", key]
+    with Running("drill", "--duration=0", "--address", node.address, "--out", out, *files) as drill:
+        drill.until("clients use")
+        wanted = {("get", Outcome.OK), ("set", Outcome.OK)}
+        wait_until(lambda: wanted <= {(one.kind, one.outcome) for one in load(out).operations}, "a read and a write")
+        drill.terminate()
+        drill.ends(0)
     redis_address = f"{node.ip}:{cluster.ports.redis}"
     run(authority, "export", str(tmp_path / "dump.rdb"), "--redisAddress", redis_address)
     certificate, key = authority.issue("backup job", "job")
