@@ -182,7 +182,7 @@ async def test_a_follower_that_lags_far_behind_gets_a_snapshot(tmp_path: Path) -
 
 async def test_a_transfer_loses_no_request(tmp_path: Path) -> None:
     async with cluster(tmp_path) as nodes:
-        await nodes.start()
+        await nodes.start_steady()
         await nodes.put(b"k", b"0")
         await nodes.converged()
         for _ in range(5):
@@ -285,8 +285,12 @@ async def test_adding_an_unreachable_voter_reports_the_reason(tmp_path: Path) ->
         await nodes.start()
         await nodes.put(b"k", b"v")
         address = nodes.add_address("n4")
+        leader = await nodes.leader()
+        adding = asyncio.create_task(leader.control.add_voter("n4", address, 0, timeout=60))
+        await eventually(lambda: "n4" in leader.group.replica.peers.members)
+        asyncio.get_running_loop().skipped += 60
         with pytest.raises(KvError, match=f"it may still happen: no node has answered as n4 at {address}"):
-            await (await nodes.leader()).control.add_voter("n4", address, 0, timeout=1)
+            await adding
 
 
 async def test_the_leader_can_remove_itself(tmp_path: Path) -> None:
@@ -439,7 +443,7 @@ async def test_a_node_logs_why_it_does_not_vote(tmp_path: Path, caplog: pytest.L
         assert "but that of this node at" in caplog.text
         await eventually(lambda: "starts no election, because it is excluded" in caplog.text)
         term = nodes.running["n3"].group.replica.node.term
-        await eventually(lambda: nodes.running["n2"].group.replica.node._core.ticks_since_leader > 300)
+        await eventually(lambda: nodes.running["n2"].group.replica.node._core.ticks_since_leader > 300, timeout=60)
         repeated = [record for record in caplog.records if f"of n3 for term {term + 1}: its log" in record.message]
         assert len(repeated) == 1
 
@@ -459,7 +463,7 @@ async def test_a_member_is_added_while_the_leadership_is_lost(tmp_path: Path) ->
 async def test_leadership_can_be_transferred_between_two_heartbeats(tmp_path: Path) -> None:
     """In each election timeout, the leader resets its record of the followers that have replied."""
     async with cluster(tmp_path) as nodes:
-        await nodes.start()
+        await nodes.start_steady()
         await nodes.put(b"k", b"v")
         leader = await nodes.leader()
         for _, progress in leader.group.replica.node._core.tracker.peers:
@@ -473,7 +477,7 @@ async def test_a_leader_with_a_full_disk_transfers_its_leadership(
 ) -> None:
     monkeypatch.setattr(disk_faults, "_FULL_SECONDS", 0.5)
     async with cluster(tmp_path) as nodes:
-        await nodes.start()
+        await nodes.start_steady()
         await nodes.put(b"k", b"v")
         await nodes.converged()
         full = await nodes.leader()

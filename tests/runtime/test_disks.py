@@ -178,9 +178,8 @@ async def left_behind(cluster: GroupCluster, mebibytes: int) -> RunningNode:
     await cluster.put(b"first", b"1")
     await cluster.converged()
     await cluster.stop("n3")
-    leader = await write(cluster, mebibytes)
-    await leader.control.transfer_leadership("n1")
-    await eventually(lambda: cluster.running["n1"].store.serving)
+    await write(cluster, mebibytes)
+    await cluster.lead("n1")
     leader = await write(cluster, 1)
     await eventually(lambda: leader.control.status().first_log_index > 2 * mebibytes)
     return leader
@@ -277,7 +276,7 @@ async def test_a_member_that_acknowledges_nothing_is_reported(
     disk = disks.enter_context(mounted(three.root / "n3", 8))
     three.changes["log_retain"] = 1000
     await three.start()
-    await (await three.leader()).control.transfer_leadership("n1")
+    await three.lead("n1")
     await three.converged()
     disk.fill()
     leader = await write(three, 1)

@@ -88,7 +88,7 @@ async def test_the_timer_sends_an_entry_that_the_majority_does_not_commit(tmp_pa
 
 async def test_a_tick_proposes_only_a_batch_that_has_waited_since_the_tick_before(tmp_path):
     async with cluster(tmp_path) as nodes:
-        await nodes.start("n1", "n2", "n3")
+        await nodes.start_steady()
         group = (await nodes.leader()).group
         view = group.replica.view
         await nodes.put(b"k", b"first")

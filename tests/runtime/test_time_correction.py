@@ -66,7 +66,7 @@ async def test_a_member_that_was_down_leads_with_the_corrected_time(cluster: Gro
     await cluster.start("n3")
     await cluster.converged()
     assert cluster.running["n3"].group.snapshots.installed
-    await (await cluster.leader()).control.transfer_leadership("n3")
+    await cluster.lead("n3")
     stamps.append(await timestamp(cluster))
     assert [hours_ahead(node) for node in cluster.running.values()] == [0, 0, 0]
     await cluster.stop()

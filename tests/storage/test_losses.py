@@ -226,8 +226,7 @@ async def test_a_node_with_an_old_disk_does_not_elect_a_leader_without_acknowled
     monkeypatch.setattr(acknowledged, "SECONDS", 0.05)
     async with cluster(tmp_path, 3) as nodes:
         await start_with_data(nodes)
-        while (await nodes.leader()) is not nodes.running["n1"]:
-            await (await nodes.leader()).control.transfer_leadership("n1")
+        await nodes.lead("n1")
         copied = nodes.running["n2"].group.replica.node.last_index
         await nodes.stop("n2")
         shutil.copytree(tmp_path / "n2", tmp_path / "copy")

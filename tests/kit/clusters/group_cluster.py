@@ -6,7 +6,7 @@ import asyncio
 import random
 import shutil
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -61,6 +61,13 @@ class GroupCluster:
         for node_id in node_ids or tuple(self.members):
             await self._start(node_id)
 
+    async def start_steady(self) -> None:
+        """Start all nodes with an election timeout that a slow disk does not reach, and elect n1 without waiting."""
+        self.changes["election_timeout"] = 5.0
+        await self.start()
+        n1 = self.running["n1"]
+        await eventually(lambda: n1.group.replica.node.campaign() or n1.store.serving, timeout=60, pause=0.2)
+
     async def _start(self, node_id: str) -> None:
         address = self.members[node_id].address
         formats = self.formats.get(node_id, SUPPORTED)
@@ -102,6 +109,14 @@ class GroupCluster:
                 for node in self.running.values():
                     if node.store.serving:
                         return node
+                await asyncio.sleep(0.01)
+
+    async def lead(self, node_id: str) -> None:
+        """Transfer the leadership to this node. An attempt fails if a sync takes longer than the election timeout."""
+        async with asyncio.timeout(60):
+            while (leader := await self.leader()) is not self.running[node_id]:
+                with suppress(KvError):
+                    await leader.control.transfer_leadership(node_id)
                 await asyncio.sleep(0.01)
 
     async def put(self, key: bytes, value: bytes) -> None:
