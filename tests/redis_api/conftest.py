@@ -41,7 +41,8 @@ def older() -> bool:
 
 @pytest.fixture
 def request_timeout() -> float:
-    return 1.0
+    """A busy machine does not reach it. Tests in which it must elapse choose a shorter one."""
+    return 60.0
 
 
 @pytest.fixture

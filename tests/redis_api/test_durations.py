@@ -1,5 +1,7 @@
 """How long clients wait for their replies, as the metrics show it. The test sets the clock."""
 
+import pytest
+
 from elastickv.errors import Fault, KvError
 from elastickv.observability.durations import Durations
 from tests.kit.clients.direct_client import DirectClient
@@ -108,6 +110,7 @@ async def test_a_forwarded_command_counts_once(cluster: RedisCluster) -> None:
     assert shown(follower.writes) == (3, 2 * SECOND)
 
 
+@pytest.mark.parametrize("request_timeout", [1.0])
 async def test_commands_that_fail_without_a_leader_count(cluster: RedisCluster) -> None:
     clock = stopped_clock(cluster.nodes["n2"])
     stats = cluster.nodes["n2"].server.state.stats
@@ -115,7 +118,7 @@ async def test_commands_that_fail_without_a_leader_count(cluster: RedisCluster) 
     cluster.lead(None)
     async with cluster.client("n2") as client:
         client.send("SET a 1", "GET a")
-        await eventually(lambda: cluster.nodes["n2"].relay.client._waiting)
+        await eventually(lambda: cluster.nodes["n2"].relay.client._waiting, pause=0)
         clock.advance(1)
         down = "-CLUSTERDOWN no leader, or no majority of the members can be reached\r\n"
         await client.expect_only(down.encode() * 2)

@@ -52,6 +52,7 @@ async def waits(cluster: RedisCluster, count: int = 1) -> None:
     await eventually(lambda: len(blocking) == count)
 
 
+@pytest.mark.parametrize("request_timeout", [1.0])
 async def test_a_command_may_block_for_longer_than_the_request_timeout(
     cluster: RedisCluster, peer: SocketClient, other: SocketClient
 ) -> None:

@@ -186,6 +186,7 @@ async def test_after_a_lost_connection_reads_are_repeated_and_writes_are_not(
     )
 
 
+@pytest.mark.parametrize("request_timeout", [1.0])
 async def test_without_a_leader_commands_fail_in_time(cluster: RedisCluster, peer: SocketClient) -> None:
     cluster.lead(None)
     peer.send("SET a 1", "PING", "GET a")
@@ -193,6 +194,7 @@ async def test_without_a_leader_commands_fail_in_time(cluster: RedisCluster, pee
 
 
 @in_format_1
+@pytest.mark.parametrize("request_timeout", [1.0])
 async def test_a_leader_that_does_not_answer(cluster: RedisCluster, peer: SocketClient) -> None:
     cluster.store("n1").hold_reads = True
     peer.send("GET a", "SET a 1")
@@ -202,6 +204,7 @@ async def test_a_leader_that_does_not_answer(cluster: RedisCluster, peer: Socket
 
 @in_format_1
 @pytest.mark.parametrize(("command", "reply"), [("LCS a b LEN", ":0"), ("MGET a b", "*2 $-1 $-1")])
+@pytest.mark.parametrize("request_timeout", [1.0])
 async def test_a_leader_may_read_several_strings_for_longer_than_the_timeout(cluster, peer, command, reply):
     store, hub = cluster.store("n1"), cluster.nodes["n2"].server.hub
     store.hold_reads = True
@@ -215,6 +218,7 @@ async def test_a_leader_may_read_several_strings_for_longer_than_the_timeout(clu
 
 @pytest.mark.parametrize(("command", "reply"), [("SUNIONSTORE a b", ":0"), ("SPOP a 9", "*0")])
 @pytest.mark.parametrize("in_multi", [False, True])
+@pytest.mark.parametrize("request_timeout", [1.0])
 async def test_a_leader_may_work_on_many_elements_for_longer_than_the_timeout(cluster, peer, command, reply, in_multi):
     """The follower answered "outcome unknown", or that the leader was silent."""
     begun, go_on = cluster.suspend("n1", command.split()[0].encode())
@@ -378,6 +382,7 @@ async def test_a_deeply_nested_reply_is_forwarded(cluster: RedisCluster, peer: S
 
 
 @in_format_1
+@pytest.mark.parametrize("request_timeout", [1.0])
 async def test_notleader_is_not_retried_for_longer_than_the_timeout(cluster: RedisCluster, peer: SocketClient) -> None:
     attempts = 0
 

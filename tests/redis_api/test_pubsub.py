@@ -172,7 +172,7 @@ async def test_client_list_knows_subscribers(client: SocketClient, other: Socket
 
 @pytest.fixture(params=["channels", "older"])
 async def cluster(request: pytest.FixtureRequest) -> AsyncIterator[RedisCluster]:
-    cluster = RedisCluster(RedisSettings(require_pass="secret"), older=request.param == "older")
+    cluster = RedisCluster(RedisSettings(require_pass="secret"), request_timeout=60, older=request.param == "older")
     await cluster.start()
     yield cluster
     await cluster.stop()

@@ -73,6 +73,7 @@ async def test_a_write_that_has_not_arrived_goes_to_the_next_leader(cluster, pee
 
 
 @pytest.mark.parametrize("older", [True])
+@pytest.mark.parametrize("request_timeout", [1.0])
 async def test_a_silent_stream_to_an_older_leader_is_replaced(cluster, peer):
     cluster.nodes["n1"].relay.server.followers["n2"].link.stream._transport.pause_reading()
     await peer.ask("INCR a", ":1")
@@ -101,7 +102,7 @@ async def test_a_script_that_only_publishes_is_not_repeated(cluster, peer):
     assert relay_of(cluster).recovered == 1
 
 
-@pytest.mark.parametrize("reason", ["no_majority", "snapshot", "large_reply"])
+@pytest.mark.parametrize(("reason", "request_timeout"), [("no_majority", 1.0), ("snapshot", 60), ("large_reply", 60)])
 async def test_what_remains_unknown_is_said_and_counted(cluster, peer, reason):
     await peer.ask("SET a " + "v" * 3000, "+OK")
     if reason == "large_reply":
@@ -387,6 +388,7 @@ async def test_a_client_whose_stream_ends_while_it_begins_to_block_is_forgotten(
 
 
 @pytest.mark.parametrize("starved", [False, True])
+@pytest.mark.parametrize("request_timeout", [1.0])
 async def test_only_the_first_losses_of_a_stream_renew_the_timeout(cluster, peer, starved):
     if starved:  # the process is interrupted for longer than a turn, again and again
         cluster.store("n2").clock.step_ns = 2 * THRESHOLDS.slice_ns

@@ -19,7 +19,7 @@ ADDRESS = "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"
 
 
 async def started(settings: RedisSettings) -> RedisCluster:
-    cluster = RedisCluster(settings)
+    cluster = RedisCluster(settings, request_timeout=60)
     await cluster.start()
     return cluster
 
