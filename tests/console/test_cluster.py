@@ -23,7 +23,8 @@ class WithDeadNode(module.Cluster):
         return three(n3=silent("n3")), {}
 
 
-async def test_commands_follow_the_file_of_the_playbooks(tmp_path: Path) -> None:
+async def test_commands_follow_the_file_of_the_playbooks(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(module, "ANSWER_SECONDS", 60)
     cluster = WithDeadNode(tmp_path)
     assert (await cluster.state(0))["drill_command"] == "ansible-playbook elastickv.cluster.drill"
     note_playbooks(tmp_path)

@@ -14,8 +14,6 @@ from elastickv.pb import console_pb2 as pb
 from tests.console.conftest import Browser
 from tests.kit.clients.socket_client import connected
 
-NOW = round(time.time() * 1000)
-
 
 def loads_of(recorder: Recorder) -> list[Any]:
     return [sample[-1] for sample in orjson.loads(orjson.dumps(recorder.last(600)))]
@@ -27,17 +25,18 @@ def figures_of(browser: Browser) -> NodeFigures:
 
 
 async def test_samples_contain_the_requests_since_the_last_one(browser: Browser) -> None:
+    now = round(time.time() * 1000)
     reads, others = Durations(), Durations()
     recorder = Recorder(browser.node.control, {"redis reads": lambda: [reads, others]})
     reads.observe(1000, 3)
     others.observe(1000)
-    recorder.take(NOW)
-    recorder.take(NOW)
+    recorder.take(now)
+    recorder.take(now)
     reads.observe(2000)
-    recorder.take(NOW)
+    recorder.take(now)
     reads.buckets = [0] * len(reads.buckets)  # CONFIG RESETSTAT
     reads.observe(1000)
-    recorder.take(NOW)
+    recorder.take(now)
     assert loads_of(recorder) == [
         {"redis reads": {"10": 4}},
         {},
@@ -47,9 +46,10 @@ async def test_samples_contain_the_requests_since_the_last_one(browser: Browser)
 
 
 async def test_samples_are_kept_for_ten_minutes(browser: Browser) -> None:
+    now = round(time.time() * 1000)
     recorder = Recorder(browser.node.control, {})
     for number in range(SAMPLES + 1):
-        recorder.take(NOW - 2000 * (SAMPLES - number))
+        recorder.take(now - 2000 * (SAMPLES - number))
     assert len(recorder.last(10_000)) == SAMPLES
     assert len(recorder.last(0)) == 0
 
