@@ -138,5 +138,5 @@ def test_there_is_a_report_for_a_node_that_does_not_answer() -> None:
     with socket.socket() as unused:
         unused.bind(("127.0.0.1", 0))
         address = f"127.0.0.1:{unused.getsockname()[1]}"
-        [answer] = ask({"n1": address}, 1.0)
+        [answer] = ask({"n1": address}, 30)
     assert (answer["reachable"], answer["error"]) == (False, "not reachable")

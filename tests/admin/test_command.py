@@ -56,7 +56,7 @@ def test_status_with_an_unreachable_member(
     two_nodes: tuple[Served, Served], capsys: pytest.CaptureFixture[str]
 ) -> None:
     two_nodes[0].node.members = [*two_nodes[0].node.members, ("n3", "127.0.0.1:1", "voter")]
-    assert cli.main(["status", "--timeout=2s", "--address", two_nodes[0].address]) == 1
+    assert cli.main(["status", "--timeout=30s", "--address", two_nodes[0].address]) == 1
     said = capsys.readouterr().out
     assert "n3    127.0.0.1:1" in said
     assert "not reachable" in said

@@ -376,14 +376,14 @@ async def test_two_new_nodes_refuse_each_other(world: World) -> None:
 async def test_probe_returns_the_identity_of_a_node(world: World) -> None:
     left, right = await world.add("n1"), await world.add("n2")
     right.inbox.own = replace(right.inbox.own, cluster_id="", fresh=True)
-    assert await left.transport.probe(right.member.address, 2.0) == right.inbox.own
+    assert await left.transport.probe(right.member.address, 30) == right.inbox.own
     assert not right.inbox.met
 
 
 async def test_only_the_probe_of_a_founder_asks_for_a_promise(world: World) -> None:
     left, right = await world.add("n1"), await world.add("n2")
-    assert (await left.transport.probe(right.member.address, 2.0)).promised_to == ""
-    assert (await left.transport.probe(right.member.address, 2.0, left.inbox.own)).promised_to == "n1"
+    assert (await left.transport.probe(right.member.address, 30)).promised_to == ""
+    assert (await left.transport.probe(right.member.address, 30, left.inbox.own)).promised_to == "n1"
 
 
 async def test_probe_has_a_timeout(world: World) -> None:

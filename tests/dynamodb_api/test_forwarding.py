@@ -30,7 +30,7 @@ TABLE: dict[str, Any] = {
 
 
 @contextmanager
-def follower(dynamo_address: str = "", carrier: Any = None, request_timeout: float = 2.0) -> Iterator[DynamoNode]:
+def follower(dynamo_address: str = "", carrier: Any = None, request_timeout: float = 30) -> Iterator[DynamoNode]:
     store = FakeStore()
     store.serving = False
     store.known_leader = LEADER

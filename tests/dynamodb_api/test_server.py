@@ -25,7 +25,7 @@ from elastickv.kv.ports import Ticket
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clients.dynamo_client import parse, post, read_all
 from tests.kit.clusters.dynamo_node import DynamoNode, running_node
-from tests.kit.event_loop import until_idle
+from tests.kit.event_loop import pass_time, until_idle
 from tests.kit.eventually import eventually
 from tests.kit.fakes.wire import Wire
 from tests.kit.thresholds import LEAST, set_thresholds
@@ -277,12 +277,15 @@ def test_a_node_that_stops_closes_connections_between_two_requests(monkeypatch: 
 
 
 def test_only_idle_connections_time_out() -> None:
-    settings = DynamoSettings(address=Address("127.0.0.1", 0), idle_timeout=0.05)
+    settings = DynamoSettings(address=Address("127.0.0.1", 0), idle_timeout=20, receive_timeout=3600)
     with running_node(settings=settings) as node:
         node.store.hold_reads = True
         with node.connect() as idle, node.connect() as half, node.connect() as busy:
             half.sendall(LIST[:20])
             busy.sendall(LIST)
+            connections = node.server.context.connections
+            wait_until(node, lambda: node.store.tickets and any(one.receiving_since for one in connections))
+            asyncio.run_coroutine_threadsafe(pass_time(22), node.loop).result(60)
             assert idle.recv(1) == b""
             assert half.recv(1) == b""
             node.do(node.store.tickets[0].release)
@@ -300,9 +303,11 @@ def test_slow_requests_time_out() -> None:
 
 
 def test_connections_with_forwarded_requests_time_out_as_well() -> None:
-    settings = DynamoSettings(address=Address("127.0.0.1", 0), idle_timeout=0.05)
+    settings = DynamoSettings(address=Address("127.0.0.1", 0), idle_timeout=20, receive_timeout=3600)
     with running_node(settings=settings) as node, node.connect() as connection:
         connection.sendall(post(b"{}", target="DynamoDB_20120810.ListTables", headers="X-Elastickv-Forwarded: 1\r\n"))
+        assert select.select([connection], [], [], 30)[0]
+        asyncio.run_coroutine_threadsafe(pass_time(22), node.loop).result(60)
         assert read_all(connection).endswith(TABLES)
 
 

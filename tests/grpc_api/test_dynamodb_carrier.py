@@ -30,6 +30,12 @@ class DynamoDb:
         return b"reply to " + data
 
 
+@pytest.fixture(autouse=True)
+def patient(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Nothing repeats a request here when its connection comes too late."""
+    monkeypatch.setattr("elastickv.grpc_api.forwarding.CONNECT_SECONDS", 60)
+
+
 @pytest.fixture
 def dynamodb() -> DynamoDb:
     return DynamoDb()
@@ -51,7 +57,7 @@ async def carry(follower: Node, address: str, data: bytes = b"request", *, write
     return await follower.server.dynamodb.carry(Leader("n2", address), data, write=write, timeout=timeout)
 
 
-async def failure(follower: Node, address: str, *, write: bool, timeout: float = 2.0) -> Fault:
+async def failure(follower: Node, address: str, *, write: bool, timeout: float = 10) -> Fault:
     with pytest.raises(KvError) as caught:
         await carry(follower, address, write=write, timeout=timeout)
     return caught.value.fault
@@ -116,11 +122,12 @@ async def test_requests_that_were_not_executed_may_be_repeated(
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
         nobody = f"127.0.0.1:{probe.getsockname()[1]}"
-    assert await failure(follower, nobody, write=write) is Fault.NOT_LEADER
+    assert await failure(follower, nobody, write=write, timeout=0.5) is Fault.NOT_LEADER
     assert await failure(follower, follower.address, write=write) is Fault.NOT_LEADER, "it has no DynamoDB server"
 
 
 async def test_after_a_timeout_the_outcome_is_unknown(dynamodb: DynamoDb, leader: Node, follower: Node) -> None:
+    await carry(follower, leader.address, write=True)  # without a connection, the request would not be sent
     dynamodb.hold = asyncio.Event()
     assert await failure(follower, leader.address, write=True, timeout=0.2) is Fault.OUTCOME_UNKNOWN
     dynamodb.hold.set()

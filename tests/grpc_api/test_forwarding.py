@@ -20,6 +20,7 @@ from elastickv.kv.ports import Leader
 from elastickv.pb.console_pb2 import ObserveRequest
 from elastickv.thresholds import THRESHOLDS
 from tests.kit.clusters.grpc_node import Node, follower_of, grpc_node, refused
+from tests.kit.event_loop import pass_time
 from tests.kit.eventually import eventually
 from tests.kit.fakes.network import FakeNetwork
 from tests.kit.ports import free_port
@@ -132,13 +133,18 @@ async def test_a_forwarded_call_is_not_forwarded_again(leader: Node, follower: N
 
 async def test_two_followers_that_take_each_other_for_the_leader() -> None:
     async with (
-        grpc_node(store=follower_of(None), request_timeout=0.45) as one,
+        grpc_node(store=follower_of(None), request_timeout=60) as one,
         grpc_node(store=follower_of(one)) as other,
     ):
         one.store.known_leader = Leader("n2", other.address)
-        error = await refused(one.call("RawKV/RawPut", key=b"k", timeout=None))
-        assert error.code() is grpc.StatusCode.UNAVAILABLE
-        assert 1 < len(other.finished) < 10
+        started = time.monotonic()
+        call = asyncio.create_task(one.call("RawKV/RawPut", key=b"k", timeout=None))
+        await eventually(lambda: len(other.finished) >= 5, timeout=30, pause=0)
+        assert time.monotonic() - started > 0.1, "there are pauses between the attempts"
+        # The deadline passes while a refusal is on its way. An attempt that it cuts off would have an unknown outcome.
+        asyncio.get_running_loop().skipped += 60
+        assert (await refused(call)).code() is grpc.StatusCode.UNAVAILABLE
+        assert (len(one.finished), len(other.finished)) == (1, 5)
 
 
 async def test_a_call_is_repeated_when_the_leader_has_not_logged_it(leader: Node, follower: Node) -> None:
@@ -213,16 +219,19 @@ async def test_a_call_waits_for_a_leader(leader: Node) -> None:
         await call
 
 
-@pytest.mark.parametrize("timeout", [None, 2])
-async def test_without_a_leader_a_call_fails_at_its_deadline(timeout: float | None, report_time, monkeypatch) -> None:
-    monkeypatch.setattr("elastickv.grpc_api.calls.MARGIN", 0.2)  # for the error to arrive on a busy machine
-    async with grpc_node(store=follower_of(None), request_timeout=0.5) as follower:
+@pytest.mark.parametrize(("timeout", "limit"), [(None, 50), (100, 90)])
+async def test_without_a_leader_a_call_fails_at_its_deadline(timeout: float | None, limit: float, monkeypatch) -> None:
+    monkeypatch.setattr("elastickv.grpc_api.calls.MARGIN", 10)
+    store = follower_of(None)
+    async with grpc_node(store=store, request_timeout=50) as follower:
         for method in ("RawPut", "RawGet"):
-            started = time.monotonic()
-            error = await refused(follower.call(f"RawKV/{method}", key=b"k", timeout=timeout))
-            assert error.code() is grpc.StatusCode.UNAVAILABLE
-            assert time.monotonic() - started > 0.3
-            report_time(time.monotonic() - started, limit=5)
+            call = asyncio.create_task(follower.call(f"RawKV/{method}", key=b"k", timeout=timeout))
+            await eventually(lambda: store._changed._waiters)
+            await pass_time(limit - 20)
+            assert store._changed._waiters
+            await pass_time(22)
+            assert not store._changed._waiters
+            assert (await refused(call)).code() is grpc.StatusCode.UNAVAILABLE
 
 
 async def test_a_leader_that_cannot_be_reached_is_no_quorum() -> None:
