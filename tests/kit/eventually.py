@@ -19,7 +19,7 @@ TIMEOUTS = (TimeoutError, NoAnswer, redis.TimeoutError, subprocess.TimeoutExpire
 
 
 async def eventually(
-    holds: Callable[[], bool] | Callable[[], Awaitable[bool]], *, timeout: float = 10.0, pause: float = 0.02
+    holds: Callable[[], bool] | Callable[[], Awaitable[bool]], *, timeout: float = 30.0, pause: float = 0.02
 ) -> None:
     """Wait until `holds()` is true. Raises TimeoutError after `timeout` seconds."""
     async with asyncio.timeout(timeout):

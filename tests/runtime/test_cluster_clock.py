@@ -248,12 +248,9 @@ async def test_the_time_continues_when_a_node_with_a_wrong_clock_is_the_leader(t
     try:
         await cluster.put(b"k", b"v")
         await cluster.converged()
-        leader = await cluster.leader()
-        if leader.group.replica.settings.node_id == "n3":
-            await leader.control.transfer_leadership("n1")
+        await cluster.lead("n1")
         before = await (await cluster.leader()).store.execute(lambda view: view.now_ms)
-        await (await cluster.leader()).control.transfer_leadership("n3")
-        await eventually(lambda: cluster.running["n3"].store.serving)
+        await cluster.lead("n3")
         after = await cluster.running["n3"].store.execute(lambda view: view.now_ms)
         assert 0 <= after - before < 30_000
         await eventually(lambda: "ahead of the cluster" in str(cluster.running["n3"].control.status().facts))

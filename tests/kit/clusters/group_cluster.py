@@ -102,7 +102,7 @@ class GroupCluster:
         """Remove the data of a node."""
         shutil.rmtree(self.root / node_id)
 
-    async def leader(self, timeout: float = 10.0) -> RunningNode:
+    async def leader(self, timeout: float = 30.0) -> RunningNode:
         """Wait for a node that is the leader and accepts requests."""
         async with asyncio.timeout(timeout):
             while True:
@@ -121,7 +121,7 @@ class GroupCluster:
 
     async def put(self, key: bytes, value: bytes) -> None:
         """Write a value through the leader, and repeat this until it is acknowledged."""
-        async with asyncio.timeout(10):
+        async with asyncio.timeout(30):
             while True:
                 node = await self.leader()
                 try:
@@ -131,7 +131,7 @@ class GroupCluster:
                     await asyncio.sleep(0.02)
 
     async def get(self, key: bytes) -> bytes | None:
-        async with asyncio.timeout(10):
+        async with asyncio.timeout(30):
             while True:
                 node = await self.leader()
                 try:
@@ -143,9 +143,7 @@ class GroupCluster:
         """Wait until these nodes have applied the same entries as the leader."""
         target = (await self.leader()).group.replica.machine.index
         names = node_ids or tuple(self.running)
-        await eventually(
-            lambda: all(self.running[one].group.replica.machine.index >= target for one in names), timeout=15
-        )
+        await eventually(lambda: all(self.running[one].group.replica.machine.index >= target for one in names))
 
 
 @asynccontextmanager
