@@ -506,7 +506,6 @@ class Group:
             _log.error("a configuration change is invalid and has no effect: %s", error, extra={"index": entry.index})
         replica.conf_index = entry.index
         self.membership.configured()
-        replica.notify()
 
     def _role_changed(self) -> None:
         node = self.replica.node

@@ -69,9 +69,10 @@ class Membership:
             self.record(now)
 
     def configured(self) -> None:
-        """Adopt a changed configuration."""
+        """Adopt the configuration of an entry or a snapshot."""
         self._adopt_configuration()
         self.set_peers()
+        self._replica.notify()
 
     def set_peers(self) -> None:
         peers = self._replica.peers

@@ -209,7 +209,6 @@ class Replica:
             self.awaits_snapshot = False
             with suppress(KvError):  # the record has no effect on a state that contains the entry
                 self.data_dir.set_awaited(0, 0)
-            self.notify()
 
     def _repaired(self) -> None:
         reason, self.damage, self.lacks_metadata = self.damage, "", False

@@ -201,6 +201,16 @@ async def test_snapshots_are_installed_on_the_disk_of_the_state(
     assert (three.root / "n3" / "state").is_symlink() == (form == "link")
 
 
+async def test_watchers_hear_of_a_snapshot(three: GroupCluster) -> None:
+    """It can bring the address of the leader and the format version, without which no request is forwarded."""
+    await left_behind(three, 1)
+    await three.start("n3")
+    n3, installed = three.running["n3"], []
+    n3.control.watch(lambda: installed.append(n3.group.snapshots.installed))
+    await eventually(lambda: n3.group.snapshots.installed > 0)
+    assert any(installed)
+
+
 @pytest.mark.parametrize("form", ["mount point", "link"])
 async def test_restore_and_recover_use_the_disks(single: GroupCluster, disks: ExitStack, form: str) -> None:
     await single.start()
