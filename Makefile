@@ -158,7 +158,7 @@ compiled-seeds: $(READY) ## run the simulation with the hot modules compiled: 20
 
 .PHONY: compiled-all
 compiled-all: $(READY) ## run the unit tests, those with real nodes and the simulation with the hot modules compiled
-	@.ci/compiled pytest -q -n auto
+	@.ci/compiled pytest -q -n auto --ignore=tests/ansible --ignore=tests/docs # these read the sources
 	@$(MAKE) e2e-nodes
 	@ELASTICKV_SIM_SEEDS=$(SEEDS) .ci/compiled pytest -q -m slow tests/simulation
 

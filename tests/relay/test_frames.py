@@ -1,9 +1,14 @@
 """Large frames arrive whole, and do not delay the frames of other requests."""
 
 import asyncio
+import os
+
+import pytest
 
 from elastickv.relay.frames import ANSWER, PIECE, SIGNAL, Link, decode
 from elastickv.thresholds import THRESHOLDS
+
+pytestmark = pytest.mark.skipif(os.environ.get("USE_MYPYC") == "1", reason="compiled code does not accept mocks")
 
 
 class Stream:

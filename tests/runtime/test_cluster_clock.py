@@ -263,16 +263,15 @@ async def test_a_leader_that_does_not_know_the_time_yet_sends_none(
 ) -> None:
     """Otherwise the other nodes, and the next leader, would follow the wrong clock of this one."""
     monkeypatch.setattr(ClusterClock, "may_begin", lambda *_: False)
-    replies = []
-    monkeypatch.setattr(ClusterClock, "note_member_clock", lambda *reply: replies.append(reply))
     clocks = {f"n{number}": OffClock(number * 90_000) for number in range(1, 4)}
     cluster = GroupCluster(tmp_path, clocks=dict(clocks))
     await cluster.start()
     try:
         replicas = [node.group.replica for node in cluster.running.values()]
         await eventually(lambda: all(replica.node.leader and replica.node.commit > 1 for replica in replicas))
-        replies.clear()
-        await eventually(lambda: len(replies) >= 10)  # to heartbeats
+        for _ in range(3):  # heartbeats and their replies
+            now = replicas[0].clock.monotonic()
+            await eventually(lambda now=now: all(max(one.peers.last_message_at.values()) > now for one in replicas))
         for replica in replicas:
             assert abs(replica.clock.wall_ms() - replica.clock.machine_ms()) < 10_000
     finally:

@@ -6,7 +6,7 @@ after the change that was in progress.
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from copy import deepcopy
+from copy import copy
 from pathlib import Path
 from random import Random
 
@@ -56,6 +56,13 @@ class Change:
             log.persist(self.hard_state, self.entries, snapshot=self.snapshot)
 
 
+def copy_of(model: MemoryStorage) -> MemoryStorage:
+    """`deepcopy` cannot copy frozen classes that are compiled."""
+    twin = copy(model)
+    twin._entries = list(model._entries)
+    return twin
+
+
 def has_state_of(log: DiskLog, model: MemoryStorage) -> bool:
     """Whether the log has the same state. It may begin earlier, because compaction is not written to disk."""
     first, last = model.first_index(), model.last_index()
@@ -95,7 +102,7 @@ def test_a_crash_before_and_after_each_change_of_the_files(tmp_path: Path) -> No
         with opened(tmp_path / "log") as log:
             for _ in range(150):
                 change = Change(rng, model)
-                before, model = model, deepcopy(model)
+                before, model = model, copy_of(model)
                 change.make(model)
                 possible = [before, model]
                 change.make(log)
@@ -110,7 +117,7 @@ def test_a_crash_before_and_after_each_change_of_the_files(tmp_path: Path) -> No
             states = [state for state in possible if has_state_of(log, state)]
             assert states, f"crash {number}, before: {what}"
             # The log continues to work, and what the crash has left never comes back.
-            found = deepcopy(states[-1])
+            found = copy_of(states[-1])
             following = Change(rng, found)
             following.make(log)
             following.make(found)
@@ -162,7 +169,7 @@ def test_repeated_crashes_and_errors_of_the_disk(tmp_path: Path, monkeypatch: py
                 disk.fails = lambda: rng.random() < 0.05
                 while True:
                     change = Change(rng, model)
-                    after = deepcopy(model)
+                    after = copy_of(model)
                     change.make(after)
                     possible.append(after)
                     while not attempted(change, log):
