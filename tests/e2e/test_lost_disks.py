@@ -70,7 +70,7 @@ def replace(cluster: LocalCluster, node: Node) -> None:
     def succeeds(*words: str) -> bool:
         """An election makes the command fail, and a stall of either voter causes one."""
         done = elastickv("member", *words, f"--address={others}")
-        print(done.stderr)  # noqa: T201
+        print(done.stderr)  # noqa: T201  # pytest shows the refusals if the test fails
         return done.returncode == 0
 
     cluster.wait_until(lambda: succeeds("remove", node.id), f"{node.id} is removed")

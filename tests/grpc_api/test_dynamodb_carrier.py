@@ -121,8 +121,8 @@ async def test_requests_that_were_not_executed_may_be_repeated(
     assert await failure(follower, leader.address, write=write) is Fault.NOT_LEADER
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
-        nobody = f"127.0.0.1:{probe.getsockname()[1]}"
-    assert await failure(follower, nobody, write=write, timeout=0.5) is Fault.NOT_LEADER
+        unused_address = f"127.0.0.1:{probe.getsockname()[1]}"
+    assert await failure(follower, unused_address, write=write, timeout=0.5) is Fault.NOT_LEADER
     assert await failure(follower, follower.address, write=write) is Fault.NOT_LEADER, "it has no DynamoDB server"
 
 

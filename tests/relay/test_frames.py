@@ -1,13 +1,14 @@
 """Large frames arrive whole, and do not delay the frames of other requests."""
 
-import asyncio
 import os
 
 import pytest
 
 from elastickv.relay.frames import ANSWER, PIECE, SIGNAL, Link, decode
 from elastickv.thresholds import THRESHOLDS
+from tests.kit.eventually import turns
 
+# A compiled Link accepts only a real PacketStream. `make test` runs these tests uncompiled.
 pytestmark = pytest.mark.skipif(os.environ.get("USE_MYPYC") == "1", reason="compiled code does not accept mocks")
 
 
@@ -18,11 +19,6 @@ class Stream:
 
     def send(self, packet):
         self.packets.append(decode(packet))
-
-
-async def turns(count):
-    for _ in range(count):
-        await asyncio.sleep(0)
 
 
 def whole_frames(link, packets):

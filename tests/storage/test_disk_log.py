@@ -373,6 +373,7 @@ def test_a_reader_never_sees_a_part_of_a_change(tmp_path: Path, cache_bytes: int
         term = 1
         try:
             deadline = time.monotonic() + 1.5
+            # On a busy machine, the reader needs more time for the answers that are asserted below.
             while time.monotonic() < deadline + (60 if answers <= 50 else 0):
                 term += 1
                 first = max(log.last_index() - 20, log.first_index())
