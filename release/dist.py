@@ -49,7 +49,9 @@ def image() -> str:
 
 def manylinux_wheel() -> None:
     """auditwheel gives the wheel of the image the tags of all systems whose C library is new enough for it."""
-    (wheel,) = build.COMPILED.glob("*.whl")
+    # If the image was up to date, build/compiled may be missing, or contain a wheel of other sources.
+    with build.sources() as source:
+        wheel = build.compiled_wheel(source)
     path = f"{conda_forge.program('patchelf').parent}{os.pathsep}{os.environ['PATH']}"
     command = [sys.executable, "-m", "auditwheel", "repair", "--wheel-dir", str(STAGING), str(wheel)]
     build.run(*command, environment={"PATH": path})
