@@ -42,6 +42,7 @@ class World:
         """(first, last millisecond, data): between the answer to a change and the request of the next one."""
         self.known = 0
         """How much of the history is in the copy of the disks or in the archive."""
+        self.schedule = Schedule(every=0.4, keep=3600)
         self.follower = self.source = self.after = None
         self.damaged = False
         self.kept = False
@@ -137,7 +138,7 @@ class World:
         leader = await self.cluster.leader()
         cluster_id = leader.group.replica.data_dir.cluster_id
         if self.follower is None:
-            self.follower = Follower(self.store.lock(cluster_id), Schedule(every=0.4, keep=3600))
+            self.follower = Follower(self.store.lock(cluster_id), self.schedule)
         follower = self.follower
         nodes = self.rng.sample(list(self.cluster.running.values()), 3)
         if (backup := follower.backup) is not None and not backup.ended:
@@ -302,6 +303,7 @@ async def try_random_steps(world, seed):
 @pytest.mark.parametrize("new_backup", [False, True])
 async def test_the_archive_continues_when_the_time_is_set_back(new_backup, tmp_path):
     world, clock = World(tmp_path, 0), OffClock()
+    world.schedule = Schedule(every=0 if new_backup else 10**6, keep=10**6)
     world.cluster.clocks.update(dict.fromkeys(world.cluster.members, clock))
     (tmp_path / "archive").mkdir()
     await world.cluster.start()
@@ -322,7 +324,6 @@ async def test_the_archive_continues_when_the_time_is_set_back(new_backup, tmp_p
         while not (world.follower and world.follower.restorable_ms):
             await write()
             await world.archive()
-        world.follower._schedule = Schedule(every=0 if new_backup else 10**6, keep=10**6)
         before = await write()
         await correct(8 * 3_600_000)
         wrong = await write()
