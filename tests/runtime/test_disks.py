@@ -173,15 +173,17 @@ async def test_entries_that_were_kept_for_a_transfer_are_truncated_without_a_wri
 
 
 async def left_behind(cluster: GroupCluster, mebibytes: int) -> RunningNode:
-    """Stop n3, write until it needs a snapshot, and return the leader, which is n1."""
+    """Stop n3, write until no log has the entries that it needs, and return the leader, which is n1."""
     await cluster.start()
     await cluster.put(b"first", b"1")
     await cluster.converged()
     await cluster.stop("n3")
     await write(cluster, mebibytes)
     await cluster.lead("n1")
+    unknown_to_n3 = cluster.running["n1"].control.status().last_log_index
     leader = await write(cluster, 1)
-    await eventually(lambda: leader.control.status().first_log_index > 2 * mebibytes)
+    logs = [node.group.replica.log for node in cluster.running.values()]
+    await eventually(lambda: all(log.first_index() > unknown_to_n3 for log in logs))
     return leader
 
 
