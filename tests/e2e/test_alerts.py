@@ -195,12 +195,15 @@ def broken_disk(world: World) -> Iterator[None]:
 
 @contextmanager
 def other_data_and_no_third_voter(world: World) -> Iterator[None]:
-    different, missing = world.cluster.followers()
+    cluster, overdue = world.cluster, "elastickv_storage_comparison_overdue"
+    different, missing = cluster.followers()
+    missing.kill()
+    # Otherwise the last comparison could have a majority, and the other data would be repaired at once.
+    cluster.wait_until(lambda: any(one.metric(overdue) for one in cluster.running), "comparisons lack a voter", LONGEST)
     different.stop()
     with closing(LmdbEngine(different.data_dir / "state")) as engine:
         engine.write(WriteBatch(engine.applied(), {b"\xfe": b"only here"}))
     different.start()
-    missing.kill()
     yield
     missing.start()
 
