@@ -11,6 +11,7 @@ from contextlib import contextmanager
 import pytest
 
 from tests.kit.clients.every_type import clients
+from tests.kit.clusters.damage import flush
 from tests.kit.forks import Running, elastickv
 from tests.kit.small_disk import mounted
 
@@ -145,6 +146,8 @@ def test_a_stalled_backup_is_ended_before_the_disk_is_full(make_cluster):
         def overwrite(rounds):
             for number in range(rounds * 200):
                 client.set(number % 200, b"%d" % (number // 200 % 10) * 100_000)
+                if number % 40 == 0:  # while one flush is slow, the log alone could fill so small a disk
+                    flush(node)
 
         overwrite(1)
         command = [sys.executable, "-m", "elastickv", "backup", "-", *member(cluster)]
