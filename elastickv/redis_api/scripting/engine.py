@@ -156,7 +156,7 @@ class Engine:
         except Exception as error:
             if not running.stop:
                 # The sandbox catches every error of a script, except when no memory is left for that.
-                log.warning("script %s failed: %s", running.name.decode("latin-1"), error)
+                log.warning("script %s failed: %r", running.name.decode("latin-1"), error)
                 raise _NO_MEMORY from None
             result = None
         finally:
