@@ -21,20 +21,20 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import AsyncGenerator, Awaitable, Callable
-from contextlib import aclosing
+from contextlib import aclosing, suppress
 from dataclasses import dataclass
 from functools import partial
-from typing import Final
+from typing import Final, cast
 
 from google.protobuf.message import Message
 
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.calls import Methods, is_forwarded, time_limit
-from elastickv.grpc_api.errors import Context, describe
+from elastickv.grpc_api.errors import Context, Relayed, describe
 from elastickv.grpc_api.forwarding import Forwarder, Method
 from elastickv.grpc_api.futures import Futures, Operation, UnknownToken
 from elastickv.grpc_api.stats import peers, stats
-from elastickv.kv.forwarding import execute_at_leader
+from elastickv.kv.forwarding import LONGEST_PAUSE, execute_at_leader
 from elastickv.kv.keyspace import BACKUP_KEY, read_u64, u64
 from elastickv.kv.ports import ClusterControl, Leader, Store
 from elastickv.kv.view import View
@@ -155,7 +155,10 @@ class RaftAdmin:
 
         async def start_at(leader: Leader, _: float) -> pb.Future:
             future = await self._forwarder.send(method, request, leader, timeout)
-            return self._start(lambda: self._await_at(leader, future, timeout))
+            try:
+                return self._start(lambda: self._await_at(leader, future, timeout))
+            except KvError as error:
+                raise _begun_at(leader, error) from None
 
         starting = min(timeout, self._limits.request_timeout)
         return await execute_at_leader(self._store, start, start_at, timeout=starting, write=True)
@@ -172,11 +175,25 @@ class RaftAdmin:
 
     async def _await_at(self, leader: Leader, future: pb.Future, timeout: float) -> int:
         """Wait for an operation that was started on the leader, and return its log index."""
-        response: pb.AwaitResponse = await self._forwarder.send(_AWAIT, future, leader, timeout)
-        await self._forwarder.send(_FORGET, future, leader, self._limits.request_timeout)
+        response = await self._result_at(leader, future, timeout)
+        with suppress(KvError, Relayed):  # the result also expires by itself
+            await self._forwarder.send(_FORGET, future, leader, self._limits.request_timeout)
         if response.error:
             raise KvError(Fault.CONFLICT, response.error)
         return response.index
+
+    async def _result_at(self, leader: Leader, future: pb.Future, timeout: float) -> pb.AwaitResponse:
+        """A node that removes itself loses its link to the leader, and the new connection may need several attempts."""
+        loop = asyncio.get_running_loop()
+        last_attempt = loop.time() + min(timeout, self._limits.request_timeout)
+        while True:
+            try:
+                return cast(pb.AwaitResponse, await self._forwarder.send(_AWAIT, future, leader, timeout))
+            except (KvError, Relayed) as error:
+                unreachable = isinstance(error, KvError) and error.fault is Fault.NOT_LEADER
+                if not unreachable or loop.time() >= last_attempt:
+                    raise _begun_at(leader, error) from None
+            await asyncio.sleep(LONGEST_PAUSE)
 
     # ---- information about this node ----------------------------------------------------------------------------
 
@@ -442,6 +459,13 @@ def _require(**fields: str) -> None:
 
 async def _accepted() -> None:
     """The operation of Shutdown's token. It succeeds at once, because the node stops after the client has asked."""
+
+
+def _begun_at(leader: Leader, cause: Exception) -> KvError:
+    """Return the error for a client whose operation has begun on the leader. `cause` may say that nothing was done."""
+    message = f"the operation has begun on {leader.id}, but this node cannot get its result"
+    log.warning("%s: %s", message, cause)
+    return KvError(Fault.OUTCOME_UNKNOWN, f"{message}; outcome unknown")
 
 
 def _first_generation_text(error: KvError) -> str:

@@ -11,6 +11,8 @@ import pytest
 
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.calls import HOP_KEY
+from elastickv.grpc_api.errors import Relayed
+from elastickv.grpc_api.forwarding import Forwarder
 from elastickv.kv.keyspace import BACKUP_KEY, u64
 from elastickv.metadata.backups import FAILURES_KEY, failures_in
 from elastickv.pb import raftadmin_pb2 as pb
@@ -125,6 +127,47 @@ async def test_a_follower_forwards_changes_to_the_leader(
         future = await follower.call(f"RaftAdmin/{method}", **fields)
         response = await follower.call("RaftAdmin/Await", operation_token=future.operation_token)
         assert response.error == "not now"
+
+
+UNREACHABLE = KvError(Fault.NOT_LEADER, "n2 cannot be reached")
+UNKNOWN = "the operation has begun on n2, but this node cannot get its result; outcome unknown"
+
+
+@pytest.mark.parametrize(
+    ("method", "failure", "times", "error"),
+    [
+        ("Await", UNREACHABLE, 1, ""),
+        ("Await", UNREACHABLE, 1000, UNKNOWN),
+        ("Await", KvError(Fault.SHUTTING_DOWN, "nothing was done"), 1, UNKNOWN),
+        ("Await", KvError(Fault.NOT_FOUND, "never started here"), 1, UNKNOWN),
+        ("Await", Relayed(grpc.StatusCode.RESOURCE_EXHAUSTED, "too many calls"), 1, UNKNOWN),
+        ("Forget", UNREACHABLE, 1000, ""),
+        ("Forget", Relayed(grpc.StatusCode.RESOURCE_EXHAUSTED, "too many calls"), 1, ""),
+    ],
+)
+async def test_a_follower_never_denies_a_change_that_has_begun(node, monkeypatch, method, failure, times, error):
+    """One that removes itself loses its link to the leader, and has to connect again."""
+    send, failures = Forwarder.send, [failure] * times
+
+    async def failing(self, called, *arguments):
+        if called.path.endswith(method) and failures:
+            raise failures.pop()
+        return await send(self, called, *arguments)
+
+    monkeypatch.setattr(Forwarder, "send", failing)
+    async with grpc_node(store=follower_of(node)) as follower:
+        future = await follower.call("RaftAdmin/RemoveServer", id="n3")
+        response = await follower.call("RaftAdmin/Await", operation_token=future.operation_token)
+    assert response.error == error
+    assert node.control.calls == [("remove_member", "n3", 0)]
+
+
+async def test_a_follower_without_room_for_a_token_does_not_deny_the_change(node):
+    async with grpc_node(store=follower_of(node)) as follower:
+        follower.server._futures._max_count = 0
+        error = await refused(follower.call("RaftAdmin/RemoveServer", id="n3"))
+    assert error.details() == UNKNOWN
+    assert node.control.calls == [("remove_member", "n3", 0)]
 
 
 async def test_a_forwarded_operation_has_the_same_time_limit(node: Node) -> None:
