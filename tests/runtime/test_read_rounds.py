@@ -15,10 +15,12 @@ async def test_a_read_does_not_wait_for_the_repair_of_its_leader(tmp_path: Path)
         await nodes.put(b"key", b"value")
         node = await nodes.leader()
         node.group.executor.give_up_lease()
-        # The round begins in the next turn of the event loop, just before the damage is found.
-        asyncio.get_running_loop().call_soon(
-            asyncio.get_running_loop().call_soon, node.group.replica.on_damage, "a flipped bit"
-        )
+        read = asyncio.create_task(node.store.execute(lambda view: view.get(b"key"), timeout=30))
+        # The read is executed in the first turn of the event loop, and its round begins in the second, directly before
+        # this test continues. So no tick can confirm the round before the damage is found.
+        await asyncio.sleep(0)
+        await asyncio.sleep(0)
+        node.group.replica.on_damage("a flipped bit")
         with pytest.raises(KvError) as caught:
-            await node.store.execute(lambda view: view.get(b"key"), timeout=30)
+            await read
         assert caught.value.fault is Fault.NOT_LEADER
