@@ -137,23 +137,34 @@ def test_verify_needs_no_user_or_access_key_of_the_data(make_cluster, tmp_path):
     assert "keys that were read: 1 of type string" in run("verify", tmp_path / "backup")
 
 
+# The program with a fixed window. On a busy machine, gRPC enlarges its own until it holds a whole backup of 20 MB.
+WITHOUT_READING_AHEAD = """
+import grpc, runpy
+channel = grpc.insecure_channel
+grpc.insecure_channel = lambda address, options: channel(address, (*options, ("grpc.http2.bdp_probe", 0)))
+runpy.run_module("elastickv", run_name="__main__")
+"""
+
+
 def test_a_stalled_backup_is_ended_before_the_disk_is_full(make_cluster):
-    cluster = make_cluster(1, started=False, extra_flags=["--raftLogRetainBytes=1mb", "--storageFlushInterval=100ms"])
+    # The state grows by some flushes before the node has noticed and ended the backup. Half of the reserve holds them.
+    flags = ["--storageReserveBytes=100mb", "--raftLogRetainBytes=1mb", "--storageFlushInterval=100ms"]
+    cluster = make_cluster(1, started=False, extra_flags=flags)
     (node,) = cluster.nodes
-    with mounted(node.data_dir, 128), cluster, node.redis() as client:
+    with mounted(node.data_dir, 400), cluster, node.redis() as client:
         cluster.wait_until_ready()
 
         def overwrite(rounds):
             for number in range(rounds * 200):
                 client.set(number % 200, b"%d" % (number // 200 % 10) * 100_000)
-                if number % 40 == 0:  # while one flush is slow, the log alone could fill so small a disk
+                if number % 40 == 0:  # while one flush is slow, the log alone could fill the reserve
                     flush(node)
 
         overwrite(1)
-        command = [sys.executable, "-m", "elastickv", "backup", "-", *member(cluster)]
+        command = [sys.executable, "-c", WITHOUT_READING_AHEAD, "backup", "-", *member(cluster)]
         with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as backup:
             backup.stdout.read(1)
-            overwrite(7)  # more than the disk has; no write may be refused
+            overwrite(22)  # more than the disk has; no write may be refused
             _, error = backup.communicate(timeout=60)
         assert backup.returncode == 1
         assert b"needs the disk space that the backup holds" in error
