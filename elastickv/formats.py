@@ -44,6 +44,11 @@ FORMATS: Final = {
         "Corrections of the cluster time, also in the headers of backups. "
         "Checksums in the state, regular comparisons of the data, and requests to repair a damaged state.",
     ),
+    4: Format(
+        "0.4.0",
+        "Nodes ask each other about their Redis clients. "
+        "New DynamoDB streams have sequence numbers without leading zeros.",
+    ),
 }
 """What each version means. The format before them has no number in its files; `format_0` describes and migrates it."""
 

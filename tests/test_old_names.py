@@ -14,6 +14,7 @@ import pytest
 from elastickv import __version__, cli
 from elastickv.config import load
 from elastickv.runtime.settings import GroupSettings
+from tests.formats.released import COMMITS
 from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster
 from tests.kit.eventually import wait_until
 
@@ -90,7 +91,8 @@ def modules_of(commit: str) -> set[str]:
 @pytest.mark.slow
 def test_the_modules_of_released_commits_can_be_imported() -> None:
     """This needs the history of the repository. Modules of eccaadb3 that 0.1.0 did not have any more are left out."""
-    for name in sorted((modules_of("9c6147a4") | modules_of("9de5d4c1")) - {"elastickv.__main__"}):
+    modules = {name for version, commit in COMMITS.items() if version for name in modules_of(commit)}
+    for name in sorted(modules - {"elastickv.__main__"}):
         importlib.import_module(name)
 
 

@@ -30,7 +30,7 @@ import dockerd  # noqa: E402  images/dockerd.py
 
 RELEASES = ("bookworm", "trixie")
 NODE = "molecule-elastickv:built"
-RELEASED_COMMIT = "9de5d4c1"
+RELEASED_COMMIT = "a9d0b4e0"
 BUILD = ROOT / "build" / "molecule"
 
 

@@ -12,6 +12,7 @@ import redis
 from elastickv import cli, format_0
 from elastickv.formats import SUPPORTED
 from tests.formats import contents, released
+from tests.kit import object_storage
 from tests.kit.clusters.local_cluster import FAULTY_MACHINE, REPOSITORY
 
 
@@ -47,6 +48,11 @@ def run(capsys, node, *words):
     written = capsys.readouterr()
     assert code == 0, written.out + written.err
     return written.out
+
+
+def restore(capsys, node, source, answers, moment):
+    until = [f"--until={datetime.fromtimestamp(answers['step 1 at'], UTC)}"] if moment != "end" else []
+    run(capsys, node, "restore", str(source), f"--raftId={node.id}", f"--raftDataDir={node.data_dir}", *until)
 
 
 def check_after_finalize(capsys, cluster, version, answers):
@@ -108,11 +114,29 @@ def test_a_migrated_cluster_gets_a_secret_and_a_new_member(version, unpacked, cl
 @pytest.mark.parametrize("version", [version for version in released.COMMITS if version])
 def test_backups_and_archives_are_restored(version, source, moment, unpacked, cluster, tmp_path, capsys):
     node = cluster["n2"]
-    until = [f"--until={datetime.fromtimestamp(unpacked['step 1 at'], UTC)}"] if moment != "end" else []
-    run(capsys, node, "restore", str(tmp_path / source), "--raftId=n2", f"--raftDataDir={node.data_dir}", *until)
+    restore(capsys, node, tmp_path / source, unpacked, moment)
     node.start()
     run(capsys, node, "status", "--wait=90s")
     assert contents.read(node, version) == unpacked[moment]
     if moment == "end":
         check_after_finalize(capsys, cluster, version, unpacked["end"])
         contents.check_further_work(node, version)
+
+
+@pytest.mark.parametrize("version", [version for version in released.COMMITS if version >= 3])
+def test_an_archive_in_object_storage_is_restored(version, unpacked, cluster, tmp_path, capsys, monkeypatch):
+    object_storage.use_password(monkeypatch, released.ARCHIVE_PASSWORD)
+    nodes = {"end": cluster["n2"], "step 1": cluster["n3"]}
+    (tmp_path / "seaweedfs").mkdir()
+    # The server checks the times of signatures, and has the right clock.
+    with (
+        mock.patch("botocore.auth.get_current_datetime", side_effect=lambda: datetime.now(UTC)),
+        object_storage.seaweedfs(tmp_path / "seaweedfs") as server,
+    ):
+        location = released.upload(tmp_path / "bucket", server)
+        for moment, node in nodes.items():
+            restore(capsys, node, location, unpacked, moment)
+    for moment, node in nodes.items():
+        node.start()
+        run(capsys, node, "status", "--wait=90s")
+        assert contents.read(node, version) == unpacked[moment]

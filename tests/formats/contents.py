@@ -103,6 +103,13 @@ def write(node, step, version):
         _write_transactions(node, step)
         if step == 3:
             _write_what_expires_soon(node)
+    if version >= 3:
+        with closing(aws(node)) as dynamodb:
+            dynamodb.tag_resource(ResourceArn=_first_stream(dynamodb), Tags=[{"Key": f"step {step}", "Value": "ä"}])
+
+
+def _first_stream(dynamodb):
+    return dynamodb.describe_table(TableName="table1")["Table"]["LatestStreamArn"]
 
 
 def _write_redis(run, step, rng):
@@ -275,6 +282,9 @@ def read(node, version):
         found[name] = [(pair.key, pair.value) for pair in call(node, "RawKV/RawScanAt", limit=100, ts=ts).kv]
     if version >= 2:
         found |= _read_format_2(node)
+    if version >= 3:
+        with closing(aws(node)) as dynamodb:
+            found["tags of a stream"] = dynamodb.list_tags_of_resource(ResourceArn=_first_stream(dynamodb))["Tags"]
     return {name: repr(answer) for name, answer in found.items()}
 
 

@@ -1,12 +1,15 @@
 """What the released commits have really written: data/format-N.tar.xz.
 
-python -m tests.formats.released 0 1 2   writes these files again; needs the history of the repository
+python -m tests.formats.released 0 1 2 3   writes these files again; needs the history of the repository
 
 killed/n1 … n3    data directories after kill -9. Their states end at different entries, the rest is only in the
                   logs, n3 lacks the last writes, and the last entry of the leader is on no other node
 stopped/n1 … n3   the same cluster, after it has run again and was stopped in order
 backup, archive   from format 1 on; format 0 has no such commands. From format 2 on, step 1 is in a former timeline
+bucket            from format 3 on: the objects of a second, encrypted archive in object storage
 answers.json      what the released commit has answered about its data (`contents`), after step 1 and at the end
+
+From format 3 on, the cluster has run with wrong clocks before step 1, and `correct-time` has set its time back.
 """
 
 from __future__ import annotations
@@ -25,12 +28,14 @@ import redis
 
 from elastickv.formats import SUPPORTED
 from tests.formats import contents
-from tests.kit.clusters.local_cluster import REPOSITORY, LocalCluster
+from tests.kit import object_storage
+from tests.kit.clusters.local_cluster import FAULTY_MACHINE, REPOSITORY, LocalCluster
 
-COMMITS = {0: "eccaadb3", 1: "9c6147a4", 2: "9de5d4c1"}
+COMMITS = {0: "eccaadb3", 1: "9c6147a4", 2: "9de5d4c1", 3: "a9d0b4e0"}
 """The released commit of each format version."""
 ROLLING = [version for version in COMMITS if version in SUPPORTED]
 """The versions from which a cluster is upgraded node by node."""
+ARCHIVE_PASSWORD = "of the recorded archive"
 
 
 def path_of(version):
@@ -77,10 +82,42 @@ def _set_back(cluster, wait_for_the_archive):
     cluster.wait_until_ready()
 
 
+def _run_with_wrong_clocks(cluster):
+    """Afterwards, the time of the cluster is ten minutes ahead."""
+    right = cluster.environment
+    wrong = {"PYTHONPATH": f"{FAULTY_MACHINE}:{right['PYTHONPATH']}", "WRONG_CLOCK": "600"}
+    cluster.environment = right | wrong
+    with cluster:
+        cluster.wait_until_ready()
+        contents.call(cluster.nodes[0], "RawKV/RawPut", key=b"written with wrong clocks", value=b"kept")
+    cluster.environment = right
+
+
+def location_in(server):
+    return f"s3:http://127.0.0.1:{server.port}/{object_storage.BUCKET}/recorded"
+
+
+def upload(directory, server):
+    """Put the recorded objects into a bucket, and return the location of their archive."""
+    for path in directory.rglob("*"):
+        if path.is_file():
+            server.write(f"recorded/{path.relative_to(directory)}", path.read_bytes())
+    return location_in(server)
+
+
+def _download(server, directory):
+    for name in server.names("recorded/"):
+        path = directory / name.removeprefix("recorded/")
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(server.read(name))
+
+
 def record(version, scratch):
     source, out = check_out(version, scratch / "source"), scratch / "out"
     out.mkdir()
-    cluster = cluster_of(version, scratch, flags=["--storageFlushInterval=1m"], environment={"PYTHONPATH": str(source)})
+    environment = {"PYTHONPATH": str(source), "ELASTICKV_ARCHIVE_PASSWORD": ARCHIVE_PASSWORD}
+    environment |= object_storage.KEYS | object_storage.ISOLATED
+    cluster = cluster_of(version, scratch, flags=["--storageFlushInterval=1m"], environment=environment)
     n1, n2, n3 = cluster.nodes
     for node in cluster.nodes:
         node.release = source
@@ -100,16 +137,35 @@ def record(version, scratch):
     def wait_for_the_archive():
         status, now_ms = out / "archive" / n1.status()["cluster_id"] / "status.json", time.time() * 1000
         cluster.wait_until(lambda: json.loads(status.read_text())["unix_ms"] > now_ms, "archived")
+        if version >= 3:
+            cluster.wait_until(lambda: archived_in_bucket()[-1]["last_ms"] > now_ms, "archived in the bucket")
 
+    def archived_in_bucket():
+        listing = [sys.executable, "-m", "elastickv", "restore", location_in(server), "--list", "--json"]
+        return json.loads(subprocess.run(listing, check=True, stdout=subprocess.PIPE, **released).stdout)["ranges"]
+
+    def start_archiver(location):
+        archivers.append(stack.enter_context(subprocess.Popen(program("archive", location), **released)))
+        stack.callback(archivers[-1].kill)
+
+    released, archivers = {"cwd": source, "env": cluster.environment}, []
     with ExitStack() as stack:
+        if version >= 3:
+            (scratch / "seaweedfs").mkdir()
+            server = stack.enter_context(object_storage.seaweedfs(scratch / "seaweedfs"))
+            _run_with_wrong_clocks(cluster)
         stack.enter_context(cluster)
         cluster.wait_until_ready()
-        released = {"cwd": source, "env": cluster.environment}
+        if version >= 3:
+            cluster.wait_until(lambda: "clock: " in str(cluster.followers()[0].status()["warnings"]), "wrong time")
+            corrected = subprocess.run(program("correct-time", "--json"), stdout=subprocess.PIPE, **released)
+            assert json.loads(corrected.stdout)["changed"]
+            start_archiver(location_in(server))
+            cluster.wait_until(lambda: "backup" in str(server.names("recorded/")), "the first backup in the bucket")
         if version:
             key = program("access-key", "set", contents.ACCESS_KEY, "--permission=admin", "--secretFile=/dev/stdin")
             subprocess.run(key, input=contents.SECRET_KEY.encode(), check=True, **released)
-            archiver = stack.enter_context(subprocess.Popen(program("archive", out / "archive"), **released))
-            stack.callback(archiver.kill)
+            start_archiver(out / "archive")
             cluster.wait_until(lambda: list(out.glob("archive/*/*.backup")), "the first backup of the archive")
         contents.write(n1, 1, version)
         answers = {"step 1": contents.read(n1, version)}
@@ -120,6 +176,8 @@ def record(version, scratch):
         if version >= 2:
             _set_back(cluster, wait_for_the_archive)
             cluster.wait_until(lambda: len(list(out.glob("archive/*/*.backup"))) == 2, "a second timeline")
+        if version >= 3:
+            cluster.wait_until(lambda: len(archived_in_bucket()) == 2, "a second timeline in the bucket")
         contents.write(n1, 2, version)
         restart(n2)
         contents.write(cluster.followers()[0], 3, version)  # from format 2 on, the log has the replies
@@ -131,7 +189,10 @@ def record(version, scratch):
         if version:
             subprocess.run(program("backup", out / "backup"), check=True, **released)
             wait_for_the_archive()
+        for archiver in archivers:
             archiver.kill()
+        if version >= 3:
+            _download(server, out / "bucket")
         leader = n1 if n1.status()["state"] == "leader" else n2
         with contents.connect(leader, socket_timeout=0.3, retry=None) as client, suppress(redis.RedisError):
             client.execute_command("PING")
