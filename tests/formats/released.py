@@ -112,44 +112,105 @@ def _download(server, directory):
         path.write_bytes(server.read(name))
 
 
-def record(version, scratch):
-    source, out = check_out(version, scratch / "source"), scratch / "out"
-    out.mkdir()
-    environment = {"PYTHONPATH": str(source), "ELASTICKV_ARCHIVE_PASSWORD": ARCHIVE_PASSWORD}
-    environment |= object_storage.KEYS | object_storage.ISOLATED
-    cluster = cluster_of(version, scratch, flags=["--storageFlushInterval=1m"], environment=environment)
-    n1, n2, n3 = cluster.nodes
-    for node in cluster.nodes:
-        node.release = source
+def _program(cluster, *words):
+    node = cluster.nodes[0]
+    return [sys.executable, "-m", "elastickv", *words, "--address", node.address, "--raftDataDir", node.data_dir]
 
-    def program(*words):
-        return [sys.executable, "-m", "elastickv", *words, "--address", n1.address, "--raftDataDir", n1.data_dir]
+
+def _run(cluster, *words, **options):
+    """Run a subcommand of the cluster's release, and return its output."""
+    options |= {"cwd": cluster.nodes[0].release, "env": cluster.environment}
+    return subprocess.run(_program(cluster, *words), check=True, stdout=subprocess.PIPE, **options).stdout
+
+
+class _Archives:
+    """The archive in a directory and, with a server, the one in its bucket."""
+
+    def __init__(self, cluster, out, server):
+        self._cluster, self._out, self._server = cluster, out, server
+        self._archivers = []
+
+    def start(self):
+        cluster = self._cluster
+        for location in [self._out / "archive", *([location_in(self._server)] if self._server else [])]:
+            command = _program(cluster, "archive", location)
+            self._archivers.append(subprocess.Popen(command, cwd=cluster.nodes[0].release, env=cluster.environment))
+
+    def wait_for_timelines(self, count):
+        self._cluster.wait_until(lambda: len(list(self._out.glob("archive/*/*.backup"))) == count, "a first backup")
+        if self._server:
+            self._cluster.wait_until(lambda: "backup" in str(self._server.names("recorded/")), "a backup in the bucket")
+            self._cluster.wait_until(lambda: len(self._ranges_in_bucket()) == count, "a timeline in the bucket")
+
+    def wait_until_current(self):
+        cluster, now_ms = self._cluster, time.time() * 1000
+        status = self._out / "archive" / cluster.nodes[0].status()["cluster_id"] / "status.json"
+        cluster.wait_until(lambda: json.loads(status.read_text())["unix_ms"] > now_ms, "archived")
+        if self._server:
+            cluster.wait_until(lambda: self._ranges_in_bucket()[-1]["last_ms"] > now_ms, "archived in the bucket")
+
+    def _ranges_in_bucket(self):
+        return json.loads(_run(self._cluster, "restore", location_in(self._server), "--list", "--json"))["ranges"]
+
+    def stop(self):
+        for archiver in self._archivers:
+            archiver.kill()
+            archiver.wait()
+
+
+def _write_steps(version, cluster, archives):
+    """Return the answers after step 1 and at the end. n3 is killed before the last write."""
+    n1, n2, n3 = cluster.nodes
 
     def restart(*nodes):
         for node in nodes:
             node.restart()
             cluster.wait_until_ready()
 
+    contents.write(n1, 1, version)
+    answers = {"step 1": contents.read(n1, version)}
+    time.sleep(2)
+    answers["step 1 at"] = int(time.time())
+    time.sleep(1)
+    restart(n1, n2, n3)  # writes their states
+    if version >= 2:
+        _set_back(cluster, archives.wait_until_current)
+        archives.wait_for_timelines(2)
+    contents.write(n1, 2, version)
+    restart(n2)
+    contents.write(cluster.followers()[0], 3, version)  # from format 2 on, the log has the replies
+    n3.kill()
+    cluster.wait_until_ready()
+    with contents.connect(n1) as client:
+        client.execute_command("ZINCRBY", "deep tree", 1, "not on n3")
+    return answers | {"end": contents.read(n1, version), "end at": time.time()}
+
+
+def _kill_during_a_write(cluster):
+    n1, n2, _ = cluster.nodes
+    leader = n1 if n1.status()["state"] == "leader" else n2
+    with contents.connect(leader, socket_timeout=0.3, retry=None) as client, suppress(redis.RedisError):
+        client.execute_command("PING")
+        (n2 if leader is n1 else n1).pause()
+        client.execute_command("SET", contents.UNCERTAIN, 1)
+    cluster.kill()
+
+
+def record(version, scratch):
+    source, out = check_out(version, scratch / "source"), scratch / "out"
+    out.mkdir()
+    environment = {"PYTHONPATH": str(source), "ELASTICKV_ARCHIVE_PASSWORD": ARCHIVE_PASSWORD}
+    environment |= object_storage.KEYS | object_storage.ISOLATED
+    cluster = cluster_of(version, scratch, flags=["--storageFlushInterval=1m"], environment=environment)
+    for node in cluster.nodes:
+        node.release = source
+
     def copy(name):
         for node in cluster.nodes:
             shutil.copytree(node.data_dir, out / name / node.id)
 
-    def wait_for_the_archive():
-        status, now_ms = out / "archive" / n1.status()["cluster_id"] / "status.json", time.time() * 1000
-        cluster.wait_until(lambda: json.loads(status.read_text())["unix_ms"] > now_ms, "archived")
-        if version >= 3:
-            cluster.wait_until(lambda: archived_in_bucket()[-1]["last_ms"] > now_ms, "archived in the bucket")
-
-    def archived_in_bucket():
-        listing = [sys.executable, "-m", "elastickv", "restore", location_in(server), "--list", "--json"]
-        return json.loads(subprocess.run(listing, check=True, stdout=subprocess.PIPE, **released).stdout)["ranges"]
-
-    def start_archiver(location):
-        archivers.append(stack.enter_context(subprocess.Popen(program("archive", location), **released)))
-        stack.callback(archivers[-1].kill)
-
-    released, archivers = {"cwd": source, "env": cluster.environment}, []
     with ExitStack() as stack:
+        server = None
         if version >= 3:
             (scratch / "seaweedfs").mkdir()
             server = stack.enter_context(object_storage.seaweedfs(scratch / "seaweedfs"))
@@ -158,51 +219,26 @@ def record(version, scratch):
         cluster.wait_until_ready()
         if version >= 3:
             cluster.wait_until(lambda: "clock: " in str(cluster.followers()[0].status()["warnings"]), "wrong time")
-            corrected = subprocess.run(program("correct-time", "--json"), stdout=subprocess.PIPE, **released)
-            assert json.loads(corrected.stdout)["changed"]
-            start_archiver(location_in(server))
-            cluster.wait_until(lambda: "backup" in str(server.names("recorded/")), "the first backup in the bucket")
+            assert json.loads(_run(cluster, "correct-time", "--json"))["changed"]
+        archives = _Archives(cluster, out, server)
+        stack.callback(archives.stop)
         if version:
-            key = program("access-key", "set", contents.ACCESS_KEY, "--permission=admin", "--secretFile=/dev/stdin")
-            subprocess.run(key, input=contents.SECRET_KEY.encode(), check=True, **released)
-            start_archiver(out / "archive")
-            cluster.wait_until(lambda: list(out.glob("archive/*/*.backup")), "the first backup of the archive")
-        contents.write(n1, 1, version)
-        answers = {"step 1": contents.read(n1, version)}
-        time.sleep(2)
-        answers["step 1 at"] = int(time.time())
-        time.sleep(1)
-        restart(n1, n2, n3)  # writes their states
-        if version >= 2:
-            _set_back(cluster, wait_for_the_archive)
-            cluster.wait_until(lambda: len(list(out.glob("archive/*/*.backup"))) == 2, "a second timeline")
-        if version >= 3:
-            cluster.wait_until(lambda: len(archived_in_bucket()) == 2, "a second timeline in the bucket")
-        contents.write(n1, 2, version)
-        restart(n2)
-        contents.write(cluster.followers()[0], 3, version)  # from format 2 on, the log has the replies
-        n3.kill()
-        cluster.wait_until_ready()
-        with contents.connect(n1) as client:
-            client.execute_command("ZINCRBY", "deep tree", 1, "not on n3")
-        answers |= {"end": contents.read(n1, version), "end at": time.time()}
+            key = ("access-key", "set", contents.ACCESS_KEY, "--permission=admin", "--secretFile=/dev/stdin")
+            _run(cluster, *key, input=contents.SECRET_KEY.encode())
+            archives.start()
+            archives.wait_for_timelines(1)
+        answers = _write_steps(version, cluster, archives)
         if version:
-            subprocess.run(program("backup", out / "backup"), check=True, **released)
-            wait_for_the_archive()
-        for archiver in archivers:
-            archiver.kill()
-        if version >= 3:
+            _run(cluster, "backup", out / "backup")
+            archives.wait_until_current()
+            archives.stop()
+        if server:
             _download(server, out / "bucket")
-        leader = n1 if n1.status()["state"] == "leader" else n2
-        with contents.connect(leader, socket_timeout=0.3, retry=None) as client, suppress(redis.RedisError):
-            client.execute_command("PING")
-            (n2 if leader is n1 else n1).pause()
-            client.execute_command("SET", contents.UNCERTAIN, 1)
-        cluster.kill()
+        _kill_during_a_write(cluster)
         copy("killed")
         cluster.start()
         cluster.wait_until_ready()
-        assert contents.read(n3, version) == answers["end"]
+        assert contents.read(cluster["n3"], version) == answers["end"]
         cluster.stop()
         copy("stopped")
     assert time.time() < answers["end at"] + contents.SOON / 2, "the machine is too busy: data may have expired"
