@@ -22,7 +22,7 @@ from tests.kit.sim.server.judge import Judge
 from tests.kit.sim.server.reference import reference
 from tests.kit.sim.server.replies import succeeded
 from tests.kit.sim.short_run import ShortRun
-from tests.kit.sim.upgrades import OLD
+from tests.kit.sim.upgrades import old_formats
 from tests.kit.sim.violation import expect
 
 FEATURES = {
@@ -92,7 +92,7 @@ class ServerCluster(ShortRun):
         if "grpc" in self.features and self.entry_bytes >= TransactionalKV.LEAST_ENTRY_BYTES:
             self._journals.append(TransactionalKV(self))
         self._older = rng.sample(self.founders, rng.randint(1, 2)) if rng.random() < 0.1 else []
-        """These nodes run the release before."""
+        """These nodes run an earlier release."""
         self._clients: list[Client] = []
         self._exchanges_left = EXCHANGES
 
@@ -152,7 +152,7 @@ class ServerCluster(ShortRun):
             if "format 1" in self.features:
                 node.formats = FormatRange(1, 1)
             elif id in self._older:
-                node.formats = OLD
+                node.formats = old_formats(self.seed)
             node.start()
         self._elect_early()
         self._finish(self._work(), "a client gets no reply")
