@@ -78,6 +78,9 @@ class Since:
     FORWARDED_PIPELINES: Final = 3
     """Leaders of earlier formats do not know ELASTICKV.QUEUED, and their followers cannot order interim answers."""
 
+    ONLY_SHORT_CURSORS: Final = 4
+    """No node is left that needs the 64-bit cursors of SCAN (`redis_api.values.cursors`)."""
+
 
 def needs_finalize(what: str, version: int) -> str:
     """Return the message for a request that the cluster's format does not allow yet."""

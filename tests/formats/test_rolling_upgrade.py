@@ -6,6 +6,7 @@ import sys
 import time
 from contextlib import ExitStack
 from functools import partial
+from itertools import cycle, islice
 
 import pytest
 
@@ -55,6 +56,34 @@ def test_forward_back_and_forward_again_under_load(version, tmp_path, capsys):
         n1.start()
         assert n1.wait(60) == 1
         assert f"has the format version {SUPPORTED.newest}" in n1.log_tail()
+
+
+@pytest.mark.parametrize("version", released.ROLLING[-1:])
+def test_a_scan_alternates_between_the_releases(version, tmp_path):
+    cluster = LocalCluster(tmp_path, nodes=3, base="127.61.200.31")
+    old = released.check_out(version, tmp_path / "released")
+    for node in cluster.nodes:
+        node.release = old
+    names = {b"%d member" % number for number in range(3000)}
+    with cluster, ExitStack() as stack:
+        cluster.wait_until_ready()
+        upgraded, kept = cluster.followers()
+        upgraded.stop()
+        upgraded.release = REPOSITORY
+        upgraded.start()
+        cluster.wait_until_ready()
+        new_node, old_node = (stack.enter_context(node.redis()) for node in (upgraded, kept))
+        old_node.sadd("set", *names)
+        for turns in ([new_node], [new_node, old_node], [old_node, new_node], [new_node] * 30 + [old_node]):
+            found, cursors = [], [0]
+            for client in islice(cycle(turns), len(names)):
+                cursor, members = client.sscan("set", cursors[-1])
+                found += members
+                cursors.append(cursor)
+                if not cursor:
+                    break
+            assert (set(found), cursors[-1]) == (names, 0)
+            assert (max(cursors) < 2**31) == (old_node not in turns)
 
 
 @pytest.mark.parametrize("version", released.ROLLING)

@@ -9,8 +9,9 @@ from typing import Final
 
 from elastickv.kv.keyspace import prefix_end, u64
 from elastickv.redis_api.codecs.glob import Matcher
+from elastickv.redis_api.values import cursors
 from elastickv.redis_api.values.database import Database
-from elastickv.redis_api.values.records import HASH_END, PREFIX_LENGTH, Record, has_expired, key_of, parse
+from elastickv.redis_api.values.records import PREFIX_LENGTH, Record, has_expired, key_of, parse
 from elastickv.thresholds import THRESHOLDS
 
 _EXPIRED_COST: Final = 8
@@ -37,18 +38,18 @@ def scan_step(
     """One step of SCAN: about `count` keys from `cursor` on. Returns the next cursor, 0 at the end, and the matches.
 
     The cursor is a position in the hash order, which is the same on all nodes. A key that exists during the whole
-    iteration is therefore always returned. Keys with the same hash are returned by the same step.
+    iteration is therefore always returned. Keys of the same bucket are returned by the same step (`cursors`).
     """
     found: list[tuple[bytes, Record]] = []
     now = db.view.now_ms
-    last_hash = b""
-    stored = db.view.scan(db.prefix + u64(cursor), prefix_end(db.prefix))
+    last_bucket = -1
+    stored = db.view.scan(db.prefix + cursors.first_hash(cursor), prefix_end(db.prefix))
     for visited, (physical, raw) in enumerate(stored):
         if visited + 1 >= count:
-            here = physical[PREFIX_LENGTH:HASH_END]
-            if visited >= count and here != last_hash:
-                return int.from_bytes(here), found
-            last_hash = here
+            bucket = cursors.bucket_of(physical, PREFIX_LENGTH)
+            if visited >= count and bucket != last_bucket:
+                return cursors.following(db.view, cursor, bucket), found
+            last_bucket = bucket
         if has_expired(raw, now):
             db.view.confirm_expiry()
             continue

@@ -13,7 +13,7 @@ from typing import Final
 
 from elastickv.kv.keyspace import LONG_KEY, prefix_end, u64
 from elastickv.kv.view import View
-from elastickv.redis_api.values import paced_draws
+from elastickv.redis_api.values import cursors, paced_draws
 from elastickv.redis_api.values.collections import member_key, member_of, member_value
 from elastickv.thresholds import THRESHOLDS
 
@@ -55,17 +55,18 @@ def items(view: View, prefix: bytes) -> Iterator[Pair]:
 def scan_step(view: View, prefix: bytes, cursor: int, count: int) -> tuple[int, list[Pair]]:
     """One step of a scan: about `count` members from `cursor` on. Returns the next cursor, 0 at the end.
 
-    Members with the same hash are returned by the same step. A member that exists during the whole iteration is
-    therefore always returned.
+    Members of the same bucket are returned by the same step (`cursors`). A member that exists during the whole
+    iteration is therefore always returned.
     """
     found: list[Pair] = []
     at = len(prefix)
-    last_hash = b""
-    for visited, (physical, stored) in enumerate(view.scan(prefix + u64(cursor), prefix_end(prefix))):
-        here = physical[at : at + 8]
-        if visited >= count and here != last_hash:
-            return int.from_bytes(here), found
-        last_hash = here
+    last_bucket = -1
+    for visited, (physical, stored) in enumerate(view.scan(prefix + cursors.first_hash(cursor), prefix_end(prefix))):
+        if visited + 1 >= count:
+            bucket = cursors.bucket_of(physical, at)
+            if visited >= count and bucket != last_bucket:
+                return cursors.following(view, cursor, bucket), found
+            last_bucket = bucket
         found.append(member_of(physical, stored, at))
     return 0, found
 

@@ -695,7 +695,7 @@ def test_scan_without_writes_returns_every_key_once_in_steps_of_about_count(worl
         cursor, found = key_scans.scan_step(world[0], cursor, 10)
         met += [key for key, _ in found]
         steps += 1
-        assert 0 <= cursor < 1 << 64
+        assert 0 <= cursor < 1 << 31
         if cursor == 0:
             break
     assert sorted(met) == sorted(keys)
