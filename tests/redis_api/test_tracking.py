@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from elastickv.errors import Fault, KvError
+from elastickv.redis_api.messages.tracking import changed
 from tests.kit.clients.socket_client import BlockingClient, SocketClient, connected
 from tests.kit.clusters.redis_cluster import RedisCluster
 from tests.kit.clusters.redis_node import RedisNode
@@ -426,3 +427,59 @@ async def test_caches_outlast_the_loss_of_a_follower_but_not_a_term(cluster, nam
         assert await client.silent()
         cluster.nodes[name].control.become(term=8)
         await client.expect(ALL)
+
+
+INVALIDATED_K = ">2 $10 invalidate *1 $1 k"
+WRITE_AND_READ = {
+    "pipeline": (["SET k 1", "GET k"], "+OK $1 1"),
+    "transaction": (["MULTI", "SET k 1", "GET k", "EXEC"], "+OK +QUEUED +QUEUED *2 +OK $1 1"),
+    "script": (["EVAL redis.call('set','k','1')return(redis.call('get','k')) 0"], "$1 1"),
+}
+
+
+@pytest.mark.parametrize("form", WRITE_AND_READ)
+@pytest.mark.parametrize("name", ["n1", "n2"])
+async def test_noloop_keeps_a_key_tracked_that_is_read_after_the_own_write(cluster, name, form):
+    commands, replies = WRITE_AND_READ[form]
+    async with cluster.client(name) as client, cluster.client("n1") as other:
+        await resp3(client)
+        await client.ask("CLIENT TRACKING ON NOLOOP", "+OK")
+        client.send(*commands)
+        await client.expect(replies)
+        assert await client.silent()
+        await other.ask("SET k 2", "+OK")
+        await client.expect(INVALIDATED_K)
+
+
+@pytest.mark.parametrize("options", ["NOLOOP", "NOLOOP BCAST"])
+@pytest.mark.parametrize("name", ["n1", "n2"])
+async def test_noloop_reports_the_pop_of_a_client_that_the_own_push_has_served(cluster, name, options):
+    async with cluster.client(name) as client, cluster.client("n1") as worker:
+        await resp3(client)
+        await client.ask(f"CLIENT TRACKING ON {options}", "+OK")
+        worker.send("BLPOP k 0")
+        await eventually(lambda: any(one.blocked for one in cluster.nodes["n1"].server.hub.clients.values()))
+        client.send("MULTI", "RPUSH k job", "LLEN k", "EXEC")
+        await worker.expect("*2 $1 k $3 job")
+        await client.expect(f"+OK +QUEUED +QUEUED *2 :1 :1 {INVALIDATED_K}")
+
+
+@pytest.mark.parametrize("options", ["NOLOOP", "NOLOOP BCAST"])
+async def test_noloop_reports_a_key_whose_expiry_the_own_command_has_noticed(node, options):
+    async with connected(node.port) as client:
+        await resp3(client)
+        await client.ask("SET k 1 PX 100", "+OK")
+        await client.ask(f"CLIENT TRACKING ON {options}", "+OK")
+        await client.ask("GET k", "$1 1")
+        node.store.clock.advance(1)
+        await client.ask("DEL k", f":0 {INVALIDATED_K}")
+
+
+async def test_noloop_with_bcast_reports_a_key_that_another_client_has_changed_in_the_same_turn(node):
+    async with connected(node.port) as client:
+        await resp3(client)
+        await client.ask("CLIENT TRACKING ON BCAST NOLOOP", "+OK")
+        tracking = node.server.state.tracking
+        (session,) = tracking.sessions.values()
+        node.server.state.pubsub.publish_all([changed(b"k", b"n2:7"), changed(b"k", tracking.origin(session))])
+        await client.expect(INVALIDATED_K)

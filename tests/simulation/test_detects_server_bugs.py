@@ -20,6 +20,7 @@ from elastickv.redis_api.execution import dispatch
 from elastickv.redis_api.execution.jobs import Suspended
 from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Session
+from elastickv.redis_api.messages.tracking import Tracking, TrackingOptions
 from elastickv.redis_api.messages.unsent_reads import UnsentReads
 from elastickv.redis_api.values.database import Databases
 from tests.kit.sim.runner import first_violation
@@ -134,6 +135,28 @@ def a_batch_is_refused_for_the_size_of_all_its_requests(monkeypatch):
 @inject(1, "tracking")
 def an_invalidation_overtakes_the_reply_of_a_job(monkeypatch):
     monkeypatch.setattr(UnsentReads, "hold", lambda self, key: False)
+
+
+@inject(15, "tracking")
+def with_noloop_the_own_write_ends_the_tracking_of_a_later_read(monkeypatch):
+    original = Tracking._invalidate
+
+    def invalidate(self, key, origin):
+        original(self, key, origin)
+        self.keys.pop(key)
+
+    monkeypatch.setattr(Tracking, "_invalidate", invalidate)
+
+
+@inject(1, "tracking")
+def client_caching_yes_does_not_last_until_the_read(monkeypatch):
+    monkeypatch.setattr(TrackingOptions, "caches", property(lambda self: not self.optin))
+
+
+@inject(1, "tracking")
+def invalidations_are_not_redirected(monkeypatch):
+    original = Tracking._send
+    monkeypatch.setattr(Tracking, "_send", lambda self, to, *rest: to.tracking.redirect or original(self, to, *rest))
 
 
 @inject(24, "databases", "transfer")

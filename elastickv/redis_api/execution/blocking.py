@@ -361,10 +361,13 @@ class Blocking:
 
         As in Redis 7.2 the command is checked again first, because the permissions of the user may have changed, or
         maxmemory may be exceeded."""
-        call = blocked.client.session.call
+        state, session = self._state, blocked.client.session
+        call = session.call
         call.resumed = blocked.block
+        if state.pubsub.tracked:
+            state.notifier.origin = state.tracking.origin(session)
         reply = self._router.perform(call, blocked.argv, RESUMED)
-        call.resumed = None
+        call.resumed, state.notifier.origin = None, b""
         if type(reply) is Block:
             blocked.block = reply
             self._set_again(blocked, reply.again_ms)

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import Final
 
 from elastickv.redis_api.messages.pubsub import Event, Kind
-from elastickv.redis_api.messages.tracking import changed
+from elastickv.redis_api.messages.tracking import NO_CLIENT, changed
 from elastickv.redis_api.values import events
 from elastickv.redis_api.values.database import Database, Databases
 
@@ -50,6 +50,8 @@ class Notifier:
         self._outgoing = outgoing
         self._mask = self._shown = 0
         self._tracked = False
+        self.origin = b""
+        """The name of the blocked client whose command runs inside of another client's request; else empty."""
 
     @property
     def letters(self) -> str:
@@ -77,8 +79,11 @@ class Notifier:
     def __call__(self, database: Database, event_class: int, event: bytes, key: bytes) -> None:
         mask = self._mask
         outgoing = self._outgoing()
-        if self._tracked and event_class != events.KEY_MISS and (not outgoing or outgoing[-1] != changed(key)):
-            outgoing.append(changed(key))
+        if self._tracked and event_class != events.KEY_MISS:
+            expired = event_class == events.EXPIRED or event == b"hexpired"  # a command has only noticed it
+            change = changed(key, NO_CLIENT if expired else self.origin)
+            if not outgoing or outgoing[-1] != change:
+                outgoing.append(change)
         if not mask & event_class:
             return
         if mask & _KEYSPACE:

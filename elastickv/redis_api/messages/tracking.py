@@ -36,9 +36,13 @@ _INVALIDATE: Final = b">2\r\n$10\r\ninvalidate\r\n"
 _REDIRECTED: Final = b"*3\r\n$7\r\nmessage\r\n$20\r\n__redis__:invalidate\r\n"
 
 
-def changed(key: bytes) -> Event:
-    """Return the message that a key has changed; `with_origin` adds the client that has changed it."""
-    return Kind.TRACKING, key, _ONE_KEY
+NO_CLIENT: Final = b"-"
+"""The origin of a change that NOLOOP hides from nobody, such as the expiry of a key."""
+
+
+def changed(key: bytes, origin: bytes) -> Event:
+    """Return the message that a key has changed. An empty origin is the client of the request (`with_origin`)."""
+    return Kind.TRACKING, key, _ONE_KEY + origin
 
 
 FLUSHED: Final[Event] = (Kind.TRACKING, b"", _EVERYTHING)
@@ -248,7 +252,7 @@ class Tracking:
     def _forget_some(self, most: int) -> None:
         """If there are too many keys, invalidate old ones."""
         while most and 0 < self.max_keys < len(self.keys):
-            self._invalidate(self.keys.next_to_forget(), b"")
+            self._invalidate(self.keys.next_to_forget(), NO_CLIENT)
             most -= 1
 
     # `process.budget.Holder`. The table grows by about as much as the commands that read its keys, which are noted.
@@ -277,14 +281,21 @@ class Tracking:
             self._invalidate(key, origin)
             for length in self._prefix_lengths:
                 if key[:length] in self.prefixes:
-                    self._changed.setdefault(key[:length], {})[key] = origin
+                    origins = self._changed.setdefault(key[:length], {})
+                    origins[key] = origin if origins.get(key, origin) == origin else NO_CLIENT
 
     def _invalidate(self, key: bytes, origin: bytes) -> None:
         for number in self.keys.pop(key):
             session = self.sessions.get(number)
             mode = session.tracking if session is not None else None
-            if session is not None and mode is not None and not mode.broadcast:
-                self._send_unless_own(session, mode, key, origin)
+            if session is None or mode is None or mode.broadcast:
+                continue
+            if mode.noloop and origin == self.origin(session):
+                # A change is announced after its commit, so the client may have read the key again meanwhile.
+                reached("a key stays tracked for the client that has changed it")
+                self.keys.add(key, number)
+            else:
+                self._send_or_hold(session, [key])
 
     def flush(self) -> None:
         """Send clients in broadcasting mode the keys that have changed since the last call, in one message per
@@ -303,10 +314,6 @@ class Tracking:
                     self._send_or_hold(session, [key for key, origin in origins.items() if origin != own])
                 else:
                     self._send(session, keys, encoded)
-
-    def _send_unless_own(self, session: TrackingClient, mode: TrackingOptions, key: bytes, origin: bytes) -> None:
-        if not (mode.noloop and origin == self.origin(session)):
-            self._send_or_hold(session, [key])
 
     def _send_or_hold(self, session: TrackingClient, keys: list[bytes]) -> None:
         unsent = session.unsent_reads

@@ -5,6 +5,7 @@ respects real time, and replays them on a real Valkey. All replies, and the data
 
     commands    random commands, examples, transactions and scripts
     clients     the kinds of clients, and what they send
+    caching     the clients with CLIENT TRACKING
     connection  a Redis connection that records its requests, and may cache replies
     history     the requests, and what the nodes report of them
     order       the order in which the requests have taken effect

@@ -69,21 +69,18 @@ class Client:
 
     async def work(self, kinds: list[str]) -> None:
         cluster, rng = self._cluster, self._rng
-        await self._greet(kinds)
+        await self._greet()
         while await cluster.next_request(counted="cached_read" not in kinds):
             if not self.connection.open:
                 self.connection = Connection(cluster, cluster.running_node())
-                await self._greet(kinds)
+                await self._greet()
             kind = rng.choice(kinds)
             cluster.counts[f"request: {kind}"] += 1
             await getattr(self, kind)()
 
-    async def _greet(self, kinds: list[str]) -> None:
-        connection, greeting = self.connection, []
-        if "cached_read" in kinds:
-            connection.cache = {}
-            greeting = ["HELLO 3", "CLIENT TRACKING ON" + self._rng.choice(["", "", " BCAST"])]
-        elif self._rng.random() < 0.2:
+    async def _greet(self, *commands: str) -> None:
+        connection, greeting = self.connection, list(commands)
+        if not greeting and self._rng.random() < 0.2:
             greeting = ["HELLO 3"]
         if "format 1" in self._features:
             greeting.append(f"CLIENT SETNAME {connection.name}")  # the leader is not told the address
@@ -221,20 +218,6 @@ class Client:
             Request(parse(cluster.wait[0].format(seconds=ms / 1000, ms=ms, number=cluster.next_command())))
         )
 
-    async def cached_read(self) -> None:
-        rng, connection = self._rng, self.connection
-        missing = [name for name in self._cluster.hot_keys if name not in connection.cache]
-        if not missing:
-            await connection.wait_for_invalidation(0.1)
-            return
-        name = rng.choice(missing)
-        read = parse(READ_OF[name])
-        if "scripts" in self._features and rng.random() < 0.2:
-            read = Script("EVAL", [read], "call")
-        await connection.send(
-            transaction([read], cached_as=name) if rng.random() < 0.2 else Request(read, cached_as=name)
-        )
-
     # -- the beginning and the end ------------------------------------------------------------------------------------
 
     async def prepare(self) -> None:
@@ -254,7 +237,7 @@ class Client:
 
     async def read_everything(self) -> bool:
         """Add all data to the history. Return False if the node could not answer."""
-        await self._greet([])
+        await self._greet()
         for number in DATABASES:
             keys = Request(parse("KEYS *"))
             if not await self.connection.send(Request(words("SELECT", number)), Request([b"DBSIZE"]), keys):

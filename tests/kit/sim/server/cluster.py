@@ -13,6 +13,7 @@ from tests.kit.sim.cluster import Result
 from tests.kit.sim.forwarding import cluster as forwarding
 from tests.kit.sim.node import SimNode
 from tests.kit.sim.profile import Profile
+from tests.kit.sim.server.caching import CachingClient
 from tests.kit.sim.server.clients import READ_OF, WAITS, Client
 from tests.kit.sim.server.commands import ROOMY_BYTES, Commands
 from tests.kit.sim.server.faults import FAULTS, AimedFaults
@@ -116,8 +117,8 @@ class ServerCluster(ShortRun):
         self._exchanges_left -= counted
         return self._exchanges_left >= 0
 
-    def _start_client(self, node: SimNode, kinds: list[str]) -> asyncio.Task[None]:
-        self._clients.append(Client(self, node))
+    def _start_client(self, node: SimNode, kinds: list[str], kind: type[Client] = Client) -> asyncio.Task[None]:
+        self._clients.append(kind(self, node))
         return self.spawn(self._clients[-1].work(kinds))
 
     async def _work(self) -> None:
@@ -135,7 +136,7 @@ class ServerCluster(ShortRun):
         tasks += [self.spawn(journals.work()) for journals in self._journals * 2]
         for node in (leader, self.running_node()):
             if "tracking" in self.features:
-                tasks.append(self._start_client(node, ["cached_read"]))
+                tasks.append(self._start_client(node, ["cached_read"], CachingClient))
             if "messages" in self.features:
                 self._clients.append(Client(self, node))
                 tasks.append(self.spawn(self._clients[-1].subscribe()))

@@ -25,6 +25,9 @@ class Connection(asyncio.Protocol):
         self.database = 0
         self.cache: dict[bytes, Request] | None = None
         """With CLIENT TRACKING: the last read of each key that was not invalidated since its reply."""
+        self.receiver: Connection | None = None
+        self.redirected_from: Connection | None = None
+        """With REDIRECT, each of the two connections has the other, and they end together."""
         self.messages: list[bytes] = []
         self._cluster = cluster
         self._invalidated = asyncio.Event()
@@ -85,9 +88,12 @@ class Connection(asyncio.Protocol):
         self._input += data
         while self.open and (end := end_of(self._input)):
             reply, self._input = self._input[:end], self._input[end:]
-            push = decode(reply) if reply.startswith(b">") else [b""]
-            if push[0] == b"invalidate":
-                self._invalidate(push[1])
+            is_push = reply.startswith(b">") or (self.redirected_from is not None and not self._expected)
+            push = decode(reply) if is_push else [b""]
+            if push[0] == b"invalidate" or push[:2] == [b"message", b"__redis__:invalidate"]:
+                (self.redirected_from or self)._invalidate(push[-1])
+            elif push[0] == b"tracking-redir-broken":
+                self.close()
             elif push[0] == b"message":
                 self.messages.append(push[2])
             else:
@@ -104,6 +110,10 @@ class Connection(asyncio.Protocol):
         self._invalidated.set()
         for key in list(self.cache) if keys is None else keys:
             self.cache.pop(key, None)
+        if self.receiver is not None:  # two connections have no common order, so a reply on its way may be outdated
+            for request in self.unanswered:
+                if keys is None or request.cached_as in keys:
+                    request.cached_as = b""
 
     def _take(self, reply: bytes) -> None:
         expect(self._expected, f"{self.node.id} has sent a reply to no request: {reply[:200]}")
@@ -118,8 +128,10 @@ class Connection(asyncio.Protocol):
             return
         request.reply = self._refusal if self._refusal and reply.startswith(b"-EXECABORT") else reply
         request.ended, self._refusal = self._cluster.history.moment(), b""
-        if self.cache is not None and request.cached_as and not reply.startswith(b"-"):
-            self.cache[request.cached_as] = request
+        if request.changes:
+            self.cache.pop(request.changes, None)
+        if request.cached_as and not reply.startswith(b"-"):
+            self.cache[request.cached_as] = request.last_read()
         if not self._expected:
             self._done.set_result(None)
 
@@ -132,5 +144,7 @@ class Connection(asyncio.Protocol):
 
     def connection_lost(self, error: Exception | None) -> None:
         self.open = False
+        if other := self.receiver or self.redirected_from:
+            other.close()
         if self._done is not None and not self._done.done():
             self._done.set_result(None)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import count
 from math import inf
 
@@ -11,8 +11,8 @@ from elastickv.redis_api.commands import COMMANDS
 from elastickv.redis_api.table.registry import Flag
 from tests.conformance.words import Words
 from tests.kit.sim.node import SimNode
-from tests.kit.sim.server.commands import flattened
-from tests.kit.sim.server.replies import is_refusal, is_unknown
+from tests.kit.sim.server.commands import Script, flattened
+from tests.kit.sim.server.replies import elements, is_refusal, is_unknown
 
 READS = {
     name.upper().encode()
@@ -34,7 +34,9 @@ class Request:
     silent: bool = False
     """It follows CLIENT REPLY SKIP."""
     cached_as: bytes = b""
-    """The key whose invalidation removes the reply from the cache of its client."""
+    """The key whose invalidation removes the reply to the last command from the cache of its client."""
+    changes: bytes = b""
+    """The key that its client removes from its cache, because with NOLOOP it gets no invalidation."""
     client: str = ""
     protocol: int = 2
     database: int = 0
@@ -62,6 +64,15 @@ class Request:
     @property
     def only_reads(self) -> bool:
         return all(argv[0].upper() in READS for argv in self.queue or [self.argv])
+
+    def last_read(self) -> Request:
+        """Return the last command of a transaction or script as a request of its own, with its reply."""
+        if self.queue is not None:
+            return replace(self, argv=self.queue[-1], queue=None, reply=elements(self.reply)[-1])
+        if isinstance(self.argv, Script):
+            script = Script("EVAL", self.argv.commands[-1:], "call")
+            return replace(self, argv=script, reply=b"*1\r\n" + elements(self.reply)[-1])
+        return self
 
     def is_reported_as(self, argv: Words) -> bool:
         if self.queue is None or argv[0].upper() != b"ELASTICKV.EXEC":
