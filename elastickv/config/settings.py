@@ -337,6 +337,12 @@ class RedisSettings:
         "false",
         "answer as a node of a Redis Cluster, for clients in cluster mode; other clients can still connect",
     )
+    cluster_wide_clients: bool = flag(
+        "redisClusterWideClients",
+        BOOLEAN,
+        "false",
+        "let CLIENT LIST, CLIENT KILL and CLIENT UNBLOCK cover the clients of all nodes, not only those of this node",
+    )
     availability_zone: str = flag(
         "redisAvailabilityZone",
         STRING,

@@ -23,10 +23,12 @@ from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.relay_service import RelayService
 from elastickv.redis_api.client.stopping import close_between_commands
 from elastickv.redis_api.commands import COMMANDS, INTERNAL
+from elastickv.redis_api.commands.other_clients import answer_member
 from elastickv.redis_api.commands.parameters import apply_shared, shared_defaults
 from elastickv.redis_api.execution.dispatch import Router
 from elastickv.redis_api.execution.jobs import RequestJob
 from elastickv.redis_api.execution.login import apply_user_changes
+from elastickv.redis_api.execution.member_questions import MemberQuestions
 from elastickv.redis_api.execution.peers import Peers
 from elastickv.redis_api.execution.required_password import RequiredPassword
 from elastickv.redis_api.execution.state import NodeFacts, ServerState
@@ -67,6 +69,8 @@ class RedisServer:
         self.hub = Hub(self.state, self.router, relay.client)
         store.budget.sources.append(self._holders)
         self._peers = Peers(self.state, self.hub.clients, network)
+        answer = partial(answer_member, self.state, self.hub.clients)
+        self.state.members = MemberQuestions(network, control, answer, facts.request_timeout)
         self._password = RequiredPassword(self.state, network)
         relay.server.services[REDIS] = RelayService(self.hub)
         self.housekeeping = Housekeeping(self.state)

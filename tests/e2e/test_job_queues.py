@@ -110,7 +110,7 @@ def url(node):
 
 @pytest.fixture(scope="module")
 def cluster(make_shared_cluster):
-    return make_shared_cluster(3, steady=True)
+    return make_shared_cluster(3, steady=True, extra_flags=["--redisClusterWideClients"])
 
 
 @pytest.fixture
@@ -148,7 +148,7 @@ def test_celery(scene):
     scene.wait_until(lambda: len(scene.missing()) <= 1, "the jobs run")
 
 
-def test_bullmq(scene):
+def test_bullmq(scene, cluster):
     def command(program, node):
         return [tools.node(), BULLMQ / program, *node.redis_address.split(":")]
 
@@ -158,6 +158,7 @@ def test_bullmq(scene):
 
     tools.npm_ci(BULLMQ)
     scene.start_workers(partial(command, "worker.mjs"), "ready")
+    assert [int(subprocess.check_output(command("count.mjs", node))) for node in cluster.nodes] == [3, 3, 3]
     pipe = subprocess.PIPE
     with subprocess.Popen(command("produce.mjs", scene.node), stdin=pipe, stdout=pipe, text=True) as producer:
         scene.enqueue_while_the_leader_is_killed(enqueue)

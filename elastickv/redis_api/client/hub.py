@@ -36,7 +36,7 @@ class Hub:
         self.state = state
         self.relay = relay
         self.router = router
-        self.clients = Clients()
+        self.clients = Clients(state.facts.id, state.clock.wall_us())
         self.refuse_large = partial(refusal, router, state.view)
         self.loop = asyncio.get_running_loop()
         self.sender = Sender(self.loop)

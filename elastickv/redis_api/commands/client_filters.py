@@ -9,7 +9,8 @@ from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.arguments import string_to_integer
 from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
 from elastickv.redis_api.execution.client_info import flags_of
-from elastickv.redis_api.execution.session import Call, Session
+from elastickv.redis_api.execution.session import Clients, Session
+from elastickv.redis_api.execution.state import ServerState
 
 Filter = Callable[[Session], bool]
 
@@ -27,48 +28,53 @@ _TEXTS: Final[dict[bytes, Callable[[Session], bytes]]] = {
 }
 
 
-def matching_clients(call: Call, *, skip_me: bool) -> list[Session]:
-    """Return the clients of this node that pass all filters in the arguments. `skip_me` is the default of SKIPME.
+class Selection:
+    """The filters in the arguments of a command. A filter replaces an earlier one of the same name, but IDs add up."""
 
-    A filter replaces an earlier one of the same name, but IDs add up.
-    """
-    argv = call.argv
-    filters: dict[bytes, Filter] = {}
-    ids: dict[bytes, set[int]] = {}
-    at = 2
-    while at < len(argv):
-        option = argv[at].upper()
-        at += 1
-        if option.removeprefix(_NOT) == b"ID":
-            numbers = ids.setdefault(option, set())
-            while at < len(argv) and (number := string_to_integer(argv[at])) is not None:
-                if number < 1:
-                    raise RedisError(b"ERR client-id should be greater than 0")
-                numbers.add(number)
-                at += 1
-            filters[option] = _has_id(numbers)
-            continue
-        if at == len(argv):
-            raise SYNTAX
-        value = argv[at]
-        at += 1
-        if option == b"SKIPME" and value.lower() in (b"yes", b"no"):
-            skip_me = value.lower() == b"yes"
-        else:
-            filters[option] = _filter(call, option, value)
-    tests = [(passes, option.startswith(_NOT)) for option, passes in filters.items()]
-    return [
-        one
-        for one in call.session.clients.values()
-        if not (skip_me and one is call.session) and all(passes(one) != negated for passes, negated in tests)
-    ]
+    def __init__(self, state: ServerState, argv: list[bytes], *, skip_me: bool) -> None:
+        """`skip_me` is the default of SKIPME."""
+        self._skip_me = skip_me
+        self._filters: dict[bytes, Filter] = {}
+        ids: dict[bytes, set[int]] = {}
+        at = 2
+        while at < len(argv):
+            option = argv[at].upper()
+            at += 1
+            if option.removeprefix(_NOT) == b"ID":
+                numbers = ids.setdefault(option, set())
+                while at < len(argv) and (number := string_to_integer(argv[at])) is not None:
+                    if number < 1:
+                        raise RedisError(b"ERR client-id should be greater than 0")
+                    numbers.add(number)
+                    at += 1
+                self._filters[option] = _has_id(numbers)
+                continue
+            if at == len(argv):
+                raise SYNTAX
+            value = argv[at]
+            at += 1
+            if option == b"SKIPME" and value.lower() in (b"yes", b"no"):
+                self._skip_me = value.lower() == b"yes"
+            else:
+                self._filters[option] = _filter(state, option, value)
+        self.ids = ids.get(b"ID")
+        """The numbers of the filter ID; None without that filter."""
+
+    def of(self, clients: Clients, me: Session | None) -> list[Session]:
+        """Return the clients that pass all filters. `me` has sent the command, unless another node has."""
+        tests = [(passes, option.startswith(_NOT)) for option, passes in self._filters.items()]
+        return [
+            one
+            for one in clients.values()
+            if not (self._skip_me and one is me) and all(passes(one) != negated for passes, negated in tests)
+        ]
 
 
 def _has_id(numbers: set[int]) -> Filter:
     return lambda one: one.id in numbers
 
 
-def _filter(call: Call, option: bytes, value: bytes) -> Filter:  # noqa: C901
+def _filter(state: ServerState, option: bytes, value: bytes) -> Filter:  # noqa: C901
     """Check the value of an option, and return the filter of the option without NOT-."""
     name = option.removeprefix(_NOT)
     which = b"provided" if name == option else option
@@ -90,14 +96,14 @@ def _filter(call: Call, option: bytes, value: bytes) -> Filter:  # noqa: C901
             # There are no clients of the other types, because nodes replicate by Raft.
             return lambda one: lowered == (b"pubsub" if one.subscriptions else b"normal")
         case b"USER":
-            if call.state.users.get(value) is None:
+            if state.users.get(value) is None:
                 raise RedisError(b"ERR No such user '%b'" % value)
             return lambda one: one.user.name == value
         case b"DB":
             number = string_to_integer(value)
             if number is None or not -(1 << 31) <= number < 1 << 31:
                 raise RedisError(b"ERR %b is not an integer or out of range" % option)
-            count = len(call.databases.numbered)
+            count = len(state.databases.numbered)
             if not 0 <= number < count:
                 raise RedisError(b"ERR %b number should be between 0 and %d" % (option, count - 1))
             return lambda one: one.call.db.number == number

@@ -1,7 +1,6 @@
-"""CLIENT: information about the clients of this node, and commands to pause, disconnect or track them.
+"""CLIENT: the settings of a connection, client-side caching, and pauses. `other_clients` has LIST, KILL and UNBLOCK.
 
-Each node handles only its own connections. When a node forwards the commands of a client, the leader shows the
-connection of that node in CLIENT LIST. The keys of CLIENT TRACKING are stored on the client's own node.
+The keys of CLIENT TRACKING are stored on the client's own node.
 """
 
 from __future__ import annotations
@@ -11,17 +10,15 @@ from functools import partial
 from typing import Final
 
 from elastickv.redis_api.codecs.arguments import integer as read_integer
-from elastickv.redis_api.codecs.arguments import integer_between, timeout_milliseconds
-from elastickv.redis_api.codecs.errors import SYNTAX, UNBLOCKED, RedisError
+from elastickv.redis_api.codecs.arguments import timeout_milliseconds
+from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
 from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.codecs.replies import NO_REPLY, OK, Members, Verbatim
-from elastickv.redis_api.commands.client_filters import matching_clients
 from elastickv.redis_api.commands.connection import is_name
 from elastickv.redis_api.commands.help import container
-from elastickv.redis_api.execution.blocking import Blocked
 from elastickv.redis_api.execution.client_info import describe
 from elastickv.redis_api.execution.footprint import PREFIX_BYTES
-from elastickv.redis_api.execution.session import Call, Later, Session
+from elastickv.redis_api.execution.session import Call, Later
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.messages.pubsub import Nodes
 from elastickv.redis_api.messages.tracking import TrackingOptions
@@ -29,12 +26,11 @@ from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Handler, Reply
 
 _COMMON: Final = Flag.NOSCRIPT | Flag.LOADING | Flag.STALE | Flag.LOCAL | Flag.SESSION
-_ADMIN: Final = _COMMON | Flag.ADMIN
+OF_ADMINS: Final = _COMMON | Flag.ADMIN
 _OWN: Final = _COMMON | Flag.ALLOW_BUSY
 """These only concern the client's own connection, so they need not wait for a script."""
 
 _OF_TRACKING: Final = Syntax("REDIRECT id", "PREFIX prefix", "BCAST", "OPTIN", "OPTOUT", "NOLOOP")
-_NO_SUCH_CLIENT: Final = RedisError(b"ERR No such client")
 _BAD_NAME: Final = RedisError(b"ERR Client names cannot contain spaces, newlines or special characters.")
 _NOT_TRACKING: Final = RedisError(
     b"ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled"
@@ -111,7 +107,7 @@ manual("""
 container("client", group="connection", help_categories=("connection",))
 
 
-def _sub(name: str, arity: int, flags: Flag = _COMMON) -> Callable[[Handler], Handler]:
+def client_command(name: str, arity: int, flags: Flag = _COMMON) -> Callable[[Handler], Handler]:
     return COMMANDS.command(f"client|{name}", arity=arity, flags=flags, group="connection", categories=("connection",))
 
 
@@ -121,7 +117,7 @@ def _sub(name: str, arity: int, flags: Flag = _COMMON) -> Callable[[Handler], Ha
     since: 5.0.0, complexity: O(1)
     example: CLIENT ID
 """)
-@_sub("id", 2, flags=_OWN)
+@client_command("id", 2, flags=_OWN)
 def client_id(call: Call) -> Reply:
     return call.session.id
 
@@ -132,73 +128,9 @@ def client_id(call: Call) -> Reply:
     since: 6.2.0, complexity: O(1)
     example: CLIENT INFO
 """)
-@_sub("info", 2)
+@client_command("info", 2)
 def client_info(call: Call) -> Reply:
     return Verbatim(b"txt", describe(call.session, call.argv))
-
-
-@manual("""
-    CLIENT LIST [ID client-id...]@6.2.0 [TYPE <client-type: NORMAL | MASTER | PRIMARY | SLAVE | REPLICA | PUBSUB>]@5.0.0
-        [USER username]@8.1.0 [ADDR addr]@8.1.0 [LADDR laddr]@8.1.0 [SKIPME <skipme: YES | NO>]@8.1.0
-        [MAXAGE maxage:integer]@8.1.0 [IDLE idle:integer]@9.0.0 [NAME name]@9.0.0 [FLAGS flags]@9.0.0
-        [LIB-NAME lib-name]@9.0.0 [LIB-VER lib-ver]@9.0.0 [DB db:integer]@9.0.0 [CAPA capa]@9.0.0 [IP ip]@9.0.0
-        [NOT-ID not-id:integer...]@9.0.0 [NOT-TYPE not-type]@9.0.0 [NOT-USER not-user]@9.0.0 [NOT-ADDR not-addr]@9.0.0
-        [NOT-LADDR not-laddr]@9.0.0 [NOT-NAME not-name]@9.0.0 [NOT-FLAGS not-flags]@9.0.0
-        [NOT-LIB-NAME not-lib-name]@9.0.0 [NOT-LIB-VER not-lib-ver]@9.0.0 [NOT-DB not-db:integer]@9.0.0
-        [NOT-CAPA not-capa]@9.0.0 [NOT-IP not-ip]@9.0.0
-    Lists open connections.
-    since: 2.4.0, complexity: O(N) where N is the number of client connections
-    example: CLIENT LIST
-    many: CLIENT LIST ID [1{j}] NOT-ID [2{j}]
-""")
-@_sub("list", -2, flags=_ADMIN)
-def client_list(call: Call) -> Reply:
-    argv = call.argv
-    if len(argv) == 3:
-        raise SYNTAX
-    shown = matching_clients(call, skip_me=False)
-    return Verbatim(
-        b"txt",
-        b"".join(describe(session, argv if session is call.session else None, all_fields=True) for session in shown),
-    )
-
-
-@manual("""
-    CLIENT KILL <filter: ip:port | <new-format: [ID client-id...]@2.8.12
-        [TYPE <client-type: NORMAL | MASTER | PRIMARY | SLAVE | REPLICA | PUBSUB>]@2.8.12 [USER username]@6.0.0
-        [ADDR addr]@2.8.12 [LADDR laddr]@6.2.0 [SKIPME <skipme: YES | NO>]@2.8.12 [MAXAGE maxage:integer]@8.0.0
-        [IDLE idle:integer]@9.0.0 [NAME name]@9.0.0 [FLAGS flags]@9.0.0 [LIB-NAME lib-name]@9.0.0
-        [LIB-VER lib-ver]@9.0.0 [DB db:integer]@9.0.0 [CAPA capa]@9.0.0 [IP ip]@9.0.0 [NOT-ID not-id:integer...]@9.0.0
-        [NOT-TYPE not-type]@9.0.0 [NOT-USER not-user]@9.0.0 [NOT-ADDR not-addr]@9.0.0 [NOT-LADDR not-laddr]@9.0.0
-        [NOT-NAME not-name]@9.0.0 [NOT-FLAGS not-flags]@9.0.0 [NOT-LIB-NAME not-lib-name]@9.0.0
-        [NOT-LIB-VER not-lib-ver]@9.0.0 [NOT-DB not-db:integer]@9.0.0 [NOT-CAPA not-capa]@9.0.0 [NOT-IP not-ip]@9.0.0>>
-    Terminates open connections.
-    since: 2.4.0, complexity: O(N) where N is the number of client connections
-    example: CLIENT KILL ID 999999
-    many: CLIENT KILL ID [99999{j}] NOT-ID [2{j}]
-""")
-@_sub("kill", -3, flags=_ADMIN | Flag.WHEN_KEPT)
-def client_kill(call: Call) -> Reply:
-    argv = call.argv
-    me = call.session
-    if len(argv) == 3:
-        for session in list(me.clients.values()):
-            if session.address == argv[2]:
-                call.state.when_kept(partial(_kill, session, me))
-                return OK
-        raise _NO_SUCH_CLIENT
-    chosen = matching_clients(call, skip_me=True)
-    for session in chosen:
-        call.state.when_kept(partial(_kill, session, me))
-    return len(chosen)
-
-
-def _kill(session: Session, me: Session) -> None:
-    """Close the connection of a client. Our own is closed after the reply has been sent."""
-    if session is me:
-        session.closing = True
-    else:
-        session.link.abort()
 
 
 @manual("""
@@ -207,7 +139,7 @@ def _kill(session: Session, me: Session) -> None:
     since: 2.6.9, complexity: O(1)
     example: CLIENT GETNAME
 """)
-@_sub("getname", 2, flags=_OWN)
+@client_command("getname", 2, flags=_OWN)
 def client_getname(call: Call) -> Reply:
     return call.session.name or None
 
@@ -218,7 +150,7 @@ def client_getname(call: Call) -> Reply:
     since: 2.6.9, complexity: O(1)
     example: CLIENT SETNAME x
 """)
-@_sub("setname", 3, flags=_OWN)
+@client_command("setname", 3, flags=_OWN)
 def client_setname(call: Call) -> Reply:
     name = call.argv[2]
     if not is_name(name):
@@ -234,7 +166,7 @@ def client_setname(call: Call) -> Reply:
     since: 7.2.0, complexity: O(1)
     example: CLIENT SETINFO LIB-NAME x
 """)
-@_sub("setinfo", 4, flags=_OWN)
+@client_command("setinfo", 4, flags=_OWN)
 def client_setinfo(call: Call) -> Reply:
     _, _, option, value = call.argv
     lowered = option.lower()
@@ -256,7 +188,7 @@ def client_setinfo(call: Call) -> Reply:
     example: CLIENT CAPA redirect
     many: CLIENT CAPA [c{j}]
 """)
-@_sub("capa", -3, flags=_OWN)
+@client_command("capa", -3, flags=_OWN)
 def client_capa(call: Call) -> Reply:
     """A client may announce capabilities that the server does not know."""
     if any(word.lower() == b"redirect" for word in call.argv[2:]):
@@ -270,7 +202,7 @@ def client_capa(call: Call) -> Reply:
     since: 8.1.0, complexity: O(1)
     example: CLIENT IMPORT-SOURCE OFF
 """)
-@_sub("import-source", 3)
+@client_command("import-source", 3)
 def client_import_source(call: Call) -> Reply:
     """The parameter import-mode is always off."""
     if call.argv[2].lower() != b"off":
@@ -291,7 +223,7 @@ def _on_or_off(value: bytes) -> bool:
     since: 7.0.0, complexity: O(1)
     example: CLIENT NO-EVICT ON
 """)
-@_sub("no-evict", 3, flags=_OWN | Flag.ADMIN)
+@client_command("no-evict", 3, flags=_OWN | Flag.ADMIN)
 def client_no_evict(call: Call) -> Reply:
     call.session.no_evict = _on_or_off(call.argv[2])
     return OK
@@ -303,7 +235,7 @@ def client_no_evict(call: Call) -> Reply:
     since: 7.2.0, complexity: O(1)
     example: CLIENT NO-TOUCH ON
 """)
-@_sub("no-touch", 3, flags=_OWN)
+@client_command("no-touch", 3, flags=_OWN)
 def client_no_touch(call: Call) -> Reply:
     """Commands of this client do not count as accesses for the eviction of keys."""
     call.session.no_touch = _on_or_off(call.argv[2])
@@ -318,7 +250,7 @@ def client_no_touch(call: Call) -> Reply:
     since: 3.0.0, complexity: O(1)
     example: CLIENT PAUSE 0
 """)
-@_sub("pause", -3, flags=_ADMIN | Flag.WHEN_KEPT)
+@client_command("pause", -3, flags=OF_ADMINS | Flag.WHEN_KEPT)
 def client_pause(call: Call) -> Reply:
     argv = call.argv
     milliseconds = timeout_milliseconds(argv[2], call.now_ms)
@@ -340,7 +272,7 @@ def _pause(state: ServerState, milliseconds: int, mode: bytes) -> None:
     since: 6.2.0, complexity: O(1)
     example: CLIENT UNPAUSE
 """)
-@_sub("unpause", 2, flags=_ADMIN | Flag.WHEN_KEPT)
+@client_command("unpause", 2, flags=OF_ADMINS | Flag.WHEN_KEPT)
 def client_unpause(call: Call) -> Reply:
     call.state.when_kept(partial(_unpause, call))
     return OK
@@ -358,7 +290,7 @@ def _unpause(call: Call) -> None:
     since: 3.2.0, complexity: O(1)
     example: CLIENT REPLY ON
 """)
-@_sub("reply", 3, flags=_OWN | Flag.NO_MULTI)
+@client_command("reply", 3, flags=_OWN | Flag.NO_MULTI)
 def client_reply(call: Call) -> Reply:
     session = call.session
     match call.argv[2].upper():
@@ -382,7 +314,7 @@ def client_reply(call: Call) -> Reply:
     since: 6.0.0, complexity: O(1)
     example: CLIENT GETREDIR
 """)
-@_sub("getredir", 2, flags=_OWN)
+@client_command("getredir", 2, flags=_OWN)
 def client_getredir(call: Call) -> Reply:
     mode = call.session.tracking
     return -1 if mode is None else mode.redirect
@@ -394,7 +326,7 @@ def client_getredir(call: Call) -> Reply:
     since: 6.2.0, complexity: O(1)
     example: CLIENT TRACKINGINFO
 """)
-@_sub("trackinginfo", 2)
+@client_command("trackinginfo", 2)
 def client_trackinginfo(call: Call) -> Reply:
     mode = call.session.tracking
     if mode is None:
@@ -422,7 +354,7 @@ def client_trackinginfo(call: Call) -> Reply:
     many: CLIENT TRACKING ON BCAST [PREFIX p{j}:] => CLIENT TRACKING ON BCAST [PREFIX q{j}:]
     many: CLIENT TRACKING ON BCAST [PREFIX p{j}:] => CLIENT TRACKING OFF
 """)
-@_sub("tracking", -3)
+@client_command("tracking", -3)
 def client_tracking(call: Call) -> Reply:
     """With ON, the reply is sent after the other nodes know that they must report changed keys to this node."""
     session = call.session
@@ -525,7 +457,7 @@ def _check_overlaps(known: list[bytes], prefixes: list[bytes]) -> None:
     since: 6.0.0, complexity: O(1)
     example: CLIENT TRACKING ON OPTIN => CLIENT CACHING YES
 """)
-@_sub("caching", 3, flags=_OWN)
+@client_command("caching", 3, flags=_OWN)
 def client_caching(call: Call) -> Reply:
     mode = call.session.tracking
     if mode is None:
@@ -541,30 +473,3 @@ def client_caching(call: Call) -> Reply:
             raise SYNTAX
     mode.caching = True
     return OK
-
-
-@manual("""
-    CLIENT UNBLOCK client-id [unblock-type: TIMEOUT | ERROR]
-    Unblocks a client blocked by a blocking command from a different connection.
-    since: 5.0.0, complexity: O(log N) where N is the number of client connections
-    example: CLIENT UNBLOCK 999999
-""")
-@_sub("unblock", -3, flags=_ADMIN)
-def client_unblock(call: Call) -> Reply:
-    argv = call.argv
-    how = argv[3].upper() if len(argv) > 3 else b"TIMEOUT"
-    if len(argv) > 4:
-        raise SYNTAX
-    if how not in (b"TIMEOUT", b"ERROR"):
-        raise RedisError(b"ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
-    id = integer_between(argv[2], -(1 << 63), (1 << 63) - 1)
-    session = call.session.clients.get(id)
-    if session is None:
-        return 0
-    if session.link.waits_at_leader:
-        session.link.unblock_at_leader(how)
-        return 1
-    if not isinstance(session.blocked, Blocked):
-        return 0
-    session.blocked.unblock(UNBLOCKED if how == b"ERROR" else None)
-    return 1

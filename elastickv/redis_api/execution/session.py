@@ -6,7 +6,9 @@ There is no I/O in this module: `client.connection` owns the socket, and `dispat
 from __future__ import annotations
 
 from collections.abc import Callable, Coroutine, Mapping, Sequence
-from typing import Any, Protocol
+from typing import Any, Final, Protocol
+
+from xxhash import xxh3_64_intdigest
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.jobs import NO_MEMORY
@@ -33,6 +35,10 @@ from elastickv.redis_api.values.database import Database, Databases
 from elastickv.redis_api.values.field_expiry import expired_since
 from elastickv.redis_api.values.records import FIELD_DEADLINES, RecordType, has_expired
 from elastickv.thresholds import THRESHOLDS
+
+_FIRST_IDS: Final = range(10**12, 9 * 10**13)
+"""Releases before 0.4.0 count from 1. With at most 14 digits, an ID stays exact in floats, also when PHP or Lua prints
+them. The chance that an ID names one of 10,000 clients of another process is 1 in 9 billion."""
 
 
 class Call:
@@ -233,11 +239,16 @@ class WatchedKey:
 
 
 class Clients(dict[int, "Session"]):
-    """All clients of this node by ID, the oldest first."""
+    """All clients of this node by ID, the oldest first.
 
-    def __init__(self) -> None:
+    An ID must never name a client of another node, or of an earlier process of this one: behind a load balancer,
+    applications use an ID on any node. So each process counts from a number of its own, for which it needs no leader.
+    """
+
+    def __init__(self, node_id: str, started_us: int) -> None:
         super().__init__()
-        self._last_id = 0
+        start = xxh3_64_intdigest(f"{node_id} {started_us}".encode())
+        self._last_id = _FIRST_IDS.start + start % len(_FIRST_IDS)
         self.remote: dict[int, Session] = {}
         """Clients of other nodes that watch keys here, or wait for a reply. They are not among the others."""
 

@@ -62,6 +62,15 @@ class ScriptHost(Protocol):
     def declared_flags(self, command: str, script: bytes) -> Collection[bytes] | None: ...
 
 
+class Members(Protocol):
+    """The other members of the cluster (`member_questions.MemberQuestions`)."""
+
+    async def ask(self, argv: list[bytes]) -> list[bytes]:
+        """Return the answers of the members to a command. Members that are down or cut off are left out.
+
+        Raises RedisError if a member can be reached, but has not answered."""
+
+
 class ClientLimits:
     """The limits of each connection, which CONFIG SET changes."""
 
@@ -160,6 +169,8 @@ class ServerState:
         self.logs = CommandLogs(clock)
         self.pubsub = PubSub()
         self.tracking = Tracking(facts.id, self.pubsub)
+        self.members: Members
+        """Set by the server."""
         self.monitors: dict[object, None] = {}
         """The sessions in MONITOR, and samples for the web console (see `monitor`)."""
         self.outgoing: list[Event] = []

@@ -274,7 +274,7 @@ class SimNode:
                 log_retain=profile.log_retain,
             ),
             grpc=GrpcSettings(address=parse_address(self.address)),
-            redis=RedisSettings(address=Address("127.0.0.1", self.redis_port)),
+            redis=RedisSettings(address=Address("127.0.0.1", self.redis_port), cluster_wide_clients=True),
             dynamo=DynamoSettings(address=Address("127.0.0.1", self.redis_port + 1000)),
             metrics=MetricsSettings(address=None, console=False),
             storage=StorageSettings(

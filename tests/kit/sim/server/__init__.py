@@ -3,18 +3,19 @@
 The nodes report when they execute a request. The judge orders the requests by these reports, checks that the order
 respects real time, and replays them on a real Valkey. All replies, and the data at the end, must be equal.
 
-    commands    random commands, examples, transactions and scripts
-    clients     the kinds of clients, and what they send
-    caching     the clients with CLIENT TRACKING
-    connection  a Redis connection that records its requests, and may cache replies
-    history     the requests, and what the nodes report of them
-    order       the order in which the requests have taken effect
-    judge       replays an order, and tries others where the reports leave a choice
-    reference   the real server
-    replies     the comparison of two replies
-    journals    transactions of DynamoDB and gRPC, and their model
-    faults      faults that are aimed at running requests
-    cluster     the settings of a seed, and its run
+    commands        random commands, examples, transactions and scripts
+    clients         the kinds of clients, and what they send
+    caching         the clients with CLIENT TRACKING
+    administration  the client that lists and closes others
+    connection      a Redis connection that records its requests, and may cache replies
+    history         the requests, and what the nodes report of them
+    order           the order in which the requests have taken effect
+    judge           replays an order, and tries others where the reports leave a choice
+    reference       the real server
+    replies         the comparison of two replies
+    journals        transactions of DynamoDB and gRPC, and their model
+    faults          faults that are aimed at running requests
+    cluster         the settings of a seed, and its run
 
 What cannot simply be compared:
 

@@ -13,6 +13,7 @@ from tests.kit.sim.cluster import Result
 from tests.kit.sim.forwarding import cluster as forwarding
 from tests.kit.sim.node import SimNode
 from tests.kit.sim.profile import Profile
+from tests.kit.sim.server.administration import Administrator
 from tests.kit.sim.server.caching import CachingClient
 from tests.kit.sim.server.clients import READ_OF, WAITS, Client
 from tests.kit.sim.server.commands import ROOMY_BYTES, Commands
@@ -72,6 +73,8 @@ class ServerCluster(ShortRun):
             self.features = [name for name in self.features if name not in ("dynamodb", "grpc")]
         elif seed % 10 == 7:  # not drawn, so that a new example does not change the other seeds
             self.features.append("examples")
+        if seed % 10 == 3:
+            self.features.append("administration")
         self.world.turn_seconds = rng.choice([0.0001, 0.0003])
         if rng.random() < 0.4:  # short jobs are only suspended if both are tiny
             self.thresholds |= {"slice_ns": 0, "steps_between_pauses": rng.choice([1, 2, 4])}
@@ -134,6 +137,8 @@ class ServerCluster(ShortRun):
         ]
         tasks = [self._start_client(node, kinds) for node in (leader, *self.nodes.values())]
         tasks += [self.spawn(journals.work()) for journals in self._journals * 2]
+        if "administration" in self.features:
+            tasks.append(self.spawn(Administrator(self).work()))
         for node in (leader, self.running_node()):
             if "tracking" in self.features:
                 tasks.append(self._start_client(node, ["cached_read"], CachingClient))
