@@ -81,6 +81,7 @@ class Since:
     ONLY_SHORT_CURSORS: Final = 4
     """No node is left that needs the 64-bit cursors of SCAN (`redis_api.values.cursors`)."""
     CLUSTER_WIDE_CLIENTS: Final = 4
+    SEQUENCE_NUMBERS_WITHOUT_ZEROS: Final = 4
 
 
 def needs_finalize(what: str, version: int) -> str:

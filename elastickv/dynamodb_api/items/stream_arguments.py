@@ -32,15 +32,21 @@ _ITERATOR: Final = Struct(">QQ")
 _DIGITS: Final = 21
 
 
-def sequence_number(stamp: int) -> str:
+def _offset(stream: Stream) -> int:
+    """As in AWS, a sequence number has no leading zeros. A client that keeps it as an integer would drop them, and
+    its SDK would then refuse the number as too short."""
+    return (stream.leading_digit or 0) * 10**20
+
+
+def sequence_number(stream: Stream, stamp: int) -> str:
     """Format a sequence number. All of them have the same length, so that the texts are in the right order."""
-    return f"{stamp:0{_DIGITS}d}"
+    return f"{_offset(stream) + stamp:0{_DIGITS}d}"
 
 
-def parse_sequence_number(text: str) -> int:
+def parse_sequence_number(stream: Stream, text: str) -> int:
     if not (text.isascii() and text.isdigit()):
         raise ValidationException(f"Invalid SequenceNumber: {text}")
-    return min(int(text), (1 << 64) - 2)  # the number after it must fit into an iterator, too
+    return min(max(int(text) - _offset(stream), 0), (1 << 64) - 2)  # the next number must fit into an iterator, too
 
 
 def parse_stream_arn(arn: str) -> tuple[str, str, str]:

@@ -78,9 +78,9 @@ def describe_stream(call: Call) -> dict[str, Any]:
     """Return the status and the shard of a stream."""
     request = call.request
     stream = stream_arguments.stream_of(call, request["StreamArn"])
-    numbers = {"StartingSequenceNumber": stream_arguments.sequence_number(stream.first)}
+    numbers = {"StartingSequenceNumber": stream_arguments.sequence_number(stream, stream.first)}
     if stream.closed:
-        numbers["EndingSequenceNumber"] = stream_arguments.sequence_number(stream.closed)
+        numbers["EndingSequenceNumber"] = stream_arguments.sequence_number(stream, stream.closed)
     shards = [{"ShardId": stream.shard, "SequenceNumberRange": numbers}]
     if request.get("ExclusiveStartShardId", "") >= stream.shard or "ShardFilter" in request:
         shards = []
@@ -139,7 +139,7 @@ def get_shard_iterator(call: Call) -> dict[str, Any]:
 
 def _at_number(call: Call, stream: Stream, text: str, *, after: bool) -> int:
     """The position at or after a sequence number."""
-    number = stream_arguments.parse_sequence_number(text)
+    number = stream_arguments.parse_sequence_number(stream, text)
     if number == stream.first:
         return number
     position = number + 1 if after else number
@@ -207,7 +207,7 @@ def _record(call: Call, stream: Stream, stamp: int, change: dict[str, Any]) -> d
         "dynamodb": {
             "ApproximateCreationDateTime": call.view.corrections.unix_ms(milliseconds(stamp)) // 1000,
             **inside,
-            "SequenceNumber": stream_arguments.sequence_number(stamp),
+            "SequenceNumber": stream_arguments.sequence_number(stream, stamp),
             "SizeBytes": sum(map(_size, inside.values())),
             "StreamViewType": stream.view_type,
         },

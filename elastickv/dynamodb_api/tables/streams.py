@@ -64,6 +64,9 @@ class Stream:
     """The sequence number of the last deleted record, or 0. None if it is unknown, because the stream is from an
     earlier format and no record was deleted since."""
     tags: dict[str, str] | None = None
+    leading_digit: int | None = None
+    """The first digit of the sequence numbers that clients see. Streams from before format 4 have none, and begin
+    with zeros."""
 
     @property
     def prefix(self) -> bytes:
@@ -134,6 +137,8 @@ def open_stream(view: View, table: str, view_type: str, key_schema: list[dict[st
     label = _label(created_ms)
     trimmed = 0 if view.format_version >= Since.DYNAMODB_STREAM_FIELDS else None
     stream = Stream(fresh_id(view), table, label, view_type, key_schema, created_ms, view.timestamp(), 0, 0, trimmed)
+    if view.format_version >= Since.SEQUENCE_NUMBERS_WITHOUT_ZEROS:
+        stream = replace(stream, leading_digit=1)
     save(view, stream)
     return {"Id": stream.id, "Label": stream.label, "StreamViewType": view_type, "Enabled": True}
 

@@ -299,3 +299,30 @@ def test_a_stream_continues_when_the_time_is_set_back(node: DynamoNode, dynamodb
     node.store.clock.advance(16 * 60)
     with pytest.raises(ClientError, match="ExpiredIteratorException"):
         reader.get_records(ShardIterator=place)
+
+
+def test_a_checkpoint_that_is_kept_as_an_integer_can_be_handed_back(node, dynamodb, reader) -> None:
+    node.store.view.format_version = 4
+    arn = make(dynamodb)
+    for key in ("one", "two"):
+        change(node, "INSERT", key, None, "1")
+    (shard,) = reader.describe_stream(StreamArn=arn)["StreamDescription"]["Shards"]
+    start = int(shard["SequenceNumberRange"]["StartingSequenceNumber"])
+    one = int(reader.get_records(ShardIterator=iterator(reader, arn))["Records"][0]["dynamodb"]["SequenceNumber"])
+    assert start < one
+    assert keys_at(reader, iterator(reader, arn, "AT_SEQUENCE_NUMBER", SequenceNumber=str(start))) == ["one", "two"]
+    assert keys_at(reader, iterator(reader, arn, "AFTER_SEQUENCE_NUMBER", SequenceNumber=str(one))) == ["two"]
+
+
+def test_a_stream_from_before_format_4_keeps_its_numbers(node, dynamodb, reader) -> None:
+    node.store.view.format_version = 3
+    arn = make(dynamodb)
+    change(node, "INSERT", "one", None, "1")
+    (before,) = reader.get_records(ShardIterator=iterator(reader, arn))["Records"]
+    node.store.view.format_version = 4
+    change(node, "INSERT", "two", None, "1")
+    one, two = reader.get_records(ShardIterator=iterator(reader, arn))["Records"]
+    checkpoint = one["dynamodb"]["SequenceNumber"]
+    assert one == before
+    assert checkpoint < two["dynamodb"]["SequenceNumber"] < "1"
+    assert keys_at(reader, iterator(reader, arn, "AFTER_SEQUENCE_NUMBER", SequenceNumber=checkpoint)) == ["two"]
