@@ -27,13 +27,13 @@ def hang_in_a_deadlock():
     ctypes.PyDLL(None).sleep(3600)  # keeps the interpreter lock and uses no processor time
 
 async def main():
-    watchdog = Watchdog(1.0)
+    watchdog = Watchdog(1.0 if len(sys.argv) > 1 else 4.0)  # a busy machine must not look like a hang
     watchdog.start()
     print("up", flush=True)
     await asyncio.get_running_loop().run_in_executor(None, sys.stdin.readline)
     if len(sys.argv) > 1:
         globals()[sys.argv[1]]()
-    await asyncio.sleep(2)
+    await asyncio.sleep(5)
     watchdog.stop()
 
 logging.basicConfig()
@@ -68,7 +68,7 @@ def test_a_process_that_was_paused_continues() -> None:
     process = started()
     os.kill(process.pid, signal.SIGSTOP)
     with pytest.raises(subprocess.TimeoutExpired):
-        process.wait(3)
+        process.wait(7)
     os.kill(process.pid, signal.SIGCONT)
     _, errors = process.communicate("go\n", timeout=120)
     assert (process.returncode, errors) == (0, "")

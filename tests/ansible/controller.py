@@ -47,8 +47,8 @@ class Controller:
 
     def cluster(self, count, *flags):
         """Return nodes at the addresses of the hosts, which a busy machine does not make elect another leader."""
-        flags = ["--electionTimeout=3s", *flags]
-        return LocalCluster(self.root, base=f"{self.network}1", nodes=count, extra_flags=flags, forks=True)
+        base = f"{self.network}1"
+        return LocalCluster(self.root, base=base, nodes=count, extra_flags=flags, forks=True, steady=True)
 
     def hosts_of(self, cluster):
         paths = {node.id: {"elastickv_data_path": str(node.data_dir)} for node in cluster.nodes}

@@ -21,7 +21,7 @@ pytestmark = pytest.mark.e2e
 
 
 def local_cluster(root, nodes, *flags):
-    return LocalCluster(root, nodes=nodes, base=f"{fresh_network()}11", extra_flags=flags, forks=True)
+    return LocalCluster(root, nodes=nodes, base=f"{fresh_network()}11", extra_flags=flags, forks=True, steady=True)
 
 
 @pytest.fixture(scope="module")
@@ -142,7 +142,7 @@ def test_a_killed_leader(cluster: LocalCluster, tmp_path: Path) -> None:
 
 def test_clients_follow_nodes_that_join_and_leave(tmp_path: Path) -> None:
     """One node is replaced by another, and no request fails."""
-    with local_cluster(tmp_path / "cluster", 4, "--electionTimeout=3s") as cluster:
+    with local_cluster(tmp_path / "cluster", 4) as cluster:
         old, new = cluster["n3"], cluster["n4"]
 
         def member(*words):

@@ -53,7 +53,7 @@ def logs() -> Iterator[list[Callable[[], str]]]:
 
 class ClusterFactory(Protocol):
     def __call__(
-        self, nodes: int = 3, *, started: bool = True, steady: bool = False, **options: Any
+        self, nodes: int = 3, *, started: bool = True, steady: bool = True, **options: Any
     ) -> LocalCluster: ...
 
 
@@ -63,13 +63,14 @@ def _try_to_stop(cluster: LocalCluster) -> None:
 
 
 def _factory(root: Path, stack: ExitStack) -> ClusterFactory:
-    def make(nodes: int = 3, *, started: bool = True, steady: bool = False, **options: Any) -> LocalCluster:
+    def make(nodes: int = 3, *, started: bool = True, steady: bool = True, **options: Any) -> LocalCluster:
         """Return a new cluster. With `started`, it has a leader and all nodes are ready.
 
-        With `steady`, a busy machine causes no election and no timeout of a request."""
+        A busy machine causes no election and no timeout of a request. Only tests that wait for these turn
+        `steady` off."""
         network = fresh_network()
         options.setdefault("forks", "executable" not in options)
-        made = LocalCluster(root / network.rstrip("."), nodes=nodes, base=f"{network}11", **options)
+        made = LocalCluster(root / network.rstrip("."), nodes=nodes, base=f"{network}11", steady=steady, **options)
         stack.callback(made.kill)
         if "COVERAGE_PROCESS_CONFIG" in os.environ:  # a node that is killed cannot save what was measured
             stack.callback(_try_to_stop, made)

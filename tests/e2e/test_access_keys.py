@@ -140,7 +140,7 @@ def test_every_node_uses_a_change_at_once(
 def test_a_follower_forwards_a_signed_write_until_its_key_is_revoked(
     make_cluster: ClusterFactory, access_key: AccessKey
 ) -> None:
-    cluster = make_cluster(2, steady=True)
+    cluster = make_cluster(2)
     leader, follower = cluster.wait_for_leader(), cluster.followers()[0]
     client(leader).create_table(TableName="prices", **TABLE)
     reader = user(leader, "reader", access_key(leader, "set", "reader")["secret"])

@@ -58,7 +58,7 @@ def world(make_shared_cluster: ClusterFactory, tmp_path_factory: pytest.TempPath
     directory = tmp_path_factory.mktemp("prometheus")
     authority = Authority(directory / "authority")
     flags = [f"--redisMaxClients={MAX_CLIENTS}", "--storageCompareInterval=1s"]
-    cluster = make_shared_cluster(started=False, extra_flags=flags)
+    cluster = make_shared_cluster(started=False, steady=False, extra_flags=flags)
     for node in cluster.nodes:
         node.own_flags = authority.flags(node.id, node.ip, "prefer")
     rules = directory / "alerts.yml"

@@ -89,7 +89,7 @@ def test_nodes_that_are_set_back_begin_a_new_timeline(make_cluster, restored, tm
 
 
 def test_a_flushall_is_found_and_undone_although_the_archiver_did_not_run(make_cluster, restored, tmp_path):
-    cluster = make_cluster(3, steady=True, extra_flags=SHORT_LOG)
+    cluster = make_cluster(3, extra_flags=SHORT_LOG)
     follower = cluster.followers()[0]
     with archiving(cluster, tmp_path / "archive"):
         assert re.search(r"(?m)^archive: restorable until \d+ s ago$", run("status", "--address", follower.address))

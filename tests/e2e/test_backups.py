@@ -55,7 +55,7 @@ def start_with_others(cluster: LocalCluster) -> None:
 
 
 def test_a_new_cluster_of_another_size_continues_with_a_backup(make_cluster: ClusterFactory, tmp_path: Path) -> None:
-    old = make_cluster(3, steady=True)
+    old = make_cluster(3)
     store, dynamodb = clients(old.nodes[1].redis_address, old.nodes[1].dynamo_address)
     write(store, dynamodb)
     for name in LATER_TYPES:

@@ -32,7 +32,7 @@ Consume = Callable[[redis.Redis], Sequence[bytes | None]]
 
 @pytest.fixture(scope="module")
 def shared(make_shared_cluster: ClusterFactory) -> LocalCluster:
-    return make_shared_cluster(3, steady=True)
+    return make_shared_cluster(3)
 
 
 @pytest.fixture

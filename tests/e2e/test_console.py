@@ -31,7 +31,7 @@ expect.set_options(timeout=120_000)
 
 @pytest.fixture(scope="module")
 def cluster(make_shared_cluster: ClusterFactory) -> LocalCluster:
-    cluster = make_shared_cluster(3, steady=True, extra_flags=["--redisRequirePass", PASSWORD])
+    cluster = make_shared_cluster(3, extra_flags=["--redisRequirePass", PASSWORD])
     fill(cluster.nodes[1])
     return cluster
 

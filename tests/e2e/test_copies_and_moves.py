@@ -29,7 +29,7 @@ def move(cluster: LocalCluster, *nodes: Node) -> None:
 
 
 def test_clones_of_all_machines_are_refused_and_harm_nothing(make_cluster: ClusterFactory) -> None:
-    cluster, clones = make_cluster(3, steady=True), make_cluster(3, started=False)
+    cluster, clones = make_cluster(3), make_cluster(3, started=False)
     leader, (follower, _) = cluster.wait_for_leader(), cluster.followers()
     for node in cluster.nodes:
         shutil.copytree(node.data_dir, clones[node.id].data_dir)
@@ -60,7 +60,7 @@ def test_clones_of_all_machines_are_refused_and_harm_nothing(make_cluster: Clust
 
 
 def test_a_node_that_has_moved_says_so_and_the_remedy_works(make_cluster: ClusterFactory) -> None:
-    cluster = make_cluster(3, steady=True)
+    cluster = make_cluster(3)
     leader, (node, _) = cluster.wait_for_leader(), cluster.followers()
     former, instance = node.address, json.loads((node.data_dir / "identity.json").read_text())["instance"]
     move(cluster, node)

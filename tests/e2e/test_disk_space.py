@@ -83,7 +83,7 @@ def test_a_follower_without_space_for_two_states_catches_up_although_it_and_the_
 def test_defrag_returns_space_while_clients_write(
     make_cluster: ClusterFactory, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    cluster = make_cluster(3, steady=True, extra_flags=[*FLAGS, "--grpcTrustMembers=false"])
+    cluster = make_cluster(3, extra_flags=[*FLAGS, "--grpcTrustMembers=false"])
     leader, (victim, other) = cluster.wait_for_leader(), cluster.followers()
     secret = f"--raftDataDir={leader.data_dir}"
     with leader.redis() as client:

@@ -32,7 +32,7 @@ def retrying_client(node: Node, service: str = "dynamodb") -> Any:
 
 @pytest.fixture(scope="module")
 def cluster(make_shared_cluster: ClusterFactory) -> LocalCluster:
-    return make_shared_cluster(3, steady=True)
+    return make_shared_cluster(3)
 
 
 @contextmanager

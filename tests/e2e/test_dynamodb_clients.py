@@ -158,7 +158,7 @@ def aws() -> Iterator[Callable[..., Any]]:
 
 
 def test_three_clients_write_while_nodes_are_killed(make_cluster: ClusterFactory, aws: Callable[..., Any]) -> None:
-    cluster = make_cluster(5, steady=True)
+    cluster = make_cluster(5)
     for node in cluster.nodes:  # boto3 must not create clients in several threads
         client_of(node), orders_of(node)
     Order._connection = connection_of(cluster.nodes[1])

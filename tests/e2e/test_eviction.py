@@ -26,7 +26,7 @@ def test_as_many_hits_as_valkey(make_cluster: ClusterFactory) -> None:
 
 
 def test_the_next_leader_continues_to_evict_keys(make_cluster: ClusterFactory) -> None:
-    cluster = make_cluster(steady=True)
+    cluster = make_cluster()
     leader = cluster.wait_for_leader()
     follower = cluster.followers()[0]
     with follower.redis(socket_timeout=60) as client:

@@ -23,9 +23,7 @@ WORST_GAP_SECONDS = 5 * 0.15
 def test_nothing_is_lost_and_writes_continue(
     make_cluster: ClusterFactory, capsys: pytest.CaptureFixture[str], report_time
 ) -> None:
-    figures, findings = run(
-        make_cluster(5, steady=True), kills=KILLS, transfers=TRANSFERS, pause=0.03, writer_pause=0.01
-    )
+    figures, findings = run(make_cluster(5), kills=KILLS, transfers=TRANSFERS, pause=0.03, writer_pause=0.01)
     with capsys.disabled():
         print("\n" + table(figures, findings))
     findings.assert_sound()
@@ -41,7 +39,7 @@ def test_nothing_is_lost_and_writes_continue(
 
 def test_clients_of_the_other_nodes_only_see_a_pause(make_cluster: ClusterFactory) -> None:
     faults = [("kills", bench_failover.killed), ("stops", bench_failover.frozen)]
-    cluster = make_cluster(3, extra_flags=["--requestTimeout=30s"])
+    cluster = make_cluster(3, steady=False, extra_flags=["--requestTimeout=30s"])
     outcome = bench_failover.run(cluster, CountingGroups(pause=0.05), faults)
     assert (outcome.errors, outcome.closed, outcome.wrong) == ([], [], [])
     assert all(counter.replies for counter in outcome.counters)

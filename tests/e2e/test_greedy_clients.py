@@ -9,7 +9,6 @@ import pytest
 
 from elastickv.pb import rawkv_pb2
 from tests.e2e.greed import greed
-from tests.kit.clusters.local_cluster import STEADY
 from tests.kit.clusters.memory_cgroup import NoCgroup
 
 KINDS = (
@@ -38,7 +37,7 @@ def sheds(run, node, api, kind):
 
 
 def test_nodes_with_512_mb_survive(make_cluster):
-    cluster = make_cluster(2, started=False, extra_flags=STEADY)
+    cluster = make_cluster(2, started=False)
     try:
         with greed(cluster, pause=0.5) as run:
             read_at_once(cluster.followers()[0])

@@ -117,7 +117,7 @@ class Model:
 
 
 def test_the_next_leader_has_the_data_that_clients_saw(make_cluster: ClusterFactory) -> None:
-    cluster = make_cluster(3, steady=True)
+    cluster = make_cluster(3)
     rng = Random(7)
     model = Model(rng)
     model.fill(cluster.wait_for_leader().redis(socket_timeout=30))

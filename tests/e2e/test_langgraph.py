@@ -73,7 +73,7 @@ def run(graph: Any, start: State | None) -> Any:
 
 
 def test_graphs_checkpoint_while_the_leader_is_killed_and_resume_at_another_node(make_cluster: ClusterFactory) -> None:
-    cluster = make_cluster(3, steady=True)
+    cluster = make_cluster(3)
     leader = cluster.wait_for_leader()
     first, second = (node for node in cluster.nodes if node is not leader)
     dynamodb.client(first).create_table(**TABLE)

@@ -5,7 +5,7 @@ VALUE_BYTES = 30 << 20
 
 
 def test_a_pipeline_of_large_writes_does_not_cost_the_leader_its_leadership(make_cluster):
-    leader = make_cluster(steady=True).wait_for_leader()
+    leader = make_cluster().wait_for_leader()
     term = leader.status()["term"]
     value = b"x" * VALUE_BYTES  # zeros would not be stored
     with leader.redis(retry=None, socket_timeout=120) as client:

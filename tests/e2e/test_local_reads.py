@@ -49,7 +49,7 @@ READS: tuple[tuple[Any, ...], ...] = (
 
 @pytest.fixture(scope="module")
 def cluster(make_shared_cluster: ClusterFactory) -> LocalCluster:
-    return make_shared_cluster(3, steady=True)
+    return make_shared_cluster(3)
 
 
 @pytest.fixture

@@ -16,7 +16,7 @@ from tests.kit.forks import elastickv
 @pytest.fixture(scope="module")
 def cluster(make_shared_cluster: ClusterFactory) -> LocalCluster:
     """Each test leaves it healthy. The timeout is short because the tests wait for refusals."""
-    return make_shared_cluster(3, extra_flags=["--requestTimeout=1s"])
+    return make_shared_cluster(3, steady=False, extra_flags=["--requestTimeout=1s"])
 
 
 def say(node: Node, *words: str) -> str:

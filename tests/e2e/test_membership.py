@@ -32,7 +32,7 @@ def change(cluster: LocalCluster, method: str, node: Node) -> None:
 @pytest.fixture
 def cluster(make_cluster: ClusterFactory) -> LocalCluster:
     """Four nodes, of which the first three are members and run."""
-    cluster = make_cluster(4, started=False, extra_flags=["--electionTimeout=2s", "--requestTimeout=30s"])
+    cluster = make_cluster(4, started=False)
     cluster.redis_map = ""
     cluster.members = ",".join(f"{node.id}={node.address}" for node in cluster.nodes[:3])
     for node in cluster.nodes[:3]:

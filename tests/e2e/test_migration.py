@@ -3,12 +3,14 @@
 from pathlib import Path
 from typing import Any
 
+import pytest
 import redis
 
 from tests.bench.migration_proof import prove_way_back, prove_way_in
 from tests.e2e.conftest import ClusterFactory
 from tests.kit.certificates import Authority
 from tests.kit.clients.every_type import PREFIX
+from tests.kit.clusters.local_cluster import Node
 from tests.kit.forks import Running, elastickv
 from tests.kit.ports import free_port
 from tests.kit.references.redis_server import Server, running_redis_server
@@ -61,8 +63,21 @@ def contents(store: redis.Redis) -> dict[bytes, Any]:
     return found
 
 
-def test_from_redis_to_a_cluster_while_clients_write(make_cluster: ClusterFactory, tmp_path: Path) -> None:
-    node = make_cluster(1).nodes[0]
+@pytest.fixture(scope="module")
+def shared_node(make_shared_cluster: ClusterFactory) -> Node:
+    return make_shared_cluster(1).nodes[0]
+
+
+@pytest.fixture
+def node(shared_node: Node) -> Node:
+    """A node without data."""
+    with shared_node.redis() as client:
+        client.flushall()
+        client.function_flush()
+    return shared_node
+
+
+def test_from_redis_to_a_cluster_while_clients_write(node: Node, tmp_path: Path) -> None:
     address = ("--redisAddress", node.redis_address)
     with running_redis_server("--requirepass", "a:b", "--repl-diskless-sync-delay", "0") as server, node.redis() as new:
         with (
@@ -97,8 +112,7 @@ def test_from_redis_to_a_cluster_while_clients_write(make_cluster: ClusterFactor
         assert "--finish" not in said, "that would make a part of the keys look like all"
 
 
-def test_an_rdb_file_is_exported_and_imported(make_cluster: ClusterFactory, tmp_path: Path) -> None:
-    node = make_cluster(1).nodes[0]
+def test_an_rdb_file_is_exported_and_imported(node: Node, tmp_path: Path) -> None:
     address = ("--redisAddress", node.redis_address)
     file = tmp_path / "dump.rdb"
     with node.redis() as store:
@@ -119,8 +133,7 @@ def test_an_rdb_file_is_exported_and_imported(make_cluster: ClusterFactory, tmp_
         assert "the RDB file is incomplete" in run("import", file, "--replace", *address, code=1)
 
 
-def test_in_from_each_server_and_back_while_clients_write(make_cluster: ClusterFactory) -> None:
-    node = make_cluster(1).nodes[0]
+def test_in_from_each_server_and_back_while_clients_write(node: Node) -> None:
     shown: list[str] = []
     for server in Server:
         prove_way_in(server, node, 1.5, shown.append)

@@ -15,7 +15,7 @@ from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 @pytest.fixture(scope="module")
 def cluster(make_shared_cluster: ClusterFactory) -> LocalCluster:
-    cluster = make_shared_cluster(3, steady=True)
+    cluster = make_shared_cluster(3)
     wait_until_messages_flow(cluster)
     return cluster
 

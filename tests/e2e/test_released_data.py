@@ -27,7 +27,7 @@ def cluster(version, unpacked, tmp_path, logs):
     """A cluster without data whose clocks show the time of the recording, because streams and old versions expire."""
     ahead = int(unpacked["end at"] + 120 - time.time())
     clock = {"PYTHONPATH": f"{FAULTY_MACHINE}:{REPOSITORY}", "WRONG_CLOCK": str(ahead)}
-    made = released.cluster_of(version, tmp_path, nodes=4, environment=clock)
+    made = released.cluster_of(version, tmp_path, nodes=4, environment=clock, steady=True)
     logs.append(lambda: "\n".join(node.log_tail() for node in made.nodes))
     # Signatures are valid for 15 minutes.
     with mock.patch("botocore.auth.get_current_datetime", return_value=datetime.now(UTC) + timedelta(seconds=ahead)):

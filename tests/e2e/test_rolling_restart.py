@@ -273,7 +273,7 @@ def clients(service: Service) -> Iterator[None]:
 
 
 def test_clients_do_not_notice_a_rolling_restart(make_cluster: ClusterFactory, monkeypatch: pytest.MonkeyPatch) -> None:
-    cluster = make_cluster(3, extra_flags=["--drainTime", "10m", "--electionTimeout=3s", "--requestTimeout=30s"])
+    cluster = make_cluster(3, extra_flags=["--drainTime", "10m"])
     service = Service(cluster)
     monkeypatch.setattr(socket, "getaddrinfo", service.resolve(socket.getaddrinfo))
     DynamoDbClient().table.meta.client.create_table(

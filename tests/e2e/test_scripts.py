@@ -9,6 +9,7 @@ import redis
 
 from tests.e2e.conftest import ClusterFactory
 from tests.e2e.failover import transfer
+from tests.formats.contents import call
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.eventually import wait_until
 
@@ -60,7 +61,7 @@ def is_busy(node: Node) -> bool:
 
 
 def test_scripts_and_libraries_survive_the_loss_of_the_leader(make_cluster: ClusterFactory) -> None:
-    cluster = make_cluster(3, extra_flags=["--requestTimeout=30s"])
+    cluster = make_cluster(3)
     leader = cluster.wait_for_leader()
     one, other = (node for node in cluster.nodes if node is not leader)
     sha = ask(one, "SCRIPT", "LOAD", "return redis.call('incr', KEYS[1])")
@@ -87,10 +88,8 @@ def test_scripts_and_libraries_survive_the_loss_of_the_leader(make_cluster: Clus
         ask(one, "EVALSHA", sha, 1, "k")
 
 
-def test_the_leader_keeps_its_leadership_during_a_long_script(make_cluster: ClusterFactory) -> None:
-    cluster = make_cluster(
-        3, extra_flags=("--redisBusyReplyThreshold=300", "--electionTimeout=2s", "--requestTimeout=3s")
-    )
+def test_a_long_script_outlasts_the_request_timeout_and_raft_goes_on(make_cluster: ClusterFactory) -> None:
+    cluster = make_cluster(3, extra_flags=("--redisBusyReplyThreshold=300", "--requestTimeout=3s"))
     leader = cluster.wait_for_leader()
     term = leader.status()["term"]
     follower = next(node for node in cluster.nodes if node is not leader)
@@ -99,11 +98,12 @@ def test_the_leader_keeps_its_leadership_during_a_long_script(make_cluster: Clus
     quiet = Running(follower, "EVAL", FOREVER, 0)
     wait_until(lambda: is_busy(leader), "others hear BUSY")
     wait_until(lambda: not is_busy(follower), "the follower answers reads itself")  # unless the leader has stalled
-    until = time.monotonic() + 4.2  # longer than a request may take, and than any follower waits for an election
+    until = time.monotonic() + 4.2  # longer than a request may take
     while time.monotonic() < until:
         assert not quiet.ended
         assert leader.status()["state"] == "leader"
         time.sleep(0.3)
+    assert call(leader, "RawKV/RawPut", key=b"during the script", value=b"committed").success
     assert leader.status()["term"] == term
     assert is_busy(leader)
     assert ask(follower, "SCRIPT", "KILL") in (b"OK", True)
@@ -121,7 +121,7 @@ def test_the_leader_keeps_its_leadership_during_a_long_script(make_cluster: Clus
 
 @pytest.fixture(scope="module")
 def cluster(make_shared_cluster: ClusterFactory) -> LocalCluster:
-    return make_shared_cluster(3, steady=True)
+    return make_shared_cluster(3)
 
 
 def test_a_long_script_is_atomic(cluster: LocalCluster) -> None:

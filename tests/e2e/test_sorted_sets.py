@@ -13,7 +13,7 @@ ROUNDS = 4
 
 
 def test_ranks_are_right_under_every_leader(make_cluster: ClusterFactory) -> None:
-    cluster = make_cluster(3, steady=True)
+    cluster = make_cluster(3)
     rng = Random(1)
     model = {f"member:{number}": float(rng.randrange(1000)) for number in range(SIZE)}
     client = cluster.followers()[0].redis(socket_timeout=30, decode_responses=True)

@@ -103,7 +103,7 @@ def test_a_node_starts_although_the_default_metrics_port_is_in_use(make_cluster:
 
 
 def test_clients_do_not_notice_an_orderly_stop_of_the_leader(make_cluster: ClusterFactory, report_time) -> None:
-    cluster = make_cluster(3, extra_flags=["--drainTime", "1s", "--electionTimeout=3s", "--requestTimeout=30s"])
+    cluster = make_cluster(3, extra_flags=["--drainTime", "1s"])
     leader = cluster.wait_for_leader()
     others = [node for node in cluster.nodes if node is not leader]
     with Load(cluster, writers=("w0",), mixed=2, pause=0.02, writer_pause=0.01, timeout=60) as load:

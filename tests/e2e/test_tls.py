@@ -95,7 +95,7 @@ def check_status(node: Node, authority: Authority) -> None:
 def test_a_running_cluster_changes_to_tls(make_cluster: ClusterFactory, tmp_path: Path) -> None:
     """All nodes restart with one mode after the other. A client only notices the restart of its own node."""
     authority = Authority(tmp_path)
-    cluster = make_cluster(3, extra_flags=["--redisRequirePass", PASSWORD, "--requestTimeout=30s"])
+    cluster = make_cluster(3, extra_flags=["--redisRequirePass", PASSWORD])
     last = cluster.nodes[-1]
     total = 0
     for mode in ("allow", "prefer", "require"):
@@ -123,7 +123,7 @@ def test_certificates_and_authority_are_replaced_while_clients_write(
     old, new = Authority(tmp_path / "old"), Authority(tmp_path / "new")
     trusted = tmp_path / "trusted.pem"
     trusted.write_bytes(old.certificate.read_bytes())
-    cluster = make_cluster(2, started=False, extra_flags=["--redisRequirePass", PASSWORD, "--requestTimeout=30s"])
+    cluster = make_cluster(2, started=False, extra_flags=["--redisRequirePass", PASSWORD])
     for node in cluster.nodes:
         node.own_flags = [*old.flags(node.id, node.ip), "--tlsCaFile", str(trusted)]
         node.authority = trusted

@@ -28,7 +28,7 @@ def doctor(node: Node) -> subprocess.CompletedProcess[str]:
 
 
 def test_a_dead_node_is_found(make_cluster: ClusterFactory) -> None:
-    cluster = make_cluster(3, extra_flags=["--electionTimeout=3s"])  # an election would be a problem, too
+    cluster = make_cluster(3)
     first, _, last = cluster.nodes
     healthy = doctor(first)
     assert (healthy.returncode, healthy.stderr) == (0, "")

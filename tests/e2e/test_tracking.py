@@ -44,7 +44,7 @@ class Reader:
 
 @pytest.fixture
 def cluster(make_cluster: ClusterFactory) -> LocalCluster:
-    return make_cluster(3, steady=True)
+    return make_cluster(3)
 
 
 @pytest.fixture

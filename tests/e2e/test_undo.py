@@ -187,9 +187,7 @@ def write_brief_data(world):
 
 @pytest.fixture(scope="module")
 def world(make_shared_cluster, tmp_path_factory):
-    cluster = make_shared_cluster(
-        3, started=False, extra_flags=["--electionTimeout=3s", "--heartbeatInterval=250ms", "--requestTimeout=30s"]
-    )
+    cluster = make_shared_cluster(3, started=False)
     world = World(cluster, tmp_path_factory.mktemp("undo"))
     for node in cluster.nodes:
         node.own_flags = [*world.authority.flags(node.id, node.ip), *world.password, *world.access_key]

@@ -76,7 +76,7 @@ class Client:
 
 
 def test_upgrade(make_cluster: ClusterFactory, next_release: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    cluster = make_cluster(3, extra_flags=["--requestTimeout=30s"])
+    cluster = make_cluster(3)
     client = Client(cluster)
     n1, n2, n3 = cluster.nodes
 
@@ -142,10 +142,11 @@ def test_clients_of_a_follower_change_to_the_relay_with_format_2(
         formats.write("SUPPORTED = FormatRange(1, 1)\n")
     cluster = make_cluster(2, started=False)
     cluster.extra_flags = ["--raftDynamoMap", ",".join(f"{one.address}={one.dynamo_address}" for one in cluster.nodes)]
-    for release, timeout in ((package.parent, "1s"), (REPOSITORY, "3s")):  # the test needs one leader throughout
+    for release in (package.parent, REPOSITORY):
         cluster.stop()
+        cluster.steady = release == REPOSITORY  # the first run only creates a cluster of format 1
         for node in cluster.nodes:
-            node.release, node.own_flags = release, [f"--electionTimeout={timeout}"]
+            node.release = release
         cluster.start()
         cluster.wait_until_ready()
     leader, follower = cluster.wait_for_leader(), cluster.followers()[0]

@@ -14,7 +14,7 @@ from tests.kit.clusters.local_cluster import LocalCluster, Node
 
 @pytest.fixture(scope="module")
 def cluster(make_shared_cluster: ClusterFactory) -> LocalCluster:
-    return make_shared_cluster(3, steady=True)
+    return make_shared_cluster(3)
 
 
 def ask(node: Node, *words: Any, user: str | None = None, password: str | None = None) -> Any:

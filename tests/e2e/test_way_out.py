@@ -30,7 +30,7 @@ ACCOUNTS = [f"account{number}" for number in range(2000)]
 
 @pytest.fixture(scope="module")
 def cluster(make_shared_cluster: ClusterFactory) -> LocalCluster:
-    return make_shared_cluster(2, steady=True, extra_flags=["--redisClusterEnabled"])
+    return make_shared_cluster(2, extra_flags=["--redisClusterEnabled"])
 
 
 @contextmanager

@@ -30,7 +30,8 @@ def test_the_time_is_put_right(tmp_path, logs, capsys):
         return written.out
 
     wrong = {"PYTHONPATH": f"{FAULTY_MACHINE}:{REPOSITORY}", "WRONG_CLOCK": str(ERROR_SECONDS)}
-    with LocalCluster(tmp_path, nodes=3, base=fresh_network() + "1", environment=wrong, forks=True) as cluster:
+    base = fresh_network() + "1"
+    with LocalCluster(tmp_path, nodes=3, base=base, environment=wrong, forks=True, steady=True) as cluster:
         logs.append(lambda: "\n".join(node.log_tail() for node in cluster.nodes))
         cluster.wait_until_ready()
         with cluster.wait_for_leader().redis() as client:

@@ -102,7 +102,7 @@ class Node:
         ]
         if self is self._cluster.nodes[0]:
             flags += ["--raftBootstrapMembers", self._cluster.members, "--raftBootstrap"]
-        return [*flags, *self._cluster.extra_flags, *self.own_flags]
+        return [*flags, *(STEADY if self._cluster.steady else ()), *self._cluster.extra_flags, *self.own_flags]
 
     @property
     def running(self) -> bool:
@@ -244,10 +244,13 @@ class LocalCluster:
         environment: dict[str, str] | None = None,
         executable: Sequence[str] = (sys.executable, "-m", "elastickv"),
         forks: bool = False,
+        steady: bool = False,
     ) -> None:
         """All nodes get `extra_flags`, and `environment` in addition to the environment of this process.
 
-        With `forks`, nodes without a launcher, a release or modules of their own start faster (tests/kit/forks.py)."""
+        With `forks`, nodes without a launcher, a release or modules of their own start faster (tests/kit/forks.py).
+        With `steady`, a busy machine causes no election and no timeout of a request; `extra_flags` have priority."""
+        self.steady = steady
         self.forks = forks
         self.root = root
         self.ports = ports
@@ -278,10 +281,13 @@ class LocalCluster:
             raise
 
     def start_steady(self) -> None:
-        """Start with STEADY. The first election would wait for its timeout, so n1 gets it only afterwards."""
+        """Start as `steady`, but sooner: the first election would wait for its timeout, so n1 gets STEADY later."""
         first, *others = self.nodes
+        self.steady = not others
         first.start()
-        self.extra_flags[:0] = STEADY
+        if not others:
+            return
+        self.steady = True
         for node in others:
             node.start()
         self.wait_until_ready()
