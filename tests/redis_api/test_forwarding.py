@@ -52,6 +52,29 @@ async def test_no_reply_overtakes_that_to_a_change_of_users(peer: SocketClient) 
     await peer.expect_only(b":1\r\n+OK\r\n+PONG\r\n$1\r\nx\r\n")
 
 
+@pytest.mark.parametrize("format_version", [1, 2, 3])
+@pytest.mark.parametrize("change", ["ACL SETUSER u on", "CONFIG SET maxmemory-samples 7"])
+@pytest.mark.parametrize("postponed", [[], ["CLIENT SETNAME me"]])
+async def test_a_transaction_that_changes_users_or_settings_waits_until_the_follower_has_them(
+    cluster: RedisCluster, peer: SocketClient, change: str, postponed: list[str]
+) -> None:
+    """Otherwise AUTH or CONFIG GET, in the transaction or after it, would not see the change."""
+    waiting, applied = asyncio.Event(), asyncio.Event()
+
+    async def read_barrier(*, timeout: float) -> None:
+        waiting.set()
+        await applied.wait()
+
+    cluster.store("n2").read_barrier = read_barrier
+    peer.send("INCR a", "MULTI", change, *postponed, "EXEC", "PING")
+    await peer.expect_only(b":1\r\n+OK\r\n" + b"+QUEUED\r\n" * (1 + len(postponed)))
+    await eventually(waiting.is_set)
+    assert await peer.silent()
+    assert b"me" not in [one.name for one in cluster.nodes["n2"].server.hub.clients.values()]
+    applied.set()
+    await peer.expect_only(b"*%d\r\n" % (1 + len(postponed)) + b"+OK\r\n" * (1 + len(postponed)) + b"+PONG\r\n")
+
+
 async def test_big_pipelines_and_values(peer: SocketClient) -> None:
     value = "v" * 300_000
     peer.send(f"SET big {value}")

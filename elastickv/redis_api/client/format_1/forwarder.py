@@ -33,7 +33,7 @@ from elastickv.redis_api.client.forwarding.forwarder import (
     executed_commands,
 )
 from elastickv.redis_api.client.forwarding.rules import ForwardingRules, watches
-from elastickv.redis_api.client.forwarding.transactions import Packed, answered
+from elastickv.redis_api.client.forwarding.transactions import Packed
 from elastickv.redis_api.client.general_loop import GeneralLoop
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
@@ -230,7 +230,7 @@ class Format1Forwarder(Forwarder):
         if upstream.unanswered:
             return False
         argv = self.take_alone()
-        hold = argv.postponed or argv.selects if type(argv) is Packed else self.rules.awaits_copy(argv)
+        hold = argv.needs_this_node if type(argv) is Packed else self.rules.awaits_copy(argv)
         self._held_command = argv if hold else None
         writes, may_wait = not self.rules.only_reads(argv), self.rules.may_wait(argv)
         self._send(upstream, encode_command(argv), [argv], writes=writes, may_wait=may_wait)
@@ -269,10 +269,14 @@ class Format1Forwarder(Forwarder):
         if upstream.unanswered:
             return
         data, self._held_reply = b"".join(self._held_reply), []
-        if type(self._held_command) is not Packed:
-            self._copy_task = self.hub.loop.create_task(self._reply_after_copy(data))
-            return
-        data = answered(self.owner.session, self._held_command, data)
+        if self.rules.awaits_copy(self._held_command):
+            self._copy_task = self.hub.loop.create_task(self._reply_after_copy(self._held_command, data))
+        else:
+            self._release(self._held_command, data)
+
+    def _release(self, argv: Words, data: bytes) -> None:
+        """Pass on the reply `data` to the command that was held."""
+        data = b"".join(self.completed(argv, [data]))
         self._held_command = None
         self._pass_on(data)
         self.general_loop.announce()
@@ -281,12 +285,11 @@ class Format1Forwarder(Forwarder):
         if not self.drop_replies:
             self.output.pass_through(data)
 
-    async def _reply_after_copy(self, data: bytes) -> None:
+    async def _reply_after_copy(self, argv: Words, data: bytes) -> None:
         """Pass on the reply `data` after this node has applied the change that the command made."""
         await self.wait_for_copy()
-        self._held_command = None
         self._copy_task = None
-        self._pass_on(data)
+        self._release(argv, data)
         self.advance()
 
     def upstream_lost(self, upstream: Upstream, *, refused: bool, silent: bool = False) -> None:

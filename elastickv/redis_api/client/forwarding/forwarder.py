@@ -13,7 +13,13 @@ from mypy_extensions import mypyc_attr
 
 from elastickv.errors import KvError
 from elastickv.redis_api.client.forwarding.rules import ForwardingRules
-from elastickv.redis_api.client.forwarding.transactions import Packed, Queued, queued_replies, take_transaction
+from elastickv.redis_api.client.forwarding.transactions import (
+    Packed,
+    Queued,
+    answered,
+    queued_replies,
+    take_transaction,
+)
 from elastickv.redis_api.client.general_loop import GeneralLoop
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
@@ -157,6 +163,12 @@ class Forwarder:
             await self.hub.state.store.read_barrier(timeout=COPY_SECONDS)
         except KvError:
             log.debug("the client gets its reply before this node has applied the change")
+
+    def completed(self, argv: Words, parts: list[bytes]) -> list[bytes]:
+        """Return the reply for the client, given that of the leader. Executes what a transaction has postponed."""
+        if type(argv) is Packed and argv.needs_this_node:
+            parts = [answered(self.session, argv, b"".join(parts))]
+        return [] if self.drop_replies else parts
 
     def error_reply(self, argv: Words, error: RedisError) -> Answered:
         """Return the marker that answers an unanswered command with an error."""

@@ -23,7 +23,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.formats import Since
 from elastickv.redis_api.client.forwarding.forwarder import LEADER_SILENT, Forwarder, executed_commands
 from elastickv.redis_api.client.forwarding.rules import ForwardingRules, watches
-from elastickv.redis_api.client.forwarding.transactions import Packed, Queued, answered
+from elastickv.redis_api.client.forwarding.transactions import Packed, Queued
 from elastickv.redis_api.client.general_loop import GeneralLoop
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
@@ -247,22 +247,26 @@ class RelayForwarder(Forwarder):
             return
         if watches(commands):
             self.session.remote_watch = self._has_watched = True
-        if type(first) is Packed and first.needs_this_node:
-            parts = [answered(self.session, first, b"".join(parts))]
-        if self.drop_replies:
-            parts = []
-        awaits_copy = self.rules.awaits_copy(first)
-        if awaits_copy or len(parts) > 1:
+        if self.rules.awaits_copy(first):
+            self.output.owed = parts
+            self._task = self.hub.loop.create_task(self._pass_on_after_copy(first, parts))
+            return
+        parts = self.completed(first, parts)
+        if len(parts) > 1:
             self.output.owed = owed = deque(parts)
-            self._task = self.hub.loop.create_task(self._pass_on_later(Pieces(owed), awaits_copy))
+            self._task = self.hub.loop.create_task(self._write_in_pieces(owed))
         elif parts:
             self.output.pass_through(parts[0])
         self.general_loop.announce()
 
-    async def _pass_on_later(self, reply: Pieces, awaits_copy: bool) -> None:
-        if awaits_copy:
-            await self.wait_for_copy()
-        await self.output.write_in_pieces(reply)
+    async def _pass_on_after_copy(self, argv: Words, parts: list[bytes]) -> None:
+        await self.wait_for_copy()
+        self.output.owed = owed = deque(self.completed(argv, parts))
+        self.general_loop.announce()
+        await self._write_in_pieces(owed)
+
+    async def _write_in_pieces(self, parts: deque[bytes]) -> None:
+        await self.output.write_in_pieces(Pieces(parts))
         self._task = None
         self.owner.advance()
 

@@ -109,7 +109,13 @@ class ForwardingRules:
             if len(original) == 1:
                 if route.name != "multi":
                     break
-            elif route.local or route.immediate or route.internal or Flag.NO_MULTI in route.command.flags:
+            elif (
+                route.local
+                or route.immediate
+                or route.internal
+                or route.awaits_copy
+                or Flag.NO_MULTI in route.command.flags
+            ):
                 break
         return []
 
@@ -121,6 +127,8 @@ class ForwardingRules:
     def awaits_copy(self, argv: Words) -> bool:
         """Whether the command changes data of which each node has a copy, for example users. The client gets the reply
         when this node has applied the change, so that its next command is executed with it."""
+        if type(argv) is Packed:
+            return argv.awaits_copy
         route = self._router.get(argv)
         return route is not None and route.awaits_copy
 

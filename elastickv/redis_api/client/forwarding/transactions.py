@@ -34,6 +34,8 @@ class Packed(Words):
         self.postponed: set[int] = set()
         self.selects: set[int] = set()
         """Positions in the queue."""
+        self.awaits_copy = False
+        """A command changes users or settings. The postponed commands and the reply wait until this node has them."""
         words: Words = []
         for place, argv in enumerate(queue):
             route = routes.get(argv)
@@ -42,14 +44,16 @@ class Packed(Words):
             elif route is not None and route.is_local(argv):
                 self.postponed.add(place)
                 continue
+            elif route is not None and route.awaits_copy:
+                self.awaits_copy = True
             words.append(b"%d" % len(argv))
             words += argv
         self.extend(words)
 
     @property
     def needs_this_node(self) -> bool:
-        """Whether the reply of the leader must go through `answered`."""
-        return bool(self.postponed or self.selects)
+        """Whether the reply of the leader cannot simply be passed on, and must go through `answered`."""
+        return bool(self.postponed or self.selects) or self.awaits_copy
 
 
 @mypyc_attr(native_class=False)
