@@ -345,6 +345,9 @@ class Session:
         """Totals for CLIENT LIST."""
         self.follows_redirects = False
         """CLIENT CAPA REDIRECT was sent. Only CLIENT LIST shows it, because no node redirects clients."""
+        self.library_name = b""
+        self.library_version = b""
+        """Of CLIENT SETINFO. RESET keeps both, because the library stays the same."""
         self.address = b""
         self.local_address = b""
         self.forwarded_from = ""
@@ -421,8 +424,6 @@ class Session:
         self.no_touch = False
         self.rdb_request = NO_REQUEST
         self.name = b""
-        self.library_name = b""
-        self.library_version = b""
         self.call.db = self.state.databases.numbered[0]
         self.call.protocol = 2
         self.user = self.state.users.default
