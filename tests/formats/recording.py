@@ -365,6 +365,8 @@ REDIS_READS: tuple[tuple[object, ...], ...] = (
 def _write_redis(version: int) -> tuple[Data, Replies]:
     redis = DirectClient.alone()
     redis.store.view.format_version = version
+    # A hash stores the encoding that this parameter chooses. All releases read both; 0.3.0 had this default.
+    redis.databases.limits.hash_entries = 128
     for command in REDIS_WRITES:
         redis.run(*command)
     for name, size in itertools.product(LATER_TYPES, (3, 300)):

@@ -57,7 +57,7 @@ _PREFIX_LENGTH: Final = len(ELEMENT) + 8
 class EncodingLimits:
     """Limits of Redis' compact encodings, as set by CONFIG SET."""
 
-    hash_entries: int = 128
+    hash_entries: int = 512
     hash_value: int = 64
     set_intset_entries: int = 512
     set_entries: int = 128

@@ -124,6 +124,21 @@ def test_the_deadline_stays(hashes: DirectClient) -> None:
 # Encodings and layouts
 
 
+def test_a_hash_of_512_short_fields_is_a_listpack(redis: DirectClient) -> None:
+    redis.run("HSET", "h", *(word for number in range(512) for word in (number, "v")))
+    assert redis.run("OBJECT", "ENCODING", "h") == b"listpack"
+    redis.run("HSET", "h", "one more", "v")
+    assert redis.run("OBJECT", "ENCODING", "h") == b"hashtable"
+
+
+def test_fields_keep_their_order_up_to_8_kb(redis: DirectClient) -> None:
+    """Each of these fields takes 70 bytes with its value, as docs/redis.md counts."""
+    fields = [b"f%03d" % number for number in range(8192 // 70)]
+    redis.run("HSET", "h", *(word for field in fields for word in (field, "v" * 62)))
+    assert redis.run("HKEYS", "h") == fields
+    assert redis.run("HSCAN", "h", 0, "COUNT", 1, "NOVALUES") == [b"0", fields]
+
+
 def test_the_encoding_is_that_of_redis_and_never_changes_back(redis: DirectClient) -> None:
     redis.databases.limits.hash_entries = 4
     redis.run("HSET", "h", *(word for number in range(4) for word in (f"f{number}", "v")))

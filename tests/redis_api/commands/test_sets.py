@@ -318,3 +318,13 @@ def test_events(sets: DirectClient) -> None:
         (events.SET, b"srem", b"t"),
         (events.GENERIC, b"del", b"t"),
     ]
+
+
+def test_an_intset_is_sorted_up_to_8_kb(redis: DirectClient) -> None:
+    """The example of docs/redis.md."""
+    numbers = [b"%d" % (10**17 + number) for number in range(410)]
+    redis.run("SADD", "s", *reversed(numbers[:409]))
+    assert redis.encoded([b"SMEMBERS", b"s"]) == encode(numbers[:409])
+    redis.run("SADD", "s", numbers[409])
+    assert redis.run("OBJECT", "ENCODING", "s") == b"intset"
+    assert redis.encoded([b"SMEMBERS", b"s"]) != encode(numbers)
