@@ -185,8 +185,13 @@ async def test_users_must_authenticate_to_find_the_leader() -> None:
 async def test_without_cluster_mode_redis_cluster_is_refused() -> None:
     cluster = await started(RedisSettings())
     try:
-        for command in (SLOTS, "CLUSTER INFO", "READONLY", "READWRITE", "ASKING", "CLUSTER MEET a 1"):
+        for command in (SLOTS, "CLUSTER INFO", "ASKING", "CLUSTER MEET a 1"):
             assert ask(cluster, "n2", command) == ErrorLine(b"ERR This instance has cluster support disabled")
+        assert [ask(cluster, "n2", one) for one in ("READONLY", "READWRITE", "CLUSTER KEYSLOT 1")] == [
+            b"OK",
+            b"OK",
+            9842,
+        ]
     finally:
         await cluster.stop()
 

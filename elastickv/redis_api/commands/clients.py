@@ -173,7 +173,7 @@ def client_setinfo(call: Call) -> Reply:
     if lowered not in (b"lib-name", b"lib-ver"):
         raise RedisError(b"ERR Unrecognized option '%b'" % option)
     if not is_name(value):
-        raise RedisError(b"ERR %b cannot contain spaces, newlines or special characters." % lowered)
+        raise RedisError(b"ERR %b cannot contain spaces, newlines or special characters." % option)
     if lowered == b"lib-name":
         call.session.library_name = value
     else:
@@ -255,8 +255,10 @@ def client_pause(call: Call) -> Reply:
     argv = call.argv
     milliseconds = timeout_milliseconds(argv[2], call.now_ms)
     mode = argv[3].upper() if len(argv) > 3 else b"ALL"
-    if len(argv) > 4 or mode not in (b"WRITE", b"ALL"):
+    if len(argv) > 4:
         raise SYNTAX
+    if mode not in (b"WRITE", b"ALL"):
+        raise RedisError(b"ERR CLIENT PAUSE mode must be WRITE or ALL")
     call.state.when_kept(partial(_pause, call.state, milliseconds, mode))
     return OK
 

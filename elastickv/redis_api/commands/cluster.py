@@ -32,6 +32,7 @@ _DISABLED: Final = RedisError(b"ERR This instance has cluster support disabled")
 _MANAGED_BY_RAFT: Final = b"ERR Raft manages the members and the leader, and every node serves all slots"
 _REFUSAL: Final = _MANAGED_BY_RAFT.decode().partition(" ")[2]
 _ASKS: Final = Flag.STALE | Flag.LOCAL
+_OF_READ_MODES: Final = _ASKS | Flag.LOADING | Flag.FAST
 _CHANGES: Final = Flag.ADMIN | Flag.STALE | Flag.LOCAL
 
 
@@ -401,7 +402,7 @@ def slot_of(key: bytes) -> int:
     since: 3.0.0, complexity: O(N) where N is the number of bytes in the key
     example: CLUSTER KEYSLOT m1
 """)
-@command("cluster|keyslot", 3)
+@COMMANDS.command("cluster|keyslot", arity=3, flags=_ASKS, group="cluster")
 def keyslot(call: Call) -> Reply:
     return slot_of(call.argv[2])
 
@@ -501,12 +502,12 @@ def _without_slot(words: list[bytes]) -> tuple[int | None, list[bytes]]:
 
 @manual("""
     READONLY
-    Accepted for clients in cluster mode; has no effect.
+    Has no effect, because every node answers reads and writes.
     since: 3.0.0, complexity: O(1)
     example: READONLY
 
     READWRITE
-    Accepted for clients in cluster mode; has no effect.
+    Has no effect, because every node answers reads and writes.
     since: 3.0.0, complexity: O(1)
     example: READWRITE
 
@@ -515,8 +516,8 @@ def _without_slot(words: list[bytes]) -> tuple[int | None, list[bytes]]:
     since: 3.0.0, complexity: O(1)
     example: ASKING
 """)
-@command("readonly", 1, _ASKS | Flag.LOADING | Flag.FAST, categories=("connection",))
-@command("readwrite", 1, _ASKS | Flag.LOADING | Flag.FAST, categories=("connection",))
+@COMMANDS.command("readonly", arity=1, flags=_OF_READ_MODES, group="cluster", categories=("connection",))
+@COMMANDS.command("readwrite", arity=1, flags=_OF_READ_MODES, group="cluster", categories=("connection",))
 @command("asking", 1, Flag.LOCAL | Flag.FAST, categories=("connection",))
 def accept(_: Call) -> Reply:
     """Every node answers reads and writes of all slots on every connection."""

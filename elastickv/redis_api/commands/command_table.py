@@ -264,7 +264,7 @@ def _parsed(call: Call) -> tuple[Command, list[bytes]]:
     found = COMMANDS.find(argv)
     if found is None:
         raise _INVALID_COMMAND
-    if not found.keys.first and found.find_keys is None:
+    if (not found.keys.first and found.find_keys is None) or found.key_access == ("NOT_KEY",):
         raise _NO_KEYS
     if not found.accepts(len(argv)):
         raise _INVALID_ARITY

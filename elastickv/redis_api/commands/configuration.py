@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import logging
-from collections import Counter
 from collections.abc import Sequence
 from functools import partial
 from typing import Final
@@ -11,7 +10,7 @@ from typing import Final
 from elastickv.config import parse_size
 from elastickv.formats import needs_finalize
 from elastickv.redis_api.codecs import glob
-from elastickv.redis_api.codecs.errors import RedisError, wrong_arity
+from elastickv.redis_api.codecs.errors import SYNTAX, RedisError
 from elastickv.redis_api.codecs.patterns import Patterns
 from elastickv.redis_api.codecs.replies import OK
 from elastickv.redis_api.commands.help import container
@@ -71,7 +70,11 @@ def config_get(call: Call) -> Reply:
             for first in patterns.matching(name.encode())[:1]:
                 names[first].append(name)
         found = [name for matched in names.values() for name in matched]
-    return {name.encode(): str(PARAMETERS[name].show(call.state)).encode() for name in found}
+    # A name without wildcards is returned as the client has spelled it, so that the client finds it in the reply.
+    spellings = {pattern.lower(): pattern for pattern in reversed(call.argv[2:])}
+    return {
+        spellings.get(name.encode(), name.encode()): str(PARAMETERS[name].show(call.state)).encode() for name in found
+    }
 
 
 def _is_for_leader(argv: Sequence[bytes]) -> bool:
@@ -93,6 +96,36 @@ def _refused(name: bytes, reason: str) -> RedisError:
     return RedisError(b"ERR CONFIG SET failed (possibly related to argument '%b') - %b" % (name, reason.encode()))
 
 
+def _settable(names: list[bytes]) -> list[Parameter]:
+    """Look up the parameters. As in Redis, a wrong name is reported before any wrong value."""
+    found: dict[str, Parameter] = {}
+    for name in names:
+        parameter = PARAMETERS.get(name.decode("latin-1").lower())
+        if parameter is None:
+            raise RedisError(b"ERR Unknown option or number of arguments for CONFIG SET - '%b'" % name)
+        if parameter.parse is None:
+            raise _refused(name, "can't set immutable config")
+        if parameter.name in found:
+            raise _refused(name, "duplicate parameter")
+        found[parameter.name] = parameter
+    return list(found.values())
+
+
+def _value(call: Call, parameter: Parameter, text: bytes) -> object:
+    """Parse a value, and check that the parameter may get it."""
+    assert parameter.parse is not None
+    name = parameter.name.encode()
+    try:
+        value = parameter.parse(text.decode("latin-1"))
+    except ValueError as error:
+        raise _refused(name, str(error)) from None
+    if parameter.store is None and not _same(str(value), shown := str(parameter.show(call.state))):
+        raise _refused(name, f"it can only be '{shown}': {parameter.reason}")
+    if call.view.format_version < parameter.format_version:
+        raise _refused(name, needs_finalize("this parameter", parameter.format_version))
+    return value
+
+
 @manual("""
     CONFIG SET <data: parameter value>...
     Sets configuration parameters in-flight.
@@ -101,33 +134,13 @@ def _refused(name: bytes, reason: str) -> RedisError:
     example: CONFIG SET slowlog-max-len 128
 """)
 @command("config|set", arity=-4, flags=_ADMIN | Flag.AWAIT_COPY, at_leader=_is_for_leader)
-def config_set(call: Call) -> Reply:  # noqa: C901
+def config_set(call: Call) -> Reply:
     """Sets all parameters or none: every value is parsed before the first one is stored."""
     argv = call.argv
     if len(argv) % 2:
-        raise wrong_arity("config|set")
-    chosen: list[tuple[Parameter, object]] = []
+        raise SYNTAX
     names = [name.lower() for name in argv[2::2]]
-    counts = Counter(names)
-    for name in argv[2::2]:
-        if counts[name.lower()] > 1:
-            raise _refused(name, "duplicate parameter")
-    for position in range(2, len(argv), 2):
-        name, text = argv[position], argv[position + 1]
-        parameter = PARAMETERS.get(name.decode("latin-1").lower())
-        if parameter is None:
-            raise RedisError(b"ERR Unknown option or number of arguments for CONFIG SET - '%b'" % name)
-        if parameter.parse is None:
-            raise _refused(name, "can't set immutable config")
-        try:
-            value = parameter.parse(text.decode("latin-1"))
-        except ValueError as error:
-            raise _refused(name, str(error)) from None
-        if parameter.store is None and not _same(str(value), shown := str(parameter.show(call.state))):
-            raise _refused(name, f"it can only be '{shown}': {parameter.reason}")
-        if call.view.format_version < parameter.format_version:
-            raise _refused(name, needs_finalize("this parameter", parameter.format_version))
-        chosen.append((parameter, value))
+    chosen = [(one, _value(call, one, text)) for one, text in zip(_settable(argv[2::2]), argv[3::2], strict=True)]
     if call.session.forwarded_from:
         for name, (parameter, _) in zip(names, chosen, strict=True):
             if not parameter.at_leader and parameter.store is not None:

@@ -9,6 +9,7 @@ from elastickv.redis_api.codecs import errors
 from elastickv.redis_api.codecs.arguments import string_to_integer
 from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.codecs.replies import OK, PONG, Simple
+from elastickv.redis_api.codecs.resp import INT_MAX
 from elastickv.redis_api.execution.login import log_in
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import manual
@@ -26,6 +27,7 @@ _NO_PASSWORD = errors.RedisError(
     b"Are you sure your configuration is correct?"
 )
 _BAD_NAME = errors.RedisError(b"ERR Client names cannot contain spaces, newlines or special characters.")
+_NOT_32_BITS = errors.RedisError(b"ERR value is out of range, value must between -2147483648 and 2147483647")
 _BAD_OPTION = b"ERR Syntax error in HELLO option '%b'"
 _BAD_PROTOCOL = errors.RedisError(b"ERR Protocol version is not an integer or out of range")
 _HELLO_NO_AUTH = errors.RedisError(
@@ -147,6 +149,8 @@ def select(call: Call) -> Reply:
     number = string_to_integer(call.argv[1])
     if number is None:
         raise errors.NOT_AN_INTEGER
+    if not -INT_MAX - 1 <= number <= INT_MAX:
+        raise _NOT_32_BITS
     numbered = call.databases.numbered
     if not 0 <= number < len(numbered):
         raise errors.DB_OUT_OF_RANGE

@@ -10,6 +10,7 @@ from elastickv.process import allocator
 from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.arguments import string_to_float
 from elastickv.redis_api.codecs.errors import NO_SUCH_KEY, NOT_A_FLOAT, SYNTAX, RedisError, unknown_subcommand
+from elastickv.redis_api.codecs.options import Options, Syntax
 from elastickv.redis_api.codecs.replies import OK, Simple, Verbatim
 from elastickv.redis_api.commands import latency_report
 from elastickv.redis_api.commands.help import container
@@ -27,6 +28,7 @@ command = partial(COMMANDS.command, group="server")
 _ADMIN: Final = Flag.ADMIN | Flag.NOSCRIPT | Flag.LOADING | Flag.STALE | Flag.LOCAL
 _MEMORY: Final = Flag.NONE | Flag.LOCAL
 
+_OF_USAGE: Final = Syntax("SAMPLES count")
 _SAMPLES: Final = 5
 """The default of MEMORY USAGE, as in Redis."""
 
@@ -212,11 +214,12 @@ container("memory", group="server")
 def memory_usage(call: Call) -> Reply:
     """Estimates the size of the key, its record and its elements in the memtable. They need less space on disk."""
     argv = call.argv
-    if len(argv) not in (3, 5) or (len(argv) == 5 and argv[3].upper() != b"SAMPLES"):
-        raise SYNTAX
-    samples = read_integer(argv[4]) if len(argv) == 5 else _SAMPLES
-    if samples < 0:
-        raise SYNTAX
+    samples = _SAMPLES
+    options = Options(_OF_USAGE, argv, 3)
+    while options.next():
+        samples = read_integer(options.value)
+        if samples < 0:
+            raise SYNTAX
     record = call.db.lookup(argv[2])
     if record is None:
         return None
@@ -282,7 +285,7 @@ def memory_report(call: Call) -> str:
 """)
 @command("memory|malloc-stats", arity=2, flags=_MEMORY | Flag.LOADING)
 def memory_malloc_stats(_: Call) -> Reply:
-    return b"Stats not supported for the current allocator"
+    return Verbatim(b"txt", b"Stats not supported for the current allocator")
 
 
 @manual("""

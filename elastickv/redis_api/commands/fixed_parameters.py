@@ -168,6 +168,7 @@ _TABLE: Final = {
         enable-protected-configs no
         hash-seed
         ignore-warnings
+        io-threads 1
         io-threads-do-reads no
         locale-collate
         logfile

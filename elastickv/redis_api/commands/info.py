@@ -481,13 +481,7 @@ def info(call: Call) -> Reply:
     parts = []
     for title, lines in _SECTIONS.items():
         default = title not in _NOT_DEFAULT
-        wanted = (
-            title.lower() in requested
-            or "everything" in requested
-            or ("all" in requested and title != "Modules")
-            or ("default" in requested and default)
-        )
-        if wanted:
+        if requested & {title.lower(), "all", "everything"} or ("default" in requested and default):
             body = "".join([f"{name}:{value}\r\n" for name, value in lines(call)])
             parts.append(f"# {title}\r\n{body}")
     return Verbatim(b"txt", "\r\n".join(parts).encode("utf-8", "replace"))

@@ -5,6 +5,7 @@ from __future__ import annotations
 import random
 from typing import Final
 
+from elastickv.redis_api.codecs.arguments import integer
 from elastickv.redis_api.codecs.replies import Verbatim
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import manual
@@ -24,6 +25,8 @@ _RAFT: Final = ("      |\\      ", "      |_\\     ", "   ___|____   ", "   (___
 @COMMANDS.command("lolwut", arity=-1, flags=Flag.READONLY | Flag.FAST | Flag.LOCAL, group="server")
 def lolwut(call: Call) -> Reply:
     """A raft at a random place on the sea. The options of Redis have no effect."""
+    if len(call.argv) > 2 and call.argv[1].upper() == b"VERSION":
+        integer(call.argv[2])
     chance = random.Random(call.now_ms)
     place = chance.randrange(_WIDTH - len(_RAFT[0]))
     lines = [" " * place + line.rstrip() for line in _RAFT]

@@ -130,8 +130,10 @@ def _percentiles(text: str) -> object:
     numbers = []
     for one in text.split():
         number = string_to_float(one.encode())
-        if number is None or not 0 <= number <= 100:
-            raise ValueError("latency-tracking-info-percentiles should contain floats between 0 and 100")
+        if number is None:
+            raise ValueError("Invalid latency-tracking-info-percentiles parameters")
+        if not 0 <= number <= 100:
+            raise ValueError("latency-tracking-info-percentiles parameters should sit between [0.0,100.0]")
         numbers.append(number)
     return tuple(numbers)
 
@@ -330,7 +332,6 @@ PARAMETERS: Final[dict[str, Parameter]] = {
             format_version=Since.FIELD_DEADLINES,
         ),
         _fixed("aclfile", ""),
-        _fixed("io-threads", 1),
         Parameter(
             "notify-keyspace-events",
             lambda state: state.notifier.letters,

@@ -17,7 +17,7 @@ from elastickv.kv.ports import Leader
 from elastickv.metadata import events
 from elastickv.observability.status import MemberStatus
 from elastickv.redis_api.codecs.arguments import integer as read_integer
-from elastickv.redis_api.codecs.arguments import positive, string_to_integer, timeout_milliseconds
+from elastickv.redis_api.codecs.arguments import integer_between, positive, string_to_integer, timeout_milliseconds
 from elastickv.redis_api.codecs.errors import (
     DB_OUT_OF_RANGE,
     NOT_AN_INTEGER,
@@ -25,6 +25,7 @@ from elastickv.redis_api.codecs.errors import (
     RedisError,
 )
 from elastickv.redis_api.codecs.replies import NO_REPLY, OK, Simple
+from elastickv.redis_api.codecs.resp import INT_MAX
 from elastickv.redis_api.execution.session import Call, Later, Session
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.execution.topology import topology
@@ -99,12 +100,8 @@ def flushall(call: Call) -> Reply:
 """)
 @command("swapdb", arity=3, flags=Flag.WRITE | Flag.FAST, keys=NO_KEYS, categories=("keyspace", "dangerous"))
 def swapdb(call: Call) -> Reply:
-    first = string_to_integer(call.argv[1])
-    if first is None:
-        raise RedisError(b"ERR invalid first DB index")
-    second = string_to_integer(call.argv[2])
-    if second is None:
-        raise RedisError(b"ERR invalid second DB index")
+    first = integer_between(call.argv[1], -INT_MAX - 1, INT_MAX, RedisError(b"ERR invalid first DB index"))
+    second = integer_between(call.argv[2], -INT_MAX - 1, INT_MAX, RedisError(b"ERR invalid second DB index"))
     count = len(call.databases.numbered)
     if not (0 <= first < count and 0 <= second < count):
         raise DB_OUT_OF_RANGE

@@ -206,7 +206,7 @@ class Router(Routes):
         if session.permits is not None and not route.internal:
             found = call.denial(route.command, argv)
             if found is not None:
-                log_denial(session, found, policy.context)
+                log_denial(session, found, policy.context, argv if call is session.call else session.call.argv)
                 raise RedisError(policy.denied(found))
             if policy is IN_MULTI and route.name == "select":
                 number = string_to_integer(argv[1])

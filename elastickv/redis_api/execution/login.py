@@ -18,7 +18,8 @@ def log_in(session: Session, name: bytes, password: bytes, command: bytes) -> No
     user = state.users.get(name)
     if user is None or not user.accepts_password(password):
         context = b"multi" if session.in_exec else b"toplevel"
-        state.audit.add(b"auth", context, command, name, describe(session).rstrip(), state.clock.wall_ms())
+        info = describe(session, [command]).rstrip()
+        state.audit.add(b"auth", context, command, name, info, state.clock.wall_ms())
         raise WRONG_PASSWORD
     session.authenticated = True
     if session.user is not user:
@@ -54,9 +55,10 @@ def _login(argv: list[bytes]) -> tuple[bytes, bytes] | None:
     return (argv[at + 1], argv[at + 2]) if at + 2 < len(argv) else None
 
 
-def log_denial(session: Session, found: Denial, context: bytes) -> None:
+def log_denial(session: Session, found: Denial, context: bytes, argv: list[bytes]) -> None:
+    """`argv` is the command that the client has sent."""
     state = session.state
-    info = describe(session).rstrip()
+    info = describe(session, argv[:2]).rstrip()
     state.audit.add(found.denied.name.lower().encode(), context, found.object, found.user, info, state.clock.wall_ms())
 
 
