@@ -14,6 +14,22 @@
         # The inventory is enough. A machine that is down can be excluded.
         elastickv_preflight_hosts: false
     - role: elastickv.cluster.elastickv_certificates
+  tasks:
+    - name: Find out who the members are
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv
+        tasks_from: status
+      when: groups['elastickv_endpoint'] | default([]) | length > 0
+      run_once: true
+
+    - name: Give the installed endpoints a certificate of the present authority
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv_endpoint
+        tasks_from: update
+      vars:
+        _elastickv_endpoint_required: true
+      when: groups['elastickv_endpoint'] | default([]) | length > 0
+      run_once: true
 
 - name: Show the status
   ansible.builtin.import_playbook: status.yml

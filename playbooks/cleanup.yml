@@ -1,5 +1,5 @@
 ---
-# Removes the containers. The data is kept, and site.yml starts the cluster again. To remove the data, too:
+# Removes the containers and the endpoints. The data is kept, and site.yml starts the cluster again. To remove the data, too:
 #   -e elastickv_cleanup_data=true -e elastickv_cleanup_cluster_id=<the cluster's ID, which status.yml shows>
 - name: Start the proof
   ansible.builtin.import_playbook: proof_start.yml
@@ -14,3 +14,13 @@
 
 - name: Finish the proof
   ansible.builtin.import_playbook: proof_finish.yml
+
+- name: Remove the endpoints
+  hosts: "{{ 'elastickv_endpoint' if groups['elastickv_endpoint'] | default([]) else 'elastickv:!all' }}"
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Remove the endpoint
+      ansible.builtin.import_role:
+        name: elastickv.cluster.elastickv_endpoint
+        tasks_from: remove

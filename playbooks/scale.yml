@@ -54,3 +54,6 @@
     - role: elastickv.cluster.elastickv_report
       vars:
         _elastickv_gone: "{{ elastickv_remove | elastickv.cluster.elastickv_names }}"
+
+- name: Set up the endpoints
+  ansible.builtin.import_playbook: parts/endpoint.yml

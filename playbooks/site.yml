@@ -18,6 +18,18 @@
     - name: Set up the machines
       ansible.builtin.import_tasks: tasks/machines.yml
 
+    # The endpoints must know new nodes, and a new mode of TLS, before clients depend on them.
+    - name: Tell the installed endpoints what is about to change
+      ansible.builtin.include_role:
+        name: elastickv.cluster.elastickv_endpoint
+        tasks_from: update
+        apply: {tags: [node, containers]}
+      when:
+        - groups['elastickv_endpoint'] | default([]) | length > 0
+        - _elastickv_scale or groups | elastickv.cluster.elastickv_endpoint_tls_changes(hostvars)
+      run_once: true
+      tags: [node, containers]
+
     - name: Add and replace nodes
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv_members
@@ -91,3 +103,9 @@
 
 - name: Finish the proof
   ansible.builtin.import_playbook: proof_finish.yml
+
+# The playbooks that set _elastickv_scale have further plays, and import this one after them.
+- name: Set up the endpoints
+  ansible.builtin.import_playbook: parts/endpoint.yml
+  vars:
+    _elastickv_endpoint_later: "{{ _elastickv_scale | default(false) }}"

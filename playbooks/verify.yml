@@ -21,3 +21,13 @@
     - name: Follow steps 5 and 6 of the guide
       ansible.builtin.include_role:
         name: elastickv.cluster.elastickv_verify
+
+- name: Verify the endpoints
+  hosts: "{{ 'elastickv_endpoint' if groups['elastickv_endpoint'] | default([]) else 'elastickv:!all' }}"
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Verify the endpoint
+      ansible.builtin.import_role:
+        name: elastickv.cluster.elastickv_endpoint
+        tasks_from: verify

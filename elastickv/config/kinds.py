@@ -304,6 +304,7 @@ def _advertised(text: str) -> Address:
 LISTEN_ADDRESS = _typed("host:port", _listener)
 OPTIONAL_LISTEN_ADDRESS = _typed("host:port", lambda text: _listener(text) if text else None)
 ADVERTISED_ADDRESS = _typed("host:port", _advertised)
+OPTIONAL_ADVERTISED_ADDRESS = _typed("host:port", lambda text: _advertised(text) if text else None)
 ADVERTISED_ADDRESSES = _typed("host:port,...", lambda text: tuple(map(_advertised, _items(text) or [text])))
 
 

@@ -22,7 +22,7 @@ from typing import Any
 
 from elastickv.drill.checker import Report, Verdict
 from elastickv.drill.history import Operation, Outcome
-from elastickv.drill.recording import END, FINAL, REMOVED, Mark, Recording, Sample
+from elastickv.drill.recording import END, ENDPOINT, FINAL, REMOVED, Mark, Recording, Sample
 from elastickv.drill.transaction_checker import transaction_failures, transaction_figures
 
 FORMAT = 2
@@ -73,6 +73,9 @@ def figures(recording: Recording, report: Report, limits: Sequence[Limit] = ()) 
         "phases": list(_phases(reads, writes, marks, seconds)),
         "leaders": list(_leaders(recording.samples, seconds)),
         "nodes": list(_nodes(recording, worked, seconds)),
+        "endpoint_errors": [
+            {"text": text, "count": count} for id, text, count in recording.run.errors if id == ENDPOINT
+        ],
         "timeline": _timeline(reads, writes, seconds),
     }
     held = [_held(limit, summary) for limit in limits]

@@ -36,6 +36,9 @@ FAULT, REPAIR, NOTE, END = "fault", "repair", "note", "end"
 REMOVED = "removed"
 """The state of a node in its last sample, when it left the cluster."""
 
+ENDPOINT = "the endpoint"
+"""Takes the place of a node's ID if the clients use --redisEndpoint. No ID has a space."""
+
 FINAL = "final"
 """The client that reads every key once more after the other clients have finished."""
 

@@ -27,6 +27,7 @@ from elastickv.drill.clients import NO_PERMISSION, Client, Closer, Keys, Shared,
 from elastickv.drill.history import Recorder
 from elastickv.drill.recording import (
     END,
+    ENDPOINT,
     EVENTS,
     FINAL,
     HISTORY,
@@ -88,6 +89,8 @@ class Plan:
     """The parameters for TLS of redis-py; empty if the clients do not use it."""
     options: Mapping[str, str]
     """The flags as the operator wrote them, for the report."""
+    endpoint: Address | None = None
+    """The Redis address that all clients use instead of those of the nodes."""
 
 
 async def members(
@@ -231,6 +234,8 @@ class _Drill:
 
         chosen = self._plan.chosen
         usable = [node for node in members if (node.id in chosen if chosen else node.suffrage == "voter")]
+        if self._plan.endpoint:
+            usable = [Node(ENDPOINT, "", str(self._plan.endpoint), "")]
         added = [node for node in usable if node not in self._shared.nodes]
         self._shared.nodes = self._transactions.nodes = usable or self._shared.nodes
         for node in added * self._plan.steady:

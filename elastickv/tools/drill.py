@@ -17,6 +17,7 @@ from elastickv.config.kinds import (
     ADVERTISED_ADDRESS,
     BOOLEAN,
     NODE_IDS,
+    OPTIONAL_ADVERTISED_ADDRESS,
     OPTIONAL_PATH,
     PATH,
     STRING,
@@ -155,6 +156,12 @@ class RunSettings(TlsClientSettings, ReportSettings):
     redis_map: Mapping[str, str] = flag(
         "raftRedisMap", ADDRESS_MAP, "", "Redis address by Raft address, for nodes that report an unreachable one"
     )
+    endpoint: Address | None = flag(
+        "redisEndpoint",
+        OPTIONAL_ADVERTISED_ADDRESS,
+        "",
+        "Redis address of an endpoint or another load balancer; all clients use it instead of the nodes",
+    )
     redis_pass_file: Path | None = password_flag()
     redis_user: str = flag("redisUser", STRING, "", "Redis user; empty is the default user")
     title: str = flag("title", STRING, "Failover drill", "title of the report")
@@ -239,6 +246,8 @@ def _run(call: Call[RunSettings]) -> int:
         raise UsageError(f'"{settings.out}" already contains a drill; set --out to another directory')
     if settings.clients + settings.roaming == 0:
         raise UsageError("--clients and --roaming are both 0, so no requests would be sent")
+    if settings.endpoint and settings.nodes:
+        raise UsageError("--nodes has no effect with --redisEndpoint, because the endpoint chooses the nodes")
     passwords: Sequence[str | None] = passwords_in(settings.redis_pass_file)
 
     from elastickv.drill import runner
@@ -263,6 +272,7 @@ def _run(call: Call[RunSettings]) -> int:
         user=settings.redis_user or None,
         passwords=passwords or [None],
         tls=settings.for_redis_py,
+        endpoint=settings.endpoint,
         options={name: text for name, text in call.given.items() if name != "redisRequirePassFile"},
     )
     try:

@@ -45,3 +45,6 @@
       ansible.builtin.import_role:
         name: elastickv.cluster.elastickv_restore
         tasks_from: finish
+
+- name: Set up the endpoints
+  ansible.builtin.import_playbook: endpoint.yml

@@ -171,12 +171,17 @@ def former_secrets(before: Mapping[str, str], files: Mapping[str, str]) -> dict[
 @pass_context
 def stop_seconds(variables: Any, to_end: int) -> int:
     """Return how long Docker must wait for a stopping node, which first drains and then needs `to_end` seconds."""
+    return to_end + math.ceil(drain_seconds(variables))
+
+
+def drain_seconds(variables: Any) -> float:
+    """Return the --drainTime of a node, in whichever way the inventory sets it."""
     drain = float(variables.get("elastickv_drain_seconds") or 0)
     environment = mapping(variables, "elastickv_node_environment")
     duration = extra_flags(variables).get("drainTime", environment.get("ELASTICKV_DRAIN_TIME"))
     units = {"w": 604800, "d": 86400, "h": 3600, "ms": 1e-3, "mil": 1e-3, "m": 60, "s": 1}
     parts = re.findall(rf"(\d*\.?\d+)\.?\s*({'|'.join(units)})", str(duration).lower().replace("_", ""))
-    return to_end + math.ceil(drain or sum(float(number) * units[unit] for number, unit in parts))
+    return drain or sum(float(number) * units[unit] for number, unit in parts)
 
 
 def unlike(hosts: Sequence[str], hostvars: Mapping[str, Any]) -> list[str]:

@@ -39,14 +39,18 @@ def process_program(node: Node, tls: str) -> list[str]:
     return ["env", *(f"{name}={value}" for name, value in environment.items()), sys.executable, "-m", "elastickv"]
 
 
+def running_tls_mode(container: Mapping[str, Any]) -> str:
+    """Return the value of --tls of a container, from a result of elastickv_host."""
+    return next((word.partition("=")[2] for word in container["arguments"] if word.startswith("--tls=")), "off")
+
+
 def tls_plan(hosts: Sequence[str], facts: Mapping[str, Any], wanted: str) -> list[dict[str, str]]:
     """Return the modes of all nodes after each step from the present ones to the wanted one. In each step, the nodes
     can be restarted one after the other. `facts` has the results of elastickv_host by host."""
     present = {}
     for host in hosts:
         if container := facts.get(host, {}).get("container"):
-            found = [word.partition("=")[2] for word in container["arguments"] if word.startswith("--tls=")]
-            present[host] = TLS_MODES.index(found[0]) if found else 0
+            present[host] = TLS_MODES.index(running_tls_mode(container))
     last = TLS_MODES.index(wanted)
     low, high = min(present.values(), default=last), max(present.values(), default=last)
     if low < last:

@@ -6,7 +6,7 @@
     marker: "{{ _elastickv_marker }}"
     container: "{{ elastickv_container_name }}"
     image: "{{ elastickv_image }}"
-    names: "{{ _elastickv_nodes | map(attribute='address') | list }}"
+    names: "{{ _elastickv_nodes | map(attribute='address') | list + _elastickv_endpoint_addresses }}"
     files:
       archive: "{{ elastickv_image_staging_path | default('/var/tmp/elastickv-image') }}.sha256"
       authorities: "{{ _elastickv_tls_path }}/ca.crt"

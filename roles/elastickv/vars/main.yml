@@ -8,6 +8,7 @@ _elastickv_chosen: "{{ _elastickv_nodes | selectattr('host', 'in', ansible_play_
 _elastickv_excluded: "{{ _elastickv_nodes | rejectattr('host', 'in', ansible_play_hosts_all) | map(attribute='id') | list }}"
 _elastickv_voters: "{{ _elastickv_nodes | rejectattr('learner') | list }}"
 _elastickv_quorum: "{{ _elastickv_voters | length | elastickv.cluster.elastickv_quorum }}"
+_elastickv_endpoint_addresses: "{{ groups | elastickv.cluster.elastickv_endpoint_addresses(hostvars) }}"
 # Several nodes may run on the same machine (inventories/local). Tasks for the machine are only executed for the first one.
 _elastickv_on_machine: "{{ _elastickv_chosen | selectattr('machine', 'equalto', elastickv_machine | string) | map(attribute='host') | list }}"
 _elastickv_keeps_machine: "{{ inventory_hostname == (_elastickv_on_machine | first) }}"

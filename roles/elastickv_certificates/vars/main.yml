@@ -7,7 +7,8 @@ _elastickv_certificates_authorities: "{{ query('ansible.builtin.file', *_elastic
 # The last two names are for SSH tunnels.
 _elastickv_certificates_names: >-
   {{ (['DNS:' ~ elastickv_id, 'DNS:' ~ _elastickv_node.tls_name, ('IP:' if elastickv_address is regex('^[0-9.]+$|:') else 'DNS:') ~ elastickv_address]
-  + elastickv_certificates_names | elastickv.cluster.elastickv_names + ['DNS:localhost', 'IP:127.0.0.1']) | unique }}
+  + elastickv_certificates_names | elastickv.cluster.elastickv_names + groups | elastickv.cluster.elastickv_endpoint_certificate_names(hostvars)
+  + ['DNS:localhost', 'IP:127.0.0.1']) | unique }}
 # The Redis address of the running node. The inventory may have another one already.
 _elastickv_certificates_listener: "{{ _elastickv_host.container.arguments[_elastickv_host.container.arguments.index('--redisAddress') + 1] }}"
 _elastickv_certificates_outdated: "{{ __elastickv_certificates_served.cert | trim != __elastickv_certificates_issued.certificate | trim }}"

@@ -21,7 +21,7 @@
   block:
     - name: Load the rules
       vars:
-        __elastickv_firewall_unknown: "{{ _elastickv_host.resolved.items() | rejectattr(1) | map('first') | list }}"
+        __elastickv_firewall_unknown: "{{ _elastickv_host.resolved.items() | rejectattr(1) | map('first') | intersect(_elastickv_firewall_names) }}"
       elastickv.cluster.elastickv_firewall:
         path: "{{ _elastickv_firewall_file }}"
         rules: >-

@@ -10,6 +10,18 @@
     _elastickv_preflight_warnings: "{{ groups['elastickv'] | elastickv.cluster.elastickv_static_warnings(hostvars) }}"
   run_once: true
 
+- name: Find mistakes in the settings of the endpoints
+  vars:
+    __elastickv_preflight_endpoints: "{{ groups | elastickv.cluster.elastickv_endpoint_problems(hostvars) }}"
+    __elastickv_preflight_others: "{{ ansible_play_hosts | map('extract', hostvars, '_elastickv_preflight_found') | flatten }}"
+  ansible.builtin.set_fact:
+    _elastickv_preflight_static: "{{ __elastickv_preflight_endpoints }}"
+    _elastickv_preflight_warnings: >-
+      {{ _elastickv_preflight_warnings
+      + ([] if __elastickv_preflight_endpoints or __elastickv_preflight_others else groups | elastickv.cluster.elastickv_endpoint_warnings(hostvars)) }}
+  run_once: true
+  when: groups['elastickv_endpoint'] | default([]) | length > 0 and not _elastickv_preflight_static
+
 - name: Show warnings
   ansible.builtin.debug:
     msg: "WARNING: {{ _elastickv_preflight_warnings | join('; ') }}"

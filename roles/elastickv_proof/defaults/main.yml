@@ -10,5 +10,6 @@ elastickv_proof_pause_ms: 50
 elastickv_proof_report_path: "{{ lookup('ansible.builtin.env', 'PWD') }}/build/proofs"
 elastickv_proof_program: "{{ elastickv_drill_program | default(ansible_playbook_python | dirname ~ '/elastickv') }}"
 elastickv_proof_host: ""
+elastickv_proof_endpoint: false
 elastickv_proof_event_kind: note
 elastickv_proof_most_seconds: 7200

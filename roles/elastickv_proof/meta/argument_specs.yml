@@ -48,6 +48,12 @@ argument_specs:
       elastickv_proof_program:
         type: str
         description: Path of the program elastickv on the controller. The default is in the directory of Ansible's Python.
+      elastickv_proof_endpoint:
+        type: bool
+        default: false
+        description: >-
+          The clients use the first Redis port of the endpoint (group C(elastickv_endpoint)) instead of the nodes, also in a drill. An
+          endpoint on localhost must be on the controller, or on C(elastickv_proof_host).
       elastickv_proof_host:
         type: str
         description:

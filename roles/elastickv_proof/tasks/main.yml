@@ -9,7 +9,8 @@
 - name: Show where the report will be
   ansible.builtin.debug:
     msg: >-
-      {{ ['Clients now read and write on all nodes; their report will be ' ~ _elastickv_proof_report ~ '/report.html']
+      {{ ['Clients now read and write ' ~ ('through ' ~ _elastickv_proof_endpoint if elastickv_proof_endpoint | bool else 'on all nodes')
+      ~ '; their report will be ' ~ _elastickv_proof_report ~ '/report.html']
       + ([] if _elastickv_proof_local else ['If this playbook fails, end them on ' ~ _elastickv_proof_on ~ ': docker stop elastickv-proof']) }}
   run_once: true
 

@@ -59,3 +59,11 @@
     _elastickv_proof_report: "{{ elastickv_proof_report_path | elastickv.cluster.elastickv_local_path }}/{{ now(utc=true).strftime('%Y%m%dT%H%M%SZ') }}"
     _elastickv_proof_on: "{{ 'localhost' if __elastickv_proof_controller.rc == 0 else _elastickv_proof_container_host }}"
   run_once: true
+
+- name: Check that the clients can reach an endpoint
+  ansible.builtin.fail:
+    msg: >-
+      Nothing was changed. With elastickv_proof_endpoint, the group elastickv_endpoint needs a Redis port that clients on
+      {{ _elastickv_proof_on }} can reach: at a virtual IP address, or on their own machine (elastickv_proof_host)
+  when: elastickv_proof_endpoint | bool and not _elastickv_proof_endpoint
+  run_once: true

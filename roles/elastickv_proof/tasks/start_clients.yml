@@ -25,6 +25,7 @@
         argv: >-
           {{ _elastickv_proof_drill + ['run'] + _elastickv_proof_flags.items() | map('join', '=') | list
           + (['--transactions=' ~ _elastickv_proof_transactions] if '--transactions' in __elastickv_proof_help.stdout else [])
+          + (['--redisEndpoint=' ~ _elastickv_proof_endpoint] if elastickv_proof_endpoint | bool else [])
           + (_elastickv_proof_local_flags if _elastickv_proof_local else []) }}
       async: "{{ elastickv_proof_most_seconds | int + 300 }}"
       poll: 0

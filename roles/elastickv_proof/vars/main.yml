@@ -24,11 +24,12 @@ _elastickv_proof_drill: >-
 _elastickv_proof_dead: "{{ _elastickv_status.members | map(attribute='id') | intersect(_elastickv_status.silent) }}"
 # With auto, the faults of an old release cannot fail the upgrade that ends them.
 _elastickv_proof_transactions: "{{ 'auto' if elastickv_proof_transactions | bool else 'off' }}"
+_elastickv_proof_endpoint: "{{ _elastickv_proof_on | elastickv.cluster.elastickv_endpoint_proof_address(groups, hostvars) }}"
 _elastickv_proof_flags:
   --out: "{{ _elastickv_proof_out }}"
   --title: "{{ elastickv_proof_title }}"
   --address: "{{ _elastickv_status.leader_address }}"
-  --nodes: "{{ _elastickv_addresses | reject('in', _elastickv_proof_dead) | join(',') if _elastickv_proof_dead else '' }}"
+  --nodes: "{{ _elastickv_addresses | reject('in', _elastickv_proof_dead) | join(',') if _elastickv_proof_dead and not elastickv_proof_endpoint | bool else '' }}"
   --raftRedisMap: "{{ _elastickv_nodes | elastickv.cluster.elastickv_raft_map('redis') }}"
   --redisPassFile: "{{ _elastickv_proof_out ~ '/password' if elastickv_redis_password else '' }}"
   --maxFailed: "{{ elastickv_proof_max_failed }}"

@@ -1,0 +1,6 @@
+---
+elastickv:
+  hosts:
+    n1:
+    n2:
+    n3:

@@ -1,0 +1,25 @@
+---
+molecule_scenario: endpoint
+# First three parts of the addresses: .1 is the controller, the nodes start at .11, and the endpoints at .21.
+molecule_net: 10.213.71
+molecule_virtual_ip: "{{ molecule_net }}.10"
+molecule_members: first
+molecule_run: >-
+  {{ [ansible_playbook_python | dirname ~ '/ansible-playbook', '-i', molecule_project ~ '/molecule/shared/inventory',
+  '-i', molecule_project ~ '/molecule/endpoint/inventory',
+  '-i', molecule_project ~ '/molecule/endpoint/inventories/' ~ molecule_members ~ '.yml'] }}
+molecule_playbooks: "{{ molecule_project }}/playbooks"
+# In the order of molecule.yml. Each of them writes a result, and verify.yml fails if one is missing.
+molecule_drills:
+  - no-access-from-outside
+  - no-port-of-another-program
+  - no-address-on-two-machines
+  - drill-through-the-endpoint
+  - rolling-restart
+  - leader-loses-power
+  - node-replaced
+  - haproxy-killed
+  - endpoint-machine-stopped
+  - endpoint-machine-unreachable
+  - endpoint-machine-loses-power
+  - endpoint-removed

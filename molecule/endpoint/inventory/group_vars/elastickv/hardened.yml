@@ -1,0 +1,1 @@
+../../../../../inventories/hardened/group_vars/elastickv/main.yml

@@ -1,0 +1,10 @@
+---
+# This play comes last in a playbook. So a machine that fails or cannot be reached prevents no change of the cluster.
+- name: Give clients one address for the cluster
+  hosts: >-
+    {{ 'elastickv_endpoint' if groups['elastickv_endpoint'] | default([]) and not _elastickv_endpoint_later | default(false) else 'elastickv:!all' }}
+  become: true
+  gather_facts: false
+  roles:
+    - role: elastickv.cluster.elastickv_endpoint
+      tags: [endpoint]

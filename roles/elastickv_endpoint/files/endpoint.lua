@@ -1,0 +1,58 @@
+-- What the configuration of HAProxy cannot express. Requests do not pass through this code.
+
+local WAIT_MS, STEP_MS = 5000, 50
+local SOCKET = os.getenv("ELASTICKV_ENDPOINT_SOCKET")
+
+-- During an election, a new connection waits. HAProxy's own rules are only evaluated again when the client sends more.
+local function wait_until(condition)
+    return function(txn)
+        for _ = 1, WAIT_MS // STEP_MS do
+            if condition(txn.f:nbsrv("leader"), txn.f:nbsrv("ready")) then
+                return
+            end
+            core.msleep(STEP_MS)
+        end
+    end
+end
+
+core.register_action("wait_for_leader", {"tcp-req"}, wait_until(function(leaders)
+    return leaders == 1
+end))
+
+core.register_action("wait_for_node", {"tcp-req"}, wait_until(function(leaders, ready)
+    return leaders + ready > 0
+end))
+
+-- Returns the nodes that answer the checks of the newest process, as a set of "ID address"; nil if it cannot be asked.
+local function answering_nodes()
+    local socket = core.tcp()
+    socket:settimeout(1)
+    local text = socket:connect("unix@" .. SOCKET) and socket:send("show servers state ready\n") and socket:receive("*a")
+    socket:close()
+    -- A complete answer ends with an empty line.
+    if not text or not text:find("\n%d+ ready .*\n\n$") then
+        return nil
+    end
+    local nodes = {}
+    for id, address, state in text:gmatch("\n%d+ ready %d+ (%S+) (%S+) (%d+)") do
+        nodes[id .. " " .. address] = state ~= "0"
+    end
+    return nodes
+end
+
+-- After a reload, the former process keeps its connections, but checks no node any more. So it asks the newest process,
+-- and closes its connections to the nodes that are silent, or that the endpoint no longer has.
+core.register_task(function()
+    while true do
+        core.msleep(200)
+        local answering = core.get_info()["Stopping"] == 1 and answering_nodes()
+        for _, backend in pairs(answering and core.backends or {}) do
+            for id, server in pairs(backend.servers) do
+                local address = server:get_addr():match("^%[?(.-)%]?:%d+$")
+                if address and not answering[id .. " " .. address] then
+                    server:shut_sess()
+                end
+            end
+        end
+    end
+end)

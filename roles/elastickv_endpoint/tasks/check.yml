@@ -1,0 +1,8 @@
+---
+- name: Check the settings of the endpoints
+  vars:
+    __elastickv_endpoint_problems: "{{ groups | elastickv.cluster.elastickv_endpoint_problems(hostvars) | elastickv.cluster.elastickv_grouped }}"
+  ansible.builtin.fail:
+    msg: "{{ ['No endpoint was changed. The inventory has mistakes:'] + __elastickv_endpoint_problems }}"
+  when: __elastickv_endpoint_problems | length > 0
+  run_once: true
