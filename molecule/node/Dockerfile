@@ -1,6 +1,6 @@
 # The image of the scenarios' machines: Debian with systemd, sshd, sudo and a Docker engine that is not running yet. BASE is
-# Debian 12 or 13. The scenario `refusals` needs docker-registry and libfaketime, `disaster` restic,
-# `failover-5` Prometheus, and `endpoint` HAProxy and keepalived.
+# Debian 12 or 13. The scenario `refusals` needs docker-registry and libfaketime, `disaster` restic, and
+# `failover-5` Prometheus.
 ARG BASE
 FROM ${BASE}
 ENV container=docker
@@ -13,13 +13,13 @@ RUN set -eu; \
     apt-get install -y -q --no-install-recommends \
         systemd systemd-sysv dbus openssh-server sudo iproute2 procps \
         python3 python3-requests docker.io iptables nftables ca-certificates \
-        docker-registry libfaketime restic prometheus prometheus-alertmanager python3-apt haproxy keepalived; \
+        docker-registry libfaketime restic prometheus prometheus-alertmanager python3-apt; \
     command -v docker || apt-get install -y -q --no-install-recommends docker-cli; \
     apt-get clean; \
     rm -rf /usr/sbin/policy-rc.d /var/lib/apt/lists/* /var/cache/apt/* /var/log/* /etc/ssh/ssh_host_*; \
     # The roles start the Docker engine.
     systemctl disable docker.service docker.socket containerd.service docker-registry.service \
-        prometheus.service prometheus-alertmanager.service haproxy.service keepalived.service; \
+        prometheus.service prometheus-alertmanager.service; \
     systemctl mask getty.target systemd-udevd.service systemd-modules-load.service systemd-timesyncd.service \
         apt-daily.timer apt-daily-upgrade.timer; \
     useradd --create-home --shell /bin/bash admin; \

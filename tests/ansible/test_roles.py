@@ -207,6 +207,7 @@ def test_the_controller_needs_no_sudo():
 
 FOR_THE_CONTROLLER = {
     "elastickv_certificates": "the key of the authority is there",
+    "elastickv_endpoint": "the key of the authority is there",
     "elastickv_image": "it builds the image on the controller",
     "elastickv_monitoring": "the key of the authority is there",
     "elastickv_proof": "its clients run on the controller if they can",

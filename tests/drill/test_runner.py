@@ -13,6 +13,7 @@ import pytest
 from elastickv.drill.history import Outcome
 from elastickv.drill.recording import load
 from tests.kit.clusters.local_cluster import LocalCluster
+from tests.kit.clusters.local_endpoint import LocalEndpoint
 from tests.kit.eventually import wait_until
 from tests.kit.forks import Fork, elastickv
 from tests.kit.ports import fresh_network
@@ -246,3 +247,23 @@ def test_the_report_is_stored_with_the_cluster_secret(tmp_path: Path) -> None:
             drill.terminate()
             code, said = drill.finish()
             assert (code, "does not show this report" in said) == (0, not flags), said
+
+
+def test_clients_use_only_the_endpoint(cluster: LocalCluster, tmp_path: Path) -> None:
+    out = tmp_path / "report"
+    with LocalEndpoint(cluster, tmp_path, elastickv_endpoint_check_seconds=5) as endpoint:
+        drill = Drill(cluster, out, "--redisEndpoint", f"{endpoint.ip}:6379")
+        wait_for_requests(out)
+        assert any(", 0 connections" not in state for state in endpoint.states().values())
+        stop(out)
+        code, said = drill.finish()
+    assert code == 0, said
+    assert "clients use the endpoint" in said
+    assert [node["attempts"] for node in report(out)["nodes"]] == [0, 0, 0]
+    assert leftovers(cluster) == []
+
+
+def test_the_endpoint_excludes_a_choice_of_nodes(tmp_path: Path) -> None:
+    done = elastickv("drill", "--out", tmp_path, "--redisEndpoint", "127.0.0.1:1", "--nodes", "n1")
+    assert done.returncode == 2
+    assert "--nodes has no effect with --redisEndpoint" in done.stderr
