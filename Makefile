@@ -174,6 +174,11 @@ deployment: $(READY) ## run the Molecule scenario default, and check that it lea
 local-clusters: $(READY) ## test `make cluster` with containers and with processes, and a rolling upgrade from the last release
 	@pytest -q -m slow -n 2 --dist loadfile tests/ansible/test_local_cluster.py tests/ansible/test_processes.py tests/formats tests/test_old_names.py
 
+.PHONY: older-clients
+older-clients: $(READY) ## test Debian 12's Redis libraries and previous major versions of others, through the endpoint and on Valkey
+	@.ci/older-clients
+	@pytest -q -m slow tests/older_clients
+
 .PHONY: interruptions
 interruptions: $(READY) ## kill 30 playbooks at moments that SEED=1 chooses, and run each again
 	@$(PYTHON) images/dockerd.py start && $(PYTHON) images/build.py

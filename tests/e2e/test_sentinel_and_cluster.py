@@ -31,20 +31,6 @@ STEPS = 3
 """So many numbers must each client add before and after each kill."""
 
 
-def build(command: list[str], directory: Path, **environment: str) -> None:
-    """Install or compile a program. The output is shown if this fails."""
-    done = subprocess.run(
-        command,
-        cwd=directory,
-        env=os.environ | environment,
-        stdin=subprocess.DEVNULL,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-    )
-    assert done.returncode == 0, done.stdout[-3000:]
-
-
 @pytest.fixture(scope="module")
 def authority(tmp_path_factory: pytest.TempPathFactory) -> Authority:
     return Authority(tmp_path_factory.mktemp("tls"))
@@ -55,16 +41,17 @@ def programs(tmp_path_factory: pytest.TempPathFactory, authority: Authority) -> 
     """The command of the program for some libraries."""
     built = tmp_path_factory.mktemp("programs")
     tools.npm_ci(PROGRAMS / "node")
-    build([tools.program("go"), "build", "-ldflags=-s -w", "-o", f"{built}/go", "."], PROGRAMS / "go", CGO_ENABLED="0")
-    copy = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies"
+    tools.build(
+        [tools.program("go"), "build", "-ldflags=-s -w", "-o", f"{built}/go", "."], PROGRAMS / "go", CGO_ENABLED="0"
+    )
     path = "-cp", f"{built}:{built}/lib/*"
     trust = "-file", str(authority.certificate), "-keystore", f"{built}/trusted.p12", "-storepass", "changeit"
     for name, *words in (
-        ("mvn", "-B", "-q", copy, f"-DoutputDirectory={built}/lib"),
+        ("mvn", "-B", "-q", tools.COPY_DEPENDENCIES, f"-DoutputDirectory={built}/lib"),
         ("javac", *path, "-proc:none", "-d", str(built), "Clients.java"),
         ("keytool", "-importcert", "-noprompt", *trust),
     ):
-        build([tools.program(name), *words], PROGRAMS / "java", JAVA_TOOL_OPTIONS=tools.QUICK_JAVA)
+        tools.build([tools.program(name), *words], PROGRAMS / "java", JAVA_TOOL_OPTIONS=tools.QUICK_JAVA)
     trusted = f"-Djavax.net.ssl.trustStore={built}/trusted.p12", "-Djavax.net.ssl.trustStorePassword=changeit"
     return {
         ("redis-py",): [sys.executable, str(PROGRAMS / "python" / "clients.py")],

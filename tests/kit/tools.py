@@ -12,6 +12,7 @@ import pytest
 
 QUICK_JAVA = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
 """With these JAVA_TOOL_OPTIONS, short runs of Java and Maven need much less CPU time."""
+COPY_DEPENDENCIES = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies"
 
 
 def program(name: str) -> str:
@@ -37,6 +38,20 @@ def start_docker() -> None:
 
 def node() -> str:
     return program("node")
+
+
+def build(command: list[str], directory: Path, **environment: str) -> None:
+    """Install or compile a program. The output is shown if this fails."""
+    done = subprocess.run(
+        command,
+        cwd=directory,
+        env=os.environ | environment,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+    )
+    assert done.returncode == 0, done.stdout[-3000:]
 
 
 def npm_ci(directory: Path) -> None:
