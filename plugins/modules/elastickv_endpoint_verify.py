@@ -22,9 +22,10 @@ short_description: Verify an Elastickv endpoint from its own machine
 description:
   - Checks that HAProxy reaches the nodes that run and knows the leader. Then sends a request to each port, and with TLS
     checks that the certificate has each name of the endpoint.
+  - In check mode, it writes no key.
 options:
   endpoint: {description: The result of the filter C(elastickv_endpoint)., type: dict, required: true}
-  key: {description: "The Redis key to write, except in check mode. It expires after five minutes.", type: str, required: true}
+  key: {description: The Redis key to write. It expires after five minutes., type: str, required: true}
   password: {description: "Redis password. Without it, a node that asks for one counts as reached.", type: str}
   wait: {description: How many seconds the endpoint may need to find the nodes., type: int, default: 30}
 author: The Elastickv authors
@@ -38,7 +39,7 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
-virtual_ip: {description: The virtual IP address if this machine has it now; otherwise empty., type: str, returned: success}
+virtual_ip: {description: The virtual IP address if this machine has it; else empty., type: str, returned: success}
 """
 
 

@@ -1,4 +1,4 @@
-"""What the endpoints get from the inventory, and which settings are refused. tests/e2e/test_endpoint.py runs HAProxy."""
+"""What the endpoints get from the inventory, and what is refused. tests/e2e/test_endpoint.py runs HAProxy."""
 
 import socket
 import subprocess
@@ -17,7 +17,7 @@ SHARED = {"elastickv_endpoint_virtual_ip": "10.0.0.10"}
 
 
 def inventory(nodes=None, own=None, **hosts):
-    """Return the groups and variables of n1 to n3, e1 and e2. `nodes` is for all nodes, and `own` for both endpoints."""
+    """Return the groups and variables of n1 to n3, e1 and e2. `nodes` is for all nodes, and `own` for e1 and e2."""
     hostvars = {f"n{n}": {"ansible_host": f"10.0.0.1{n}", **(nodes or {})} for n in (1, 2, 3)}
     hostvars |= {f"e{n}": {"ansible_host": f"10.0.0.2{n}", **(own or {})} for n in (1, 2)}
     groups = {"elastickv": ["n1", "n2", "n3"], "elastickv_endpoint": ["e1", "e2"]}

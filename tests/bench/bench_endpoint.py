@@ -37,9 +37,7 @@ def idle_cores(cluster: LocalCluster) -> float:
 
 
 def compare(direct: Server, through: Server, rounds: int, seconds: float) -> None:
-    print(
-        "| | clients | per second, direct | through the endpoint | p99 in ms, direct | through the endpoint | CPU µs of HAProxy |"
-    )
+    print("| | clients | per second, direct | endpoint | p99 in ms, direct | endpoint | CPU µs of HAProxy |")
     for load in LOADS:
         meters = [Meter(one, load, seconds) for one in (direct, through)]
         figures = []

@@ -63,7 +63,9 @@ def start(cluster, tmp_path, stack):
 def connect(stack):
     def connected(endpoint, port):
         """Return one connection, which never connects again."""
-        connection = redis.Connection(host=endpoint.ip, port=port, socket_timeout=60, retry=Retry(NoBackoff(), 0))
+        connection = redis.Connection(
+            host=endpoint.ip, port=port, protocol=2, socket_timeout=60, retry=Retry(NoBackoff(), 0)
+        )
         stack.callback(connection.disconnect)
         connection.connect()
         return connection
@@ -123,7 +125,7 @@ def test_a_change_of_the_leader_and_a_reload_cut_no_connection(cluster, start, c
     call(idle, "RPUSH", "jobs", "one")
     call(idle, "PUBLISH", "news", "two")
     assert blocked.read_response() == [b"jobs", b"one"]
-    assert subscriber.read_response(push_request=True) == [b"message", b"news", b"two"]
+    assert subscriber.read_response() == [b"message", b"news", b"two"]
 
 
 def test_the_connections_of_a_silent_node_are_closed_also_those_from_before_a_reload(cluster, start, connect):

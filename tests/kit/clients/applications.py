@@ -4,7 +4,7 @@
 
 Celery uses the Redis port of the leader, and boto3 both DynamoDB ports. They have their default settings, unless
 `--timeouts` adds those that docs/endpoint.md recommends. The last line of the output has the figures as JSON. The exit
-code is 1 if an acknowledged write is missing, a pause reaches 5 s, or, with `--orderly`, the application gets any error.
+code is 1 if an acknowledged write is missing, a pause reaches 5 s, or, with `--orderly`, a call raises any error.
 
 Celery takes a task with BRPOP, so the task that a worker is receiving is lost with its connection, as with Redis. So
 each task is also sent to a queue without a worker, where none may be missing. The environment is that of `every_type`.

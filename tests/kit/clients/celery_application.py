@@ -1,4 +1,4 @@
-"""A Celery application that is configured through the environment. Each task appends its number and the time to a file."""
+"""A Celery application with settings from the environment. Each task appends its number and the time to a file."""
 
 import ast
 import os
