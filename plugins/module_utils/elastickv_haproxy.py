@@ -53,7 +53,7 @@ backend {target}
     tcp-check expect binary {answer}
     tcp-check expect min-recv 0 error-status L7OKC binary {answer}{serving}
     timeout check {answer_ms}ms
-    default-server check inter {check_ms}ms fastinter 100ms rise 1 fall 2{tls}
+    default-server check inter {check_ms}ms fastinter 100ms rise 1 {options}
 """
 
 
@@ -88,11 +88,13 @@ def configuration(endpoint: Endpoint, directory: str, runtime: str, user: str = 
     account = f"    user {user}\n    group {user}\n" if user else ""
     owner = f" user {user}" if user else ""
     parts = [GENERAL.format(directory=directory, runtime=runtime, user=account, owner=owner, check_ms=check_ms)]
+    # A process that hangs is DOWN after four intervals. The TLS handshake has only the connect timeout, which is one.
     # A check sends no secret, and clients verify the certificates themselves. So no change of the CA stops the checks.
-    tls = f" check-ssl check-alpn h2 verify none crt {directory}/client.pem" if endpoint["tls_checks"] else ""
+    with_tls = f"fall 4 check-ssl check-alpn h2 verify none crt {directory}/client.pem"
+    common = {"check_ms": check_ms, "answer_ms": 2 * check_ms, "answer": HEALTH_ANSWER, "serving": SERVING}
+    common["options"] = with_tls if endpoint["tls_checks"] else "fall 2"
     for target, service in HEALTH_SERVICES.items():
-        texts = {"request": health_request(service).hex(), "answer": HEALTH_ANSWER, "serving": SERVING, "tls": tls}
-        parts.append(CHECKS.format(target=target, service=service, check_ms=check_ms, answer_ms=2 * check_ms, **texts))
+        parts.append(CHECKS.format(target=target, service=service, request=health_request(service).hex(), **common))
         parts += [f"    server {node['id']} {_address(node, 'grpc')}\n" for node in endpoint["nodes"]]
     for api in APIS:
         if ports := [port for port in endpoint["ports"] if port["api"] == api]:

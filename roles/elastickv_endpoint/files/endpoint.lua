@@ -42,17 +42,50 @@ end
 
 -- After a reload, the former process keeps its connections, but checks no node any more. So it asks the newest process,
 -- and closes its connections to the nodes that are silent, or that the endpoint no longer has.
+local function follow_newest_process()
+    local answering = answering_nodes()
+    for _, backend in pairs(answering and core.backends or {}) do
+        for id, server in pairs(backend.servers) do
+            local address = server:get_addr():match("^%[?(.-)%]?:%d+$")
+            if address and not answering[id .. " " .. address] then
+                server:shut_sess()
+            end
+        end
+    end
+end
+
+local function for_each_check(action)
+    for _, name in ipairs({"ready", "leader"}) do
+        for _, server in pairs(core.backends[name].servers) do
+            action(server)
+        end
+    end
+end
+
+-- A busy node may be late with its answers, but its machine still accepts connections. So two failed checks are enough if
+-- the last one got no connection ("L4").
+local function give_up_if_unreachable(server)
+    local stats = server:get_stats()
+    local unreachable = stats.status ~= "DOWN" and (stats.check_status or ""):find("L4")
+    if unreachable and stats.check_health <= stats.check_fall - 2 then
+        server:check_force_down()
+    end
+end
+
+-- Otherwise a new process would close the connections of a node after a single failed check.
+core.register_init(function()
+    for_each_check(function(server)
+        server:check_force_up()
+    end)
+end)
+
 core.register_task(function()
     while true do
-        core.msleep(200)
-        local answering = core.get_info()["Stopping"] == 1 and answering_nodes()
-        for _, backend in pairs(answering and core.backends or {}) do
-            for id, server in pairs(backend.servers) do
-                local address = server:get_addr():match("^%[?(.-)%]?:%d+$")
-                if address and not answering[id .. " " .. address] then
-                    server:shut_sess()
-                end
-            end
+        core.msleep(2 * STEP_MS)
+        if core.get_info()["Stopping"] == 1 then
+            follow_newest_process()
+        else
+            for_each_check(give_up_if_unreachable)
         end
     end
 end)

@@ -1,7 +1,7 @@
 ---
 # With --limit, the preflight checks of the nodes may not have run.
 - name: Check the settings of the endpoints
-  ansible.builtin.include_tasks: check.yml
+  ansible.builtin.import_tasks: check.yml
 
 - name: Check whether the packages are installed
   ansible.builtin.stat:
@@ -33,7 +33,7 @@
     certificate: "{{ _elastickv_endpoint_certificate }}"
 
 - name: Verify the endpoint
-  ansible.builtin.include_tasks: verify.yml
+  ansible.builtin.include_tasks: requests.yml
   when: not ansible_check_mode
 
 - name: Show the URLs for applications
