@@ -273,7 +273,9 @@ def clients(service: Service) -> Iterator[None]:
 
 
 def test_clients_do_not_notice_a_rolling_restart(make_cluster: ClusterFactory, monkeypatch: pytest.MonkeyPatch) -> None:
-    cluster = make_cluster(3, extra_flags=["--drainTime", "10m"])
+    cluster = make_cluster(3, started=False, extra_flags=["--drainTime", "10m"])
+    cluster.start()  # `start_steady` restarts a node, which would take that long
+    cluster.wait_until_ready()
     service = Service(cluster)
     monkeypatch.setattr(socket, "getaddrinfo", service.resolve(socket.getaddrinfo))
     DynamoDbClient().table.meta.client.create_table(
