@@ -365,15 +365,18 @@ class Group:
             while replica.node.has_ready() and not replica.paused:
                 self._handle(replica.node.ready())
         except Exception as error:
-            # Data was lost, or there is a bug. Continuing could do more damage.
-            _log.critical("this node must stop because of an unexpected error", exc_info=True)
-            replica.stopping = True
-            replica.fatal(f"this node must stop because of an unexpected error: {error}")
+            self._stop_because_of(error)
             return
         finally:
             self._processing = False
         if replica.log.snapshot_wanted:
             self.snapshots.check_wanted()
+
+    def _stop_because_of(self, error: Exception) -> None:
+        """Data was lost, or there is a bug. Continuing could do more damage."""
+        _log.critical("this node must stop because of an unexpected error", exc_info=error)
+        self.replica.stopping = True
+        self.replica.fatal(f"this node must stop because of an unexpected error: {error}")
 
     def _handle(self, ready: Ready) -> None:
         for message in ready.messages:
@@ -532,10 +535,17 @@ class Group:
     def propose(self, data: bytes) -> int:
         if self.replica.damage:
             raise KvError(Fault.NOT_LEADER)
+        index = self.replica.node.last_index + 1
         try:
             return self._pacing.propose(data)
         except ProposalDropped as dropped:
             raise self.replica.dropped(dropped) from dropped
+        except Exception as error:
+            if self.replica.node.last_index < index:
+                raise
+            # The entry is in the log and may be committed, so the executor must not take it for refused.
+            self._stop_because_of(error)
+            return index
 
     def replicate(self) -> None:
         # The event loop reads from all clients before it calls a scheduled function, so do not wait for that. But a

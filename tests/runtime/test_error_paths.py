@@ -1,0 +1,129 @@
+"""What follows an error of the disk: no committed write is refused, and a copy still shows one moment."""
+
+import asyncio
+import errno
+import os
+from contextlib import closing
+
+import pytest
+
+from elastickv.errors import Fault, KvError
+from tests.kit.clusters.group_cluster import cluster
+from tests.kit.eventually import eventually
+
+OLD_VALUE = b"this record will be damaged"
+
+
+def flip_a_bit(log_directory, monkeypatch):
+    (path,) = (path for path in log_directory.iterdir() if path.is_file() and OLD_VALUE in path.read_bytes())
+    with path.open("r+b") as file:
+        file.seek(path.read_bytes().index(OLD_VALUE))
+        file.write(bytes([OLD_VALUE[0] ^ 1]))
+
+
+def make_a_bad_sector(log_directory, monkeypatch):
+    pread = os.pread
+
+    def read(descriptor, size, offset):
+        data = pread(descriptor, size, offset)
+        if OLD_VALUE in data:
+            raise OSError(errno.EIO, os.strerror(errno.EIO))
+        return data
+
+    monkeypatch.setattr(os, "pread", read)
+
+
+def increment(view):
+    view.put(b"counter", b"%d" % (int(view.get(b"counter") or 0) + 1))
+
+
+@pytest.mark.parametrize("damage", [flip_a_bit, make_a_bad_sector])
+async def test_a_follower_gets_a_snapshot_for_a_record_that_the_leader_cannot_read(
+    tmp_path, monkeypatch, caplog, damage
+):
+    async with cluster(tmp_path) as nodes:
+        await nodes.start_steady()
+        await nodes.converged()
+        await nodes.stop("n3")
+        leader = await nodes.leader()
+        await nodes.put(b"old", OLD_VALUE)
+        log = leader.group.replica.log
+        await eventually(lambda: leader.group.replica.node.durable_index == leader.group.replica.node.last_index)
+        log._drop_recent(len(log._recent))  # as after 16 MB of further writes
+        damage(leader.group.replica.data_dir.log_dir, monkeypatch)
+        await nodes.start("n3")
+        follower, missed, acknowledged = nodes.running["n3"], leader.group.replica.machine.index, 0
+        async with asyncio.timeout(30):
+            while follower.group.replica.machine.index <= missed:
+                await leader.store.execute(increment)
+                acknowledged += 1
+        await nodes.converged()
+        assert follower.group.snapshots.installed
+        assert follower.group.replica.view.get(b"old") == OLD_VALUE
+        assert {node.group.replica.view.get(b"counter") for node in nodes.running.values()} == {b"%d" % acknowledged}
+        assert caplog.text.count("the log cannot be read") == 1
+
+
+@pytest.mark.parametrize("error", [KvError(Fault.INTERNAL, "planted"), MemoryError("planted")])
+async def test_an_error_after_the_append_stops_the_node_and_refuses_nothing(tmp_path, monkeypatch, error):
+    def append_and_fail(data):
+        monkeypatch.undo()
+        pacing.propose(data)
+        raise error
+
+    async with cluster(tmp_path, 1) as nodes:
+        await nodes.start("n1")
+        await nodes.put(b"counter", b"0")
+        node = await nodes.leader()
+        pacing = node.group._pacing
+        monkeypatch.setattr(pacing, "propose", append_and_fail)
+        writing = asyncio.create_task(node.store.execute(increment))
+        await eventually(lambda: "planted" in node.group.replica.failure)
+        await nodes.stop("n1")
+        (outcome,) = await asyncio.gather(writing, return_exceptions=True)
+        assert outcome is None or outcome.fault is Fault.OUTCOME_UNKNOWN
+
+
+async def test_an_error_before_the_append_refuses_the_write(tmp_path, monkeypatch):
+    def fail(data):
+        raise KvError(Fault.OVERLOAD)
+
+    async with cluster(tmp_path, 1) as nodes:
+        await nodes.start("n1")
+        await nodes.put(b"counter", b"0")
+        node = await nodes.leader()
+        monkeypatch.setattr(node.group._pacing, "propose", fail)
+        with pytest.raises(KvError):
+            await node.store.execute(increment)
+        monkeypatch.undo()
+        assert (await nodes.get(b"counter"), node.group.replica.failure) == (b"0", "")
+
+
+async def test_a_long_read_shows_one_moment_while_flushes_fail(tmp_path, monkeypatch):
+    def refuse(batch):
+        raise KvError(Fault.DISK_FULL, "no space left")
+
+    async def fail_to_flush():
+        with pytest.raises(KvError):
+            await flushing.flush()
+
+    def set_both(value):
+        return node.store.execute(lambda view: [view.put(key, value) for key in (b"a", b"b")])
+
+    async with cluster(tmp_path, 1, flush_interval=3600) as nodes:
+        await nodes.start("n1")
+        node = await nodes.leader()
+        flushing = node.group.flushing
+        # As on a follower, new changes are applied although the disk is full.
+        monkeypatch.setattr(flushing, "_set_reason", lambda reason: setattr(flushing, "disk_full", reason))
+        with monkeypatch.context() as patch:
+            patch.setattr(flushing, "_commit", lambda batch, **_: refuse(batch))
+            await set_both(b"old")
+            await fail_to_flush()
+            view, _ = node.store.committed(lambda: None)
+            with closing(view):
+                first = view.get(b"a")
+                await set_both(b"new")
+                await fail_to_flush()
+                assert (first, view.get(b"b")) == (b"old", b"old")
+        await eventually(lambda: node.group.replica.engine.get(b"b") == b"new")
