@@ -14,7 +14,7 @@ from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Call, Session
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.scripting.lua_state import ERROR, LuaState, host_failed
-from elastickv.redis_api.scripting.replies import to_lua
+from elastickv.redis_api.scripting.replies import NO_ROOM, to_lua
 from elastickv.redis_api.table.registry import Flag
 
 _NO_WORDS: Final = (b"ERR Please specify at least one argument for this redis lib call", ERROR)
@@ -60,6 +60,8 @@ class Bridge:
         """The script has called a command that may write."""
         self.ended = False
         """The script was killed or aborted and must not call commands any more."""
+        self.out_of_memory = False
+        """Lua had no room for a reply. The script has `ended`, also if it has used `redis.pcall`."""
 
     def open(self, session: Session, database: int, lua: LuaState, *, read_only: bool, allow_oom: bool) -> None:
         """A script of this session begins."""
@@ -76,7 +78,7 @@ class Bridge:
         self.read_only = read_only
         self.allow_oom = allow_oom
         self.wrote = False
-        self.ended = False
+        self.ended = self.out_of_memory = False
 
     def close(self) -> None:
         self._lua = None
@@ -118,7 +120,10 @@ class Bridge:
                 return _BAD_WORDS
         if not argv:
             return _NO_WORDS
-        return to_lua(self._router.perform(call, argv, self._policy), self.protocol, lua)
+        reply = to_lua(self._router.perform(call, argv, self._policy), self.protocol, lua)
+        if reply is NO_ROOM:
+            self.ended = self.out_of_memory = True
+        return reply
 
     def _check(self, route: Route, argv: list[bytes]) -> None:
         """The last check before a command is executed: flags of the script, and memory."""

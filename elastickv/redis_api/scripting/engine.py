@@ -13,6 +13,7 @@ import math
 from collections.abc import Callable
 from typing import Any, Final
 
+from elastickv.errors import Fault, KvError
 from elastickv.kv.interruptions import Aborted
 from elastickv.redis_api.codecs.arguments import INT64_MAX, INT64_MIN
 from elastickv.redis_api.codecs.errors import CountedError, RedisError
@@ -41,7 +42,8 @@ BUSY_SCRIPT: Final = RedisError(
 BUSY_FUNCTION: Final = RedisError(
     b"BUSY Redis is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE."
 )
-_NO_MEMORY: Final = RedisError(b"ERR not enough memory")
+_LUA_HAS_NO_MEMORY: Final = b"not enough memory"
+"""Lua has no other way to tell this error from others."""
 _SCRIPT_KILLED, _FUNCTION_KILLED, _LOAD_TIMEOUT, _ENDED = range(1, 5)
 """Why a script must end. `lua/sandbox.lua` uses the same numbers."""
 _REASONS: Final = {
@@ -152,12 +154,12 @@ class Engine:
         try:
             result = lua.run(function, key_count, words, is_function=running.is_function)
         except OutOfMemory:
-            raise _NO_MEMORY from None
+            raise _no_memory() from None
         except Exception as error:
             if not running.stop:
                 # The sandbox catches every error of a script, except when no memory is left for that.
                 log.warning("script %s failed: %r", running.name.decode("latin-1"), error)
-                raise _NO_MEMORY from None
+                raise _no_memory() from None
             result = None
         finally:
             session.in_exec = in_exec
@@ -167,6 +169,8 @@ class Engine:
             source, line = lua.restore()
         if self._bridge.ended:
             call.view.pause()  # raises Aborted again
+        if self._bridge.out_of_memory:
+            raise _no_memory()
         if running.stop:
             raise _error(_REASONS[running.stop], running.name, source, line)
         return self._reply(result, running.name)
@@ -184,6 +188,8 @@ class Engine:
             raised = CountedError if result[-1] is True else RedisError
             if what == ERROR:
                 raise raised(text)
+            if text.endswith(_LUA_HAS_NO_MEMORY):
+                raise _no_memory()
             raise _error(text, name, result[2], result[3], raised)
         if kind is bool:
             return int(result)
@@ -228,6 +234,11 @@ class Engine:
         if running is None or running.milliseconds < self._state.busy_reply_ms:
             return None
         return BUSY_FUNCTION if running.is_function else BUSY_SCRIPT
+
+
+def _no_memory() -> KvError:
+    """Valkey has no such limit, so applications do not expect it halfway. A KvError discards the whole request."""
+    return KvError(Fault.TOO_LARGE, "not enough memory: the script exceeds --redisScriptMemory; nothing was done")
 
 
 def _error(

@@ -31,7 +31,7 @@ from elastickv.redis_api.scripting.lua_state import ARRAY, ERROR, STATUS, LuaSta
 _FLAT: Final = 1000
 """Lists of up to this many plain values are passed on Lua's stack, which is faster than building a table in Python."""
 _SMALL: Final = 256 * 1024
-_TOO_LARGE: Final = (b"ERR not enough memory", ERROR)
+NO_ROOM: Final = (b"ERR not enough memory", ERROR)
 _LINES: Final[dict[bytes, Callable[[bytes], object]]] = {
     b"+": Simple,
     b"-": RedisError,
@@ -46,7 +46,7 @@ _LINES: Final[dict[bytes, Callable[[bytes], object]]] = {
 def to_lua(reply: object, protocol: int, lua: LuaState) -> object:
     """Convert `reply` to the result of a host function: one value, or a tuple of several (see `lua/sandbox.lua`)."""
     if isinstance(reply, bytes):
-        return _TOO_LARGE if len(reply) > _SMALL and not lua.has_room(2 * len(reply)) else reply
+        return NO_ROOM if len(reply) > _SMALL and not lua.has_room(2 * len(reply)) else reply
     if isinstance(reply, int) and not isinstance(reply, bool):
         return reply
     if isinstance(reply, Simple):
@@ -66,7 +66,7 @@ def to_lua(reply: object, protocol: int, lua: LuaState) -> object:
         return flat
     value, size = _value(reply, protocol, lua)
     if size > _SMALL and not lua.has_room(2 * size):
-        return _TOO_LARGE
+        return NO_ROOM
     return lua.table(value) if isinstance(value, list | dict) else value
 
 

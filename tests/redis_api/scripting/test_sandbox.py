@@ -5,6 +5,8 @@ import pytest
 from elastickv.config import RedisSettings
 from elastickv.redis_api.scripting.scripts import scripts_of
 from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.socket_client import connected
+from tests.kit.clusters.redis_node import RedisNode
 
 FILL = (
     "local t = {} "
@@ -188,13 +190,37 @@ def test_a_script_that_needs_too_much_memory_fails(small: DirectClient, script: 
     assert scripts_of(small.state).engine.used_bytes <= 16 << 20
 
 
+@pytest.mark.parametrize(
+    "greed",
+    [
+        "redis.call('get', 'large')",
+        "redis.pcall('get', 'large')",
+        "string.rep('x', 1e9)",
+        "local t = {} while true do t[#t + 1] = ('x'):rep(1000) .. #t end",
+    ],
+)
+@pytest.mark.parametrize("in_transaction", [False, True])
+async def test_a_script_that_reaches_the_memory_limit_leaves_nothing(greed: str, in_transaction: bool) -> None:
+    async with RedisNode(settings=RedisSettings(script_memory=16 << 20)) as node, connected(node.port) as client:
+        await client.call("MSET", "from", 100, "to", 100, "large", b"x" * (12 << 20))
+        if in_transaction:
+            for command in (["MULTI"], ["DECRBY", "from", 10], ["EVAL", greed, 0], ["INCRBY", "to", 10]):
+                await client.call(*command)
+            reply = await client.call("EXEC", timeout=60)
+        else:
+            script = f"redis.call('decrby', 'from', 10) do {greed} end redis.call('incrby', 'to', 10)"
+            reply = await client.call("EVAL", script, 0, timeout=60)
+        assert str(reply).startswith("ERR not enough memory")
+        assert await client.call("MGET", "from", "to") == [b"100", b"100"]
+
+
 def test_memory_can_run_out_inside_pcall(small: DirectClient) -> None:
     script = "local ok, e = pcall(string.rep, 'x', 1e9) return {tostring(ok), e}"
     assert small.eval(script) == [b"false", b"not enough memory"]
 
 
 def test_arguments_that_need_too_much_memory(small: DirectClient) -> None:
-    assert small.eval_error("return #ARGV[1]", b"x" * (12 << 20)) == b"ERR not enough memory"
+    assert small.eval_error("return #ARGV[1]", b"x" * (12 << 20)).startswith(b"ERR not enough memory: ")
     assert small.eval("return #ARGV[1]", b"x" * (2 << 20)) == 2 << 20
 
 
