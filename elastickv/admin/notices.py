@@ -82,8 +82,8 @@ REMEDIES: Final[tuple[tuple[str, str, str, *tuple[tuple[str, str], ...]], ...]] 
             f"{_PLAYBOOK}recover",
         ),
         (
-            "If this is the last copy, stop the node, copy its data directory, delete the file `state/damaged` and "
-            "start it. It then serves until it meets the damage again.",
+            "If this is the last copy and there is no backup, stop the node, and keep its sound records with "
+            "`elastickv recover --discardDamaged`.",
             "",
         ),
     ),

@@ -177,7 +177,7 @@ def test_the_problem_of_an_excluded_node_is_not_repeated():
 @pytest.mark.parametrize(
     ("problem", "remedy", "otherwise"),
     [
-        ("damaged: a zeroed page", "The node repairs itself", "meets the damage again."),
+        ("damaged: a zeroed page", "The node repairs itself", "`elastickv recover --discardDamaged`."),
         ("disk broken: the disk refused a write: Input/output error", "Check the disk", "replace the node afterwards."),
     ],
 )
