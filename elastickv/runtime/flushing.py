@@ -215,8 +215,12 @@ class Flushing:
         if view.frozen is None:
             view.frozen = view.applied
         else:
-            # The last flush failed, so its changes are written together with the newer ones.
-            view.frozen.merge(view.applied)
+            # The last flush failed, so its changes are written together with the newer ones. Long reads share the
+            # frozen layer (`SnapshotView`), so it must not change.
+            merged = Layer()
+            merged.copy_from(view.frozen)
+            merged.merge(view.applied)
+            view.frozen = merged
         view.applied = Layer()
         view.applied.gaps = view.frozen.gaps.copy()
         # A flush that a crash has interrupted may have gone further, but not beyond the end of the log.
@@ -498,9 +502,16 @@ class Flushing:
 
     def needs_space(self, size_before: int) -> bool:
         """Whether the reader of an old state must end. The space of that state cannot be used again, so the file has
-        grown from `size_before` by all that was written since."""
+        grown from `size_before` by all that was written since. `scarce` alone would come too late, because it counts
+        the pages that the reader holds as free."""
         replica = self._replica
-        return self.scarce and not replica.paused and replica.engine.size_bytes() > size_before + (1 << 20)
+        if replica.paused or replica.engine.size_bytes() <= size_before + (1 << 20):
+            return False
+        try:
+            room = unallocated(replica)
+        except OSError:
+            return True
+        return self.scarce or room.free < 2 * room.reserve
 
     def truncate_to(self, index: int) -> None:
         """Truncate the log up to a snapshot that an administrator requested, but not beyond the flushed index."""

@@ -147,11 +147,10 @@ runpy.run_module("elastickv", run_name="__main__")
 
 
 def test_a_stalled_backup_is_ended_before_the_disk_is_full(make_cluster):
-    # The state grows by some flushes before the node has noticed and ended the backup. Half of the reserve holds them.
-    flags = ["--storageReserveBytes=100mb", "--raftLogRetainBytes=1mb", "--storageFlushInterval=100ms"]
+    flags = ["--storageReserveBytes=16mb", "--raftLogRetainBytes=1mb", "--storageFlushInterval=100ms"]
     cluster = make_cluster(1, started=False, extra_flags=flags)
     (node,) = cluster.nodes
-    with mounted(node.data_dir, 400), cluster, node.redis() as client:
+    with mounted(node.data_dir, 128), cluster, node.redis() as client:
         cluster.wait_until_ready()
 
         def overwrite(rounds):
@@ -164,7 +163,7 @@ def test_a_stalled_backup_is_ended_before_the_disk_is_full(make_cluster):
         command = [sys.executable, "-c", WITHOUT_READING_AHEAD, "backup", "-", *member(cluster)]
         with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as backup:
             backup.stdout.read(1)
-            overwrite(22)  # more than the disk has; no write may be refused
+            overwrite(7)  # more than the disk has; no write may be refused
             _, error = backup.communicate(timeout=60)
         assert backup.returncode == 1
         assert b"needs the disk space that the backup holds" in error
