@@ -35,7 +35,7 @@ def problems(groups: Groups, hostvars: HostVars) -> list[str]:
     if not hosts:
         return []
     nodes, specs = topology(groups["elastickv"], hostvars), specs_of()
-    found = []
+    found: list[str] = []
     for host in hosts:
         given = _given(hostvars[host])
         texts = value_problems(given, host, given, specs) or [f"{host}: {text}" for text in _values(host, hostvars)]

@@ -56,6 +56,14 @@ backend {target}
     default-server check inter {check_ms}ms fastinter 100ms rise 1 {options}
 """
 
+MACHINES = """
+# The machine of a busy node still accepts connections. So endpoint.lua can give up one that does not much sooner.
+backend machine
+    option tcp-check
+    tcp-check connect default linger
+    default-server check inter {half_ms}ms fastinter 100ms rise 1 fall 3
+"""
+
 
 def socket_address(address: str, port: int) -> str:
     return f"[{address}]:{port}" if ":" in address else f"{address}:{port}"
@@ -93,9 +101,11 @@ def configuration(endpoint: Endpoint, directory: str, runtime: str, user: str = 
     with_tls = f"fall 4 check-ssl check-alpn h2 verify none crt {directory}/client.pem"
     common = {"check_ms": check_ms, "answer_ms": 2 * check_ms, "answer": HEALTH_ANSWER, "serving": SERVING}
     common["options"] = with_tls if endpoint["tls_checks"] else "fall 2"
+    servers = [f"    server {node['id']} {_address(node, 'grpc')}\n" for node in endpoint["nodes"]]
     for target, service in HEALTH_SERVICES.items():
         parts.append(CHECKS.format(target=target, service=service, request=health_request(service).hex(), **common))
-        parts += [f"    server {node['id']} {_address(node, 'grpc')}\n" for node in endpoint["nodes"]]
+        parts += servers
+    parts += [MACHINES.format(half_ms=check_ms // 2), *servers]
     for api in APIS:
         if ports := [port for port in endpoint["ports"] if port["api"] == api]:
             parts += [_section(_frontend(endpoint, port)) for port in ports]

@@ -31,6 +31,8 @@
     ELASTICKV_TLS_CERT_FILE: "{{ molecule_build }}/client.crt"
     ELASTICKV_TLS_KEY_FILE: "{{ molecule_build }}/client.key"
     REDISCLI_AUTH: only-for-molecule
+    # Otherwise redis-py reads all CA certificates of the system for each connection.
+    SSL_CERT_FILE: "{{ molecule_build }}/authority/ca.crt"
   register: molecule_applications
   changed_when: true
   failed_when: molecule_applications.rc != 0 or molecule_expected | default([]) | reject('in', molecule_applications.stdout) | length > 0

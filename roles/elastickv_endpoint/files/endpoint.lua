@@ -54,29 +54,24 @@ local function follow_newest_process()
     end
 end
 
-local function for_each_check(action)
-    for _, name in ipairs({"ready", "leader"}) do
-        for _, server in pairs(core.backends[name].servers) do
-            action(server)
+-- A machine that has lost power need not fail the slower checks of its node first.
+local function give_up_silent_machines()
+    for id, machine in pairs(core.backends.machine.servers) do
+        local stats = machine:get_stats()
+        if stats.status == "DOWN" and (stats.check_status or ""):find("L4TOUT") then
+            core.backends.ready.servers[id]:check_force_down()
+            core.backends.leader.servers[id]:check_force_down()
         end
-    end
-end
-
--- A busy node may be late with its answers, but its machine still accepts connections. So two failed checks are enough if
--- the last one got no connection ("L4").
-local function give_up_if_unreachable(server)
-    local stats = server:get_stats()
-    local unreachable = stats.status ~= "DOWN" and (stats.check_status or ""):find("L4")
-    if unreachable and stats.check_health <= stats.check_fall - 2 then
-        server:check_force_down()
     end
 end
 
 -- Otherwise a new process would close the connections of a node after a single failed check.
 core.register_init(function()
-    for_each_check(function(server)
-        server:check_force_up()
-    end)
+    for _, name in ipairs({"ready", "leader", "machine"}) do
+        for _, server in pairs(core.backends[name].servers) do
+            server:check_force_up()
+        end
+    end
 end)
 
 core.register_task(function()
@@ -85,7 +80,7 @@ core.register_task(function()
         if core.get_info()["Stopping"] == 1 then
             follow_newest_process()
         else
-            for_each_check(give_up_if_unreachable)
+            give_up_silent_machines()
         end
     end
 end)

@@ -52,8 +52,8 @@ argument_specs:
         type: float
         default: 1
         description: >-
-          Interval and connect timeout of the health checks. The connections of a silent machine are closed after about three times as
-          long, and those of a process that hangs after about five times.
+          Interval of the health checks. The connections of a silent machine are closed after about twice as
+          long, and those of a process that hangs after about five times as long.
       elastickv_endpoint_interface:
         type: str
         default: ""

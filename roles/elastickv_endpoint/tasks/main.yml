@@ -8,7 +8,7 @@
     path: "{{ item.value }}"
   loop: >-
     {{ {'haproxy': '/usr/sbin/haproxy', 'iproute2': '/sbin/ip'}
-    | combine({'keepalived': '/usr/sbin/keepalived'} if _elastickv_endpoint.virtual_ip else {}) | dict2items }}
+    | combine({'keepalived': '/usr/sbin/keepalived'} if _elastickv_endpoint_settings.virtual_ip else {}) | dict2items }}
   loop_control:
     label: "{{ item.key }}"
   register: __elastickv_endpoint_installed
@@ -27,7 +27,7 @@
 
 - name: Configure and start the endpoint
   elastickv.cluster.elastickv_endpoint:
-    endpoint: "{{ _elastickv_endpoint }}"
+    endpoint: "{{ _elastickv_endpoint_settings }}"
     scripts: "{{ _elastickv_endpoint_scripts }}"
     authorities: "{{ _elastickv_endpoint_authorities }}"
     certificate: "{{ _elastickv_endpoint_certificate }}"

@@ -17,7 +17,6 @@
   delegate_to: "{{ item }}"
   become: true
   register: __elastickv_endpoint_updated
-  ignore_unreachable: true
   failed_when: false
   run_once: true
 

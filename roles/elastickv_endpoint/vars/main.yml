@@ -1,5 +1,5 @@
 ---
-_elastickv_endpoint: "{{ inventory_hostname | elastickv.cluster.elastickv_endpoint(groups, hostvars) }}"
+_elastickv_endpoint_settings: "{{ inventory_hostname | elastickv.cluster.elastickv_endpoint(groups, hostvars) }}"
 _elastickv_endpoint_scripts:
   endpoint.lua: "{{ lookup('ansible.builtin.file', 'endpoint.lua', rstrip=false) }}"
   status: "{{ lookup('ansible.builtin.file', 'status.py', rstrip=false) }}"

@@ -29,7 +29,8 @@ _elastickv_proof_flags:
   --out: "{{ _elastickv_proof_out }}"
   --title: "{{ elastickv_proof_title }}"
   --address: "{{ _elastickv_status.leader_address }}"
-  --nodes: "{{ _elastickv_addresses | reject('in', _elastickv_proof_dead) | join(',') if _elastickv_proof_dead and not elastickv_proof_endpoint | bool else '' }}"
+  --nodes: >-
+    {{ _elastickv_addresses | reject('in', _elastickv_proof_dead) | join(',') if _elastickv_proof_dead and not elastickv_proof_endpoint | bool else '' }}
   --raftRedisMap: "{{ _elastickv_nodes | elastickv.cluster.elastickv_raft_map('redis') }}"
   --redisPassFile: "{{ _elastickv_proof_out ~ '/password' if elastickv_redis_password else '' }}"
   --maxFailed: "{{ elastickv_proof_max_failed }}"

@@ -84,9 +84,10 @@ def create_table(client, name):
 
 def start_worker(stack, environment, queue, log):
     command = [sys.executable, "-m", "celery", "-A", "tests.kit.clients.celery_application", "worker", "--pool=solo"]
+    # With mingle, a worker would look for other workers for a second after each new connection.
     with log.open("wb") as output:
         worker = subprocess.Popen(
-            [*command, "--loglevel=INFO", f"--queues={queue}"],
+            [*command, "--without-mingle", "--loglevel=INFO", f"--queues={queue}"],
             env=os.environ | environment,
             stdin=subprocess.DEVNULL,
             stdout=output,
