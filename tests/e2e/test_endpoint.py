@@ -2,6 +2,7 @@
 
 import socket
 from contextlib import ExitStack
+from types import SimpleNamespace
 
 import grpc
 import pytest
@@ -10,6 +11,7 @@ from grpc_health.v1 import health_pb2, health_pb2_grpc
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
+from tests.ansible.plugins import module
 from tests.kit.clients.every_type import clients
 from tests.kit.clusters.local_cluster import LocalCluster
 from tests.kit.clusters.local_endpoint import LocalEndpoint
@@ -95,6 +97,20 @@ def test_each_api_has_a_port_to_the_leader_and_one_to_any_node(cluster, start, c
         with grpc.insecure_channel(f"{endpoint.ip}:{port}", [("grpc.enable_http_proxy", 0)]) as channel:
             answer = health_pb2_grpc.HealthStub(channel).Check(health_pb2.HealthCheckRequest(service=service), 60)
         assert answer.status == answer.SERVING
+
+
+def test_the_verification_uses_each_port_and_notices_a_follower(cluster, start, connect):
+    endpoint, verify = start(), module("elastickv_endpoint_verify")
+    settings = endpoint.settings()
+    task = SimpleNamespace(params={"key": "verified", "password": None}, check_mode=False)
+    for port in settings["ports"]:
+        verify.check_port(task, settings, "", port)
+    assert call(connect(endpoint, READY), "GET", "verified") == b"ok"
+    redis_port, grpc_port = (port for port in settings["ports"] if port["number"] in (LEADER, 50051))
+    follower = settings | {"names": [cluster.followers()[0].ip]}
+    for port, problem in ((redis_port, "not the leader"), (grpc_port, "the answer is")):
+        with pytest.raises(verify.Problem, match=problem):
+            verify.check_port(task, follower, "", port)
 
 
 def test_the_own_zone_comes_first_until_its_node_is_gone(cluster, start, connect):
