@@ -47,7 +47,9 @@ EXAMPLES = r"""
     state: absent
 """
 
-RETURN = r""" # """
+RETURN = r"""
+directory: {description: "Has the configuration, C(ca.crt) and C(status).", type: str, returned: if there is one}
+"""
 
 UNITS = "/etc/systemd/system"
 MODES = {"status": "0755", "client.pem": "0600"}
@@ -282,7 +284,7 @@ def main() -> None:
     if state == "updated" and not os.path.exists(f"{directory}/haproxy.cfg"):
         module.exit_json(changed=False)
     try:
-        module.exit_json(**configure(module, endpoint, directory))
+        module.exit_json(directory=directory, **configure(module, endpoint, directory))
     except Refused as refusal:
         module.fail_json(msg=f"The endpoint was not changed: {refusal}")
 
