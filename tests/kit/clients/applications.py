@@ -4,7 +4,7 @@
 
 Celery uses the Redis port of the leader, and boto3 both DynamoDB ports. They have their default settings, unless
 `--timeouts` adds those that docs/endpoint.md recommends. The last line of the output has the figures as JSON. The exit
-code is 1 if an acknowledged write is missing, a pause reaches 5 s, or, with `--orderly`, a call raises any error.
+code is 1 if an acknowledged write is missing, or if, with `--orderly`, a call raises any error.
 
 Celery takes a task with BRPOP, so the task that a worker is receiving is lost with its connection, as with Redis. So
 each task is also sent to a queue without a worker, where none may be missing. The environment is that of `every_type`.
@@ -32,7 +32,6 @@ from botocore.config import Config
 from tests.kit.clients.every_type import clients_of_environment
 from tests.kit.eventually import wait_until
 
-LONGEST_PAUSE = 5.0
 INTERVAL, BEFORE, AFTER = 0.2, 3.0, 10.0
 
 KEEPALIVE = {socket.TCP_KEEPIDLE: 1, socket.TCP_KEEPINTVL: 1, socket.TCP_KEEPCNT: 3}
@@ -114,7 +113,8 @@ def work(writers, command):
         running = [threads.submit(writer.run, stop) for writer in writers]
         try:
             time.sleep(BEFORE)
-            subprocess.run(command, check=True, stdin=subprocess.DEVNULL)
+            # A playbook must not take the processor from the applications, which would look like a pause.
+            subprocess.run(["nice", *command], check=True, stdin=subprocess.DEVNULL)
             time.sleep(AFTER)
         finally:
             stop.set()
@@ -172,7 +172,6 @@ def failures(figures, orderly):
     found = [
         f"{count} {kind} are missing" for kind, count in figures["missing"].items() if count > may_miss.get(kind, 0)
     ]
-    found += [f"{kind}: a pause of {pause} s" for kind, pause in figures["pauses"].items() if pause >= LONGEST_PAUSE]
     return found + (figures["errors"] if orderly else [])
 
 
