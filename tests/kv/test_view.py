@@ -392,3 +392,11 @@ def test_a_scan_reads_few_large_values_ahead(reverse: bool) -> None:
         found.append(key)
         assert len(read) <= len(found) + 2
     assert found == sorted([*engine.data, b"51"], reverse=reverse)
+
+
+def test_a_range_that_was_deleted_in_the_applied_layer_hides_older_values() -> None:
+    view, _ = new_view()
+    view.frozen = Layer()
+    view.frozen.merge_parts({b"b": b"old", b"x": b"kept"}, [])
+    view.applied.delete_range(b"a", b"c")
+    assert (view.get(b"b"), view.get(b"x")) == (None, b"kept")
