@@ -67,12 +67,12 @@ global_defs {{
     vrrp_garp_master_refresh 10
 }}
 
-# Fails if HAProxy hangs, or if no node answers this machine.
+# Fails if HAProxy hangs, or if this machine reaches no node. A move ends all connections, so a busy machine gets time.
 vrrp_script status {{
     script "{directory}/status"
     interval 1
-    timeout 2
-    fall 2
+    timeout 5
+    fall 3
     rise 1
     init_fail
 }}

@@ -96,9 +96,9 @@ def configuration(endpoint: Endpoint, directory: str, runtime: str, user: str = 
     account = f"    user {user}\n    group {user}\n" if user else ""
     owner = f" user {user}" if user else ""
     parts = [GENERAL.format(directory=directory, runtime=runtime, user=account, owner=owner, check_ms=check_ms)]
-    # A process that hangs is DOWN after four intervals. The TLS handshake has only the connect timeout, which is one.
+    # HAProxy gives a TLS handshake only one interval, which a busy node often misses. So more checks may fail then.
     # A check sends no secret, and clients verify the certificates themselves. So no change of the CA stops the checks.
-    with_tls = f"fall 4 check-ssl check-alpn h2 verify none crt {directory}/client.pem"
+    with_tls = f"fall 10 check-ssl check-alpn h2 verify none crt {directory}/client.pem"
     common = {"check_ms": check_ms, "answer_ms": 2 * check_ms, "answer": HEALTH_ANSWER, "serving": SERVING}
     common["options"] = with_tls if endpoint["tls_checks"] else "fall 2"
     servers = [f"    server {node['id']} {_address(node, 'grpc')}\n" for node in endpoint["nodes"]]

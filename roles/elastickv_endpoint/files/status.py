@@ -1,8 +1,8 @@
 #!/usr/bin/python3 -IS
 """Shows what the endpoint on this machine knows about each node. It must run as root.
 
-The exit code is 1 if HAProxy does not answer, or if no node answers HAProxy. Then keepalived gives up the virtual IP
-address. The file is /etc/SERVICE/status, and HAProxy's socket is in /run/SERVICE, unless an argument names it.
+The exit code is 1 if HAProxy does not answer, or if no node accepts its connections. Then keepalived gives up the
+virtual IP address. The file is /etc/SERVICE/status, and the socket is in /run/SERVICE, unless an argument names it.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ import sys
 
 def servers(path: str) -> list[dict[str, str]]:
     with socket.socket(socket.AF_UNIX) as connection, connection.makefile() as answer:
-        connection.settimeout(1.5)
+        connection.settimeout(4)
         connection.connect(path)
         connection.sendall(b"show stat -1 4 -1\n")
         return list(csv.DictReader(answer))
@@ -39,7 +39,7 @@ def main() -> int:
             role, ready = "leader" if name in leaders else "follower", "ready" if status == "UP" else "not ready"
             state = f"{role}, {ready}, {connections} connections"
         sys.stdout.write(f"{name}  {node['addr'].rpartition(':')[0] or '-'}  {state}\n")
-    return int(all(node["status"].startswith("DOWN") for node in nodes))
+    return int(all(row["status"].startswith("DOWN") for row in rows if row["# pxname"] == "machine"))
 
 
 if __name__ == "__main__":

@@ -53,7 +53,7 @@ argument_specs:
         default: 1
         description: >-
           Interval of the health checks. The connections of a silent machine are closed after about twice as
-          long, and those of a process that hangs after about five times as long.
+          long, and those of a process that hangs after five times as long, or with TLS eleven times.
       elastickv_endpoint_interface:
         type: str
         default: ""
