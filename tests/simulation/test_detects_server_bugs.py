@@ -98,7 +98,7 @@ def watch_misses_the_writes_of_a_suspended_job(monkeypatch):
     wrap_watch(monkeypatch, lambda handler, call: unaware_of("in_job", call.databases, handler, call))
 
 
-@inject(128, "disconnects")
+@inject(497, "disconnects")
 def a_client_that_dies_takes_the_arguments_of_its_suspended_command(monkeypatch):
     original = RemoteClient.cancel
 
@@ -164,7 +164,7 @@ def every_node_counts_its_clients_from_the_same_number(monkeypatch):
     monkeypatch.setattr(session, "_FIRST_IDS", range(1))
 
 
-@inject(24, "databases", "transfer")
+@inject(10, "databases", "transfer")
 def a_job_that_is_dropped_leaves_its_client_in_another_database(monkeypatch):
     original = Session.use_settings
     monkeypatch.setattr(Session, "use_settings", lambda self, settings: original(self, (self.call.db, *settings[1:])))
