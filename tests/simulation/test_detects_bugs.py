@@ -295,7 +295,7 @@ def a_lease_read_does_not_wait_for_the_write_that_it_saw(monkeypatch: pytest.Mon
     monkeypatch.setattr(Executor, "settle", settle)
 
 
-@inject(35)
+@inject(75)
 def a_former_leader_reports_logged_writes_as_not_executed(monkeypatch: pytest.MonkeyPatch) -> None:
     """The next leader may still commit these writes."""
     original = Executor.end
