@@ -53,13 +53,12 @@
         molecule_case: no-port-of-another-program
         molecule_attempt: a port of the machine's own HAProxy
 
-    - name: Find the machine that has the address
-      ansible.builtin.include_tasks: tasks/active.yml
-
-    - name: Drop VRRP on the other machine
+    # If one machine still heard the other, it could give the address up.
+    - name: Drop VRRP on both machines
       ansible.builtin.command:
-        argv: [docker, exec, --interactive, "{{ molecule_prefix }}-{{ molecule_standby }}", nft, --file, "-"]
+        argv: [docker, exec, --interactive, "{{ molecule_prefix }}-{{ item }}", nft, --file, "-"]
         stdin: "table inet molecule { chain input { type filter hook input priority 0; ip protocol vrrp drop; }; }"
+      loop: [e1, e2]
       changed_when: true
 
     - name: Verify the endpoints
@@ -71,7 +70,8 @@
 
     - name: Let VRRP pass again
       ansible.builtin.command:
-        argv: [docker, exec, "{{ molecule_prefix }}-{{ molecule_standby }}", nft, delete, table, inet, molecule]
+        argv: [docker, exec, "{{ molecule_prefix }}-{{ item }}", nft, delete, table, inet, molecule]
+      loop: [e1, e2]
       changed_when: true
 
     - name: Write the result
