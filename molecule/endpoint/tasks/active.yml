@@ -1,5 +1,5 @@
 ---
-# Sets molecule_active to the host that has the virtual IP address, and molecule_standby to the other one.
+# Sets molecule_active to the host that has the virtual IP address.
 - name: List the addresses of both machines
   ansible.builtin.command:
     argv: [docker, exec, "{{ molecule_prefix }}-{{ item }}", ip, -oneline, address]
@@ -12,4 +12,3 @@
     molecule_holders: "{{ molecule_addresses.results | selectattr('stdout', 'contains', molecule_virtual_ip ~ '/') | map(attribute='item') | list }}"
   ansible.builtin.set_fact:
     molecule_active: "{{ molecule_holders | first }}"
-    molecule_standby: "{{ ['e1', 'e2'] | difference(molecule_holders) | first }}"
