@@ -17,7 +17,7 @@
   delegate_to: "{{ item }}"
   become: true
   register: __elastickv_endpoint_updated
-  failed_when: false
+  failed_when: false  # a broken endpoint must not prevent a repair of the cluster; the next tasks report it
   run_once: true
 
 - name: Report the endpoints that were not updated
