@@ -21,7 +21,7 @@ MEBIBYTES = 96
 
 
 def test_a_single_node_serves_reads_while_its_disk_is_full(make_cluster: ClusterFactory) -> None:
-    cluster = make_cluster(1, started=False)
+    cluster = make_cluster(1, started=False, steady=False)  # a write that the log cannot store waits for its timeout
     node = cluster["n1"]
 
     def say(*words: str) -> str:

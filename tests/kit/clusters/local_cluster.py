@@ -199,8 +199,11 @@ class Node:
             return False
 
     def redis(self, **options: Any) -> redis.Redis:
-        """Return a client for the Redis server of this node. Close it, or use it as a context manager."""
-        defaults: dict[str, Any] = {"socket_timeout": 10.0, "socket_connect_timeout": 5.0}
+        """Return a client for the Redis server of this node. Close it, or use it as a context manager.
+
+        The client waits longer than the node's `--requestTimeout`, so that it gets the node's own error."""
+        timeout = 45.0 if self._cluster.steady else 10.0
+        defaults: dict[str, Any] = {"socket_timeout": timeout, "socket_connect_timeout": 5.0}
         return redis.Redis(host=self.ip, port=self._cluster.ports.redis, **{**defaults, **options})
 
     def http(self, path: str, timeout: float = 10.0) -> tuple[int, str]:
