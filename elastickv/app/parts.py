@@ -31,7 +31,7 @@ from elastickv.redis_api.values.database import Databases
 from elastickv.relay import Relay
 from elastickv.runtime.comparisons import Comparisons
 from elastickv.runtime.control import GroupControl
-from elastickv.runtime.disk_space import snapshot_reserve
+from elastickv.runtime.disk.space import snapshot_reserve
 from elastickv.runtime.group import Group
 from elastickv.runtime.replica import Replica
 from elastickv.runtime.settings import BUFFER_SECONDS, FLUSH_SECONDS, GroupSettings

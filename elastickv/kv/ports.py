@@ -236,8 +236,8 @@ class ClusterControl(Protocol):
         timeout: float | None = None,
     ) -> None:
         """Transfer leadership to the voter with this ID or address; without one, to the first suitable voter of
-        `candidates`, or else to the best one (`runtime.succession`). Raises CONFLICT when the target lags by more than
-        `max_lag` entries."""
+        `candidates`, or else to the best one (`runtime.leadership.succession`). Raises CONFLICT when the target lags
+        by more than `max_lag` entries."""
         ...
 
     async def barrier(self, *, timeout: float | None = None) -> int:

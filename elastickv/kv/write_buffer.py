@@ -4,9 +4,9 @@ A B+ tree writes a whole page for each key, unless several keys of a commit shar
 more changes must be collected. One dict of that size would block the event loop whenever it grows, is sorted, copied
 or freed. The buffer therefore consists of *blocks*, each a layer with a few thousand neighboring keys.
 
-`runtime.flushing` adds the frozen layer to the buffer, and writes and removes the oldest blocks. It is the only writer.
-Readers see no change by this, because the frozen layer hides what is being added, and a block is removed only after the
-engine has it. See docs/decisions/0108-write-buffer.md.
+`runtime.disk.flushing` adds the frozen layer to the buffer, and writes and removes the oldest blocks. It is the only
+writer. Readers see no change by this, because the frozen layer hides what is being added, and a block is removed only
+after the engine has it. See docs/decisions/0108-write-buffer.md.
 """
 
 from __future__ import annotations

@@ -193,7 +193,7 @@ class Message:
     """Used by `runtime.cluster_clock`, not by the core. HEARTBEAT: the cluster time. VOTE_REPLY, PRE_VOTE_REPLY,
     HEARTBEAT_REPLY: the sender's wall clock."""
     standing: bytes = b""
-    """HEARTBEAT_REPLY: used by `runtime.succession`, not by the core."""
+    """HEARTBEAT_REPLY: used by `runtime.leadership.succession`, not by the core."""
 
 
 @dataclass(frozen=True, slots=True)

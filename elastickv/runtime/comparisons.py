@@ -24,9 +24,9 @@ from elastickv.kv.keyspace import META, read_u64, u64
 from elastickv.marks import reached
 from elastickv.network.nodes import Network
 from elastickv.process.tasks import cancel
-from elastickv.runtime.copies import digest_of
+from elastickv.runtime.copies.digests import digest_of
+from elastickv.runtime.copies.past_state import USUAL_PAUSES, PastState
 from elastickv.runtime.group import Group
-from elastickv.runtime.past_state import USUAL_PAUSES, PastState
 
 _log = logging.getLogger(__name__)
 

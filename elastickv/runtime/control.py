@@ -3,12 +3,12 @@
 from collections.abc import Callable
 
 from elastickv.observability.status import ClusterStatus, Facts
-from elastickv.runtime.copies import Copies
 from elastickv.runtime.group import Group
-from elastickv.runtime.leadership import Leadership
-from elastickv.runtime.member_changes import MemberChanges
+from elastickv.runtime.operations.copies import Copies
+from elastickv.runtime.operations.leadership import Leadership
+from elastickv.runtime.operations.member_changes import MemberChanges
+from elastickv.runtime.operations.time_correction import TimeCorrections
 from elastickv.runtime.status import status_of
-from elastickv.runtime.time_correction import TimeCorrections
 
 
 class GroupControl(MemberChanges, Leadership, Copies, TimeCorrections):

@@ -39,26 +39,26 @@ from elastickv.raft.types import (
     NodeId,
     Role,
 )
-from elastickv.runtime.acknowledged import Acknowledged
-from elastickv.runtime.bootstrap import Bootstrap
-from elastickv.runtime.disk_faults import DiskFaults
-from elastickv.runtime.elections import ElectionLog
-from elastickv.runtime.flushing import Flushing
-from elastickv.runtime.healing import Healing
-from elastickv.runtime.lags import Lags
-from elastickv.runtime.leaderless import Leaderless
-from elastickv.runtime.making_room import make_room
-from elastickv.runtime.membership import Membership
+from elastickv.runtime.disk.faults import DiskFaults
+from elastickv.runtime.disk.flushing import Flushing
+from elastickv.runtime.leadership.elections import ElectionLog
+from elastickv.runtime.leadership.lags import Lags
+from elastickv.runtime.leadership.leaderless import Leaderless
+from elastickv.runtime.leadership.round_trips import RoundTrips
+from elastickv.runtime.leadership.standing import OwnStanding
+from elastickv.runtime.leadership.succession import Succession
+from elastickv.runtime.members.acknowledged import Acknowledged
+from elastickv.runtime.members.bootstrap import Bootstrap
+from elastickv.runtime.members.membership import Membership
+from elastickv.runtime.members.zones import Zones
 from elastickv.runtime.pacing import Pacing
 from elastickv.runtime.read_rounds import ReadRounds
+from elastickv.runtime.repair.healing import Healing
+from elastickv.runtime.repair.making_room import make_room
+from elastickv.runtime.repair.snapshots import Snapshots
+from elastickv.runtime.repair.stragglers import Stragglers
 from elastickv.runtime.replica import Replica
-from elastickv.runtime.round_trips import RoundTrips
-from elastickv.runtime.snapshots import Snapshots
-from elastickv.runtime.standing import OwnStanding
-from elastickv.runtime.stragglers import Stragglers
-from elastickv.runtime.succession import Succession
 from elastickv.runtime.waiting import Waiting
-from elastickv.runtime.zones import Zones
 from elastickv.storage.codec import decode_conf_change
 from elastickv.storage.log_writer import LogWriter
 from elastickv.storage.threads import SYSTEM_THREADS, Threads

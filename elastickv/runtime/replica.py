@@ -26,7 +26,7 @@ from elastickv.raft.node import DropReason, ProposalDropped, RawNode
 from elastickv.raft.types import ConfState, NodeId, Role, SnapshotMeta
 from elastickv.runtime.cluster_clock import ClusterClock
 from elastickv.runtime.group_log import GroupLog
-from elastickv.runtime.peers import Peers
+from elastickv.runtime.identity.peers import Peers
 from elastickv.runtime.settings import GroupSettings
 from elastickv.storage import damage
 from elastickv.storage.codec import Corruption, DamagedState

@@ -5,7 +5,7 @@ from __future__ import annotations
 from elastickv.observability.status import ClusterStatus, Facts, Lag, MemberStatus
 from elastickv.raft.types import Role
 from elastickv.runtime.group import Group
-from elastickv.runtime.upgrades import Upgrade, next_upgrade
+from elastickv.runtime.identity.upgrades import Upgrade, next_upgrade
 from elastickv.storage.losses import AWAITS_SNAPSHOT
 
 

@@ -108,7 +108,7 @@ class DataDirectory:
 
     @property
     def promised_to(self) -> str:
-        """The node that has this node's promise for creating the cluster (`runtime.bootstrap`), or nothing."""
+        """The node that has this node's promise for creating the cluster (`runtime.members.bootstrap`), or nothing."""
         return str(self._identity.get("promised_to", ""))
 
     def set_promised_to(self, founder: str) -> None:
@@ -171,7 +171,7 @@ class DataDirectory:
     @property
     def awaited(self) -> tuple[int, int]:
         """Index and term of an entry, or zeros. A state that ends before it is deleted, or about to be deleted, to make
-        room for a snapshot (`runtime.making_room`)."""
+        room for a snapshot (`runtime.repair.making_room`)."""
         index, term = self._identity.get("awaited", (0, 0))
         return index, term
 

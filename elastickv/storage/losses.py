@@ -14,7 +14,8 @@ elect a leader without committed entries. A loss shows in one of these ways:
 An old copy of the whole data directory looks consistent. The leader notices that such a node has lost entries that it
 had acknowledged (`raft.leader`), refuses its connections and reports the reason to it (`transport.base.LOST_LOG`). The
 node believes this only if its log lacks the entry that the leader's heartbeats name.
-When the leader is down, the record in `runtime.acknowledged` prevents that the node helps to elect a wrong leader.
+When the leader is down, the record in `runtime.members.acknowledged` prevents that the node helps to elect a wrong
+leader.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ from elastickv.raft.storage import LogStorage
 from elastickv.storage.engine import Applied
 
 AWAITS_SNAPSHOT: Final = "this node has deleted its old state to make room for a snapshot, which it does not have yet"
-"""This is no loss, because the node has its log (`runtime.making_room`). But its state is of no use."""
+"""This is no loss, because the node has its log (`runtime.repair.making_room`). But its state is of no use."""
 
 
 class Log(LogStorage, Protocol):

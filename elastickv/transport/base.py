@@ -42,7 +42,7 @@ class Hello:
     format_version: int = 1
     """The format version of the cluster, in the newest configuration that the node has applied."""
     promised_to: NodeId = ""
-    """Only of a fresh node: who has its promise for creating the cluster (`runtime.bootstrap`)."""
+    """Only of a fresh node: who has its promise for creating the cluster (`runtime.members.bootstrap`)."""
     zone: str = ""
     leader_zones: tuple[str, ...] = ()
 

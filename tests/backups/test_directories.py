@@ -80,7 +80,7 @@ async def test_a_backup_survives_a_flush_while_it_waits_for_the_log(nodes, monke
         await nodes.put(b"a", b"after")
         await node.group.flushing.flush()
 
-    monkeypatch.setattr("elastickv.runtime.backups.on_disk", slow_disk)
+    monkeypatch.setattr("elastickv.runtime.copies.backups.on_disk", slow_disk)
     assert dict(reader(await backup(node)).pairs())[b"a"] == b"before"
 
 

@@ -23,7 +23,7 @@ from pathlib import Path
 from random import Random
 from statistics import median, quantiles
 
-from elastickv.runtime.outgoing_snapshot import OutgoingSnapshot
+from elastickv.runtime.repair.outgoing_snapshot import OutgoingSnapshot
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
 from tests.bench.bench_large_data import VALUE, load, show

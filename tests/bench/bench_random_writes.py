@@ -27,7 +27,7 @@ from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.layers import Puts
 from elastickv.kv.view import View
 from elastickv.redis_api.values.database import Databases
-from elastickv.runtime.buffering import chunks_of, sorted_pieces
+from elastickv.runtime.disk.buffering import chunks_of, sorted_pieces
 from elastickv.storage.engine import WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
 from tests.bench.bench_large_data import MEBIBYTE, VALUE, first_answer, show, sizes

@@ -20,13 +20,13 @@ WRITERS = {
     "admin/notices.py": ("notices", "_comparison", "_repairs", "_space", "_certificates", "_archive", "_backup"),
     "app/readiness.py": ("judge", "_obstacles"),
     "config/load.py": ("_probable_mistakes",),
-    "runtime/addresses.py": ("_moved",),
-    "runtime/bootstrap.py": ("_obstacle", "_lacking_promises"),
+    "runtime/identity/addresses.py": ("_moved",),
+    "runtime/members/bootstrap.py": ("_obstacle", "_lacking_promises"),
     "runtime/cluster_clock.py": ("check",),
-    "runtime/disk_faults.py": ("_overdue",),
-    "runtime/flushing.py": ("_check_space",),
-    "runtime/snapshots.py": ("obstacle",),
-    "runtime/stragglers.py": ("check",),
+    "runtime/disk/faults.py": ("_overdue",),
+    "runtime/disk/flushing.py": ("_check_space",),
+    "runtime/repair/snapshots.py": ("obstacle",),
+    "runtime/repair/stragglers.py": ("check",),
 }
 """The functions that write the texts of `status` and `doctor`. Add those that report a new kind of problem."""
 HOLE = re.compile(r"…|\bn[12]\b")

@@ -44,8 +44,9 @@ from elastickv.raft.types import (
 )
 from elastickv.redis_api.values.kinds import KINDS
 from elastickv.relay import frames
-from elastickv.runtime import comparisons, copies
-from elastickv.runtime.standing import Standing
+from elastickv.runtime import comparisons
+from elastickv.runtime.copies import digests
+from elastickv.runtime.leadership.standing import Standing
 from elastickv.storage import backup_file, checksums, codec, data_dir, log_segment, snapshot_file
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.engine import Applied
@@ -151,7 +152,7 @@ def _damage_records(applied: bytes) -> Iterator[tuple[str, Encoded]]:
     packet = wire.write_messages([request])
     yield "request for a repair", Encoded(packet, lambda data: wire.read_messages(data, "n1", "n2"), [request])
 
-    digest = copies.digest_of_pairs(7, [[(b"a", b"value"), (b"b", b"")]]).value
+    digest = digests.digest_of_pairs(7, [[(b"a", b"value"), (b"b", b"")]]).value
     message = comparisons.encode_digest(1000, digest)
     yield f"message of {comparisons.SERVICE}", Encoded(message, comparisons.decode_digest, (1000, digest))
     results = comparisons.Results(1000, {"n1": digest}, 900)

@@ -15,7 +15,7 @@ from elastickv.config.load import load
 from elastickv.errors import Fault, KvError
 from elastickv.kv.layers import Puts
 from elastickv.kv.view import View
-from elastickv.runtime.copies import digest_at
+from elastickv.runtime.copies.digests import digest_at
 from elastickv.runtime.group import Group
 from elastickv.runtime.settings import memtable_most_bytes
 from elastickv.runtime.store import GroupStore

@@ -10,9 +10,9 @@ from unittest import mock
 import pytest
 
 from elastickv.errors import Fault, KvError
-from elastickv.runtime import disk_faults
-from elastickv.runtime.membership import Membership
-from elastickv.runtime.peers import REMOVED
+from elastickv.runtime.disk import faults as disk_faults
+from elastickv.runtime.identity.peers import REMOVED
+from elastickv.runtime.members.membership import Membership
 from elastickv.storage.codec import decode_conf_change
 from elastickv.transport import handshake
 from elastickv.transport.base import Hello, Refusal
@@ -428,7 +428,7 @@ async def test_members_may_be_known_by_other_names_than_their_own_addresses(
 
 
 async def test_a_node_logs_why_it_does_not_vote(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
-    caplog.set_level("INFO", "elastickv.runtime.elections")
+    caplog.set_level("INFO", "elastickv.runtime.leadership.elections")
     async with cluster(tmp_path) as nodes:
         await nodes.start()
         await nodes.put(b"k", b"v")

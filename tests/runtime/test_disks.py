@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from elastickv.runtime import snapshots, stragglers
-from elastickv.runtime.disk_space import measure
+from elastickv.runtime.disk.space import measure
+from elastickv.runtime.repair import snapshots, stragglers
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.codec import Corruption
 from elastickv.storage.data_dir import DataDirectory, DataDirectoryError

@@ -4,7 +4,7 @@ from random import Random
 
 import pytest
 
-from elastickv.runtime.buffering import chunks_of, sorted_pieces
+from elastickv.runtime.disk.buffering import chunks_of, sorted_pieces
 
 CHUNK = 4096
 

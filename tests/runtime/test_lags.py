@@ -3,7 +3,7 @@ from types import SimpleNamespace
 import pytest
 
 from elastickv.raft.types import Role
-from elastickv.runtime.lags import Lags
+from elastickv.runtime.leadership.lags import Lags
 
 
 def test_lags_of_any_length_are_known_with_few_marks():

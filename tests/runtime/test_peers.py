@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from elastickv.raft.types import ConfChangeKind, ConfChangeStep, ConfState, Member
-from elastickv.runtime.peers import Peers
+from elastickv.runtime.identity.peers import Peers
 from elastickv.transport.base import AMNESIAC, MOVED, NEW_DISK, REMOVED, WRONG_CLUSTER, Hello, Refusal
 
 OWN = Hello("c", "n1", "i1", "a1", "1", fresh=False, configuration_index=10)

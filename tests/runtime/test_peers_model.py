@@ -8,7 +8,7 @@ from random import Random
 
 from elastickv.raft.confchange import changed, from_conf_state, to_conf_state
 from elastickv.raft.types import ConfChange, ConfChangeKind, ConfChangeStep, ConfState, Member
-from elastickv.runtime.peers import Peers
+from elastickv.runtime.identity.peers import Peers
 from elastickv.transport.base import Hello
 
 NAMES = ["n1", "n2", "n3", "n4"]

@@ -1,7 +1,7 @@
 """The round trips of heartbeats."""
 
 from elastickv.raft.types import Kind, Message
-from elastickv.runtime.round_trips import RoundTrips
+from elastickv.runtime.leadership.round_trips import RoundTrips
 
 
 def heartbeat(round: int, term: int = 1) -> Message:

@@ -12,9 +12,9 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.layers import Puts
 from elastickv.kv.view import View
 from elastickv.raft.types import Entry, Kind, Message, SnapshotMeta
-from elastickv.runtime import flushing
-from elastickv.runtime.buffering import sorted_pieces
 from elastickv.runtime.control import GroupControl
+from elastickv.runtime.disk import flushing
+from elastickv.runtime.disk.buffering import sorted_pieces
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.lmdb_env import LmdbEnvironment

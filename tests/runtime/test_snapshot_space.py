@@ -12,7 +12,7 @@ from elastickv.errors import KvError
 from elastickv.formats import FormatRange
 from elastickv.kv.keyspace import USERS_KEY
 from elastickv.raft.types import Kind, Message, SnapshotMeta
-from elastickv.runtime import snapshots
+from elastickv.runtime.repair import snapshots
 from elastickv.storage.data_dir import DataDirectoryError
 from elastickv.storage.losses import AWAITS_SNAPSHOT
 from elastickv.tools.backups.directories import recover

@@ -1,6 +1,6 @@
 """What a node remembers of the nodes of other clusters."""
 
-from elastickv.runtime.strangers import MOST, REPORT_SECONDS, Strangers
+from elastickv.runtime.identity.strangers import MOST, REPORT_SECONDS, Strangers
 from elastickv.transport.base import Hello
 
 

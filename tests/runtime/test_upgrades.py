@@ -8,7 +8,7 @@ import pytest
 from elastickv.errors import Fault, KvError
 from elastickv.formats import FormatRange
 from elastickv.pb import peer_pb2
-from elastickv.runtime.upgrades import Upgrade, conflict, next_upgrade
+from elastickv.runtime.identity.upgrades import Upgrade, conflict, next_upgrade
 from elastickv.storage.checksums import ALL_KEYS, NO_KEYS
 from elastickv.storage.data_dir import DataDirectory, DataDirectoryError
 from elastickv.transport import wire

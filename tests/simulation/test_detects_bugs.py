@@ -30,16 +30,19 @@ from elastickv.redis_api.commands import info
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.housekeeping import Housekeeping
 from elastickv.redis_api.values.database import Database, Databases
-from elastickv.runtime import addresses, copies, past_state, status
 from elastickv.runtime import replica as replica_module
+from elastickv.runtime import status
 from elastickv.runtime.cluster_clock import ClusterClock
-from elastickv.runtime.disk_faults import DiskFaults
-from elastickv.runtime.flushing import Flushing
+from elastickv.runtime.copies import past_state
+from elastickv.runtime.disk.faults import DiskFaults
+from elastickv.runtime.disk.flushing import Flushing
 from elastickv.runtime.group import Group
-from elastickv.runtime.peers import Peers
+from elastickv.runtime.identity import addresses
+from elastickv.runtime.identity.peers import Peers
+from elastickv.runtime.identity.upgrades import next_upgrade
+from elastickv.runtime.operations import copies
 from elastickv.runtime.replica import Replica
 from elastickv.runtime.settings import GroupSettings
-from elastickv.runtime.upgrades import next_upgrade
 from elastickv.storage import log_segment
 from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.log_writer import LogWriter

@@ -7,8 +7,8 @@ import os
 
 import pytest
 
-from elastickv.runtime import bootstrap
-from elastickv.runtime.bootstrap import Bootstrap
+from elastickv.runtime.members import bootstrap
+from elastickv.runtime.members.bootstrap import Bootstrap
 from tests.kit.sim.cluster import Result
 from tests.kit.sim.forwarding.cluster import ForwardingCluster
 from tests.kit.sim.founding import FoundingCluster

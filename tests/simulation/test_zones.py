@@ -8,7 +8,7 @@ from itertools import pairwise
 import pytest
 
 from elastickv.raft.types import Kind
-from elastickv.runtime.peers import Peers
+from elastickv.runtime.identity.peers import Peers
 from tests.kit.sim.cluster import Cluster
 from tests.kit.sim.node import SimNode
 from tests.kit.sim.profile import draw

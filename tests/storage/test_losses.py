@@ -10,7 +10,7 @@ import pytest
 
 from elastickv.errors import KvError
 from elastickv.raft.types import ConfState, Entry, HardState, Member
-from elastickv.runtime import acknowledged
+from elastickv.runtime.members import acknowledged
 from elastickv.storage.data_dir import DataDirectory
 from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.engine import Applied, WriteBatch

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import xxhash
 
-from elastickv.runtime.outgoing_snapshot import OutgoingSnapshot
+from elastickv.runtime.repair.outgoing_snapshot import OutgoingSnapshot
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.snapshot_file import Snapshot, read_manifest
 

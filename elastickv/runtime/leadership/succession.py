@@ -15,9 +15,9 @@ from typing import Final
 
 from elastickv.marks import reached
 from elastickv.raft.types import NodeId, Role
-from elastickv.runtime.lags import Lags
+from elastickv.runtime.leadership.lags import Lags
+from elastickv.runtime.leadership.standing import Standing
 from elastickv.runtime.replica import Replica
-from elastickv.runtime.standing import Standing
 
 _log = logging.getLogger(__name__)
 

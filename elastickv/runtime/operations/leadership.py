@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 
 from elastickv.errors import Fault, KvError
 from elastickv.raft.types import Role
-from elastickv.runtime.operations import POLL_SECONDS, Operations
+from elastickv.runtime.operations.base import POLL_SECONDS, Operations
 
 
 class Leadership(Operations):

@@ -27,8 +27,8 @@ from elastickv.errors import KvError
 from elastickv.marks import reached
 from elastickv.process.tasks import cancel
 from elastickv.raft.types import ConfChange, ConfChangeKind, ConfChangeStep, Entry, EntryKind, HardState, Member, NodeId
+from elastickv.runtime.identity.upgrades import conflict
 from elastickv.runtime.replica import Replica
-from elastickv.runtime.upgrades import conflict
 from elastickv.storage.codec import encode_conf_change
 from elastickv.transport.base import Hello, PeerTransport
 

@@ -22,9 +22,9 @@ from elastickv.errors import Fault, KvError
 from elastickv.marks import reached
 from elastickv.raft.ready import Ready
 from elastickv.raft.types import Message, NodeId, Role, SnapshotMeta
-from elastickv.runtime.disk_space import unallocated
-from elastickv.runtime.flushing import Flushing
-from elastickv.runtime.outgoing_snapshot import OutgoingSnapshot
+from elastickv.runtime.disk.flushing import Flushing
+from elastickv.runtime.disk.space import unallocated
+from elastickv.runtime.repair.outgoing_snapshot import OutgoingSnapshot
 from elastickv.runtime.replica import Replica
 from elastickv.storage.snapshot_file import install
 from elastickv.transport.base import PeerTransport

@@ -16,7 +16,7 @@ from elastickv.kv.keyspace import AFTER_META, META
 from elastickv.marks import reached
 from elastickv.process.tasks import on_thread
 from elastickv.raft.types import Message, SnapshotMeta
-from elastickv.runtime.flushing import Flushing
+from elastickv.runtime.disk.flushing import Flushing
 from elastickv.runtime.replica import Replica
 
 _log = logging.getLogger(__name__)

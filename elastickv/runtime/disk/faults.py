@@ -13,7 +13,7 @@ from typing import Final
 
 from elastickv.kv.executor import SLOW_BYTES_PER_SECOND
 from elastickv.marks import reached
-from elastickv.runtime.flushing import Flushing
+from elastickv.runtime.disk.flushing import Flushing
 from elastickv.runtime.replica import Replica
 from elastickv.storage.log_writer import LogWriter
 

@@ -38,8 +38,8 @@ from elastickv.kv.write_buffer import Block
 from elastickv.marks import reached
 from elastickv.observability.durations import Durations
 from elastickv.process import allocator
-from elastickv.runtime.buffering import Buffering, Point, chunks_of, commits_of, sorted_pieces
-from elastickv.runtime.disk_space import measure, unallocated
+from elastickv.runtime.disk.buffering import Buffering, Point, chunks_of, commits_of, sorted_pieces
+from elastickv.runtime.disk.space import measure, unallocated
 from elastickv.runtime.replica import Replica
 from elastickv.storage.codec import DamagedState
 from elastickv.storage.durable import shows_broken_disk

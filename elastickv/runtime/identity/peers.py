@@ -20,9 +20,9 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from elastickv.raft.types import ConfChangeKind, ConfChangeStep, ConfState, Member, NodeId
-from elastickv.runtime.addresses import Addresses, same_address
-from elastickv.runtime.strangers import Strangers
-from elastickv.runtime.upgrades import conflict
+from elastickv.runtime.identity.addresses import Addresses, same_address
+from elastickv.runtime.identity.strangers import Strangers
+from elastickv.runtime.identity.upgrades import conflict
 from elastickv.transport.base import (
     AMNESIAC,
     LOST_LOG,

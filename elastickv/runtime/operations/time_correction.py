@@ -20,7 +20,7 @@ from elastickv.kv.ports import TimeCorrection
 from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
 from elastickv.kv.view import View
 from elastickv.marks import reached
-from elastickv.runtime.operations import POLL_SECONDS, Operations
+from elastickv.runtime.operations.base import POLL_SECONDS, Operations
 from elastickv.runtime.store import GroupStore
 
 _log = logging.getLogger(__name__)

@@ -21,7 +21,7 @@ from elastickv.kv.layers import Layer
 from elastickv.kv.merging import Pair, merged
 from elastickv.kv.state_machine import merge_entries
 from elastickv.raft.storage import StorageError
-from elastickv.runtime.flushing import Flushing
+from elastickv.runtime.disk.flushing import Flushing
 from elastickv.runtime.replica import Replica
 from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.losses import AWAITS_SNAPSHOT

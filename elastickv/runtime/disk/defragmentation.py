@@ -15,8 +15,8 @@ from typing import Final
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Defragmented
 from elastickv.process.tasks import on_thread
-from elastickv.runtime.disk_space import measure, unallocated
-from elastickv.runtime.flushing import Flushing
+from elastickv.runtime.disk.flushing import Flushing
+from elastickv.runtime.disk.space import measure, unallocated
 from elastickv.runtime.replica import Replica
 from elastickv.storage.durable import disk_faults
 

@@ -17,7 +17,7 @@ from typing import Final
 from elastickv.errors import KvError
 from elastickv.kv.layers import Layer, Puts
 from elastickv.kv.write_buffer import Block
-from elastickv.runtime.disk_space import DiskSpace
+from elastickv.runtime.disk.space import DiskSpace
 from elastickv.runtime.replica import Replica
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.thresholds import THRESHOLDS

@@ -16,8 +16,8 @@ from elastickv.kv.state_machine import TIMESTAMP_KEY
 from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
 from elastickv.process.tasks import on_thread
 from elastickv.raft.storage import Compacted
-from elastickv.runtime.flushing import Flushing
-from elastickv.runtime.past_state import PastState, on_disk
+from elastickv.runtime.copies.past_state import PastState, on_disk
+from elastickv.runtime.disk.flushing import Flushing
 from elastickv.runtime.replica import Replica
 from elastickv.storage.backup_file import End, Header, encode_end, encode_header, encode_pair
 from elastickv.storage.log_archive import encode_entries

@@ -14,7 +14,7 @@ from elastickv.config.kinds import parse_advertised
 from elastickv.errors import Fault, KvError
 from elastickv.raft.node import ProposalDropped
 from elastickv.raft.types import ConfChange, ConfChangeKind, ConfChangeStep
-from elastickv.runtime.operations import POLL_SECONDS, Operations
+from elastickv.runtime.operations.base import POLL_SECONDS, Operations
 from elastickv.runtime.status import upgrade_of
 from elastickv.storage.codec import encode_conf_change
 

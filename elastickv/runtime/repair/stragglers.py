@@ -8,8 +8,8 @@ from __future__ import annotations
 import logging
 
 from elastickv.raft.types import NodeId, Role
+from elastickv.runtime.repair.snapshots import Snapshots
 from elastickv.runtime.replica import Replica
-from elastickv.runtime.snapshots import Snapshots
 
 _log = logging.getLogger(__name__)
 

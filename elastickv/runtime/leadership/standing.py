@@ -9,7 +9,7 @@ from math import inf
 from struct import Struct
 from typing import Final
 
-from elastickv.runtime.disk_faults import DiskFaults
+from elastickv.runtime.disk.faults import DiskFaults
 from elastickv.runtime.replica import Replica
 from elastickv.transport.base import PeerTransport
 

@@ -1,23 +1,16 @@
-"""Snapshots, backups and digests of the state. Equal digests prove equal data, as with etcd's HashKV."""
+"""Makes snapshots, backups and digests of the state, and defragments it."""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncGenerator, Iterable
-
-import xxhash
+from collections.abc import AsyncGenerator
 
 from elastickv.errors import Fault, KvError
-from elastickv.kv.keyspace import AFTER_META, SIZE_PREFIX, read_u64
 from elastickv.kv.ports import Defragmented, Digest
-from elastickv.process.tasks import on_thread
-from elastickv.runtime.backups import backup, entries_after
-from elastickv.runtime.defragmentation import defragment
-from elastickv.runtime.flushing import Flushing
-from elastickv.runtime.operations import Operations
-from elastickv.runtime.past_state import PastState, on_disk
-from elastickv.runtime.replica import Replica
-from elastickv.storage.backup_file import encode_lengths
+from elastickv.runtime.copies.backups import backup, entries_after
+from elastickv.runtime.copies.digests import digest_at
+from elastickv.runtime.disk.defragmentation import defragment
+from elastickv.runtime.operations.base import Operations
 
 
 class Copies(Operations):
@@ -55,30 +48,3 @@ class Copies(Operations):
 
     async def entries(self, after: int) -> tuple[bytes, int]:
         return await entries_after(self._replica, after)
-
-
-async def digest_at(replica: Replica, flushing: Flushing, index: int) -> Digest:
-    """Calculate the digest of the state after the log entry `index`. Raises the errors of `PastState`."""
-    return await digest_of(replica, PastState(replica, flushing, index))
-
-
-async def digest_of(replica: Replica, state: PastState) -> Digest:
-    """Calculate the digest of this state, and close it."""
-    try:
-        await on_disk(replica, state.index)
-        return await on_thread(state.stop, digest_of_pairs, state.index, state.steps(look_up=True))
-    finally:
-        await asyncio.to_thread(state.close)
-
-
-def digest_of_pairs(index: int, steps: Iterable[list[tuple[bytes, bytes]]]) -> Digest:
-    total = xxhash.xxh3_128()
-    keys = redis_keys = 0
-    for step in steps:
-        keys += len(step)
-        for key, value in step:
-            total.update(encode_lengths(key, value) + key)
-            total.update(value)
-        if step and step[0][0] < AFTER_META and step[-1][0] >= SIZE_PREFIX:
-            redis_keys += sum(read_u64(value) for key, value in step if key.startswith(SIZE_PREFIX))
-    return Digest(index, total.hexdigest(), keys, redis_keys)

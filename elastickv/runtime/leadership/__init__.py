@@ -1,0 +1,13 @@
+"""Who leads the cluster, and who leads it next. The elections themselves are in `raft`.
+
+succession   chooses the next leader, and returns the leadership to the preferred zones
+standing     tells the leader whether this follower could lead
+lags         measures for how long each member has lacked committed entries
+round_trips  measures how long the members take to answer
+elections    logs why this node refuses its vote
+leaderless   notices that there has long been no leader
+"""
+
+from elastickv._moved import keep_moved_names
+
+keep_moved_names(globals())
