@@ -130,7 +130,7 @@ class Figures:
         )
         # Installing a snapshot replaces the engine, so it is looked up each time.
         metrics.register_value(m.STORAGE_STATE_BYTES, lambda: group.replica.engine.size_bytes(), group_id)  # noqa: PLW0108
-        metrics.register_value(m.STORAGE_RECLAIMABLE_BYTES, lambda: group.flushing.reclaimable_bytes, group_id)
+        metrics.register_value(m.STORAGE_RECLAIMABLE_BYTES, lambda: group.reserve.reclaimable_bytes, group_id)
         metrics.register_value(m.STORAGE_LOG_BYTES, group.replica.log.size_bytes, group_id)
         metrics.register_value(m.TLS_EXPIRY, lambda: parts.tls.expires if parts.tls is not None else 0)
         metrics.register_value(m.BACKUP_VERIFIED, lambda: parts.backup_ms / 1000)
@@ -142,9 +142,9 @@ class Figures:
 
     def _storage_faults(self) -> Iterator[m.Point]:
         parts = self._parts
-        flushing, facts, group_id = parts.group.flushing, parts.soundness.facts(), parts.replica.settings.group_id
-        yield m.STORAGE_DISK_FULL(int(bool(flushing.disk_full) and not flushing.disk_broken), group_id)
-        yield m.STORAGE_DISK_BROKEN(int(flushing.disk_broken), group_id)
+        reserve, facts, group_id = parts.group.reserve, parts.soundness.facts(), parts.replica.settings.group_id
+        yield m.STORAGE_DISK_FULL(int(bool(reserve.problem) and not reserve.broken), group_id)
+        yield m.STORAGE_DISK_BROKEN(int(reserve.broken), group_id)
         yield m.STORAGE_DAMAGED(int(bool(parts.replica.damage)), group_id)
         yield m.STORAGE_RECENT_REPAIRS(facts["recent_repairs"], group_id)
         yield m.STORAGE_LACKS_CHECKSUMS(int(facts["lacks_checksums"]), group_id)
@@ -160,7 +160,7 @@ class Figures:
             yield m.RAFT_MEMBER_ROUND_TRIP(durations, group_id, member)
         for fault in parts.transport.faults():
             yield m.LINK_FAULT(1, fault.source, fault.target, fault.cause.value)
-        if (space := parts.group.flushing.space) is not None:
+        if (space := parts.group.reserve.free_and_total) is not None:
             yield m.STORAGE_FREE_BYTES(space[0], group_id)
             yield m.STORAGE_DISK_BYTES(space[1], group_id)
         facts = parts.facts()

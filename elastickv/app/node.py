@@ -145,7 +145,7 @@ class Node(Parts):
         self.port.close()
         await self.grpc.stop(remaining())
         self.relay.client.stop()
-        self.replica.stopping = True
+        self.replica.begin_to_stop()
         await self.comparisons.stop()
         await self.transport.stop()
         self.figures.recorder.stop()

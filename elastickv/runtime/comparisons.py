@@ -157,7 +157,7 @@ class Comparisons:
 
     def _watch(self, state: PastState) -> None:
         """While the old state is read, the file grows by all that is written."""
-        if self._group.flushing.needs_space(self._size_before):
+        if self._group.reserve.needs_space(self._size_before):
             state.stop.set()
         elif self._replica.engine.size_bytes() > 1.25 * self._size_before:
             state.pauses = USUAL_PAUSES

@@ -41,12 +41,16 @@ from elastickv.raft.types import (
 )
 from elastickv.runtime.disk.faults import DiskFaults
 from elastickv.runtime.disk.flushing import Flushing
+from elastickv.runtime.disk.old_records import OldRecords
+from elastickv.runtime.disk.reserve import Reserve
+from elastickv.runtime.disk.truncation import Truncation
 from elastickv.runtime.leadership.elections import ElectionLog
 from elastickv.runtime.leadership.lags import Lags
 from elastickv.runtime.leadership.leaderless import Leaderless
 from elastickv.runtime.leadership.round_trips import RoundTrips
 from elastickv.runtime.leadership.standing import OwnStanding
 from elastickv.runtime.leadership.succession import Succession
+from elastickv.runtime.leadership.transfers import Transfers
 from elastickv.runtime.members.acknowledged import Acknowledged
 from elastickv.runtime.members.bootstrap import Bootstrap
 from elastickv.runtime.members.membership import Membership
@@ -109,13 +113,18 @@ class Group:
             threads=threads,
             monotonic=clock.monotonic,
         )
-        self.flushing = Flushing(replica, self.executor, self.writer, threads)
-        self.snapshots = Snapshots(replica, self.flushing, transport, self.process_ready, self._snapshot_installed)
+        self.reserve = Reserve(replica, self.executor)
+        self.truncation = Truncation(replica, self.writer, self.reserve)
+        self.flushing = Flushing(replica, self.executor, self.reserve, self.truncation, threads)
+        self._old_records = OldRecords(replica, self.flushing, self.reserve)
+        self.snapshots = Snapshots(
+            replica, self.flushing, self.reserve, transport, self.process_ready, self._snapshot_installed
+        )
         self.lags = Lags(replica)
-        self.succession = Succession(replica, self.lags, self.schedule_processing)
-        successor = self.succession.successor
-        self.disk_faults = DiskFaults(replica, self.writer, self.flushing, successor, self.schedule_processing)
-        self._healing = Healing(replica, self.executor, successor, self.schedule_processing)
+        self.transfers = Transfers(replica, self.schedule_processing)
+        self.succession = Succession(replica, self.lags, self.transfers)
+        self.disk_faults = DiskFaults(replica, self.writer, self.flushing, self.reserve, self.succession.hand_over)
+        self._healing = Healing(replica, self.executor, self.succession.hand_over, self.schedule_processing)
         self.standing = OwnStanding(replica, transport, self.disk_faults)
         self.zones = Zones(replica, self.executor)
         self.checks: list[Callable[[], None]] = [self.standing.update, self.zones.check]
@@ -181,7 +190,7 @@ class Group:
         replica = self.replica
         if self.stopped:
             return
-        replica.stopping = True
+        replica.begin_to_stop()
         if self._tick_handle is not None:
             self._tick_handle.cancel()
         await self.bootstrap.stop()
@@ -235,6 +244,7 @@ class Group:
         self.membership.tick(now)
         self.process_ready()
         self.flushing.tick(now)
+        self._old_records.tick(now)
         self.snapshots.tick(now)
         self._acknowledged.tick(now)
         self._elections.tick()
@@ -375,7 +385,7 @@ class Group:
     def _stop_because_of(self, error: Exception) -> None:
         """Data was lost, or there is a bug. Continuing could do more damage."""
         _log.critical("this node must stop because of an unexpected error", exc_info=error)
-        self.replica.stopping = True
+        self.replica.begin_to_stop()
         self.replica.fatal(f"this node must stop because of an unexpected error: {error}")
 
     def _handle(self, ready: Ready) -> None:
@@ -385,7 +395,7 @@ class Group:
             else:
                 self._post(message)
         if ready.snapshot is not None:
-            self.replica.paused = True
+            self.replica.pause()
             self.snapshots.install(ready)
             return
         self.handle_rest(ready)
@@ -395,7 +405,7 @@ class Group:
         self.membership.configured()
         self.executor.history_skipped(index)
         self.waiting.skipped_to(index)
-        self.replica.paused = False
+        self.replica.resume()
         # This restarts the log after the snapshot; then the core regards the snapshot as applied.
         self.handle_rest(ready)
 
@@ -448,14 +458,14 @@ class Group:
 
     def _on_log_error(self, error: Exception) -> None:
         if isinstance(error, KvError) and error.fault is Fault.DISK_FULL:
-            self.flushing.log_disk_full(str(error))
+            self.reserve.log_refused(str(error))
         else:
             _log.critical("the log cannot be written; this node stops", exc_info=error)
             self.replica.fatal(f"the log cannot be written: {error}")
 
     def _on_log_recovered(self) -> None:
         _log.info("the log can be written again")
-        self.flushing.log_disk_recovered()
+        self.reserve.log_recovered()
 
     def _apply(self, entries: tuple[Entry, ...]) -> None:
         replica = self.replica

@@ -28,6 +28,7 @@ from elastickv.runtime.cluster_clock import ClusterClock
 from elastickv.runtime.group_log import GroupLog
 from elastickv.runtime.identity.peers import Peers
 from elastickv.runtime.settings import GroupSettings
+from elastickv.runtime.states import Condition, Phase
 from elastickv.storage import damage
 from elastickv.storage.codec import Corruption, DamagedState
 from elastickv.storage.data_dir import DataDirectory
@@ -42,6 +43,8 @@ from elastickv.transport.base import Hello
 _log = logging.getLogger(__name__)
 
 _STAND_IN = "stand-in.draft"
+_INSTALLING = (Phase.INSTALLING, Phase.STOPPING_DURING_INSTALLATION)
+_STOPPING = (Phase.STOPPING, Phase.STOPPING_DURING_INSTALLATION)
 
 
 class Replica:
@@ -60,6 +63,8 @@ class Replica:
         self.loop = loop
         self.rng = rng
         self.peers = Peers(settings.node_id, self.hello, self.clock.monotonic)
+        self.phase = Phase.RUNNING
+        self.condition = Condition.SOUND
         self.damage = ""
         """Why the state is damaged; empty when no damage is known."""
         self.on_damage: Callable[[str], None] = self.distrust_state
@@ -67,8 +72,6 @@ class Replica:
         self.log = GroupLog(
             data_dir.log_dir, cache_bytes=settings.log_cache_bytes, segment_bytes=settings.log_segment_bytes
         )
-        self.lacks_metadata = False
-        """Whether even these were damaged at the start. Then this node knows neither the members nor the users."""
         self.engine = self._open_sound_engine() or self._open_stand_in()
         self._reconcile()
         applied = self.engine.applied()
@@ -81,20 +84,46 @@ class Replica:
         self.machine = StateMachine(self.view, applied.index, applied.term)
         self.archives = Archives()
         self.machine.observe(ARCHIVES_KEY, self.archives.use)
-        self.awaits_snapshot = applied.index < data_dir.awaited[0] or bool(self.damage)
-        """Whether the data are damaged, or deleted to make room for a snapshot. Then nothing may read them."""
+        if applied.index < data_dir.awaited[0] and not self.damage:
+            self.condition = Condition.DELETED
         self.node = self._new_node()
         self.replaced_at = 0
         """The index at which this node was replaced after a loss of data. From there on, its state is whole again."""
-        self.stopping = False
-        self.paused = False
-        """Whether a snapshot is being installed. Then the core only answers heartbeats; its other work waits."""
         self.failure = ""
         """Why this node must stop; empty while it can run."""
         self.on_fatal: Callable[[str], None] = lambda reason: None
         """Called with the reason when this node must stop."""
         self.watchers: list[Callable[[], None]] = []
         """Called when the leader, the members or the health of this node may have changed."""
+
+    @property
+    def paused(self) -> bool:
+        """Whether a snapshot is being installed."""
+        return self.phase in _INSTALLING
+
+    @property
+    def stopping(self) -> bool:
+        return self.phase in _STOPPING
+
+    @property
+    def awaits_snapshot(self) -> bool:
+        """Whether the data are damaged, or deleted to make room for a snapshot. Then nothing may read them."""
+        return self.condition is not Condition.SOUND
+
+    @property
+    def lacks_metadata(self) -> bool:
+        return self.condition is Condition.WITHOUT_METADATA
+
+    def pause(self) -> None:
+        """Note that the installation of a snapshot begins."""
+        self.phase = Phase.STOPPING_DURING_INSTALLATION if self.stopping else Phase.INSTALLING
+
+    def resume(self) -> None:
+        """Note that the snapshot is installed."""
+        self.phase = Phase.STOPPING if self.stopping else Phase.RUNNING
+
+    def begin_to_stop(self) -> None:
+        self.phase = Phase.STOPPING_DURING_INSTALLATION if self.paused else Phase.STOPPING
 
     def use_corrections(self, corrections: Corrections) -> None:
         """Let the cluster time be that which follows from these corrections."""
@@ -137,7 +166,7 @@ class Replica:
         if batch is None:
             reached("a node starts without its metadata")
             _log.error("the users are unknown, so this node opens only its gRPC port until its state is repaired")
-            self.lacks_metadata = True
+            self.condition = Condition.WITHOUT_METADATA
             index = max(self.log.initial_state()[0].commit, self.log.first_index() - 1)
             batch = WriteBatch(Applied(index, self.log.term(index)))
         engine = LmdbEngine(self.data_dir.state_dir / _STAND_IN, first_map_bytes=SMALLEST_MAP_BYTES)
@@ -155,7 +184,7 @@ class Replica:
     def distrust_state(self, reason: str) -> None:
         if not self.damage:
             _log.critical("the state of this node is damaged, and is not used until it is repaired: %s", reason)
-            self.damage, self.awaits_snapshot = reason, True
+            self.condition, self.damage = Condition.DAMAGED, reason
             damage.record(self.data_dir.state_dir, reason)
 
     def _new_node(self) -> RawNode:
@@ -192,7 +221,7 @@ class Replica:
     def await_snapshot(self, meta: SnapshotMeta) -> None:
         """Use neither the state nor new entries until a snapshot of at least this index is installed."""
         if not self.awaits_snapshot:
-            self.awaits_snapshot = True
+            self.condition = Condition.DELETED
             self.node.awaited = meta.index, meta.term
             self.notify()
 
@@ -206,12 +235,12 @@ class Replica:
         if self.damage:
             self._repaired()
         if self.awaits_snapshot:
-            self.awaits_snapshot = False
+            self.condition = Condition.SOUND
             with suppress(KvError):  # the record has no effect on a state that contains the entry
                 self.data_dir.set_awaited(0, 0)
 
     def _repaired(self) -> None:
-        reason, self.damage, self.lacks_metadata = self.damage, "", False
+        reason, self.damage = self.damage, ""
         reached("a damaged state is repaired")
         _log.warning("the state is repaired with a snapshot from the leader; the damage was: %s", reason)
         damage.record(self.data_dir.state_dir, "")

@@ -47,7 +47,7 @@ def status_of(group: Group, own: Facts) -> ClusterStatus:
         contact = now - heard[status.leader] if status.leader in heard else None
     snapshot = group.snapshots.meta
     upgrade = upgrade_of(group) if is_leader else Upgrade(0)
-    free, total = group.flushing.space or (0, 0)
+    free, total = group.reserve.free_and_total or (0, 0)
     warnings = *own.get("warnings", ()), replica.clock.problem, *replica.peers.addresses.warnings(now)
     time_error = replica.clock.error(replica.peers.voters) if group.executor.serving else None
     agreeing = replica.clock.agreeing(replica.settings.node_id, replica.peers.voters) if time_error else []
@@ -105,8 +105,8 @@ def status_of(group: Group, own: Facts) -> ClusterStatus:
             "strangers": replica.peers.strangers.recent(now),
             "disk_free_bytes": free,
             "disk_bytes": total,
-            "state_bytes": group.flushing.state_bytes,
-            "reclaimable_bytes": group.flushing.reclaimable_bytes,
+            "state_bytes": group.reserve.state_bytes,
+            "reclaimable_bytes": group.reserve.reclaimable_bytes,
         },
     )
 

@@ -77,7 +77,7 @@ class GroupStore:
 
     def committed(self, pause: Callable[[], None]) -> tuple[SnapshotView, Callable[[], bool]]:
         view = SnapshotView(self._view, self._replica.engine.snapshot(), pause, committed=True)
-        return view, partial(self._group.flushing.needs_space, self._replica.engine.size_bytes())
+        return view, partial(self._group.reserve.needs_space, self._replica.engine.size_bytes())
 
     def observe(self, key: bytes, observer: Callable[[bytes | None], None]) -> None:
         self._replica.machine.observe(key, observer)

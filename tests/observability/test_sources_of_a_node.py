@@ -62,7 +62,7 @@ async def test_a_membership_change_whose_outcome_is_unknown_has_failed(node: Nod
 
 async def test_damage_is_shown_even_if_the_disk_is_full(node: Node) -> None:
     assert value(node, "elastickv_storage_damaged") == 0
-    node.group.flushing.disk_full = "disk full: 0 MiB free"
+    node.group.reserve.problem = "disk full: 0 MiB free"
     node.replica.on_damage("a zeroed page")
     assert node.control.status().problem == "damaged: a zeroed page"
     assert value(node, "elastickv_storage_damaged") == 1
@@ -90,16 +90,16 @@ async def test_a_broken_disk_is_not_called_full(node, monkeypatch, caplog, part,
     with monkeypatch.context() as patch:
         patch.setattr(node.data_dir, "space_of", lambda place: (free, 1 << 40))
         if part == "log":
-            flushing.log_disk_full(str(disk_error("a write", code)))
+            node.group.reserve.log_refused(str(disk_error("a write", code)))
         else:
-            patch.setattr(flushing, "_commit", refuse)
+            patch.setattr(flushing, "commit", refuse)
             await node.store.execute(lambda view: view.put(b"k", b""))
             await eventually(lambda: not flushing.busy)
             with pytest.raises(KvError):
                 await flushing.flush()
-        flushing._check_space()
+        flushing.check_space()
         assert shown() == (broken, not broken)
         assert node.control.status().problem.startswith("disk broken: the disk refused a write") == broken
         assert ("the disk is broken" in caplog.text) == broken
-    flushing.log_disk_recovered()
+    node.group.reserve.log_recovered()
     await eventually(lambda: shown() == (0, 0) and not node.control.status().problem)

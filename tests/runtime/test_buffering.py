@@ -64,7 +64,7 @@ async def large_node(path: Path, **changes: float) -> AsyncIterator[Node]:
         node = Node(*parts)
         if node.view.get(KEYS[0]) is None:
             await node.write(dict.fromkeys(KEYS, bytes(100)))
-        node.flushing._check_space()
+        node.flushing.check_space()
         assert node.flushing.buffering.limit == LIMIT
         yield node
 
@@ -99,7 +99,7 @@ async def test_a_stop_that_takes_too_long_leaves_the_rest_in_the_log(tmp_path: P
         first = node.flushing.flushed_index
         await node.store.execute(lambda view: view.put(KEYS[0], b"not in the buffer"))
         node.model[KEYS[0]] = b"not in the buffer"
-        last, written, commit = node.replica.machine.index, [], node.flushing._commit
+        last, written, commit = node.replica.machine.index, [], node.flushing.commit
 
         async def slow_commit(batch: WriteBatch, *, pause: bool = True) -> None:
             await commit(batch, pause=pause)
@@ -107,7 +107,7 @@ async def test_a_stop_that_takes_too_long_leaves_the_rest_in_the_log(tmp_path: P
             if len(written) == 3:
                 node.flushing._stop_at -= 1000
 
-        node.flushing._commit = slow_commit
+        node.flushing.commit = slow_commit
     assert len(written) == 4, "the last commit only advances the index"
     assert first < written[-1].applied.index < last, "the oldest changes are written first"
     async with large_node(tmp_path) as restarted:
@@ -155,7 +155,7 @@ async def test_the_buffer_is_emptied(tmp_path: Path, reason: str) -> None:
         assert node.view.buffer.key_count >= 50
         if reason == "maxmemory":
             node.view.most_buffered = 0
-            node.flushing._check_space()
+            node.flushing.check_space()
             await node.overwrite()
         else:
             setting = "buffer_seconds" if reason == "age" else "flush_interval"

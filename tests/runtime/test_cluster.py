@@ -482,8 +482,8 @@ async def test_a_leader_with_a_full_disk_transfers_its_leadership(
         await nodes.converged()
         full = await nodes.leader()
         # Only this node finds that its disk is full.
-        full.group.flushing._check_space = lambda: None
-        full.group.flushing._set_disk_full("disk full: as the test says")
+        full.group.flushing.check_space = lambda: None
+        full.group.reserve._refuse_data("disk full: as the test says")
         await eventually(lambda: not full.store.serving)
         await nodes.put(b"k", b"w")
         assert await nodes.get(b"k") == b"w"

@@ -20,10 +20,9 @@ async def test_it_has_only_what_was_committed_and_says_when_its_space_is_needed(
         view, space_is_needed = node.store.committed(lambda: None)
         with closing(view):
             await writing
-            flushing = node.group.flushing
 
             def needed(scarce: bool) -> bool:
-                flushing.scarce = scarce
+                node.group.reserve.scarce = scarce
                 return space_is_needed()
 
             assert not needed(True), "the file has not grown"

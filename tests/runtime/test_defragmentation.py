@@ -89,7 +89,7 @@ async def test_it_may_use_most_of_the_reserve_but_is_refused_without_space(
     skipped = await node.control.defragment(min_percent=95)
     assert skipped.bytes_before == skipped.bytes_after
     (disk.path / "more").unlink()
-    await eventually(lambda: node.group.flushing.disk_full)
+    await eventually(lambda: node.group.reserve.problem)
     await node.control.defragment()
     assert disk.free_bytes() > 7 * MIB
 

@@ -100,11 +100,11 @@ async def test_a_long_read_shows_one_moment_while_flushes_fail(tmp_path, monkeyp
     async with cluster(tmp_path, 1, flush_interval=3600) as nodes:
         await nodes.start("n1")
         node = await nodes.leader()
-        flushing = node.group.flushing
+        flushing, reserve = node.group.flushing, node.group.reserve
         # As on a follower, new changes are applied although the disk is full.
-        monkeypatch.setattr(flushing, "_set_reason", lambda reason: setattr(flushing, "disk_full", reason))
+        monkeypatch.setattr(reserve, "_set_problem", lambda problem: setattr(reserve, "problem", problem))
         with monkeypatch.context() as patch:
-            patch.setattr(flushing, "_commit", lambda batch, **_: refuse(batch))
+            patch.setattr(flushing, "commit", lambda batch, **_: refuse(batch))
             await set_both(b"old")
             await fail_to_flush()
             view, _ = node.store.committed(lambda: None)

@@ -36,9 +36,9 @@ async def without_one_follower(nodes):
     await nodes.put(b"k", b"first")
     await nodes.converged()
     slow = next(node for node in nodes.running.values() if node is not leader)
-    slow.group.replica.paused = True
+    slow.group.replica.pause()
     await nodes.put(b"k", b"second")
-    slow.group.replica.paused = False
+    slow.group.replica.resume()
     await nodes.converged()
     return leader, slow
 
@@ -79,10 +79,10 @@ async def test_the_timer_sends_an_entry_that_the_majority_does_not_commit(tmp_pa
         leader, slow = await without_one_follower(nodes)
         leader.group._tick_handle.cancel()
         (fast,) = (node for node in nodes.running.values() if node is not leader and node is not slow)
-        fast.group.replica.paused = True
+        fast.group.replica.pause()
         leader.group._pacing._proposed_at = float("inf")
         assert await followers_with_write(nodes) == 1
-        fast.group.replica.paused = False
+        fast.group.replica.resume()
         await eventually(lambda: slow.group.replica.node.last_index == leader.group.replica.node.last_index)
 
 

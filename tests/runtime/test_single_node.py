@@ -48,7 +48,7 @@ async def test_writes_survive_without_any_flush(tmp_path: Path) -> None:
             await store.execute(put(b"k%d" % number, b"v"))
         assert group.flushing.flushed_index < group.replica.machine.index
         # As after kill -9: nothing is flushed at the end.
-        group.flushing.disk_full = "skip the last flush"
+        group.reserve.problem = "skip the last flush"
     async with node(tmp_path) as (group, store):
         assert [await store.execute(get(b"k%d" % number)) for number in range(50)] == [b"v"] * 50
 
@@ -156,12 +156,12 @@ async def test_the_engine_is_not_used_while_a_snapshot_replaces_it(tmp_path: Pat
     async with node(tmp_path) as (group, store):
         await store.execute(put(b"k", b"v"))
         await group.flushing.flush()
-        group.replica.paused = True
+        group.replica.pause()
         group.replica.engine.close()
         group.flushing.tick(group.replica.clock.monotonic() + 10.0)
         group.replica.engine = group.replica.open_engine()
         group.replica.view.use_flushed(group.replica.engine)
-        group.replica.paused = False
+        group.replica.resume()
         assert await store.execute(get(b"k")) == b"v"
 
 

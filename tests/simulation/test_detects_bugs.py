@@ -36,6 +36,7 @@ from elastickv.runtime.cluster_clock import ClusterClock
 from elastickv.runtime.copies import past_state
 from elastickv.runtime.disk.faults import DiskFaults
 from elastickv.runtime.disk.flushing import Flushing
+from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.group import Group
 from elastickv.runtime.identity import addresses
 from elastickv.runtime.identity.peers import Peers
@@ -217,13 +218,13 @@ def keys_expire_by_the_wall_clock_of_the_leader(monkeypatch: pytest.MonkeyPatch)
 
 @inject(1, "scarce_disk", reads=0.3, think_seconds=0.05, voters=3)
 def a_full_disk_refuses_deletions(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Flushing._set_reason
+    original = Reserve._set_problem
 
-    def set_reason(flushing: Flushing, reason: str) -> None:
-        original(flushing, reason)
-        flushing._executor.refusal = KvError(Fault.DISK_FULL, reason) if reason else None
+    def set_problem(reserve: Reserve, problem: str) -> None:
+        original(reserve, problem)
+        reserve._executor.refusal = KvError(Fault.DISK_FULL, problem) if problem else None
 
-    monkeypatch.setattr(Flushing, "_set_reason", set_reason)
+    monkeypatch.setattr(Reserve, "_set_problem", set_problem)
 
 
 @inject(3, "crash", reads=0.3)

@@ -18,6 +18,7 @@ from elastickv.process.tasks import on_thread
 from elastickv.raft.storage import Compacted
 from elastickv.runtime.copies.past_state import PastState, on_disk
 from elastickv.runtime.disk.flushing import Flushing
+from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.replica import Replica
 from elastickv.storage.backup_file import End, Header, encode_end, encode_header, encode_pair
 from elastickv.storage.log_archive import encode_entries
@@ -29,7 +30,7 @@ _GUARD_SECONDS: Final = 0.1
 _LOG_PART_BYTES: Final = 128 << 10
 
 
-async def backup(replica: Replica, flushing: Flushing) -> AsyncGenerator[bytes, None]:
+async def backup(replica: Replica, flushing: Flushing, reserve: Reserve) -> AsyncGenerator[bytes, None]:
     """Yield a backup of the present state in parts. Raises the errors of `PastState`, and KvError(DISK_FULL)."""
     machine = replica.machine
     corrections = Corrections.decode(machine.applied_at(CORRECTIONS_KEY))
@@ -46,7 +47,7 @@ async def backup(replica: Replica, flushing: Flushing) -> AsyncGenerator[bytes, 
     )
     # Nothing is awaited before this, or a flush could replace the state of that index.
     state = PastState(replica, flushing, header.index)
-    guard = replica.loop.create_task(_end_when_space_is_needed(replica, flushing, state), name="backup guard")
+    guard = replica.loop.create_task(_end_when_space_is_needed(replica, reserve, state), name="backup guard")
     try:
         await on_disk(replica, header.index)
         parts = _parts(header, state)
@@ -63,12 +64,12 @@ async def backup(replica: Replica, flushing: Flushing) -> AsyncGenerator[bytes, 
         await asyncio.to_thread(state.close)
 
 
-async def _end_when_space_is_needed(replica: Replica, flushing: Flushing, state: PastState) -> str:
+async def _end_when_space_is_needed(replica: Replica, reserve: Reserve, state: PastState) -> str:
     """This also watches while the receiver takes nothing. Return why the backup was ended."""
     size = replica.engine.size_bytes()
     while True:
         await asyncio.sleep(_GUARD_SECONDS)
-        if flushing.needs_space(size):
+        if reserve.needs_space(size):
             break
     reason = f"{replica.settings.node_id} has ended the backup, because it needs the disk space that the backup holds"
     _log.warning("%s; is the receiver stalled?", reason)

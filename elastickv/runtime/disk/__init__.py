@@ -2,7 +2,10 @@
 
 flushing         moves applied changes from memory to the state
 buffering        decides which changes wait in the write buffer
+truncation       decides up to which entry the log is truncated
 space            measures the free space
+reserve          decides what the node gives up when the space runs out
 faults           notices a disk that completes no writes
+old_records      gives checksums to the records of older releases
 defragmentation  returns free pages to the file system
 """

@@ -14,6 +14,7 @@ from typing import Final
 from elastickv.kv.executor import SLOW_BYTES_PER_SECOND
 from elastickv.marks import reached
 from elastickv.runtime.disk.flushing import Flushing
+from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.replica import Replica
 from elastickv.storage.log_writer import LogWriter
 
@@ -31,14 +32,14 @@ class DiskFaults:
         replica: Replica,
         writer: LogWriter,
         flushing: Flushing,
-        successor: Callable[[], str],
-        process_soon: Callable[[], None],
+        reserve: Reserve,
+        hand_over: Callable[[str], bool],
     ) -> None:
         self._replica = replica
         self._writer = writer
         self._flushing = flushing
-        self._successor = successor
-        self._process_soon = process_soon
+        self._reserve = reserve
+        self._hand_over = hand_over
         self._limit = max(replica.settings.request_timeout, replica.settings.election_timeout)
         """A small write to the log that takes longer than this has stalled."""
         self.stalled = ""
@@ -51,7 +52,7 @@ class DiskFaults:
 
     @property
     def problem(self) -> str:
-        return self.stalled or self._flushing.disk_full
+        return self.stalled or self._reserve.problem
 
     def tick(self, now: float, *, serving: bool) -> None:
         if now - self._ticked_at > self._replica.settings.election_timeout:
@@ -87,15 +88,12 @@ class DiskFaults:
         If all disks have the same fault, the new leader transfers the leadership again. So each node waits for a while
         before it does this once more.
         """
-        replica = self._replica
-        target = self._successor()
+        node = self._replica.node
         # Without its log this node cannot vote. If the others commit nothing without it, they cannot elect a leader
         # either, and the transfer would only end the reads.
-        if not target or (self._log_stalled and replica.node.commit <= replica.node.durable_index):
+        if self._log_stalled and node.commit <= node.durable_index:
             return
-        self._may_yield_at = now + (self._limit if self.stalled else _FULL_SECONDS)
-        fault = "has stalled" if self.stalled else "is broken" if self._flushing.disk_broken else "is full"
-        _log.warning("the disk %s: transferring the leadership", fault, extra={"member": target})
-        reached("a leader hands over because of its disk")
-        replica.node.transfer_leadership(target)
-        self._process_soon()
+        fault = "has stalled" if self.stalled else "is broken" if self._reserve.broken else "is full"
+        if self._hand_over(f"the disk {fault}"):
+            reached("a leader hands over because of its disk")
+            self._may_yield_at = now + (self._limit if self.stalled else _FULL_SECONDS)

@@ -1,4 +1,4 @@
-"""Writes applied changes from memory to the state on disk, truncates the log afterwards, and watches the disk space.
+"""Writes applied changes from memory to the state on disk, and then lets the log be truncated.
 
 A flush freezes the applied layer. The flusher's thread writes it while new changes go to a new layer. It writes the
 keys in order, in chunks of a few thousand, each in its own durable commit. Only the last commit advances the applied
@@ -13,11 +13,6 @@ When the state is large, a flush adds the frozen layer to the write buffer inste
 A change is written to the state only after the local log has it on disk, and the log is truncated only up to the
 applied index of the state. So after a crash at any time, the node applies the rest of the log again.
 For the same reason, a node that stops may leave its last flush unfinished.
-
-When the free space (`disk_space`) falls below the reserve, the node reports a problem. A leader then refuses requests
-that add data, and transfers its leadership (`disk_faults`). Reads, requests that remove data and flushes continue. A
-follower continues to write its log. Only when no space at all is left, the log writer waits (`log_disk_full`),
-and the node acknowledges no further entries.
 """
 
 from __future__ import annotations
@@ -26,12 +21,11 @@ import asyncio
 import logging
 from collections import deque
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager
 from math import inf
 from operator import attrgetter
 
 from elastickv.errors import Fault, KvError
-from elastickv.formats import Since
 from elastickv.kv.executor import Executor
 from elastickv.kv.layers import Layer, Puts
 from elastickv.kv.write_buffer import Block
@@ -39,22 +33,15 @@ from elastickv.marks import reached
 from elastickv.observability.durations import Durations
 from elastickv.process import allocator
 from elastickv.runtime.disk.buffering import Buffering, Point, chunks_of, commits_of, sorted_pieces
-from elastickv.runtime.disk.space import measure, unallocated
+from elastickv.runtime.disk.reserve import Reserve
+from elastickv.runtime.disk.space import measure
+from elastickv.runtime.disk.truncation import Truncation
 from elastickv.runtime.replica import Replica
 from elastickv.storage.codec import DamagedState
-from elastickv.storage.durable import shows_broken_disk
 from elastickv.storage.engine import Applied, WriteBatch
-from elastickv.storage.log_writer import LogWriter
 from elastickv.storage.threads import Threads, Worker
-from elastickv.thresholds import THRESHOLDS
 
 _log = logging.getLogger(__name__)
-
-ARCHIVE_SHARE = 0.1
-ARCHIVE_BYTES = 4 << 30
-ARCHIVE_ENTRIES = 1_000_000
-"""The log keeps entries for an archive while it has at most this share of its disk, size and length. A node reads the
-whole log when it starts, and needs memory for each record."""
 
 _SPACE_CHECK_SECONDS = 0.5
 _SPACE_CHECK_BYTES = 2 << 20
@@ -65,8 +52,6 @@ _LONGEST_PAUSE_SECONDS = 0.02
 _MOST_STEPS = 4
 _TRIM_BYTES = 1 << 20
 """After a flush of more than this, free memory is returned to the system."""
-_LAST_BYTES = 8 << 20
-"""A file system may refuse writes while it still reports so much as free."""
 
 
 class _TimeToStop(Exception):
@@ -74,10 +59,13 @@ class _TimeToStop(Exception):
 
 
 class Flushing:
-    def __init__(self, replica: Replica, executor: Executor, writer: LogWriter, threads: Threads) -> None:
+    def __init__(
+        self, replica: Replica, executor: Executor, reserve: Reserve, truncation: Truncation, threads: Threads
+    ) -> None:
         self._replica = replica
         self._executor = executor
-        self._writer = writer
+        self._reserve = reserve
+        self._truncation = truncation
         self._thread = Worker("flusher", replica.loop, threads)
         self.flushed_index = replica.engine.applied().index
         self.written_index = replica.log.last_index()
@@ -85,18 +73,6 @@ class Flushing:
         self.buffering = Buffering(replica)
         self.durations = Durations()
         """How long the flushes took."""
-        self.disk_full = ""
-        """Why this node refuses requests that add data when it is the leader; empty when it does not."""
-        self.disk_broken = False
-        """Whether that is an error of the disk, and not a lack of space."""
-        self.space: tuple[int, int] | None = None
-        """The free space and the size of the fullest file system in bytes, when they were checked last."""
-        self.state_bytes = replica.engine.size_bytes()
-        self.reclaimable_bytes = 0
-        """The size of the state and of its free pages at the same time."""
-        self.scarce = False
-        """Less than twice the reserve is free. Then the log keeps no entries for slow followers, and the state is
-        flushed earlier, so that deleted data frees its space soon."""
         self.busy = False
         self.writing_since: float | None = None
         """When (monotonic) the commit began that is in progress."""
@@ -104,8 +80,6 @@ class Flushing:
         self._unflushed_since: float | None = None
         self._space_checked_at = 0.0
         self._retry_at = 0.0
-        self._log_problem = ""
-        self._truncated_to = replica.log.first_index()
         self._idle: list[asyncio.Future[None]] = []
         self._callers = 0
         """How many calls of `flush` wait for a state that has no newer changes than its index."""
@@ -114,24 +88,22 @@ class Flushing:
         self._stop_at = inf
         self._holding = asyncio.Lock()
         self._task: asyncio.Task[None] | None = None
-        self._checksum_task: asyncio.Task[None] | None = None
-        self._checksums_at = 0.0
-        self._logged_bytes = 0
         self._space_checked_bytes = 0
-        self._marks: deque[tuple[int, int]] = deque()
-        """(applied index, size of all entries up to it), about one per megabyte, to truncate the log by size."""
-        self._too_old = 0
-        """The entries after this one have the size that is kept for slow followers."""
 
     @property
     def flushes(self) -> int:
         return self.durations.count
 
+    @property
+    def has_time(self) -> bool:
+        """Whether no flush is running or due. A due flush may wait for the log, and must then find the state free."""
+        return not (self.busy or self._callers) and self._replica.view.applied.size_bytes < self.buffering.layer_bytes
+
     async def stop(self) -> None:
         """Flush what is applied, unless the disk is full or that takes too long, and end the thread."""
         async with self.held():
             pass
-        if not self.disk_full and self._begin():
+        if not self._reserve.problem and self._begin():
             await self._when_idle()
         self._stopped = True
         await asyncio.to_thread(self._thread.stop)
@@ -142,40 +114,14 @@ class Flushing:
         replica = self._replica
         if (
             now - self._space_checked_at >= _SPACE_CHECK_SECONDS
-            or self._logged_bytes - self._space_checked_bytes >= _SPACE_CHECK_BYTES
+            or self._truncation.logged_bytes - self._space_checked_bytes >= _SPACE_CHECK_BYTES
         ):
             self._space_checked_at = now
-            self._space_checked_bytes = self._logged_bytes
-            self._check_space()
+            self._space_checked_bytes = self._truncation.logged_bytes
+            self.check_space()
             self._truncate_log_if_idle()
         replica.view.buffer.free_some()
         self._begin_if_due(now)
-        if replica.engine.lacks_checksums and now >= self._checksums_at and self._may_add_checksums():
-            self._checksums_at = inf
-            self._checksum_task = replica.loop.create_task(self._add_checksums(), name="checksums")
-
-    def _may_add_checksums(self) -> bool:
-        """A flush that is due may have to wait for the log, and must then find the state free."""
-        replica = self._replica
-        if self.busy or self.scarce or replica.paused or replica.stopping or replica.awaits_snapshot:
-            return False
-        allowed = replica.engine.applied().conf_state.format_version >= Since.CHECKSUMS
-        return allowed and not self._callers and replica.view.applied.size_bytes < self.buffering.layer_bytes
-
-    async def _add_checksums(self) -> None:
-        """Give some older records their checksums. This takes a quarter of the time, until all have them."""
-        replica, pause = self._replica, _RETRY_SECONDS
-        async with self.held():
-            began = replica.clock.monotonic()
-            if self._may_add_checksums():
-                with suppress(KvError):  # flushes report a full disk, and the engine reports damage
-                    await self._commit(WriteBatch(replica.engine.applied(), adds_checksums=True), pause=False)
-                    reached("older records get their checksums")
-                    pause = 3 * (replica.clock.monotonic() - began)
-                self.writing_since = None
-                if not replica.engine.lacks_checksums:
-                    _log.info("all records of the state have checksums now")
-        self._checksums_at = replica.clock.monotonic() + pause
 
     def _begin_if_due(self, now: float) -> None:
         replica = self._replica
@@ -188,7 +134,9 @@ class Flushing:
         if self.busy or now < self._retry_at:
             return
         settings = replica.settings
-        interval = min(settings.flush_interval, _INTERVAL_WHEN_SCARCE) if self.scarce else settings.flush_interval
+        interval = (
+            min(settings.flush_interval, _INTERVAL_WHEN_SCARCE) if self._reserve.scarce else settings.flush_interval
+        )
         since = self._unflushed_since
         if (
             applied.size_bytes >= self.buffering.layer_bytes
@@ -225,7 +173,7 @@ class Flushing:
         view.applied.gaps = view.frozen.gaps.copy()
         # A flush that a crash has interrupted may have gone further, but not beyond the end of the log.
         self.written_index = max(replica.machine.index, min(self.written_index, replica.log.last_index()))
-        end = Point(replica.applied_mark(), self._logged_bytes)
+        end = Point(replica.applied_mark(), self._truncation.logged_bytes)
         self._task = replica.loop.create_task(self._flush(end, buffered_since), name="flush")
         return True
 
@@ -239,7 +187,7 @@ class Flushing:
             except _TimeToStop as reason:
                 error, self._stopped, self._stop_at = reason, True, inf
                 if (mark := self.buffering.complete_mark()).index > self._replica.engine.applied().index:
-                    await self._commit(WriteBatch(mark))
+                    await self.commit(WriteBatch(mark))
         except Exception as caught:
             error = caught
         self._done(end, error)
@@ -254,7 +202,7 @@ class Flushing:
         before = engine.applied()
         if frozen.ranges:
             await self._write_blocks(buffer.overlapping(frozen.ranges))
-            await self._commit(WriteBatch(before, ranges=frozen.ranges))
+            await self.commit(WriteBatch(before, ranges=frozen.ranges))
         since = self.buffering.begin_layer(began_at)
         steps = 0
         for _ in buffer.add(frozen.puts, since, replica.settings.flush_chunk_keys):
@@ -267,7 +215,7 @@ class Flushing:
         due, mark = self.buffering.due(end)
         await self._write_blocks(due)
         if mark.index > before.index:
-            await self._commit(WriteBatch(mark), pause=False)
+            await self.commit(WriteBatch(mark), pause=False)
 
     async def _write_blocks(self, blocks: list[Block]) -> None:
         """Move blocks from the buffer to the state. The list is emptied, so that they are freed one by one."""
@@ -278,11 +226,12 @@ class Flushing:
             batch = WriteBatch(replica.engine.applied())
             for block in commits[0]:
                 batch.puts.update(block.puts)
-            await self._commit(batch, pause=not self._callers)
+            await self.commit(batch, pause=not self._callers)
             for block in commits.popleft():
                 replica.view.buffer.remove(block)
 
-    async def _commit(self, batch: WriteBatch, *, pause: bool = True) -> None:
+    async def commit(self, batch: WriteBatch, *, pause: bool = True) -> None:
+        """Write one batch to the state. Other classes must have the state for themselves (`held`)."""
         replica = self._replica
         engine = replica.engine  # Installing a snapshot replaces the engine, but only after this flush has ended.
         began = replica.clock.monotonic()
@@ -294,8 +243,10 @@ class Flushing:
             raise DamagedState(replica.damage)
         batch.format_version = replica.view.format_version
         self.writing_since = began
-        await self._thread.run(lambda: engine.write(batch))
-        self.writing_since = None
+        try:
+            await self._thread.run(lambda: engine.write(batch))
+        finally:
+            self.writing_since = None
         # Readers switch to the new commit, so that the next one can reuse the old pages.
         engine.refresh()
         if pause:
@@ -315,10 +266,10 @@ class Flushing:
         await self._write_blocks(sorted(buffer.overlapping([(b"", b"")]), key=attrgetter("since")))
         buffer.join_empty()
         chunks = await self._write_frozen(mark)
-        if self.scarce:
+        if self._reserve.scarce:
             # LMDB reuses freed pages only when no reader uses the commit that freed them. An empty commit makes all
             # readers switch to a newer one.
-            await self._commit(WriteBatch(mark), pause=False)
+            await self.commit(WriteBatch(mark), pause=False)
             await self._compact()
         # The chunks keep the keys and values, because freeing all of them at once would take long.
         replica.view.frozen = None
@@ -345,7 +296,7 @@ class Flushing:
         for chunk in chunks_of(frozen.puts, pieces, size) if left else [{}]:
             left -= len(chunk)
             batch = WriteBatch(before if left else mark, chunk, [] if chunks else frozen.ranges)
-            await self._commit(batch, pause=left > 0)
+            await self.commit(batch, pause=left > 0)
             chunks.append(chunk)
         return chunks
 
@@ -361,7 +312,6 @@ class Flushing:
 
     def _done(self, end: Point, error: Exception | None) -> None:
         self.busy = False
-        self.writing_since = None
         try:
             self._handle_result(end, error)
             self._executor.check_load()
@@ -380,14 +330,14 @@ class Flushing:
             self.flushed_index = replica.engine.applied().index
             self.buffering.reached(end, self.flushed_index)
             self.durations.observe(int((replica.clock.monotonic() - self._began_at) * 1e9))
-            self._truncate_log()
+            self._truncation.truncate_if_due(self.flushed_index)
         elif isinstance(error, _TimeToStop):
             _log.info(
                 "the state is not written completely, to stop in time; the next start reads the rest from the log"
             )
         elif isinstance(error, KvError) and error.fault is Fault.DISK_FULL:
             self._retry_at = replica.clock.monotonic() + _RETRY_SECONDS
-            self._set_disk_full(str(error), may_be_short_write=self._state_cannot_grow())
+            self._reserve.state_refused(str(error))
         elif not isinstance(error, DamagedState):  # a snapshot replaces that
             _log.critical("the state cannot be written", exc_info=error)
             replica.fatal(f"the state cannot be written: {error}")
@@ -414,8 +364,8 @@ class Flushing:
                 await self._when_idle()
             finally:
                 self._callers -= 1
-            if self.disk_full:
-                raise KvError(Fault.DISK_FULL, self.disk_full)
+            if self._reserve.problem:
+                raise KvError(Fault.DISK_FULL, self._reserve.problem)
 
     @asynccontextmanager
     async def held(self) -> AsyncIterator[None]:
@@ -429,16 +379,14 @@ class Flushing:
         """Note that a snapshot replaced the state."""
         self.flushed_index = self.written_index = index
         self._unflushed_since = None
-        self._truncated_to = index + 1
-        self.buffering.reached(Point(self._replica.engine.applied(), self._logged_bytes), index)
+        self._truncation.restored(index)
+        self.buffering.reached(Point(self._replica.engine.applied(), self._truncation.logged_bytes), index)
 
     # the log
 
     def note_applied(self, index: int, size_bytes: int) -> None:
         """Note that entries of this size were applied, up to `index`."""
-        self._logged_bytes += size_bytes
-        if not self._marks or self._logged_bytes - self._marks[-1][1] >= THRESHOLDS.log_mark_bytes:
-            self._marks.append((index, self._logged_bytes))
+        self._truncation.note_applied(index, size_bytes)
         if self._starting:
             self._take_replayed()
 
@@ -446,10 +394,10 @@ class Flushing:
         replica = self._replica
         if replica.view.applied.size_bytes < self.buffering.layer_bytes or self.busy:
             return
-        self._check_space()
+        self.check_space()
         if self.buffering.limit and replica.view.frozen is None and replica.machine.index <= replica.node.durable_index:
             self.written_index = max(self.written_index, replica.machine.index)
-            self.buffering.take_replayed(Point(replica.applied_mark(), self._logged_bytes))
+            self.buffering.take_replayed(Point(replica.applied_mark(), self._truncation.logged_bytes))
 
     def _truncate_log_if_idle(self) -> None:
         """Without writes no flush follows, but a transfer may have ended since the last one, or the disk filled up.
@@ -457,132 +405,18 @@ class Flushing:
         Before the first flush, it is not certain that the state on disk is synced."""
         replica = self._replica
         idle = self.flushed_index == replica.machine.index and not (self.busy or replica.paused or replica.damage)
-        if idle and self.flushes:
-            before = self._truncated_to
-            self._truncate_log()
-            if self._truncated_to > before:
-                reached("the log is truncated without a flush")
-
-    def _truncate_log(self) -> None:
-        replica = self._replica
-        if replica.stopping:
-            return  # the log writer may have ended already; the log is truncated after the next start
-        settings = replica.settings
-        marks = self._marks
-        # The applied entries that stay in the log for slow followers are limited in number and in size.
-        while marks and self._logged_bytes - marks[0][1] > settings.log_retain_bytes:
-            self._too_old = marks.popleft()[0]
-        kept_for_followers = 0 if self.scarce else settings.log_retain
-        index = max(self._too_old, replica.machine.index - kept_for_followers)
-        index = min(index, self.flushed_index, replica.log.needed_from())
-        urgent = self._too_old > self._truncated_to or self.scarce
-        due_at = self._truncated_to + (1 if urgent else settings.snapshot_entries)
-        if index >= due_at and (index := self._spare_for_archives(index)) >= due_at:
-            self._truncated_to = index
-            self._writer.compact(index)
-
-    def _spare_for_archives(self, index: int) -> int:
-        """Return up to which entry the log may be truncated instead of `index`, so that archives can continue.
-
-        As with a replication slot of PostgreSQL, an archive that lags too far behind loses its entries."""
-        replica, log = self._replica, self._replica.log
-        needed = [
-            one for one in replica.archives.needed(replica.data_dir.cluster_id) if log.first_index() <= one <= index
-        ]
-        if not needed:
-            return index
-        disk_bytes = replica.data_dir.space_of(replica.data_dir.log_dir)[1]
-        too_large = log.used_bytes() > min(disk_bytes * ARCHIVE_SHARE, ARCHIVE_BYTES)
-        if not (self.scarce or too_large or log.last_index() - min(needed) > ARCHIVE_ENTRIES):
-            return min(needed) - 1
-        _log.warning(
-            "the log entries from %d on are no longer kept for the archive: they need too much space", min(needed)
-        )
-        return index
-
-    def needs_space(self, size_before: int) -> bool:
-        """Whether the reader of an old state must end. The space of that state cannot be used again, so the file has
-        grown from `size_before` by all that was written since. `scarce` alone would come too late, because it counts
-        the pages that the reader holds as free."""
-        replica = self._replica
-        if replica.paused or replica.engine.size_bytes() <= size_before + (1 << 20):
-            return False
-        try:
-            room = unallocated(replica)
-        except OSError:
-            return True
-        return self.scarce or room.free < 2 * room.reserve
-
-    def truncate_to(self, index: int) -> None:
-        """Truncate the log up to a snapshot that an administrator requested, but not beyond the flushed index."""
-        index = self._spare_for_archives(min(index, self.flushed_index, self._replica.log.needed_from()))
-        if index >= self._truncated_to:
-            self._truncated_to = index
-            self._writer.compact(index)
+        if idle and self.flushes and self._truncation.truncate_if_due(self.flushed_index):
+            reached("the log is truncated without a flush")
 
     # the disk
 
-    def _check_space(self) -> None:
-        replica = self._replica
-        if replica.paused or replica.damage:
-            return  # the engine is closed for a snapshot, or must not be read
-        try:
-            space = measure(replica)
-        except DamagedState:
+    def check_space(self) -> None:
+        """Adapt to the free space, and repeat a flush that has failed if it may succeed now."""
+        reserve, space = self._reserve, self._reserve.check()
+        if space is None:
             return
-        except OSError as error:
-            self._set_disk_full(f"the free space of the data directory cannot be determined: {error}")
-            return
-        room = space.tightest
-        self.state_bytes, self.reclaimable_bytes = space.state_bytes, space.reclaimable_bytes
-        self.scarce = space.scarce
         self.buffering.adapt(space)
-        self.space = max(room.free, 0), room.total
-        still_broken = self.disk_broken and (self._log_problem or replica.view.frozen is not None)
-        if (room.free < room.reserve or (self.disk_broken and not space.ample)) and not still_broken:
-            self._set_disk_full(f"disk full: {room}")
-        elif self.disk_full and not self._log_problem and space.ample and replica.view.frozen is None:
-            self._clear_disk_full()
-        elif self.disk_full and not self.busy and replica.view.frozen is not None:
+        has_room = reserve.broken or space.tightest.free >= space.tightest.reserve
+        if reserve.problem and has_room and not self.busy and self._replica.view.frozen is not None:
             self._retry_at = 0.0
             self._begin()
-
-    def _state_cannot_grow(self) -> bool:
-        """Then an EIO of LMDB stands for a short write."""
-        try:
-            room = unallocated(self._replica)
-        except OSError:
-            return False
-        return room.free < max(room.reserve, _LAST_BYTES)
-
-    def log_disk_full(self, reason: str) -> None:
-        """Refuse all writes, because the Raft log cannot be written. The log writer tries again by itself."""
-        self._log_problem = reason
-        self._executor.refusal = KvError(Fault.DISK_FULL, reason)
-        self._set_disk_full(reason)
-
-    def log_disk_recovered(self) -> None:
-        """Accept writes again, because the Raft log can be written."""
-        self._log_problem = ""
-        self._executor.refusal = None
-        self._check_space()
-
-    def _set_disk_full(self, reason: str, *, may_be_short_write: bool = False) -> None:
-        broken = shows_broken_disk(reason, may_be_short_write=may_be_short_write)
-        if not self.disk_full or broken != self.disk_broken:
-            fault = "the disk is broken" if broken else "little disk space"
-            _log.error("%s; as the leader, this node refuses requests that add data: %s", fault, reason)
-        self.disk_broken = broken
-        self._set_reason(f"disk broken: {reason}" if broken else reason)
-
-    def _clear_disk_full(self) -> None:
-        _log.warning("the disk works again" if self.disk_broken else "there is enough disk space again")
-        self.disk_broken = False
-        self._set_reason("")
-
-    def _set_reason(self, reason: str) -> None:
-        if reason == self.disk_full:
-            return
-        self.disk_full = self._replica.view.full = reason
-        for hook in self._executor.hooks.on_full:
-            hook()

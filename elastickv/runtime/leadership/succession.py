@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import logging
 from collections import Counter
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Collection, Sequence
 from math import inf
 from typing import Final
 
@@ -17,6 +17,7 @@ from elastickv.marks import reached
 from elastickv.raft.types import NodeId, Role
 from elastickv.runtime.leadership.lags import Lags
 from elastickv.runtime.leadership.standing import Standing
+from elastickv.runtime.leadership.transfers import Transfers
 from elastickv.runtime.replica import Replica
 
 _log = logging.getLogger(__name__)
@@ -35,10 +36,10 @@ def rank(zone: str, leader_zones: Sequence[str]) -> int:
 
 
 class Succession:
-    def __init__(self, replica: Replica, lags: Lags, process_soon: Callable[[], None]) -> None:
+    def __init__(self, replica: Replica, lags: Lags, transfers: Transfers) -> None:
         self._replica = replica
         self._lags = lags
-        self._process_soon = process_soon
+        self._transfers = transfers
         self.obstacle = ""
         """Why this leader does not transfer the leadership to a voter in a better zone; empty if there is none."""
         self._standings: dict[NodeId, Standing] = {}
@@ -87,6 +88,13 @@ class Succession:
         voters = replica.peers.voters - {replica.settings.node_id, *replica.node.lost_peers}
         return self.best([one for one in voters if replica.answers(one)])
 
+    def hand_over(self, fault: str) -> bool:
+        """Begin a transfer to the successor, because of a fault of this leader. Return False if there is none."""
+        target = self.successor()
+        if target:
+            self._transfers.begin(target, fault, because_of_fault=True)
+        return bool(target)
+
     def best(self, voters: Collection[NodeId]) -> NodeId:
         """Choose one that has caught up and is fit: in the best zone, and there the nearest to a majority."""
         progress, standings = self._replica.node.status().progress, self._standings
@@ -130,11 +138,8 @@ class Succession:
         if not target or not may_transfer or node.transferring:
             return
         reached("the leadership returns to a preferred zone")
-        zone = replica.peers.identities[target].zone
-        _log.info("transferring the leadership to the preferred zone %s", zone, extra={"member": target})
         self._target = target
-        node.transfer_leadership(target)
-        self._process_soon()
+        self._transfers.begin(target, f"{target} is in the preferred zone {replica.peers.identities[target].zone}")
 
     def _note_failure(self) -> None:
         target, self._target = self._target, ""

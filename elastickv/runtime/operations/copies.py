@@ -18,7 +18,9 @@ class Copies(Operations):
         group = self._group
         if not self._replica.machine.index:
             raise KvError(Fault.CONFLICT, "there is no data to snapshot yet")
-        return await self._bounded("the snapshot", group.snapshots.save(), 60.0 if timeout is None else timeout)
+        index = await self._bounded("the snapshot", group.snapshots.save(), 60.0 if timeout is None else timeout)
+        group.truncation.truncate_now(group.flushing.flushed_index)
+        return index
 
     async def defragment(self, *, min_percent: int = 0, dry_run: bool = False) -> Defragmented:
         with self._group.standing.occupied():
@@ -41,7 +43,7 @@ class Copies(Operations):
             ) from None
 
     def backup(self) -> AsyncGenerator[bytes, None]:
-        return backup(self._replica, self._group.flushing)
+        return backup(self._replica, self._group.flushing, self._group.reserve)
 
     def steady_ms(self) -> int:
         return self._replica.clock.steady_ms()

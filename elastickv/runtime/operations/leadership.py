@@ -92,7 +92,7 @@ class Leadership(Operations):
     async def _transfer(self, target: str) -> None:
         group, replica = self._group, self._replica
         try:
-            replica.node.transfer_leadership(target)
+            group.transfers.begin(target, "an operator has asked for it, or this node stops")
         except ValueError as error:
             raise KvError(Fault.BAD_REQUEST, str(error)) from error
         if not replica.failure:  # otherwise nobody has asked for it

@@ -7,7 +7,6 @@ repeated at the next leader. The rest is done in a turn of its own.
 
 from __future__ import annotations
 
-import logging
 import threading
 from collections.abc import Callable
 from contextlib import suppress
@@ -18,16 +17,14 @@ from elastickv.marks import reached
 from elastickv.raft.types import Role
 from elastickv.runtime.replica import Replica
 
-_log = logging.getLogger(__name__)
-
 
 class Healing:
     def __init__(
-        self, replica: Replica, executor: Executor, successor: Callable[[], str], process_soon: Callable[[], None]
+        self, replica: Replica, executor: Executor, hand_over: Callable[[str], bool], process_soon: Callable[[], None]
     ) -> None:
         self._replica = replica
         self._executor = executor
-        self._successor = successor
+        self._hand_over = hand_over
         self._process_soon = process_soon
         self._thread = threading.get_ident()
         self._handed_over_term = 0
@@ -55,11 +52,9 @@ class Healing:
         replica, node = self._replica, self._replica.node
         if not replica.damage or node.role is not Role.LEADER or node.transferring:
             return
-        if self._handed_over_term != node.term and (target := self._successor()):
+        if self._handed_over_term != node.term and self._hand_over("the state is damaged"):
             reached("a leader hands over because its state is damaged")
-            _log.warning("the state is damaged: transferring the leadership", extra={"member": target})
             self._handed_over_term = node.term
-            node.transfer_leadership(target)
         else:
             node.step_down()
-        self._process_soon()
+            self._process_soon()

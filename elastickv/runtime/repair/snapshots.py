@@ -23,7 +23,7 @@ from elastickv.marks import reached
 from elastickv.raft.ready import Ready
 from elastickv.raft.types import Message, NodeId, Role, SnapshotMeta
 from elastickv.runtime.disk.flushing import Flushing
-from elastickv.runtime.disk.space import unallocated
+from elastickv.runtime.disk.reserve import Reader, Reserve
 from elastickv.runtime.repair.outgoing_snapshot import OutgoingSnapshot
 from elastickv.runtime.replica import Replica
 from elastickv.storage.snapshot_file import install
@@ -35,7 +35,6 @@ _KEEP_SECONDS = 60.0
 """For this time after a transfer, the log keeps the entries that follow the snapshot."""
 _STALL_SECONDS = 20.0
 """A snapshot that is not read for this time must not let the state grow."""
-_GROWTH_BYTES = 1 << 20
 _FIRST_PAUSE_SECONDS = 0.25
 _LONGEST_SEND_PAUSE_SECONDS = 8.0
 _LONGEST_COPY_PAUSE_SECONDS = 60.0
@@ -80,6 +79,7 @@ class Snapshots:
         self,
         replica: Replica,
         flushing: Flushing,
+        reserve: Reserve,
         transport: PeerTransport,
         process: Callable[[], None],
         installed: Callable[[Ready], None],
@@ -87,6 +87,7 @@ class Snapshots:
         """`process` does the work of the Raft core; `installed` is called when the snapshot of a Ready is the state."""
         self._replica = replica
         self._flushing = flushing
+        self._reserve = reserve
         self._transport = transport
         self._process = process
         self._on_installed = installed
@@ -133,16 +134,10 @@ class Snapshots:
             return f"{replica.settings.node_id} is no longer the leader"
         if taken.snapshot.is_active():
             taken.read_at = now
-        try:
-            if replica.engine.size_bytes() <= taken.state_bytes + _GROWTH_BYTES:
-                return ""
-            room = unallocated(replica)
-        except OSError as error:
-            return f"the free space cannot be determined: {error}"
-        if room.free < room.reserve + room.reserve // 4:
+        if lack := self._reserve.why_reader_must_end(Reader.SNAPSHOT, taken.state_bytes):
             self._outgrown = True
-            return f"the writes during the transfer need more space than the leader has: {room}"
-        if now - taken.read_at > _STALL_SECONDS:
+            return f"the writes during the transfer need more space than the leader has: {lack}"
+        if now - taken.read_at > _STALL_SECONDS and self._reserve.has_grown(taken.state_bytes):
             return f"the member has taken nothing of it for {_STALL_SECONDS:g} s"
         return ""
 
@@ -208,19 +203,17 @@ class Snapshots:
             self._making.add_done_callback(self._made)
 
     async def save(self) -> int:
-        """Flush the state and truncate the log up to it. Return its index. Raises KvError(DISK_FULL)."""
+        """Flush the state, and return its index. Raises KvError(DISK_FULL)."""
         await self._flushing.flush()
         applied = self._replica.engine.applied()
         self.meta = SnapshotMeta(applied.index, applied.term, applied.conf_state)
-        self._flushing.truncate_to(applied.index)
         return applied.index
 
     async def _make(self) -> None:
         replica = self._replica
-        # Each transfer that is ended for lack of space leaves a larger file. The log needs half of the reserve.
-        if self._outgrown and (room := unallocated(replica)).free < room.reserve * 3 // 4:
+        if self._outgrown and (lack := self._reserve.why_snapshot_must_not_be_repeated()):
             raise _NoSpace(
-                Fault.DISK_FULL, f"no space for a snapshot, because its state grows during a transfer: {room}"
+                Fault.DISK_FULL, f"no space for a snapshot, because its state grows during a transfer: {lack}"
             )
         await self._flushing.flush()
         async with self._flushing.held():

@@ -70,7 +70,7 @@ class ProbedNode(app.Node):
                 await flushing.flush()
                 await flushing._thread.run(lambda: None)  # after a flush, this thread returns memory to the system
             pauses.look()
-            writer.write(json.dumps([flushing._logged_bytes, pauses.longest]).encode() + b"\n")
+            writer.write(json.dumps([flushing._truncation.logged_bytes, pauses.longest]).encode() + b"\n")
             pauses.longest = 0.0
 
 

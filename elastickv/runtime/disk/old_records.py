@@ -1,0 +1,56 @@
+"""Gives checksums to the records that a release without checksums has written, in the pauses between flushes."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from contextlib import suppress
+from math import inf
+from typing import Final
+
+from elastickv.errors import KvError
+from elastickv.formats import Since
+from elastickv.marks import reached
+from elastickv.runtime.disk.flushing import Flushing
+from elastickv.runtime.disk.reserve import Reserve
+from elastickv.runtime.replica import Replica
+from elastickv.storage.engine import WriteBatch
+
+_log = logging.getLogger(__name__)
+
+_RETRY_SECONDS: Final = 1.0
+
+
+class OldRecords:
+    def __init__(self, replica: Replica, flushing: Flushing, reserve: Reserve) -> None:
+        self._replica = replica
+        self._flushing = flushing
+        self._reserve = reserve
+        self._task: asyncio.Task[None] | None = None
+        self._next_at = 0.0
+
+    def tick(self, now: float) -> None:
+        replica = self._replica
+        if replica.engine.lacks_checksums and now >= self._next_at and self._may_add_checksums():
+            self._next_at = inf
+            self._task = replica.loop.create_task(self._add_checksums(), name="checksums")
+
+    def _may_add_checksums(self) -> bool:
+        replica = self._replica
+        if self._reserve.scarce or replica.paused or replica.stopping or replica.awaits_snapshot:
+            return False
+        return self._flushing.has_time and replica.engine.applied().conf_state.format_version >= Since.CHECKSUMS
+
+    async def _add_checksums(self) -> None:
+        """Give some older records their checksums. This takes a quarter of the time, until all have them."""
+        replica, pause = self._replica, _RETRY_SECONDS
+        async with self._flushing.held():
+            began = replica.clock.monotonic()
+            if self._may_add_checksums():
+                with suppress(KvError):  # flushes report a full disk, and the engine reports damage
+                    await self._flushing.commit(WriteBatch(replica.engine.applied(), adds_checksums=True), pause=False)
+                    reached("older records get their checksums")
+                    pause = 3 * (replica.clock.monotonic() - began)
+                if not replica.engine.lacks_checksums:
+                    _log.info("all records of the state have checksums now")
+        self._next_at = replica.clock.monotonic() + pause

@@ -1,0 +1,159 @@
+"""Keeps the reserve of free disk space: decides what this node gives up when the space runs out.
+
+| free space (`space`) | what the node does |
+|---|---|
+| less than twice the reserve | It flushes sooner, keeps no log entries for slow followers, and ends backups. |
+| less than 1.25 times the reserve | It ends the snapshots that it sends. |
+| less than the reserve | It reports a problem. A leader refuses requests that add data, and hands over (`faults`). |
+| none | The log writer waits, so the node acknowledges no further entries. |
+
+Reads, requests that remove data and flushes always continue, and a follower writes its log as long as it can.
+"""
+
+from __future__ import annotations
+
+import logging
+from enum import Enum
+from typing import Final
+
+from elastickv.errors import Fault, KvError
+from elastickv.kv.executor import Executor
+from elastickv.runtime.disk.space import DiskSpace, measure, unallocated
+from elastickv.runtime.replica import Replica
+from elastickv.storage.codec import DamagedState
+from elastickv.storage.durable import shows_broken_disk
+
+_log = logging.getLogger(__name__)
+
+_GROWTH_BYTES: Final = 1 << 20
+"""A reader of an old state does no harm while the file of the state has grown by less."""
+_LAST_BYTES: Final = 8 << 20
+"""A file system may refuse writes while it still reports so much as free."""
+
+
+class Reader(Enum):
+    """What reads an old state, and how many times the reserve must stay free meanwhile."""
+
+    COPY = 2.0
+    """A backup, an RDB file or a comparison. It can be repeated later, or at another node."""
+    SNAPSHOT = 1.25
+    """A member cannot catch up without it, and only the leader can send it."""
+
+
+class Reserve:
+    def __init__(self, replica: Replica, executor: Executor) -> None:
+        self._replica = replica
+        self._executor = executor
+        self.problem = ""
+        """Why this node refuses requests that add data when it is the leader; empty when it does not."""
+        self.broken = False
+        """Whether the problem is an error of the disk, and not a lack of space."""
+        self.scarce = False
+        """Whether less than twice the reserve is free."""
+        self.free_and_total: tuple[int, int] | None = None
+        """The free space and the size of the fullest file system in bytes, when they were checked last."""
+        self.state_bytes = replica.engine.size_bytes()
+        self.reclaimable_bytes = 0
+        """The size of the state and of its free pages at the same time."""
+        self._log_problem = ""
+        """Why the log writer waits; empty while it can write."""
+
+    def check(self) -> DiskSpace | None:
+        """Measure the space, and begin or end to refuse data. Return None if the space cannot be measured now."""
+        replica = self._replica
+        if replica.paused or replica.damage:
+            return None  # the engine is closed for a snapshot, or must not be read
+        try:
+            space = measure(replica)
+        except DamagedState:
+            return None
+        except OSError as error:
+            self._refuse_data(f"the free space of the data directory cannot be determined: {error}")
+            return None
+        room = space.tightest
+        self.state_bytes, self.reclaimable_bytes = space.state_bytes, space.reclaimable_bytes
+        self.scarce = space.scarce
+        self.free_and_total = max(room.free, 0), room.total
+        write_is_overdue = bool(self._log_problem) or replica.view.frozen is not None
+        if self.broken and write_is_overdue:
+            return space
+        if room.free < room.reserve or (self.broken and not space.ample):
+            self._refuse_data(f"disk full: {room}")
+        elif self.problem and space.ample and not write_is_overdue:
+            _log.warning("the disk works again" if self.broken else "there is enough disk space again")
+            self.broken = False
+            self._set_problem("")
+        return space
+
+    # readers of an old state
+
+    def has_grown(self, size_before: int) -> bool:
+        replica = self._replica
+        try:
+            return not replica.paused and replica.engine.size_bytes() > size_before + _GROWTH_BYTES
+        except OSError:
+            return True
+
+    def why_reader_must_end(self, reader: Reader, size_before: int) -> str:
+        """Return what the disk lacks for a reader that began when the state had this size; empty if it may go on.
+
+        The pages that a reader holds cannot be used again, so the file grows by all that is written meanwhile.
+        `measure` counts these pages as free, so only the space outside of the file tells."""
+        if not self.has_grown(size_before):
+            return ""
+        try:
+            room = unallocated(self._replica)
+        except OSError as error:
+            return f"the free space cannot be determined: {error}"
+        short = room.free < reader.value * room.reserve or (reader is Reader.COPY and self.scarce)
+        return str(room) if short else ""
+
+    def needs_space(self, size_before: int) -> bool:
+        """Whether a backup, an RDB file or a comparison must end."""
+        return bool(self.why_reader_must_end(Reader.COPY, size_before))
+
+    def why_snapshot_must_not_be_repeated(self) -> str:
+        """Each transfer that is ended for lack of space leaves a larger file, and the log needs half of the reserve.
+        Raises OSError."""
+        room = unallocated(self._replica)
+        return str(room) if room.free < room.reserve * 3 // 4 else ""
+
+    # writes that the disk has refused
+
+    def state_refused(self, reason: str) -> None:
+        """Refuse requests that add data, because a flush has failed."""
+        self._refuse_data(reason, may_be_short_write=self._state_cannot_grow())
+
+    def log_refused(self, reason: str) -> None:
+        """Refuse all writes, because the Raft log cannot be written. The log writer tries again by itself."""
+        self._log_problem = reason
+        self._executor.refusal = KvError(Fault.DISK_FULL, reason)
+        self._refuse_data(reason)
+
+    def log_recovered(self) -> None:
+        """Accept writes again, because the Raft log can be written."""
+        self._log_problem = ""
+        self._executor.refusal = None
+        self.check()
+
+    def _state_cannot_grow(self) -> bool:
+        """Then an EIO of LMDB stands for a short write."""
+        try:
+            room = unallocated(self._replica)
+        except OSError:
+            return False
+        return room.free < max(room.reserve, _LAST_BYTES)
+
+    def _refuse_data(self, reason: str, *, may_be_short_write: bool = False) -> None:
+        broken = shows_broken_disk(reason, may_be_short_write=may_be_short_write)
+        if not self.problem or broken != self.broken:
+            fault = "the disk is broken" if broken else "little disk space"
+            _log.error("%s; as the leader, this node refuses requests that add data: %s", fault, reason)
+        self.broken = broken
+        self._set_problem(f"disk broken: {reason}" if broken else reason)
+
+    def _set_problem(self, problem: str) -> None:
+        if problem != self.problem:
+            self.problem = self._replica.view.full = problem
+            for hook in self._executor.hooks.on_full:
+                hook()
