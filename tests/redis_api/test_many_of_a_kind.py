@@ -65,6 +65,7 @@ CONSTANT, LINEAR = 2.5, 20
         ("ACL SETUSER u [>p{j}]", "ACL SETUSER u [<p{j}]", LINEAR),
         ("PING", "ACL SETUSER u [+select|{j} +get]", LINEAR),
         ("[ACL SETUSER u{j}]", "ACL DELUSER [u{j}]", LINEAR),
+        ("[FUNCTION LOAD {library}]", "FUNCTION LOAD REPLACE {library}", CONSTANT),
     ],
 )
 async def test_ten_times_as_many(before: str, measured: str, growth: int) -> None:

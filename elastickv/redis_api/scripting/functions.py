@@ -131,50 +131,55 @@ class Functions:
 
         With `replace`, libraries may replace those of the same name. `flush` removes all other libraries.
         """
-        libraries = {} if flush else dict(self.libraries)
-        taken = set() if flush else set(self._functions)
+        known, functions = ({}, {}) if flush else (self.libraries, self._functions)
+        added: dict[bytes, Library] = {}
+        is_taken: dict[bytes, bool] = {}  # the names of functions that are new or free after this call
         names = []
         for code in codes:
             name = library_head(code).name
-            if name in libraries and not replace:
+            former = added.get(name) or known.get(name)
+            if former is not None and not replace:
                 # Redis omits the quotes for FUNCTION RESTORE.
                 raise RedisError(
                     (b"ERR Library %b already exists" if restoring else b"ERR Library '%b' already exists") % name
                 )
             library = self._read(code)
-            if name in libraries:
-                taken.difference_update(map(bytes.lower, libraries.pop(name).functions))
+            if former is not None:
+                is_taken.update(dict.fromkeys(map(bytes.lower, former.functions), False))
             for function in library.functions:
-                if function.lower() in taken:
+                if is_taken.get(function.lower(), function.lower() in functions):
                     raise RedisError(b"ERR Function %b already exists" % function)
-            taken.update(map(bytes.lower, library.functions))
-            libraries[name] = library
+            is_taken.update(dict.fromkeys(map(bytes.lower, library.functions), True))
+            added[name] = library
             names.append(name)
-        self._write(libraries)
+        self._change(added, [name for name in self.libraries if name not in added] if flush else [])
         return names
 
     def delete(self, name: bytes) -> bool:
-        libraries = dict(self.libraries)
-        if libraries.pop(name, None) is None:
+        if name not in self.libraries:
             return False
-        self._write(libraries)
+        self._change({}, [name])
         return True
 
     def flush(self) -> None:
-        self._write({})
+        self._change({}, list(self.libraries))
 
-    def _write(self, libraries: dict[bytes, Library]) -> None:
-        before = self.libraries
-        for name in before:
-            if name not in libraries:
-                self._view.delete(PREFIX + name)
-        for name, library in libraries.items():
-            if name not in before or before[name].code != library.code:
+    def _change(self, added: dict[bytes, Library], deleted: list[bytes]) -> None:
+        """This costs nothing for the other libraries, so loading thousands of them does not get slower."""
+        libraries = self.libraries
+        for name in deleted:
+            self._view.delete(PREFIX + name)
+        for name, library in added.items():
+            if name not in libraries or libraries[name].code != library.code:
                 self._view.put(PREFIX + name, library.code)
         if self._view.forming:
             self._view.pin()  # FCALL does not read the records
-        self._libraries = libraries
-        self._index()
+        for name in (*deleted, *added):
+            for function in libraries.pop(name).functions if name in libraries else ():
+                self._functions.pop(function.lower(), None)
+        libraries.update(added)
+        for library in added.values():
+            self._functions.update({name.lower(): function for name, function in library.functions.items()})
 
     def depend_on_records(self) -> None:
         """Delay the reply until the latest change to the libraries is committed."""

@@ -36,6 +36,7 @@ each: SUBSCRIBE c{i} => PUBLISH c{i} x
 each: CLIENT TRACKING ON BCAST PREFIX p{i}: => SET p{i}:k x
 [ACL SETUSER u{j} on nopass +@all] => AUTH u{i} x
 [FUNCTION LOAD {library}] => FCALL f{i} 0
+[FUNCTION LOAD {library}] => FUNCTION LOAD REPLACE {library}
 """
 """n is smaller here, as in `OF_ALL_CLIENTS`."""
 
