@@ -14,6 +14,7 @@ import asyncio
 import logging
 import random
 from collections.abc import Awaitable
+from typing import Any
 
 from elastickv import __version__, is_compiled
 from elastickv.app.credentials import Credentials
@@ -43,6 +44,7 @@ class Node(Parts):
         """Why the node stopped by itself; empty when it was asked to stop."""
         super().__init__(settings, loop, rng or random.SystemRandom(), self.request_stop, self._observe)
         self.replica.on_fatal = self._on_fatal
+        loop.set_exception_handler(self._on_unhandled)
         self.figures = Figures(self)
         self.reload_credentials = Credentials(self, self.figures.server).reload
 
@@ -53,6 +55,15 @@ class Node(Parts):
         self.failed = reason
         self._drain_ended.set()
         self.request_stop()
+
+    def _on_unhandled(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
+        """A MemoryError can interrupt any change. Other exceptions that get here do not stop the node, because a client
+        that can cause one could then stop all nodes."""
+        error = context.get("exception")
+        if isinstance(error, MemoryError) and not self.group.stopped:
+            self.replica.on_error(error)
+        else:
+            loop.default_exception_handler(context)
 
     def request_stop(self) -> None:
         """Stop the node in order, as after SIGTERM. A second call ends the wait for --drainTime."""
@@ -169,6 +180,8 @@ class Node(Parts):
 
     async def _transfer_leadership(self, seconds: float) -> None:
         group = self.group
+        if group.replica.stopping:
+            return  # after an emergency stop, the Raft core does no more work
         if group.replica.node.role is not Role.LEADER or len(group.replica.peers.voters) < 2 or not seconds:
             return
         try:

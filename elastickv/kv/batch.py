@@ -41,6 +41,7 @@ class Batch(Layer):
         "receipt_bytes",
         "receipts",
         "sequence",
+        "spoiled",
         "timestamp",
         "unwritten",
         "waiters",
@@ -63,6 +64,8 @@ class Batch(Layer):
         self.receipts: dict[object, Receipts] | None = None
         self.unwritten: dict[bytes, Unwritten] = {}
         """Records that are newer than those in `puts`. Only the forming batch has some."""
+        self.spoiled = False
+        """It may contain a part of a request, so it is dropped instead of proposed (`View.spoil`)."""
         self.pins = False
         """In the layer of a request: it has called `View.pin`."""
 

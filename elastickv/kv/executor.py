@@ -270,6 +270,8 @@ class Executor:
     def _propose(self, batch: Batch) -> None:
         """Log or seal the forming batch and start a new one. If this raises KvError, the batch is kept."""
         view = self.view
+        if batch.spoiled:
+            raise KvError(Fault.OVERLOAD, "a request in the same log entry has failed halfway; nothing was done")
         for hook in self.hooks.before_proposal:
             hook()
         view.write_out()

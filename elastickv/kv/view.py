@@ -39,6 +39,7 @@ from elastickv.kv.layers import Layer
 from elastickv.kv.merging import merged
 from elastickv.kv.time_corrections import Corrections
 from elastickv.kv.write_buffer import Flushed, WriteBuffer
+from elastickv.marks import reached
 from elastickv.thresholds import THRESHOLDS
 
 T = TypeVar("T")
@@ -487,6 +488,15 @@ class View:
             self.forming.pins = True
         else:
             self.pinned = self.forming
+
+    def spoil(self) -> None:
+        """Call this after an unexpected exception in a request that has no layer of its own, and so cannot be undone.
+
+        If the request may have written, the forming batch is dropped, and all its requests fail without an effect."""
+        if self.dependency is self.forming and not self.depth:
+            reached("a batch is dropped because a request has failed halfway")
+            self.forming.spoiled = self.forming.must_log = True
+            self.pinned = self.forming  # the request may also have changed records that are cached as objects
 
     # atomic requests
 

@@ -377,7 +377,9 @@ class RelayServer:
                 service.signal(incoming.head)
             else:
                 service.execute(incoming)
-        except Exception as error:
+        except Exception:
             log.exception("a request of node %s failed", incoming.follower.node_id)
+            self.view.spoil()
             self.store.settle()
-            incoming.refuse(error)
+            # Some of its commands may be in an earlier batch.
+            incoming.refuse(KvError(Fault.OUTCOME_UNKNOWN, "internal error at the leader; outcome unknown"))

@@ -57,11 +57,14 @@ from elastickv.runtime.members.membership import Membership
 from elastickv.runtime.members.zones import Zones
 from elastickv.runtime.pacing import Pacing
 from elastickv.runtime.read_rounds import ReadRounds
+from elastickv.runtime.repair.damaged_log import DamagedLog
+from elastickv.runtime.repair.emergency_stop import EmergencyStop
 from elastickv.runtime.repair.healing import Healing
 from elastickv.runtime.repair.making_room import make_room
 from elastickv.runtime.repair.snapshots import Snapshots
 from elastickv.runtime.repair.stragglers import Stragglers
 from elastickv.runtime.replica import Replica
+from elastickv.runtime.states import Condition
 from elastickv.runtime.waiting import Waiting
 from elastickv.storage.codec import decode_conf_change
 from elastickv.storage.log_writer import LogWriter
@@ -89,12 +92,13 @@ class Group:
             replica.view,
             self,
             clock,
-            loop.call_soon,
-            loop.call_later,
+            self._soon,
+            self._later,
             request_timeout=replica.settings.request_timeout,
             max_inflight_bytes=replica.settings.max_inflight_bytes,
             max_unflushed_bytes=_MEMTABLES * replica.settings.memtable_bytes,
         )
+        self._emergency_stop = EmergencyStop(replica, self.executor)
         self._pacing = Pacing(replica, self.schedule_processing)
         self.executor.hooks.before_waiting_for_all.append(self._pacing.hurry)
         replica.machine.observe(CORRECTIONS_KEY, self._corrections_applied)
@@ -125,9 +129,10 @@ class Group:
         self.succession = Succession(replica, self.lags, self.transfers)
         self.disk_faults = DiskFaults(replica, self.writer, self.flushing, self.reserve, self.succession.hand_over)
         self._healing = Healing(replica, self.executor, self.succession.hand_over, self.schedule_processing)
+        self.damaged_log = DamagedLog(replica, self.writer, self.flushing)
         self.standing = OwnStanding(replica, transport, self.disk_faults)
         self.zones = Zones(replica, self.executor)
-        self.checks: list[Callable[[], None]] = [self.standing.update, self.zones.check]
+        self.checks: list[Callable[[], None]] = [self.standing.update, self.zones.check, self.damaged_log.check]
         """Called about twice a second."""
         self.stragglers = Stragglers(replica, self.snapshots)
         self._acknowledged = Acknowledged(replica, self.executor)
@@ -163,7 +168,7 @@ class Group:
         await self.transport.start(self)
         self.membership.set_peers()
         self._ticked_at = replica.clock.monotonic()
-        self._tick_handle = replica.loop.call_later(replica.settings.tick_interval, self._tick)
+        self._tick_handle = replica.loop.call_later(replica.settings.tick_interval, self._guarded, self._tick)
         if replica.peers.voters == {replica.settings.node_id}:
             # The only voter need not wait for the election timeout.
             replica.node.campaign()
@@ -206,6 +211,21 @@ class Group:
         replica.close()
         replica.notify()
 
+    # Whatever the event loop calls here may change the Raft core or the executor. After an exception halfway, this node
+    # must stop.
+
+    def _guarded(self, work: Callable[[], None]) -> None:
+        try:
+            work()
+        except Exception as error:
+            self.replica.on_error(error)
+
+    def _soon(self, work: Callable[[], None]) -> object:
+        return self.replica.loop.call_soon(self._guarded, work)
+
+    def _later(self, seconds: float, work: Callable[[], None]) -> object:
+        return self.replica.loop.call_later(seconds, self._guarded, work)
+
     # time
 
     def _corrections_applied(self, record: bytes | None) -> None:
@@ -219,9 +239,11 @@ class Group:
 
     def _tick(self) -> None:
         replica = self.replica
+        if replica.condition is Condition.UNCERTAIN:
+            return
         now = replica.clock.monotonic()
         interval = replica.settings.tick_interval
-        self._tick_handle = replica.loop.call_later(interval, self._tick)
+        self._tick_handle = replica.loop.call_later(interval, self._guarded, self._tick)
         missed = int((now - self._ticked_at) / interval)
         if missed > 1:
             # The event loop was blocked, and messages that arrived meanwhile have not been read yet. So a follower does
@@ -300,9 +322,14 @@ class Group:
         self.membership.refused_us(node_id, refusal)
 
     def deliver(self, message: Message) -> None:
+        if not self.replica.stopping:
+            try:
+                self._deliver(message)
+            except Exception as error:
+                self.replica.on_error(error)
+
+    def _deliver(self, message: Message) -> None:
         replica = self.replica
-        if replica.stopping:
-            return
         now = replica.clock.monotonic()
         replica.peers.last_message_at[message.sender] = now
         if message.unix_ms:
@@ -363,7 +390,7 @@ class Group:
     def process_ready(self) -> None:
         """Do all work that the core has ready."""
         replica = self.replica
-        if self._processing or self.stopped:
+        if self._processing or self.stopped or replica.condition is Condition.UNCERTAIN:
             return
         if replica.paused:
             # The leader must hear from this node, however long the disk needs to install the snapshot.
@@ -372,21 +399,18 @@ class Group:
             return
         self._processing = True
         try:
-            while replica.node.has_ready() and not replica.paused:
+            while replica.node.has_ready() and not self._is_held_up():
                 self._handle(replica.node.ready())
         except Exception as error:
-            self._stop_because_of(error)
+            replica.on_error(error)
             return
         finally:
             self._processing = False
         if replica.log.snapshot_wanted:
             self.snapshots.check_wanted()
 
-    def _stop_because_of(self, error: Exception) -> None:
-        """Data was lost, or there is a bug. Continuing could do more damage."""
-        _log.critical("this node must stop because of an unexpected error", exc_info=error)
-        self.replica.begin_to_stop()
-        self.replica.fatal(f"this node must stop because of an unexpected error: {error}")
+    def _is_held_up(self) -> bool:
+        return self.replica.paused or self.replica.condition is Condition.UNCERTAIN
 
     def _handle(self, ready: Ready) -> None:
         for message in ready.messages:
@@ -433,6 +457,14 @@ class Group:
             self.rounds.confirmed(state.context, state.index)
 
     def _on_persisted(self, number: int) -> None:
+        if self.replica.condition is not Condition.UNCERTAIN:
+            try:
+                self._continue_after(number)
+            except Exception as error:
+                self.replica.on_error(error)
+
+    def _continue_after(self, number: int) -> None:
+        """Send the messages that have waited until the Ready with this number is on disk."""
         pending = self._pending
         self.replica.node.persisted(number)
         while pending and (pending[0][0] <= number or not pending[0][2]):
@@ -498,7 +530,7 @@ class Group:
         """Begin to execute commands, when this node has become the leader and knows the time."""
         executor, replica = self.executor, self.replica
         node, machine, voters = replica.node, replica.machine, replica.peers.voters
-        if executor.serving or not node.leader_ready or machine.index < node.noop_index or replica.damage:
+        if executor.serving or not node.leader_ready or machine.index < node.noop_index or replica.awaits_snapshot:
             return
         if not replica.clock.may_begin(node.term, voters):
             return  # `_tick` repeats this
@@ -543,7 +575,7 @@ class Group:
     # executor.Replicator
 
     def propose(self, data: bytes) -> int:
-        if self.replica.damage:
+        if self.replica.condition is not Condition.SOUND:
             raise KvError(Fault.NOT_LEADER)
         index = self.replica.node.last_index + 1
         try:
@@ -551,11 +583,10 @@ class Group:
         except ProposalDropped as dropped:
             raise self.replica.dropped(dropped) from dropped
         except Exception as error:
+            self.replica.on_error(error)
             if self.replica.node.last_index < index:
-                raise
-            # The entry is in the log and may be committed, so the executor must not take it for refused.
-            self._stop_because_of(error)
-            return index
+                raise KvError(Fault.NOT_LEADER) from error
+            return index  # the entry is in the log, so the executor must not take it for refused
 
     def replicate(self) -> None:
         # The event loop reads from all clients before it calls a scheduled function, so do not wait for that. But a
@@ -572,4 +603,4 @@ class Group:
         return self.replica.node.lease
 
     def begin_read(self, round: ReadRound) -> bool:
-        return not self.replica.damage and self.rounds.start(round)
+        return not self.replica.awaits_snapshot and self.rounds.start(round)

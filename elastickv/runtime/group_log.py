@@ -2,14 +2,10 @@
 
 from __future__ import annotations
 
-import logging
-
 from elastickv.raft.storage import Compacted, SnapshotPending
 from elastickv.raft.types import Entry, SnapshotMeta
 from elastickv.storage.codec import Corruption
 from elastickv.storage.disk_log import DiskLog
-
-_log = logging.getLogger(__name__)
 
 
 class GroupLog(DiskLog):
@@ -17,18 +13,17 @@ class GroupLog(DiskLog):
 
     snapshot_wanted = False
 
-    _reported = ""
-
     def entries(self, low: int, high: int, max_bytes: int) -> list[Entry]:
         """A record that cannot be read counts as truncated, so a follower gets a snapshot instead, and an archive a
-        new backup. If this node has not applied the record yet, it stops."""
+        new backup. `repair.damaged_log` then removes the record.
+
+        The Raft core reads entries in the middle of its steps, and expects no other error."""
         try:
             return super().entries(low, high, max_bytes)
-        except (Corruption, OSError) as error:
-            if str(error) != self._reported:
-                self._reported = str(error)
-                _log.error("the log cannot be read; members that need these entries get a snapshot: %s", error)
+        except Corruption as error:
             raise Compacted(f"the log cannot be read: {error}") from error
+        except MemoryError as error:
+            raise Compacted("there is no memory to read the log") from error
 
     def snapshot(self) -> SnapshotMeta:
         meta = super().snapshot() if self.has_snapshot else None

@@ -91,7 +91,7 @@ class ReadRounds:
         ticket = self._started.pop(context, None)
         if ticket is None:
             return
-        if isinstance(ticket, ReadRound) and self._replica.damage:
+        if isinstance(ticket, ReadRound) and self._replica.awaits_snapshot:
             self._executor.read_failed(ticket, KvError(Fault.NOT_LEADER))  # its clients must not wait for the repair
         elif index <= self._replica.machine.index and not self._replica.awaits_snapshot:
             self._release(ticket, steady_ms)

@@ -69,6 +69,8 @@ class Replica:
         """Why the state is damaged; empty when no damage is known."""
         self.on_damage: Callable[[str], None] = self.distrust_state
         """Called with the reason, on any thread, by whatever notices damage (`healing`)."""
+        self.on_error: Callable[[BaseException], None] = lambda error: None
+        """Called on the loop's thread when an unexpected error has interrupted a change (`emergency_stop`)."""
         self.log = GroupLog(
             data_dir.log_dir, cache_bytes=settings.log_cache_bytes, segment_bytes=settings.log_segment_bytes
         )
@@ -107,7 +109,7 @@ class Replica:
 
     @property
     def awaits_snapshot(self) -> bool:
-        """Whether the data are damaged, or deleted to make room for a snapshot. Then nothing may read them."""
+        """Whether nothing may read the data. They are damaged, deleted for a snapshot, or uncertain."""
         return self.condition is not Condition.SOUND
 
     @property
@@ -125,6 +127,10 @@ class Replica:
     def begin_to_stop(self) -> None:
         self.phase = Phase.STOPPING_DURING_INSTALLATION if self.paused else Phase.STOPPING
 
+    def distrust_memory(self) -> None:
+        self.condition = Condition.UNCERTAIN
+        self.begin_to_stop()
+
     def use_corrections(self, corrections: Corrections) -> None:
         """Let the cluster time be that which follows from these corrections."""
         view = self.view
@@ -134,7 +140,12 @@ class Replica:
         self.clock.set_lead(corrections.lead_ms)
 
     def open_engine(self) -> LmdbEngine:
-        return LmdbEngine(self.data_dir.state_dir, first_map_bytes=self.settings.map_bytes, on_damage=self._damaged)
+        engine = LmdbEngine(self.data_dir.state_dir, first_map_bytes=self.settings.map_bytes, on_damage=self._damaged)
+        engine.on_error = self._failed
+        return engine
+
+    def _failed(self, error: BaseException) -> None:
+        self.on_error(error)
 
     def _damaged(self, reason: str) -> None:
         self.on_damage(reason)
@@ -150,6 +161,8 @@ class Replica:
                     engine = stack.enter_context(closing(self.open_engine()))
                     # The start needs these records. If that of the users had a damaged key, everybody could log in.
                     deque(engine.scan(META, AFTER_META), maxlen=0)
+                    if self._lacks_committed_entries(engine.applied()):
+                        return None
                     stack.pop_all()
                     return engine
             except DamagedState as error:
@@ -158,6 +171,22 @@ class Replica:
                 reason = error.message
         self.distrust_state(reason)
         return None
+
+    def _lacks_committed_entries(self, applied: Applied) -> bool:
+        """Take the state out of use if it needs log entries that the disk has damaged, and a snapshot can replace them.
+
+        The node still has its term, its vote and the end of its log, so Raft has lost nothing. If the entries may not
+        be committed, no snapshot need ever contain them: then this is a loss of data (`_reconcile`)."""
+        log, before_log = self.log, self.log.first_index() - 1
+        others = set(applied.conf_state.voters) - {self.settings.node_id}
+        if not log.damage or not others or not applied.index < before_log <= log.initial_state()[0].commit:
+            return False
+        reached("a node starts with a state that needs damaged log entries")
+        # The state itself is sound, so no damage is recorded. The next start comes to the same result.
+        self.condition = Condition.DAMAGED
+        self.damage = f"{log.damage}; the state ends at index {applied.index}, and needs these entries"
+        _log.critical("this node is not used until a snapshot has repaired it: %s", self.damage)
+        return True
 
     def _open_stand_in(self) -> LmdbEngine:
         """Return a state without data that matches the log. The damaged one stays until a snapshot replaces it."""
@@ -184,7 +213,9 @@ class Replica:
     def distrust_state(self, reason: str) -> None:
         if not self.damage:
             _log.critical("the state of this node is damaged, and is not used until it is repaired: %s", reason)
-            self.condition, self.damage = Condition.DAMAGED, reason
+            self.damage = reason
+            if self.condition is not Condition.UNCERTAIN:
+                self.condition = Condition.DAMAGED
             damage.record(self.data_dir.state_dir, reason)
 
     def _new_node(self) -> RawNode:
@@ -234,7 +265,7 @@ class Replica:
         self.conf_state, self.conf_index = applied.conf_state, applied.conf_index
         if self.damage:
             self._repaired()
-        if self.awaits_snapshot:
+        if self.condition not in (Condition.SOUND, Condition.UNCERTAIN):
             self.condition = Condition.SOUND
             with suppress(KvError):  # the record has no effect on a state that contains the entry
                 self.data_dir.set_awaited(0, 0)

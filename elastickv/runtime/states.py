@@ -23,8 +23,9 @@ class Phase(Enum):
 
 
 class Condition(Enum):
-    """What the state on disk is good for. In each condition but SOUND, nothing may read the data of clients, and only
-    a snapshot from the leader leads back to SOUND."""
+    """What the data of this node are good for. In each condition but SOUND, nothing may read the data of clients.
+
+    A snapshot from the leader leads back to SOUND, except from UNCERTAIN."""
 
     SOUND = auto()
     """The state and the log together have everything that this node has applied."""
@@ -34,3 +35,5 @@ class Condition(Enum):
     """The state cannot be trusted (`repair.healing`). The users and the members are still known."""
     WITHOUT_METADATA = auto()
     """The state was found damaged at the start, and neither the users nor the members could be read from it."""
+    UNCERTAIN = auto()
+    """An unexpected error may have left wrong data in memory (`repair.emergency_stop`). Only a restart ends this."""

@@ -16,6 +16,7 @@ from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.kv.view import View
 from elastickv.process.budget import Budget
 from elastickv.runtime.group import Group
+from elastickv.runtime.states import Condition
 
 T = TypeVar("T")
 
@@ -76,6 +77,8 @@ class GroupStore:
         return SnapshotView(view, self._replica.engine.snapshot(), pause)
 
     def committed(self, pause: Callable[[], None]) -> tuple[SnapshotView, Callable[[], bool]]:
+        if self._replica.condition is Condition.UNCERTAIN:
+            raise KvError(Fault.SHUTTING_DOWN)
         view = SnapshotView(self._view, self._replica.engine.snapshot(), pause, committed=True)
         return view, partial(self._group.reserve.needs_space, self._replica.engine.size_bytes())
 

@@ -14,10 +14,13 @@ begins again after the damaged record. `losses` checks that the state contains e
 log; if not, this node has lost entries. A damaged record at the end of the log is ignored, because a crash during its
 write looks the same. docs/decisions/0084-raft-log-in-files.md says when this is wrong.
 
-**Threads.** `persist`, `install_snapshot`, `compact`, `bootstrap`, `begin` and `clear` are called on the writer's
-thread. The other methods are called on the event loop's thread and never wait for a sync. `_lock` protects the fields
-that both threads use. The writer holds it only for microseconds, after a record is durable. The event loop's thread
-also holds it while it reads old entries, so that their file is not used again meanwhile.
+A record that cannot be read while the log is open is noted in `unreadable`. Its file gets no further records, and
+`discard_unreadable` removes the file once the state contains all its entries.
+
+**Threads.** `persist`, `install_snapshot`, `compact`, `discard_unreadable`, `bootstrap`, `begin` and `clear` are called
+on the writer's thread. The other methods are called on the event loop's thread and never wait for a sync. `_lock`
+protects the fields that both threads use. The writer holds it only for microseconds, after a record is durable. The
+event loop's thread also holds it while it reads old entries, so that their file is not used again meanwhile.
 
 Terms never decrease within a log, so the terms of all entries are stored as a short list of runs with equal terms.
 """
@@ -28,10 +31,12 @@ import logging
 import threading
 from bisect import bisect_right
 from collections.abc import Sequence
+from contextlib import suppress
 from operator import itemgetter
 from pathlib import Path
 from typing import NamedTuple
 
+from elastickv.errors import KvError
 from elastickv.files import sync_path
 from elastickv.raft.storage import Compacted, SnapshotPending, Unavailable
 from elastickv.raft.types import NO_NODE, ConfState, Entry, HardState, SnapshotMeta
@@ -62,6 +67,14 @@ class _Place(NamedTuple):
     size: int
 
 
+class Unreadable(NamedTuple):
+    """A record that the disk has damaged since the log was opened, or refuses to read."""
+
+    reason: str
+    first_index: int
+    segment: Segment
+
+
 class DiskLog:
     """Implements `elastickv.raft.storage.LogStorage`, and the methods that write the log."""
 
@@ -71,6 +84,8 @@ class DiskLog:
         self._segment_bytes = segment_bytes
         self.damage = ""
         """Which records were damaged when the log was opened; empty when all were intact."""
+        self.unreadable: Unreadable | None = None
+        """The first record that could not be read, until its file is removed or used again."""
         self._lock = threading.Lock()
         self._segments: list[Segment] = []
         """All files, in the order in which they are used again. The last one has the newest record."""
@@ -141,6 +156,16 @@ class DiskLog:
         if snapshot is None:
             raise SnapshotPending("no snapshot is ready to be sent")
         return snapshot
+
+    def last_index_beside_unreadable(self) -> int:
+        """Return the last entry in the file of the unreadable record; at least the last compacted entry."""
+        with self._lock:
+            last = self._last
+            for place in reversed(self._places):
+                if self._is_unreadable(place.segment):
+                    return last
+                last = place.first - 1
+            return self._compacted_index
 
     def size_bytes(self) -> int:
         with self._lock:
@@ -230,6 +255,15 @@ class DiskLog:
         # Space for later use is kept, but not more than the log needs now.
         self._remove_unneeded(_size_of(self._segments[self._unneeded() :]))
 
+    def discard_unreadable(self, to_index: int) -> None:
+        """Compact the log, and remove the file of the unreadable record unless it has later entries. On a full disk
+        the file may stay."""
+        if self._newest is not None and self._is_unreadable(self._newest):
+            with suppress(KvError):
+                self.persist(self._hard_state)  # begins another file
+        self.compact(min(to_index, self._last))
+        self._remove_unneeded(0)
+
     def bootstrap(self, entries: Sequence[Entry], hard_state: HardState) -> None:
         """Write the first entries of a new cluster. Raises ValueError when the log is not new."""
         if not self.is_new():
@@ -277,9 +311,11 @@ class DiskLog:
         found.sort(key=itemgetter(0))
         for _, segment in found:
             for record, offset, end in segment.records():
-                if self._number and record.number > self._number + 1:
+                # The log may begin with any record, but each file begins with a record.
+                if record.number > self._number + 1 and (self._number or offset):
+                    count = record.number - self._number - 1 if self._number else "the"
                     self.damage = (
-                        f"the log is damaged: {record.number - self._number - 1} records before byte {offset} of"
+                        f"the log is damaged: {count} records before byte {offset} of"
                         f" {segment.path} are missing or have a wrong checksum"
                     )
                     logger.error(self.damage)
@@ -296,7 +332,7 @@ class DiskLog:
         # that the failed one has written.
         segment, offset = self._newest, self._end
         try:
-            if segment is None or offset >= self._segment_bytes:
+            if segment is None or offset >= self._segment_bytes or self._is_unreadable(segment):
                 segment, offset = self._next_segment(), 0
             end = segment.write(offset, record)
         except OSError as error:
@@ -310,12 +346,21 @@ class DiskLog:
         """Return the file for the next record when the newest file is full: the oldest one, or a new one."""
         if self._unneeded():
             self._segments[0].discard_records()
+            self._forget_unreadable(self._segments[0])
         else:
             segment = Segment(new_path(self._directory), self._segment_bytes // STEPS)
             with self._lock:
                 self._segments.insert(0, segment)
         sync_path(self._directory)
         return self._segments[0]
+
+    def _is_unreadable(self, segment: Segment) -> bool:
+        unreadable = self.unreadable
+        return unreadable is not None and unreadable.segment is segment
+
+    def _forget_unreadable(self, emptied: Segment) -> None:
+        if self._is_unreadable(emptied):
+            self.unreadable = None
 
     def _unneeded(self) -> int:
         """Return how many of the oldest files contain neither entries of the log nor the newest record."""
@@ -334,6 +379,7 @@ class DiskLog:
             with self._lock:
                 self._segments.pop(0)
             oldest.close()
+            self._forget_unreadable(oldest)
             try:
                 # After a crash, an older file must not be back while a newer one is gone.
                 sync_path(self._directory)
@@ -416,19 +462,30 @@ class DiskLog:
         taken = 0
         at = bisect_right(self._places, low, key=_first) - 1
         while low < high:
-            first, segment, offset, size = self._places[at]
+            place = self._places[at]
             at += 1
             end = min(high, self._places[at].first) if at < len(self._places) else high
-            record = segment.read(offset, size)
-            if record is None:
-                raise Corruption(f"log entry {low} is damaged: the record at byte {offset} of {segment.path}")
-            for entry in record.entries[low - first : end - first]:
+            for entry in self._read_record(place, low).entries[low - place.first : end - place.first]:
                 taken += len(entry.data)
                 if found and taken > max_bytes:
                     return found
                 found.append(entry)
             low = end
         return found
+
+    def _read_record(self, place: _Place, index: int) -> Record:
+        """Raises Corruption. `index` is the entry that the caller needs."""
+        where = f"the record at byte {place.offset} of {place.segment.path}"
+        try:
+            record = place.segment.read(place.offset, place.size)
+            if record is not None:
+                return record
+            reason = f"log entry {index} is damaged: {where}"
+        except OSError as error:
+            reason = f"log entry {index} is damaged: {where} cannot be read: {error.strerror}"
+        if self.unreadable is None:
+            self.unreadable = Unreadable(reason, index, place.segment)
+        raise Corruption(reason)
 
 
 def _size_of(segments: Sequence[Segment]) -> int:

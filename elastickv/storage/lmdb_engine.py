@@ -21,6 +21,7 @@ from pathlib import Path
 
 import lmdb
 
+from elastickv.errors import NotServing
 from elastickv.formats import Since
 from elastickv.storage.checksums import ALL_KEYS, NO_KEYS, join_mark, split_mark, with_checksum
 from elastickv.storage.codec import Corruption, NewerFormat, decode_applied, encode_applied
@@ -44,6 +45,10 @@ APPLIED_KEY = b"applied"
 _RESERVED_READERS = 8
 
 
+def _ignore(error: BaseException) -> None:
+    pass
+
+
 class LmdbEngine:
     """Implements `Engine`."""
 
@@ -56,6 +61,8 @@ class LmdbEngine:
         on_damage: Callable[[str], None] | None = None,
     ) -> None:
         """Once the engine is open, `on_damage` is called before DamagedState is raised, on the same thread."""
+        self.on_error: Callable[[BaseException], None] = _ignore
+        """Called when a read of the event loop's thread has no memory, before it raises NotServing."""
         self._environment = LmdbEnvironment(
             directory,
             databases=(DATA, MARK),
@@ -80,6 +87,8 @@ class LmdbEngine:
         except (lmdb.Error, Corruption) as error:
             self._refresh_if_replaced(error)
             return self.get(key)
+        except MemoryError as error:
+            raise self._without_memory(error) from error
 
     def scan(self, start: bytes, end: bytes, *, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]:
         while not end or start < end:
@@ -95,8 +104,15 @@ class LmdbEngine:
             except (lmdb.Error, Corruption) as error:
                 if self._records is records:
                     self._refresh_if_replaced(error)
+            except MemoryError as error:
+                raise self._without_memory(error) from error
             if last:
                 start, end = (start, last) if reverse else (last + b"\0", end)
+
+    def _without_memory(self, error: MemoryError) -> NotServing:
+        """Most callers cannot undo what they have changed before a read. As after damage, the node stops serving."""
+        self.on_error(error)
+        return NotServing("this node has no memory left")
 
     def refresh(self) -> None:
         self._generation = self._environment.generation

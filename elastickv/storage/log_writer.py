@@ -43,6 +43,7 @@ class _Append:
 @dataclass(frozen=True, slots=True)
 class _Compact:
     to_index: int
+    discards_unreadable: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -182,6 +183,10 @@ class LogWriter:
         self._may_compact_to = max(self._may_compact_to, to_index)
         self._put(_Compact(to_index))
 
+    def discard_unreadable(self, to_index: int) -> None:
+        """Like `compact`, for `DiskLog.discard_unreadable`."""
+        self._put(_Compact(to_index, discards_unreadable=True))
+
     @property
     def failed(self) -> Exception | None:
         """The error that ended the writer, or None."""
@@ -236,8 +241,11 @@ class LogWriter:
                 batch = self._gather(item)
                 self._persist(batch)
                 self._report(batch.items, batch.number)
-            case _Compact(to_index):
-                self._log.compact(to_index)
+            case _Compact(to_index, discards_unreadable):
+                if discards_unreadable:
+                    self._log.discard_unreadable(to_index)
+                else:
+                    self._log.compact(to_index)
                 self._report(1, 0)
             case _Stop():
                 return False

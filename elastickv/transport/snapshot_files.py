@@ -170,7 +170,10 @@ class IncomingFiles:
         if self._digest.digest() != info.digest:
             self.close()
             (self._directory / info.name).unlink()
-            raise Damaged(f"the checksum of {info.name} does not match; it must be sent again")
+            raise Damaged(
+                f"the checksum of {info.name} does not match, although each chunk has arrived intact; "
+                "if this happens again, the disk or the memory of the leader is faulty"
+            )
         self._end_file()
         while not self.complete and self._files[self._file].size == 0:
             self._begin_file(0, resume=False)

@@ -86,7 +86,7 @@ class SnapshotSender:
         error = task.exception()
         if error is not None:
             logger.error("the snapshot for %s could not be sent", message.to, exc_info=error)
-            self.failures[message.to] = f"the snapshot could not be sent: {error}"
+            self.failures[message.to] = _fault_of_sender(message, error)
         done(error is None and task.result())
 
     def cancel(self, node_id: NodeId) -> None:
@@ -134,8 +134,13 @@ class SnapshotSender:
                 await backoff.pause()
         except KvError as error:
             logger.warning("the snapshot for %s could not be sent: %s", message.to, error)
-            self.failures[message.to] = f"the snapshot could not be sent: {error}"
+            self.failures[message.to] = _fault_of_sender(message, error)
         return False
+
+
+def _fault_of_sender(message: Message, error: BaseException) -> str:
+    """`status` shows this beside the receiver, so it must say which node has the fault."""
+    return f"the leader {message.sender} cannot send the snapshot: {str(error) or type(error).__name__}"
 
 
 class _Attempt:

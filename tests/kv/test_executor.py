@@ -742,3 +742,25 @@ def test_no_entry_follows_one_that_is_overdue() -> None:
     leader.end_turns()
     leader.wait(6)
     assert (first.results, second.results) == (["OUTCOME_UNKNOWN"], ["NO_QUORUM"])
+
+
+def test_a_batch_with_half_a_request_is_dropped_with_all_that_have_seen_it():
+    leader = Leader()
+    earlier = leader.write(b"earlier")
+    leader.view.put(b"first half", b"v")
+    leader.view.spoil()
+    failed, later = leader.settle(), leader.read(b"cached elsewhere")
+    leader.end_turns()
+    assert earlier.results == failed.results == later.results == ["OVERLOAD"]
+    assert (leader.log.entries, leader.view.get(b"first half")) == ([], None)
+    leader.write()
+    leader.end_turns()
+    assert len(leader.log.entries) == 1
+
+
+def test_a_request_that_fails_before_it_writes_costs_the_others_nothing():
+    leader = Leader()
+    leader.write(b"earlier")
+    leader.view.spoil()
+    leader.end_turns()
+    assert len(leader.log.entries) == 1

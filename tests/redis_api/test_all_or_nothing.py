@@ -362,6 +362,45 @@ async def test_a_defect_in_a_command_aborts_its_transaction(cluster, other):
     assert await other.call("MGET", "from", "to") == [b"100", b"100"]
 
 
+@pytest.mark.parametrize("request_", [TRANSFER, [SCRIPT]], ids=["transaction", "pcall"])
+async def test_a_reply_that_cannot_be_passed_on_aborts_its_request(cluster, other, request_):
+    cluster.nodes["n1"].server.router.find([b"strlen"]).handler = lambda call: [object()]
+    assert (await output(other, *request_)).endswith(b"-ERR internal error\r\n")
+    assert await other.call("MGET", "from", "to") == [b"100", b"100"]
+
+
+async def test_a_job_whose_reply_cannot_be_encoded_writes_nothing(cluster, other):
+    def sort_and_store(call):
+        call.view.put(b"stored", b"1")
+        return [object()] * (THRESHOLDS.piece_items + 1)
+
+    cluster.nodes["n1"].server.router.find([b"sort"]).handler = sort_and_store
+    assert await output(other, "SORT list") == b"-ERR internal error\r\n"
+    assert cluster.store("n1").view.get(b"stored") is None
+
+
+async def test_a_fast_write_that_fails_halfway_spoils_its_batch(cluster, other):
+    batches = []
+
+    def fail_halfway(call):
+        call.view.put(b"half", b"1")
+        batches.append(call.view.forming)
+        raise MemoryError
+
+    cluster.nodes["n1"].server.router.find([b"incr"]).handler = fail_halfway
+    assert (await output(other, "INCR from")).startswith(b"-")
+    assert [batch.spoiled for batch in batches] == [True]
+
+
+async def test_pcall_cannot_catch_a_full_disk(cluster, other):
+    cluster.store("n1").view.full = "0 MiB free"
+    for hook in cluster.store("n1").hooks.on_full:
+        hook()
+    move = "EVAL redis.pcall('incrby','to',100);redis.call('del','from') 0"
+    assert await output(other, move) == b"-ERR disk full: 0 MiB free\r\n"
+    assert await other.call("MGET", "from", "to") == [b"100", b"100"]
+
+
 @pytest.mark.parametrize("name", ["n1", "n2"])
 async def test_a_paused_write_does_not_follow_a_read_through(cluster, name):
     client = DirectClient(cluster.nodes[name])

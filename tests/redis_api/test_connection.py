@@ -14,6 +14,7 @@ from elastickv.config import OutputLimits, RedisSettings
 from elastickv.config.kinds import OutputLimit
 from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Leader
+from elastickv.redis_api.codecs.errors import REPLY_LOST
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.thresholds import THRESHOLDS
@@ -151,7 +152,8 @@ async def test_an_unexpected_exception_is_an_error_reply(
 
 async def test_a_reply_that_cannot_be_encoded_is_an_error(client):
     client.router.find([b"CLIENT", b"ID"]).handler = lambda _: object()
-    assert client.send("CLIENT ID", "PING") == b"-ERR internal error\r\n+PONG\r\n"
+    assert client.send("CLIENT ID", "PING") == b"-%b\r\n+PONG\r\n" % REPLY_LOST.text
+    assert b"outcome unknown" in REPLY_LOST.text
 
 
 async def test_fast_commands_of_a_slow_pipeline_are_not_in_the_slow_log(client):

@@ -106,7 +106,7 @@ async def test_a_defect_on_either_node_concerns_only_its_own_request(nodes, capl
     for incoming in nodes.arrived:
         incoming.answer(b"", [incoming.body])
     await until_idle()
-    assert [one.results for one in callers] == [[Fault.INTERNAL], [b"first"], [b"second"]]
+    assert [one.results for one in callers] == [[Fault.OUTCOME_UNKNOWN], [b"first"], [b"second"]]
     assert [record.exc_info[0] for record in caplog.records if record.exc_info] == [ZeroDivisionError] * 2
 
 

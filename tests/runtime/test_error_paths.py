@@ -8,6 +8,7 @@ from contextlib import closing
 import pytest
 
 from elastickv.errors import Fault, KvError
+from elastickv.raft.types import Entry, EntryKind, Kind, Message
 from tests.kit.clusters.group_cluster import cluster
 from tests.kit.eventually import eventually
 
@@ -61,7 +62,66 @@ async def test_a_follower_gets_a_snapshot_for_a_record_that_the_leader_cannot_re
         assert follower.group.snapshots.installed
         assert follower.group.replica.view.get(b"old") == OLD_VALUE
         assert {node.group.replica.view.get(b"counter") for node in nodes.running.values()} == {b"%d" % acknowledged}
+        await eventually(lambda: leader.group.replica.data_dir.repairs)
+        assert "is damaged: the record at byte" in leader.group.replica.data_dir.repairs[0][1]
         assert caplog.text.count("the log cannot be read") == 1
+        assert not any(OLD_VALUE[1:] in path.read_bytes() for path in leader.group.replica.data_dir.log_dir.iterdir())
+
+
+async def test_a_node_gets_a_snapshot_if_its_state_needs_a_record_that_is_damaged_at_the_start(tmp_path):
+    async with cluster(tmp_path, flush_interval=3600) as nodes:
+        await nodes.start_steady()
+        await nodes.converged()
+        group = nodes.running["n3"].group
+        await group.flushing.flush()
+        for key, value in ((b"old", OLD_VALUE), (b"newer", b"1"), (b"newest", b"2")):
+            await nodes.put(key, value)
+            await nodes.converged()
+        instance = group.replica.data_dir.instance
+        group.flushing._stopped = True  # as after kill -9, nothing is flushed at the end
+        await nodes.stop("n3")
+        flip_a_bit(tmp_path / "n3/log", None)
+        await nodes.start("n3")
+        node = nodes.running["n3"]
+        await eventually(lambda: node.group.replica.data_dir.repairs)
+        await nodes.converged()
+        assert node.group.replica.view.get(b"old") == OLD_VALUE
+        assert (node.control.status().problem, node.group.replica.data_dir.instance) == ("", instance)
+
+
+async def test_an_entry_that_is_applied_halfway_is_not_flushed(tmp_path):
+    class FailingPuts(dict):
+        def update(self, *_):
+            raise MemoryError
+
+    async with cluster(tmp_path, flush_interval=3600) as nodes:
+        await nodes.start_steady()
+        await nodes.put(b"counter", b"0")
+        await nodes.converged()
+        replica = nodes.running["n3"].group.replica
+        replica.view.applied.puts = FailingPuts(replica.view.applied.puts)
+        await nodes.put(b"counter", b"1")
+        await eventually(lambda: "MemoryError" in replica.failure)
+        with pytest.raises(KvError):
+            nodes.running["n3"].store.committed(lambda: None)
+        replica.view.applied.puts = dict(replica.view.applied.puts)
+        await nodes.stop("n3")
+        await nodes.start("n3")
+        await nodes.converged()
+        assert nodes.running["n3"].group.replica.view.get(b"counter") == b"1"
+
+
+async def test_an_error_within_a_step_of_raft_stops_the_node(tmp_path):
+    async with cluster(tmp_path) as nodes:
+        await nodes.start_steady()
+        await nodes.converged()
+        group = nodes.running["n3"].group
+        node = group.replica.node
+        malformed = (Entry(node.term, node.last_index + 5, b"", EntryKind.NORMAL),)
+        group.deliver(
+            Message(Kind.APPEND, "n3", "n1", node.term, log_term=node.term, index=node.last_index, entries=malformed)
+        )
+        assert "unexpected error" in group.replica.failure
 
 
 @pytest.mark.parametrize("error", [KvError(Fault.INTERNAL, "planted"), MemoryError("planted")])

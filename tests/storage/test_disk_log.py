@@ -224,7 +224,7 @@ def test_a_changed_bit_never_changes_an_entry(tmp_path: Path) -> None:
                 assert read(log) == written[:-1]
                 assert log.initial_state()[0] == HardState(19, "n1", 18)
             else:
-                assert log.damage != "" or index == 1
+                assert log.damage != ""
                 assert read(log) == written[index:]
                 assert log.term(index) == index
                 assert log.initial_state()[0] == HardState(20, "n1", 19)
@@ -260,6 +260,25 @@ def test_an_entry_that_is_damaged_later_is_noticed_when_it_is_read(tmp_path: Pat
     assert log.entries(1, 7, NO_LIMIT) == entries(1, 6)
     with pytest.raises(Corruption, match="log entry 7 is damaged"):
         log.entries(1, 11, NO_LIMIT)
+    log.close()
+
+
+@pytest.mark.parametrize("later", [0, 3])
+def test_the_file_of_an_unreadable_record_gets_no_more_records_and_is_removed(tmp_path, later):
+    log = DiskLog(tmp_path, cache_bytes=0)
+    for index in range(1, 11):
+        log.persist(HardState(1, "n1", index), entries(index, index))
+    (file,) = files(tmp_path)
+    file.write_bytes(file.read_bytes().replace(b"7/xxx", b"7/xyx"))
+    with pytest.raises(Corruption):
+        log.entries(7, 8, NO_LIMIT)
+    log.persist(None, entries(11, 10 + later))
+    assert (log.unreadable.first_index, log.last_index_beside_unreadable()) == (7, 10)
+    log.discard_unreadable(10)
+    assert (log.unreadable, file.exists()) == (None, False)
+    log.close()
+    log = DiskLog(tmp_path)
+    assert (log.damage, read(log), log.initial_state()[0]) == ("", entries(11, 10 + later), HardState(1, "n1", 10))
     log.close()
 
 

@@ -207,9 +207,11 @@ class Router:
                 encoded = sliced_json.dumps(result) if result is not None else b""
             if undo_on_error:
                 view.check_size()
-        except BaseException:
+        except BaseException as error:
             if undo_on_error:
                 view.undo()
+            elif isinstance(error, Exception) and not isinstance(error, (ApiError, KvError)):
+                view.spoil()
             raise
         if undo_on_error:
             view.keep()

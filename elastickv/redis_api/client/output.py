@@ -17,7 +17,7 @@ from elastickv.config import OutputLimit
 from elastickv.process import allocator
 from elastickv.redis_api.client.owner import Owner
 from elastickv.redis_api.client.pending import PendingReplies, bytes_of
-from elastickv.redis_api.codecs.errors import INTERNAL
+from elastickv.redis_api.codecs.errors import REPLY_LOST
 from elastickv.redis_api.codecs.pieces import Pieces
 from elastickv.redis_api.codecs.replies import NO_REPLY, QUEUED, Raw, encode
 from elastickv.redis_api.codecs.resp import Words
@@ -145,7 +145,7 @@ class Output:
             part = encode(reply, self._call.protocol)
         except Exception as error:
             log.error("a reply to client %d could not be encoded", self._session.id, exc_info=error)
-            return encode(INTERNAL)
+            return encode(REPLY_LOST)
         if len(part) >= self._state.logs.large_replies.least and reply is not QUEUED:
             log_reply(self._session, argv, len(part))
         return part

@@ -48,6 +48,8 @@ NOT_IN_MULTI: Final = RedisError(b"ERR Command not allowed inside a transaction"
 WATCH_INSIDE_MULTI: Final = RedisError(b"ERR WATCH inside MULTI is not allowed")
 UNBLOCKED: Final = RedisError(b"UNBLOCKED client unblocked via CLIENT UNBLOCK")
 INTERNAL: Final = RedisError(b"ERR internal error")
+"""The command has had no effect."""
+REPLY_LOST: Final = RedisError(b"ERR internal error: the reply could not be encoded; outcome unknown")
 NO_LEADER: Final = RedisError(b"CLUSTERDOWN no leader, or no majority of the members can be reached")
 MAX_CLIENTS: Final = RedisError(b"ERR max number of clients reached")
 

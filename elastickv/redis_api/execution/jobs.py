@@ -14,11 +14,13 @@ Statistics, the slow log and MONITOR show attempts, too.
 
 from __future__ import annotations
 
+import logging
 from collections import deque
 from collections.abc import Callable
 from random import Random
 
-from elastickv.errors import NotServing
+from elastickv.errors import Fault, KvError, NotServing
+from elastickv.kv.interruptions import Aborted
 from elastickv.kv.jobs import Job
 from elastickv.kv.view import View
 from elastickv.redis_api.codecs.pieces import Pieces, pieces
@@ -26,6 +28,8 @@ from elastickv.redis_api.execution.session import Call, Unfinished
 from elastickv.redis_api.messages.pubsub import Event
 from elastickv.redis_api.values.database import Database, Databases
 from elastickv.thresholds import THRESHOLDS
+
+log = logging.getLogger(__name__)
 
 
 class Suspended(Unfinished):
@@ -84,7 +88,12 @@ class RequestJob(Job):
             return reply
         if self.writes and not self.slices and (isinstance(reply, bytes) or len(reply) <= THRESHOLDS.piece_items):
             return reply
-        return Pieces(deque(in_pieces(self.call, reply)))
+        try:
+            return Pieces(deque(in_pieces(self.call, reply)))
+        except Exception:
+            self.abort(KvError(Fault.INTERNAL))  # the client gets an error, so the writes must not stay
+            log.exception("a reply to client %d could not be encoded", self.call.session.id)
+            raise Aborted from None
 
     def is_protected(self) -> bool:
         return self.call.session.no_evict

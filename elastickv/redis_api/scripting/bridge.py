@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
+from elastickv.errors import Fault, KvError
 from elastickv.kv.interruptions import Aborted
 from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.codecs.replies import format_double
@@ -99,6 +100,10 @@ class Bridge:
             self.ended = True
             return _ENDED
         except BaseException:
+            job = self._state.jobs.writer
+            if job is not None:  # the request would end halfway, or go on without this reply
+                job.abort(KvError(Fault.INTERNAL))
+                self.ended = True
             return host_failed()
 
     def _perform(self, words: tuple[object, ...]) -> object:
@@ -132,6 +137,10 @@ class Bridge:
                 raise _READ_ONLY
             refused = self._state.routes.growth_refused
             if refused is not None and route.deny_oom and not (self.wrote or self.allow_oom):
+                job, full = self._state.jobs.writer, self._state.view.full
+                if full and job is not None:  # with pcall, the script would go on to its deletions
+                    job.abort(KvError(Fault.DISK_FULL, full))
+                    raise Aborted
                 raise refused
             self.wrote = True
         if self._reader is not None and route.readonly:

@@ -23,6 +23,7 @@ from elastickv.kv.state_machine import merge_entries
 from elastickv.raft.storage import StorageError
 from elastickv.runtime.disk.flushing import Flushing
 from elastickv.runtime.replica import Replica
+from elastickv.runtime.states import Condition
 from elastickv.storage.disk_log import DiskLog
 from elastickv.storage.losses import AWAITS_SNAPSHOT
 from elastickv.thresholds import THRESHOLDS
@@ -48,6 +49,8 @@ class PastState:
         if replica.data_dir.lost:
             # The lost entries may have been needed to complete a flush.
             raise KvError(Fault.COMPACTED, "this node has lost data, so its state may not be that of any index")
+        if replica.condition is Condition.UNCERTAIN:
+            raise KvError(Fault.SHUTTING_DOWN)
         if replica.awaits_snapshot:
             raise KvError(Fault.COMPACTED, replica.damage or AWAITS_SNAPSHOT)
         if replica.paused or index < max(flushing.written_index, replica.replaced_at):

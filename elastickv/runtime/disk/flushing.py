@@ -37,6 +37,7 @@ from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.disk.space import measure
 from elastickv.runtime.disk.truncation import Truncation
 from elastickv.runtime.replica import Replica
+from elastickv.runtime.states import Condition
 from elastickv.storage.codec import DamagedState
 from elastickv.storage.engine import Applied, WriteBatch
 from elastickv.storage.threads import Threads, Worker
@@ -149,6 +150,8 @@ class Flushing:
         """Freeze the applied layer and start to write it. Return False when there is nothing to write yet."""
         replica = self._replica
         if self.busy or replica.paused or replica.damage or self._stopped or self._holding.locked():
+            return False
+        if replica.condition is Condition.UNCERTAIN:
             return False
         if replica.machine.index == self.flushed_index or replica.machine.index > replica.node.durable_index:
             return False

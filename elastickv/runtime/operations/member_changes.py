@@ -55,6 +55,9 @@ class MemberChanges(Operations):
                     group.failed_changes += 1
                     raise fault from dropped
                 await asyncio.sleep(POLL_SECONDS)
+            except Exception as error:
+                replica.on_error(error)
+                raise KvError(Fault.OUTCOME_UNKNOWN, "the leader has failed; outcome unknown") from error
         applied = group.waiting.entry(index, replica.node.term)
         group.schedule_processing()
         try:

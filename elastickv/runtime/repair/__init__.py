@@ -1,8 +1,10 @@
-"""How a member gets a sound and current state when the log cannot give it one.
+"""How a member gets sound and current data again after a fault, or after a long absence.
 
 snapshots          sends snapshots, and installs received ones
 outgoing_snapshot  reads a snapshot from the state while it is sent
 making_room        deletes a follower's state if the snapshot does not fit beside it
 stragglers         finds the members that cannot catch up
 healing            takes a damaged state out of use
+damaged_log        removes a record that cannot be read from the log
+emergency_stop     stops the node after an unexpected error
 """

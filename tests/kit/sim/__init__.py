@@ -28,9 +28,11 @@ cluster must become healthy within a limited time, and the history of the reques
     runner      runs many seeds, and reports failures
     forwarding  short runs which check that each forwarded request takes effect once
     server      short runs of all commands on the same keys, which are replayed on a real Valkey
+    damage      the same, while the state of one node is damaged
+    failing     the same, while an operation of one node fails
     links       runs with lasting faults of the network, in which ready nodes must serve every kind of request
     founding    runs in which several nodes want to create the cluster
-    short_run   what these four have in common
+    short_run   what these runs have in common
     thresholds  draws the sizes and durations that select other paths through the code
     coverage    the marks and commands that seeds should reach
     violation   how a run fails

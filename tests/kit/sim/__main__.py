@@ -7,6 +7,7 @@ python -m tests.kit.sim --server --seeds 20000                   short runs of a
 python -m tests.kit.sim --links --seeds 1000                     lasting faults of the network; ready nodes must serve
 python -m tests.kit.sim --founding --seeds 1000                  several nodes have --raftBootstrap
 python -m tests.kit.sim --damage --seeds 1000                    like --server, and one state must be repaired
+python -m tests.kit.sim --failing --seeds 20000                  like --server, and one operation of one node fails
 """
 
 from __future__ import annotations
@@ -38,6 +39,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     kinds.add_argument("--links", dest="kind", action="store_const", const="links", help="test links and readiness")
     kinds.add_argument("--founding", dest="kind", action="store_const", const="founding", help="test --raftBootstrap")
     kinds.add_argument("--damage", dest="kind", action="store_const", const="damage", help="test damaged states")
+    kinds.add_argument("--failing", dest="kind", action="store_const", const="failing", help="test error paths")
     parser.set_defaults(kind="")
     options = parser.parse_args(argv)
     if options.show:

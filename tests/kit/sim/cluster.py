@@ -90,6 +90,8 @@ class Cluster:
     judges_readiness = False
     """Where nothing asks for it, its timer would only cost time."""
     compare_seconds = 86400.0
+    script_bytes: int | None = None
+    """--redisScriptMemory, if scripts are to reach it."""
 
     def __init__(
         self,
@@ -205,6 +207,9 @@ class Cluster:
         """Called when a process stops because of an error."""
         self.world.fail(Violation(f"{node.id} stopped: {reason}"))
 
+    def error_logged(self, violation: Violation) -> None:
+        self.world.fail(violation)
+
     def next_command(self) -> int:
         self._commands += 1
         return self._commands
@@ -216,7 +221,7 @@ class Cluster:
         self.root = Path(tempfile.mkdtemp(prefix="elastickv-sim-", dir=MEMORY if MEMORY.is_dir() else None))
         # Setting up the Redis commands at each start would be a quarter of a run in which no client sends any.
         commands = nullcontext() if self.profile.redis else patch("elastickv.redis_api.server.COMMANDS", {})
-        with without_collections(), logged_errors(self.world.fail), thresholds(**self.thresholds):
+        with without_collections(), logged_errors(self.error_logged), thresholds(**self.thresholds):
             try:
                 # A real thread would interrupt scripts at moments that no seed determines.
                 with slow_disk(), commands, patch.object(Interrupts, "start", lambda *_: None):

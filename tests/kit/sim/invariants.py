@@ -83,7 +83,7 @@ class Invariants:
 
     def started(self, node: SimNode) -> None:
         raw, log = node.group.replica.node, node.group.replica.log
-        if log.damage:
+        if log.damage and not node.log_is_damaged:
             raise Violation(f"{node.id}: {log.damage}")
         base, last = log.first_index() - 1, log.last_index()
         terms = [log.term(index) for index in range(base, last + 1)]
@@ -298,6 +298,9 @@ class Invariants:
             raise Violation(
                 f"{node.id} got {node.group.replica.conf_state} in a snapshot of {machine.index}, not {known}"
             )
+
+    def committed_entry(self, index: int) -> Entry:
+        return self._entries[index, self.committed[index]][0]
 
     @property
     def newest_configuration(self) -> ConfState:

@@ -135,6 +135,7 @@ class NodeLoop(asyncio.AbstractEventLoop):
         self._paused = False
         self._overdue: list[asyncio.Handle] = []
         """Timers that expired while the process was paused."""
+        self._handler = NodeLoop.default_exception_handler
         self.tasks: list[asyncio.Task[Any]] = []
 
     # -- process ------------------------------------------------------------------------------------------------------
@@ -332,10 +333,16 @@ class NodeLoop(asyncio.AbstractEventLoop):
         """Whether the process was killed."""
         return self._dead
 
+    def set_exception_handler(self, handler: Callable[[NodeLoop, dict[str, Any]], None]) -> None:
+        self._handler = handler
+
     def call_exception_handler(self, context: dict[str, Any]) -> None:
-        """Let the run fail, because every unhandled exception is a bug."""
         if not self._dead:
-            self._world.fail(internal_error(f"{self.name} has not handled an error", context.get("exception")))
+            self._handler(self, context)
+
+    def default_exception_handler(self, context: dict[str, Any]) -> None:
+        """Let the run fail, because every unhandled exception is a bug."""
+        self._world.fail(internal_error(f"{self.name} has not handled an error", context.get("exception")))
 
 
 def _arrive(future: asyncio.Future[None]) -> None:

@@ -194,6 +194,8 @@ class SimNode:
         self.invariants = cluster.invariants
         self.lost_data = False
         """Whether a fault has ever removed a part of its data directory."""
+        self.log_is_damaged = False
+        """Whether a fault may have damaged a record of its log."""
         self.clock = clock
         self.running = False
         self.paused = False
@@ -274,7 +276,11 @@ class SimNode:
                 log_retain=profile.log_retain,
             ),
             grpc=GrpcSettings(address=parse_address(self.address)),
-            redis=RedisSettings(address=Address("127.0.0.1", self.redis_port), cluster_wide_clients=True),
+            redis=RedisSettings(
+                address=Address("127.0.0.1", self.redis_port),
+                cluster_wide_clients=True,
+                script_memory=cluster.script_bytes,
+            ),
             dynamo=DynamoSettings(address=Address("127.0.0.1", self.redis_port + 1000)),
             metrics=MetricsSettings(address=None, console=False),
             storage=StorageSettings(
@@ -299,9 +305,10 @@ class SimNode:
         if isinstance(self.transport, SimTransport):
             self.transport.kill()
         self.cluster.streams.killed(self.loop)
-        self.group.replica.engine._environment.close()
-        self.group.replica.log.close()
-        self.group.replica.data_dir.close()
+        if not self.group.stopped:
+            self.group.replica.engine._environment.close()
+            self.group.replica.log.close()
+            self.group.replica.data_dir.close()
 
     def lose_power(self) -> None:
         """Like `crash`, but no kernel tells the other nodes, and the machine is silent until it is started."""

@@ -18,6 +18,7 @@ from multiprocessing import get_context
 
 from tests.kit.sim.cluster import Cluster, Result, without_collections
 from tests.kit.sim.damage import DamageCluster
+from tests.kit.sim.failing.cluster import FailingCluster
 from tests.kit.sim.forwarding.cluster import ForwardingCluster
 from tests.kit.sim.founding import FoundingCluster
 from tests.kit.sim.links.cluster import LinksCluster
@@ -32,6 +33,7 @@ KINDS = {
     "links": LinksCluster,
     "founding": FoundingCluster,
     "damage": DamageCluster,
+    "failing": FailingCluster,
 }
 SECONDS = 10.0
 """Virtual seconds with faults in one run."""

@@ -244,6 +244,9 @@ class Server:
     def close(self) -> None:
         self._streams.listeners.pop((LOCAL, self._port), None)
 
+    async def wait_closed(self) -> None:
+        """`close` takes no time."""
+
 
 class Streams:
     """All connections of a run."""

@@ -14,6 +14,10 @@ class Violation(AssertionError):
     """A condition does not hold."""
 
 
+class InjectedMemoryError(MemoryError):
+    """The simulation has let an operation fail."""
+
+
 def expect(condition: object, complaint: str) -> None:
     if not condition:
         raise Violation(complaint)
@@ -34,8 +38,9 @@ def logged_errors(fail: Callable[[Violation], None]) -> Iterator[None]:
 
     class Handler(logging.Handler):
         def emit(self, record: logging.LogRecord) -> None:
-            if record.exc_info and not isinstance(record.exc_info[1], KvError | OSError):
-                fail(internal_error(f"a node has logged '{record.getMessage()}'", record.exc_info[1]))
+            error = record.exc_info[1] if record.exc_info else None
+            if error is not None and not isinstance(error, KvError | OSError | InjectedMemoryError):
+                fail(internal_error(f"a node has logged '{record.getMessage()}'", error))
 
     logging.disable(logging.WARNING)
     try:

@@ -14,7 +14,7 @@ from tests.conformance.words import Words, key
 from tests.kit.clients.resp import decode, words
 from tests.kit.references.redis_server import Server
 from tests.kit.sim.node import SimNode
-from tests.kit.sim.server.commands import LOADED, SMALL_ENCODINGS, Script, load_library, parse
+from tests.kit.sim.server.commands import LOADED, SMALL_ENCODINGS, Script, hungry_body, load_library, parse
 from tests.kit.sim.server.connection import Connection
 from tests.kit.sim.server.history import Request
 from tests.kit.sim.server.replies import NILS
@@ -133,6 +133,10 @@ class Client:
         return [self._change(), *body, rng.choice([self._change(), parse("INCR ends")])]
 
     def _script(self) -> Script:
+        limit = self._cluster.script_bytes
+        if limit and self._rng.random() < 0.4:
+            body = hungry_body(int(limit * self._rng.uniform(0.1, 1.2)))
+            return Script("EVAL", self._body(), self._rng.choice(["call", "pcall"]), body)
         name = self._rng.choice(["EVAL", "EVALSHA", "FCALL"] if "functions" in self._features else ["EVAL"])
         return Script(name, self._body(), self._rng.choice(["call", "pcall", "pcall"]))
 
@@ -231,6 +235,10 @@ class Client:
         if "large" in self._features:
             commands.append(words("SET", "large0", self._large_value()))
         await self.connection.send(*map(Request, commands))
+
+    async def change_once(self) -> bool:
+        """Return whether the write was executed."""
+        return await self.connection.send(Request(self._change(), small=True))
 
     async def subscribe(self) -> None:
         await self.connection.send(Request(parse("HELLO 3")), Request(parse("SUBSCRIBE news")))

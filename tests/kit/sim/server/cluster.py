@@ -65,6 +65,9 @@ def draw(rng: Random) -> Profile:
 
 
 class ServerCluster(ShortRun):
+    operations_fail = False
+    """Whether requests may be refused because of a disk, or with an internal error."""
+
     def __init__(self, seed: int) -> None:
         rng = Random(f"server/{seed}")
         super().__init__(seed, draw(rng), rng)
@@ -172,6 +175,7 @@ class ServerCluster(ShortRun):
         requests = self.history.requests
         self.counts["Redis: outcome unknown"] = sum(one.unknown for one in requests)
         self.counts["Redis: nothing was done"] = sum(one.refused for one in requests)
+        self.counts["scripts that lacked memory"] = sum(b"ScriptMemory" in (one.reply or b"") for one in requests)
         return replace(
             self._result(),
             operations=len(requests),

@@ -48,10 +48,15 @@ def flattened(commands: list[Words]) -> Words:
 class Script(list[bytes]):
     """A call of BODY, which returns the replies to these commands."""
 
-    def __init__(self, name: str, commands: list[Words], function: str) -> None:
-        script = "run" if name == "FCALL" else sha1(LOADED).hexdigest() if "SHA" in name else BODY
+    def __init__(self, name: str, commands: list[Words], function: str, body: bytes = BODY) -> None:
+        script = "run" if name == "FCALL" else sha1(LOADED).hexdigest() if "SHA" in name else body
         super().__init__(words(name, script, 0, function, *flattened(commands)))
         self.commands = commands
+
+
+def hungry_body(size: int) -> bytes:
+    """Like BODY, but the script takes so many bytes of memory after its first command."""
+    return b"local held " + BODY.replace(b"for _ = 1, 3000 do end", b"held = held or string.rep('x', %d)" % size)
 
 
 def load_library(version: int) -> Words:

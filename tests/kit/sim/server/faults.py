@@ -39,7 +39,8 @@ class AimedFaults:
     def __init__(self, cluster: ServerCluster) -> None:
         self._cluster = cluster
         self._rng = cluster.rng
-        self._left = list(cluster.profile.faults)
+        self.left = list(cluster.profile.faults)
+        """The faults that have not been caused yet."""
         self._memory = Random(f"memory/{cluster.seed}")
         self.lacks_memory = self._memory.random() < 0.15
 
@@ -55,8 +56,8 @@ class AimedFaults:
             self._cluster.world.after(self._soon() * self._rng.choice([1, 4]), connection.close)
         if self.lacks_memory and self._memory.random() < 0.4:
             self._run_short(self._memory.choice([connection.node, self._cluster.leader() or connection.node]))
-        if long and self._left and self._rng.random() < 0.35:
-            kind = self._left.pop()
+        if long and self.left and self._rng.random() < 0.35:
+            kind = self.left.pop()
             self._cluster.world.after(self._soon(), lambda: self._cause(kind, connection.node))
 
     def _run_short(self, node: SimNode) -> None:

@@ -20,7 +20,7 @@ from elastickv.pb import distribution_pb2
 from elastickv.pb import transactionalkv_pb2 as pb
 from tests.kit.sim.forwarding.connections import DynamoConnection, Trouble
 from tests.kit.sim.node import SimNode
-from tests.kit.sim.violation import Violation, expect
+from tests.kit.sim.violation import InjectedMemoryError, Violation, expect
 
 if TYPE_CHECKING:
     from tests.kit.sim.server.cluster import ServerCluster
@@ -113,9 +113,10 @@ class _DynamoConnection(DynamoConnection):
 
     def _trouble(self, status: int, error: str) -> Trouble:
         shed = self._cluster.aimed_faults.lacks_memory and "ProvisionedThroughputExceededException" in error
-        return (
-            Trouble.REFUSED if shed or (self.doomed_by and self.doomed_by in error) else super()._trouble(status, error)
-        )
+        failed = self._cluster.operations_fail and status == 500 and "outcome unknown" not in error
+        if shed or failed or (self.doomed_by and self.doomed_by in error):
+            return Trouble.REFUSED
+        return super()._trouble(status, error)
 
 
 class DynamoDB(Journals):
@@ -189,6 +190,10 @@ class TransactionalKV(Journals):
         explained = getattr(error, "fault", None) in (Fault.NOT_LEADER, Fault.NO_QUORUM, Fault.OUTCOME_UNKNOWN)
         if self._cluster.aimed_faults.lacks_memory and isinstance(error, KvError):
             explained |= error.fault is Fault.OVERLOAD or (error.fault is Fault.TOO_LARGE and path.endswith("Scan"))
+        if self._cluster.operations_fail and isinstance(error, InjectedMemoryError):
+            raise KvError(Fault.INTERNAL)  # the status of the call
+        if self._cluster.operations_fail and isinstance(error, KvError):
+            explained |= error.fault in (Fault.SHUTTING_DOWN, Fault.DISK_FULL, Fault.OVERLOAD, Fault.INTERNAL)
         expect(error is None or explained, f"{path} has failed with an error that no fault explains: {error!r}")
         return task.result()
 

@@ -11,6 +11,15 @@ from tests.kit.sim.loop import EPOCH_SECONDS
 from tests.kit.sim.server.commands import Script
 
 NILS = (b"*-1\r\n", b"$-1\r\n", b"_\r\n")
+_REFUSALS = (
+    b"-CLUSTERDOWN",
+    b"-BUSY ",
+    b"-UNBLOCKED",
+    b"-ERR disk full",
+    b"-EXECABORT Transaction discarded because of: disk full",
+    b"-ERR not enough memory",
+    b"-ERR internal error",  # the run fails anyway if a node logs an exception that no fault explains
+)
 RUN_SECONDS = 90
 """No run takes longer, in virtual or in real time."""
 _UNITS = {
@@ -54,7 +63,7 @@ def is_too_large(reply: bytes) -> bool:
 
 
 def is_refusal(reply: bytes) -> bool:
-    return reply.startswith((b"-CLUSTERDOWN", b"-BUSY ", b"-UNBLOCKED")) or is_too_large(reply)
+    return (reply.startswith(_REFUSALS) and not is_unknown(reply)) or is_too_large(reply)
 
 
 def succeeded(argv: Words, reply: bytes | None, queue: list[Words] | None = None) -> set[str]:

@@ -1,0 +1,98 @@
+"""Copies the data of running nodes in all the ways of administrators, and compares each copy with the committed log."""
+
+from __future__ import annotations
+
+import asyncio
+import io
+from contextlib import closing
+from random import Random
+from typing import TYPE_CHECKING
+
+from elastickv.errors import KvError
+from elastickv.kv.layers import Layer
+from elastickv.kv.state_machine import merge_entries
+from elastickv.runtime.copies.digests import digest_of_pairs
+from elastickv.storage.backup_file import BackupReader
+from elastickv.storage.log_archive import records_in
+from tests.kit.sim.node import SimNode
+from tests.kit.sim.violation import InjectedMemoryError, expect
+
+if TYPE_CHECKING:
+    from tests.kit.sim.failing.cluster import FailingCluster
+
+Pairs = list[tuple[bytes, bytes]]
+KINDS = ("download", "download", "download", "backup", "digest", "archive", "archive", "administer")
+
+
+class Copies:
+    def __init__(self, cluster: FailingCluster, rng: Random) -> None:
+        self._cluster = cluster
+        self._rng = rng
+        self._kinds = rng.sample(KINDS, 3)
+
+    def truth(self, index: int) -> Pairs:
+        """Return the data after this log entry."""
+        layer = Layer()
+        merge_entries(layer, map(self._cluster.invariants.committed_entry, range(1, index + 1)))
+        return sorted((key, value) for key, value in layer.puts.items() if value is not None)
+
+    def check(self, what: str, index: int, pairs: Pairs) -> None:
+        wrong = {key for key, _ in set(pairs) ^ set(self.truth(index))}
+        expect(not wrong, f"{what} does not show the data after entry {index}: {sorted(wrong)[:5]}")
+
+    async def work(self) -> None:
+        """Begin a request now and then, mostly at the node that fails."""
+        cluster, rng = self._cluster, self._rng
+        while await cluster.next_request(counted=False):
+            node = rng.choice([cluster.failure.node] * 2 + [None]) or rng.choice(list(cluster.nodes.values()))
+            if node.up:
+                node.loop.create_task(self._ask(node, rng.choice(self._kinds)))
+            await asyncio.sleep(rng.random() * (0.02 + cluster.world.now / 10))
+
+    async def _ask(self, node: SimNode, kind: str) -> None:
+        cluster = self._cluster
+        try:
+            await getattr(self, f"_{kind}")(node)
+        except (KvError, InjectedMemoryError) as error:
+            cluster.note(node.id, f"no {kind}", error)
+            cluster.counts[f"{kind}: refused"] += 1
+        except Exception as error:
+            cluster.world.fail(error)
+        else:
+            cluster.counts[f"{kind}: right"] += 1
+
+    async def _download(self, node: SimNode) -> None:
+        """Read from the view of an RDB file as slowly as a client may: one half now, and the other much later."""
+        await node.store.read_barrier()
+        index = node.group.replica.machine.index
+        view, _ = node.store.committed(lambda: None)
+        with closing(view):
+            first = list(view.scan(b"", b""))
+            middle = first[len(first) // 2][0] if first else b""
+            await asyncio.sleep(self._rng.choice([0.01, 0.1, 1.5]))
+            pairs = [pair for pair in first if pair[0] < middle] + list(view.scan(middle, b""))
+        self.check(f"a download from {node.id}", index, pairs)
+
+    async def _backup(self, node: SimNode) -> None:
+        parts = [part async for part in node.control.backup()]
+        reader = BackupReader(io.BytesIO(b"".join(parts)), "the backup")
+        self.check(f"a backup of {node.id}", reader.header.index, list(reader.pairs()))
+
+    async def _digest(self, node: SimNode) -> None:
+        digest = await node.control.digest()
+        right = digest_of_pairs(digest.index, [self.truth(digest.index)])
+        expect(digest == right, f"{node.id} has {digest} instead of {right}")
+
+    async def _archive(self, node: SimNode) -> None:
+        """The reply has the next entries, or says where the archive must begin again."""
+        after = self._rng.randint(0, node.group.replica.machine.index)
+        data, last = await node.control.entries(after)
+        for record in records_in(data):
+            wanted = range(after + 1, last + 1) if record.entries else ()
+            right = list(map(self._cluster.invariants.committed_entry, wanted))
+            expect(list(record.entries) == right, f"{node.id} has other entries for an archive than {wanted}")
+
+    async def _administer(self, node: SimNode) -> None:
+        control = node.control
+        control.status()
+        await self._rng.choice([control.snapshot, control.barrier, control.verify_leader, control.defragment])()

@@ -1,0 +1,127 @@
+"""While an operation of one node fails, no refused request takes effect, and each copy shows one moment.
+
+python -m tests.kit.sim --failing --seeds 20000               any number of seeds
+python -m tests.simulation.test_failing [NAME ...]            the first seed that finds each bug now
+"""
+
+import os
+import sys
+from collections import Counter
+from itertools import chain
+
+import pytest
+
+from elastickv.errors import KvError
+from elastickv.kv.layers import Layer
+from elastickv.kv.view import View
+from elastickv.raft.node import ProposalDropped
+from elastickv.redis_api.codecs.errors import RedisError
+from elastickv.redis_api.scripting import engine
+from elastickv.runtime.disk import flushing
+from elastickv.runtime.group import Group
+from elastickv.runtime.group_log import GroupLog
+from elastickv.runtime.replica import Replica
+from elastickv.storage.disk_log import DiskLog
+from tests.kit.sim.cluster import Result
+from tests.kit.sim.failing.cluster import FailingCluster
+from tests.kit.sim.failing.operations import OPERATIONS
+from tests.kit.sim.runner import first_violation, run_seed
+
+pytestmark = pytest.mark.skipif(
+    os.environ.get("USE_MYPYC") == "1", reason="compiled code does not call replaced functions"
+)
+
+BUGS = {}
+SEEDS = range(1000)
+
+
+def test_a_seed_of_each_operation_passes():
+    first_of = {FailingCluster(seed).failure.name: seed for seed in reversed(range(200))}
+    assert first_of.keys() == OPERATIONS.keys()
+    counts = Counter()
+    for seed in first_of.values():
+        outcome = run_seed(seed, "failing")
+        assert isinstance(outcome, Result), str(outcome)
+        counts.update(outcome.counts)
+    assert sum(counts[f"{name}: failed"] for name in OPERATIONS) > len(OPERATIONS) / 2, counts
+    assert all(counts[f"{kind}: right"] for kind in ("download", "backup", "digest", "archive", "administer")), counts
+    assert min(counts["nodes that stopped by themselves"], counts["lasting failures"]) > 0, counts
+
+
+def inject(seed):
+    """Declare a function that takes a repair out. `seed` has found the bug, and is tried first."""
+
+    def declare(function):
+        BUGS[function.__name__] = function, seed
+        return function
+
+    return declare
+
+
+@inject(0)
+def an_entry_counts_as_refused_when_an_older_record_cannot_be_read(monkeypatch):
+    def propose(group, data):
+        try:
+            return group._pacing.propose(data)
+        except ProposalDropped as dropped:
+            raise group.replica.dropped(dropped) from dropped
+
+    def deliver(group, message):
+        """The transport has caught the error, and closed the link."""
+        try:
+            group._deliver(message)
+        except KvError:
+            group.unreachable(message.sender)
+
+    monkeypatch.setattr(GroupLog, "entries", DiskLog.entries)
+    monkeypatch.setattr(Group, "propose", propose)
+    monkeypatch.setattr(Group, "deliver", deliver)
+
+
+@inject(0)
+def a_script_that_lacks_memory_keeps_its_writes(monkeypatch):
+    monkeypatch.setattr(engine, "_no_memory", lambda: RedisError(b"ERR not enough memory"))
+
+
+@inject(0)
+def a_failed_flush_changes_the_layer_that_long_reads_share(monkeypatch):
+    class SharingLayer(Layer):
+        def copy_from(self, other):
+            self.original = other
+            super().copy_from(other)
+
+        def merge(self, newer):
+            if hasattr(self, "original"):
+                self.original.merge(newer)
+            super().merge(newer)
+
+    monkeypatch.setattr(flushing, "Layer", SharingLayer)
+
+
+@inject(0)
+def a_node_flushes_an_entry_that_it_has_applied_halfway(monkeypatch):
+    monkeypatch.setattr(Replica, "distrust_memory", Replica.begin_to_stop)
+
+
+@inject(0)
+def a_fast_write_that_fails_halfway_is_committed(monkeypatch):
+    monkeypatch.setattr(View, "spoil", lambda view: None)
+
+
+def find(name, seeds):
+    with pytest.MonkeyPatch.context() as monkeypatch:
+        BUGS[name][0](monkeypatch)
+        return first_violation(map(FailingCluster, seeds))
+
+
+@pytest.mark.timeout(1800)
+@pytest.mark.parametrize("name", BUGS)
+def test_the_simulation_finds_the_bug(name):
+    found = find(name, chain([BUGS[name][1]], SEEDS))
+    assert found is not None, f"{name} was not noticed in {len(SEEDS)} seeds"
+    assert first_violation([FailingCluster(found[0])]) is None, "the seed also fails without the bug"
+
+
+if __name__ == "__main__":
+    for name in sys.argv[1:] or BUGS:
+        sys.stdout.write(f"{name}: {find(name, SEEDS)}\n")
