@@ -50,7 +50,7 @@ class DataDirectoryError(ValueError):
 class DataDirectory:
     """The data directory, which is locked until `close`."""
 
-    def __init__(self, path: Path, lock: int, identity: dict[str, Any]) -> None:
+    def __init__(self, path: Path, lock: int | None, identity: dict[str, Any]) -> None:
         """Call `open` instead."""
         self.path = path
         self._lock: int | None = lock
@@ -84,6 +84,16 @@ class DataDirectory:
                 os.close(lock)
                 raise
         return directory
+
+    @classmethod
+    def open_to_read(cls, path: Path, node_id: str) -> DataDirectory:
+        """Like `open`, for a directory that has an identity. Nothing is written, so it may be mounted read-only."""
+        identity = _read_or_create_identity(path, node_id, SUPPORTED)
+        try:
+            lock = _locked(path, os.O_RDONLY)
+        except FileNotFoundError:  # a copy of some files
+            lock = None
+        return cls(path, lock, identity)
 
     # -- identity -----------------------------------------------------------------------------------------------------
 
@@ -286,9 +296,8 @@ def needs_migration(identity: object) -> bool:
     return identity.keys() == {"format", "node_id", "instance", "cluster_id"} and identity["format"] == 1
 
 
-def take_lock(path: Path) -> int:
-    """Lock the directory until the returned descriptor is closed. Raises DataDirectoryError when it is in use."""
-    descriptor = os.open(path / "LOCK", os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o644)
+def _locked(path: Path, flags: int) -> int:
+    descriptor = os.open(path / "LOCK", flags | os.O_CLOEXEC, 0o644)
     try:
         fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
@@ -299,8 +308,14 @@ def take_lock(path: Path) -> int:
     except BaseException:
         os.close(descriptor)
         raise
+    return descriptor
+
+
+def take_lock(path: Path) -> int:
+    """Lock the directory until the returned descriptor is closed. Raises DataDirectoryError when it is in use."""
+    descriptor = _locked(path, os.O_RDWR | os.O_CREAT)
     try:
-        # The process ID is only for the message above, so errors such as a full disk do not matter.
+        # The process ID is only for that message, so errors such as a full disk do not matter.
         os.ftruncate(descriptor, 0)
         os.pwrite(descriptor, f"{os.getpid()}\n".encode(), 0)
     except OSError:

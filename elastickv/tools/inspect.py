@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import asdict
 
-from elastickv.tools.frame import Action, Call, Tool
+from elastickv.tools.frame import FAILED, OK, Action, Call, Tool, to_stderr
 from elastickv.tools.settings import DirectorySettings
 
 USAGE = """\
@@ -12,18 +12,25 @@ Usage: elastickv inspect [flags]
 
 Shows what the data directory of a stopped node contains. When a cluster has lost its quorum, the node with the highest
 last term has the newest data, and among those with the same term, the one with the highest last index.
-It reads all data, and fails if they are damaged.
+It reads all data, and fails if the state is damaged. It then still shows the log, which `elastickv recover` can combine
+with the state of another node.
 
 """
 
 
-def _inspect(call: Call[DirectorySettings]) -> None:
+def _inspect(call: Call[DirectorySettings]) -> int:
     from elastickv.tools.backups import directories
 
-    facts = asdict(directories.inspect(call.settings.data_dir, check=True))
+    try:
+        contents = directories.inspect(call.settings.data_dir, check=True)
+    except directories.DamagedDirectory as error:
+        to_stderr(f"elastickv: {error}")
+        contents = error.contents
+    facts = asdict(contents)
     width = max(map(len, facts))
     lines = [f"{name:{width}}  {', '.join(it) if isinstance(it, tuple) else it}" for name, it in facts.items()]
     call.result(facts, "\n".join(lines))
+    return FAILED if contents.damage else OK
 
 
 inspect = Tool("inspect", USAGE, {"": Action(DirectorySettings, _inspect)})

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from dataclasses import asdict, dataclass
+from pathlib import Path
 
-from elastickv.config import BOOLEAN, UsageError, flag
+from elastickv.config import BOOLEAN, OPTIONAL_PATH, UsageError, flag
 from elastickv.tools.frame import Action, Call, Tool
 from elastickv.tools.settings import NodeSettings
 
 USAGE = """\
 Usage: elastickv recover CLUSTER_ID [flags]
+       elastickv recover CLUSTER_ID --stateFrom DIR --logFrom DIR [flags]
 
 Continues a cluster that has lost its quorum for ever. The data directory must belong to a stopped node of this
 cluster. The node then becomes the only member of a new cluster, with everything that it has. Start it with the same
@@ -19,6 +21,9 @@ join the new cluster if they return.
 What only the lost nodes had is lost: `elastickv inspect` shows which node has the newest data. There is no way back, so
 copy the directory first.
 
+If the node with the newest log has a damaged state, --stateFrom and --logFrom combine its log with the sound state of
+another node. These two directories are only read. The data directory must be empty, and gets the node of --stateFrom.
+
 """
 
 
@@ -27,20 +32,42 @@ class RecoverSettings(NodeSettings):
     discard_damaged: bool = flag(
         "discardDamaged", BOOLEAN, "false", "if the state is damaged, go on without the damaged records"
     )
+    state_from: Path | None = flag(
+        "stateFrom", OPTIONAL_PATH, "", "with --logFrom: the data directory of a stopped node with a sound state"
+    )
+    log_from: Path | None = flag(
+        "logFrom",
+        OPTIONAL_PATH,
+        "",
+        "with --stateFrom: the data directory of a stopped node with a newer log, or its identity.json and log/",
+    )
 
 
 def _recover(call: Call[RecoverSettings]) -> None:
-    from elastickv.tools.backups import directories
+    from elastickv.tools.backups import combining, directories
 
-    settings = call.settings
-    if (cluster_id := directories.cluster_of(settings.data_dir)) != call.operands[0]:
-        raise UsageError(f"{settings.data_dir} belongs to cluster {cluster_id}, not to {call.operands[0]}")
-    discarded = directories.discard_damaged(settings.data_dir) if settings.discard_damaged else 0
-    before = directories.inspect(settings.data_dir, check=True)
-    made = directories.recover(settings.data_dir, str(settings.address))
-    text = f"node {made.node_id} is now cluster {made.cluster_id}, with everything up to index {before.last_index}"
+    settings, discarded = call.settings, 0
+    path, address = settings.data_dir, str(settings.address)
+    if settings.state_from and settings.log_from:
+        if settings.discard_damaged:
+            raise UsageError("--discardDamaged cannot be used with --stateFrom, which needs a sound state")
+        _require_cluster(call, settings.state_from, combining.cluster_of(settings.state_from))
+        made = combining.combine(settings.state_from, settings.log_from, path, address)
+    elif settings.state_from or settings.log_from or {"stateFrom", "logFrom"} & call.given.keys():
+        raise UsageError("--stateFrom and --logFrom need each other, and a directory each")
+    else:
+        _require_cluster(call, path, directories.cluster_of(path))
+        discarded = directories.discard_damaged(path) if settings.discard_damaged else 0
+        directories.inspect(path, check=True)
+        made = directories.recover(path, address)
+    text = f"node {made.node_id} is now cluster {made.cluster_id}, with everything up to index {made.last_index}"
     text += f"; damaged records that were discarded: {discarded}" if discarded else ""
     call.result(asdict(made) | {"discarded_records": discarded}, text)
+
+
+def _require_cluster(call: Call[RecoverSettings], path: Path, cluster_id: str) -> None:
+    if cluster_id != call.operands[0]:
+        raise UsageError(f"{path} belongs to cluster {cluster_id}, not to {call.operands[0]}")
 
 
 recover = Tool("recover", USAGE, {"": Action(RecoverSettings, _recover, ("CLUSTER_ID",))}, has_drafts=True)

@@ -66,12 +66,15 @@ class _Found:
     """The ID of the node on each host."""
     voters: dict[str, set[str]] = field(default_factory=dict)
     """Those that the node on each host knew."""
+    logs: list[Source] = field(default_factory=list)
+    """Those of nodes whose state cannot be used."""
 
     def sources(self, *kinds: str) -> list[Source]:
         return [row for row in self.rows if isinstance(row, Source) and (not kinds or row.kind in kinds)]
 
     def add_node(self, host: str, result: Result, seen: Mapping[str, Any], learners: Collection[str]) -> None:
-        if result.get("rc") != 0:
+        # Since 0.4.0, `inspect` describes the log beside a damaged state, although it fails.
+        if result.get("rc") != 0 and '"first_index"' not in result.get("stdout", ""):
             error = _error(result)
             if seen["data"]["state"] == "member" and not (result.get("rc") == 1 and "damaged" in error):
                 self.unknown.append(host)
@@ -91,6 +94,8 @@ class _Found:
         end = (data.get("last_unix_ms", 0), data["last_term"], data["last_index"])
         one = Source(NODE, host, data["cluster_id"], *end, learner=self.ids[host] in learners)
         self.rows.append(f"{host}: {one.extent}, but a part is lost: {data['lost']}" if data["lost"] else one)
+        if data["lost"] and data.get("first_index", math.inf) <= one.last_index:
+            self.logs.append(one)
 
     def add_archives(self, results: Mapping[str, Result]) -> None:
         """Each host may have an archive of its own."""
@@ -149,6 +154,12 @@ def _newest(sources: Sequence[Source], clusters: Sequence[str]) -> Source:
     return next((one for one in suitable if one.kind == BACKUP and one.unix_ms > reached), best)
 
 
+def _is_newer(log: Source, best: Source) -> bool:
+    if best.kind == BACKUP:
+        return best.cluster_id in ("", log.cluster_id) and log.unix_ms > best.unix_ms
+    return best.cluster_id == log.cluster_id and (log.last_term, log.last_index) > (best.last_term, best.last_index)
+
+
 def _refusal(found: _Found, best: Source, former: Collection[str], named: str) -> str:
     intact = [one for one in found.sources(NODE) if one.cluster_id == best.cluster_id]
     voters = found.voters[_newest(intact, ()).host] if intact else set()
@@ -160,6 +171,13 @@ def _refusal(found: _Found, best: Source, former: Collection[str], named: str) -
     choose = "To choose the data yourself, add -e elastickv_restore_source=<a host, archive, backup or a cluster ID>"
     if any(one.damage and one.cluster_id == best.cluster_id for one in found.sources(ARCHIVE)):
         return f"The end of the archive is damaged, and it may have had the newest data. {choose}"
+    if newer := [one for one in found.logs if best.kind and _is_newer(one, best)]:
+        return (
+            f"The state of {_newest(newer, ()).text} cannot be used, but its log is newer than {best.text}, and may "
+            "have acknowledged writes. To keep them, combine it with a sound state by hand (docs/disasters.md): "
+            f"elastickv recover {newer[0].cluster_id} --stateFrom DIR --logFrom DIR. To give them up, add "
+            f"-e elastickv_restore_source={best.name}"
+        )
     if found.unknown:
         hosts = [one for one in found.unknown if one not in (ARCHIVE, BACKUP)]
         places = ", ".join(one if one in hosts else f"the {one}" for one in found.unknown)

@@ -53,6 +53,26 @@ def test_the_newest_term_decides_before_the_index() -> None:
     ]
 
 
+def damaged(term, index, unix_ms=0):
+    """`inspect` fails, but describes the log."""
+    found = host(term, index, lost="the state is damaged", unix_ms=unix_ms)
+    data = json.loads(found["inspected"]["stdout"]) | {"first_index": 1}
+    return found | {"inspected": printed(data) | {"rc": 1, "stderr": "its state is damaged"}}
+
+
+def test_a_newer_log_beside_a_damaged_state_is_only_given_up_on_purpose() -> None:
+    found = survivors(host(2, 100), damaged(2, 200), damaged(2, 201))
+    assert found["host"] == ""
+    assert "the node on n3 cannot be used, but its log is newer than the node on n1" in found["refusal"]
+    assert "elastickv recover c --stateFrom DIR --logFrom DIR" in found["refusal"]
+    assert found["refusal"].endswith("-e elastickv_restore_source=n1")
+    assert found["table"][1] == "n2: cluster c up to log entry 200 of term 2, but a part is lost: the state is damaged"
+    assert compare(host(2, 100), damaged(2, 200), source="n1")["refusal"] == ""
+    assert survivors(host(2, 100), damaged(2, 100), damaged(1, 200))["refusal"] == ""
+    assert "its log is newer than the backup" in compare(damaged(2, 9, NOON + 1) | repository(NOON))["refusal"]
+    assert compare(damaged(2, 9, NOON - 1) | repository(NOON))["refusal"] == ""
+
+
 @pytest.mark.parametrize(("code", "error"), [(125, "No such image"), (1, "is in use by another process"), (137, "")])
 def test_data_that_cannot_be_inspected_may_be_the_newest(code: int, error: str) -> None:
     found = survivors(host(1, 1), failed(code, error))

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import secrets
 import time
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -38,7 +38,7 @@ from elastickv.storage.engine import Applied, Engine, WriteBatch
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.lmdb_env import DATA_FILE
 from elastickv.storage.lmdb_rescue import Rescue
-from elastickv.storage.losses import AWAITS_SNAPSHOT, lost_part
+from elastickv.storage.losses import AWAITS_SNAPSHOT, has_entry, lost_part
 from elastickv.tools.backups.archive import timestamp_of
 
 _BYTES_PER_COMMIT: Final = 16 << 20
@@ -68,6 +68,18 @@ class Contents:
     """The time of the last change."""
     learners: tuple[str, ...] = ()
     """The IDs of those of the members that do not vote."""
+    first_index: int = 0
+    """The log has the entries from this one to `last_index`. Earlier ones are only in the state."""
+    damage: str = ""
+    """Why the state is damaged; empty when it is sound."""
+
+
+class DamagedDirectory(DataDirectoryError):
+    """The state is damaged. The log may still be of use."""
+
+    def __init__(self, message: str, contents: Contents) -> None:
+        super().__init__(message)
+        self.contents = contents
 
 
 # -- restore ----------------------------------------------------------------------------------------------------------
@@ -89,6 +101,25 @@ def restore(
     `newest_timestamp`, which the old cluster may have issued later, with these `corrections` of its time. Raises
     DataDirectoryError when `path` contains data, Corruption, and KvError(DISK_FULL). Then `path` has no data.
     """
+    with drafted(path, node_id) as directory, closing(LmdbEngine(directory.state_dir)) as engine:
+        header = reader.header
+        for puts in _batches(reader.pairs()):
+            engine.write(WriteBatch(Applied(), puts, format_version=header.format_version))
+        mark = Applied(header.index, header.term, ConfState(format_version=header.format_version))
+        for entries in _collected(later):
+            mark = apply(engine, mark, entries)
+        engine.refresh()
+        if newest_timestamp > read_u64(engine.get(TIMESTAMP_KEY) or u64(0)):
+            engine.write(WriteBatch(mark, {TIMESTAMP_KEY: u64(newest_timestamp)}))
+        if corrections:
+            engine.write(WriteBatch(mark, {CORRECTIONS_KEY: corrections}))
+        begin_cluster(directory, engine, mark, address)
+    return inspect(path)
+
+
+@contextmanager
+def drafted(path: Path, node_id: str) -> Iterator[DataDirectory]:
+    """Provide a new data directory, whose content is moved to `path` unless there is an error."""
     _require_empty(path)
     draft = path / _DRAFT
     # A log/ or state/ that exists may be on another file system. So it stays, and has a draft of its own.
@@ -102,19 +133,7 @@ def restore(
             make_directory(place / _DRAFT)
             (draft / place.name).symlink_to((place / _DRAFT).absolute())
         with closing(DataDirectory.open(draft, node_id)) as directory:
-            header = reader.header
-            with closing(LmdbEngine(directory.state_dir)) as engine:
-                for puts in _batches(reader.pairs()):
-                    engine.write(WriteBatch(Applied(), puts, format_version=header.format_version))
-                mark = Applied(header.index, header.term, ConfState(format_version=header.format_version))
-                for entries in _collected(later):
-                    mark = _apply(engine, mark, entries)
-                engine.refresh()
-                if newest_timestamp > read_u64(engine.get(TIMESTAMP_KEY) or u64(0)):
-                    engine.write(WriteBatch(mark, {TIMESTAMP_KEY: u64(newest_timestamp)}))
-                if corrections:
-                    engine.write(WriteBatch(mark, {CORRECTIONS_KEY: corrections}))
-                _begin_cluster(directory, engine, mark, address)
+            yield directory
         # Without the identity, a node refuses the directory. So it comes last.
         for child in sorted(draft.iterdir(), key=lambda child: child.name == IDENTITY):
             if child.is_symlink():
@@ -125,7 +144,6 @@ def restore(
     finally:
         for one in drafts:
             remove_tree(one)
-    return inspect(path)
 
 
 def count_expired(path: Path, since_ms: int, now_ms: int) -> int:
@@ -158,7 +176,7 @@ def _require_empty(path: Path) -> None:
         )
 
 
-def _begin_cluster(directory: DataDirectory, engine: Engine, mark: Applied, address: str) -> None:
+def begin_cluster(directory: DataDirectory, engine: Engine, mark: Applied, address: str) -> None:
     """Make this node the only voter of a new cluster, whose data is in the engine."""
     index, term, format_version = mark.index, mark.term, mark.conf_state.format_version
     if format_version > SUPPORTED.newest:
@@ -178,25 +196,32 @@ def _begin_cluster(directory: DataDirectory, engine: Engine, mark: Applied, addr
 # -- inspect and recover ----------------------------------------------------------------------------------------------
 
 
-def _lock(path: Path) -> DataDirectory:
-    """Open the data directory of a node that does not run."""
+def node_of(path: Path) -> str:
+    """Return the ID of the node to which a data directory belongs. Raises DataDirectoryError."""
     try:
-        node_id = str(orjson.loads((path / IDENTITY).read_bytes())["node_id"])
+        return str(orjson.loads((path / IDENTITY).read_bytes())["node_id"])
     except (OSError, ValueError, KeyError, TypeError):
         raise DataDirectoryError(f"{path} is not the data directory of a node: {IDENTITY} cannot be read") from None
-    return DataDirectory.open(path, node_id)
+
+
+def _lock(path: Path) -> DataDirectory:
+    """Open the data directory of a node that does not run."""
+    return DataDirectory.open(path, node_of(path))
 
 
 @contextmanager
 def _opened(path: Path, *, check: bool = False) -> Iterator[tuple[DataDirectory, LmdbEngine, DiskLog]]:
-    with closing(_lock(path)) as directory:
+    with closing(_lock(path)) as directory, closing(DiskLog(directory.log_dir)) as log:
         if reason := damage.recorded(directory.state_dir) or (check and damage.examine(directory.state_dir)):
             # The word "damaged" lets the playbook go on with the other nodes.
-            raise DataDirectoryError(
-                f"{path} cannot be used, because its state is damaged: {reason}; if there is neither another copy nor "
-                f"a backup, `elastickv recover {directory.cluster_id} --discardDamaged` keeps the sound records"
+            raise DamagedDirectory(
+                f"{path} cannot be used, because its state is damaged: {reason}; if its log is the newest, "
+                f"`elastickv recover {directory.cluster_id} --stateFrom DIR --logFrom DIR` combines it with the sound "
+                "state of another node; if there is neither another copy nor a backup, "
+                f"`elastickv recover {directory.cluster_id} --discardDamaged` keeps the sound records",
+                _beside_damaged_state(directory, log, reason),
             )
-        with closing(LmdbEngine(directory.state_dir)) as engine, closing(DiskLog(directory.log_dir)) as log:
+        with closing(LmdbEngine(directory.state_dir)) as engine:
             yield directory, engine, log
 
 
@@ -206,16 +231,29 @@ def inspect(path: Path, *, check: bool = False) -> Contents:
     With `check`, the whole state is read, to find damage that the node has not met.
     """
     with _opened(path, check=check) as (directory, engine, log):
-        return _contents(directory, engine, log)
+        return _contents(directory, engine.applied(), engine.get, log, what_is_lost(directory, engine, log))
 
 
-def _contents(directory: DataDirectory, engine: Engine, log: DiskLog) -> Contents:
-    applied = engine.applied()
-    last = max(applied.index, log.last_index())
+def _beside_damaged_state(directory: DataDirectory, log: DiskLog, reason: str) -> Contents:
+    """Describe the log. The members are only known if the metadata of the state can still be read."""
+    before = log.first_index() - 1
+    applied = Applied(before, log.term(before))
+    metadata: Puts = {}
+    with suppress(Corruption, OSError), closing(Rescue(directory.state_dir)) as state:
+        if has_entry(log, state.applied):
+            applied, metadata = state.applied, state.whole_range(META, AFTER_META)
+    return replace(_contents(directory, applied, metadata.get, log, "the state is damaged"), damage=reason)
+
+
+def _contents(
+    directory: DataDirectory, applied: Applied, get: Callable[[bytes], bytes | None], log: DiskLog, lost: str
+) -> Contents:
+    # After a crash while a snapshot was being installed, the log still has entries that the state has replaced.
+    log_counts = has_entry(log, applied) or applied.index + 1 < log.first_index()
+    last = log.last_index() if log_counts else applied.index
     state = applied.conf_state
-    lost = _lost(directory, engine, log)
-    timestamp = read_u64(engine.get(TIMESTAMP_KEY) or u64(0))
-    for entries in _after(applied, log) if not lost else ():
+    timestamp = read_u64(get(TIMESTAMP_KEY) or u64(0))
+    for entries in entries_after(applied, log):
         state = _configuration(state, entries)
         timestamp = next(filter(None, map(timestamp_of, reversed(entries))), timestamp)
     return Contents(
@@ -223,16 +261,17 @@ def _contents(directory: DataDirectory, engine: Engine, log: DiskLog) -> Content
         cluster_id=directory.cluster_id,
         members=tuple(f"{member.id}={member.address}" for member in state.members),
         last_index=last,
-        last_term=applied.term if last == applied.index else log.term(last),
+        last_term=log.term(last) if log_counts else applied.term,
         commit_index=max(applied.index, log.initial_state()[0].commit),
         format_version=state.format_version,
         lost=lost,
-        last_unix_ms=Corrections.decode(engine.get(CORRECTIONS_KEY)).unix_ms(milliseconds(timestamp)),
+        last_unix_ms=Corrections.decode(get(CORRECTIONS_KEY)).unix_ms(milliseconds(timestamp)),
         learners=tuple(sorted(state.learners)),
+        first_index=log.first_index() if log_counts else last + 1,
     )
 
 
-def _lost(directory: DataDirectory, engine: Engine, log: DiskLog) -> str:
+def what_is_lost(directory: DataDirectory, engine: Engine, log: DiskLog) -> str:
     """Return which part of the data is lost; empty when none is, or when only `recover` was interrupted."""
     if directory.lost == _INTERRUPTED:
         return ""
@@ -262,7 +301,7 @@ def discard_damaged(path: Path) -> int:
                 for puts in _batches(filter(None, state.records())):
                     engine.write(WriteBatch(state.applied, puts))
                     kept += len(puts)
-                lost = _lost(directory, engine, log)
+                lost = what_is_lost(directory, engine, log)
         except (Corruption, FileNotFoundError):
             lost = "the header of the state or its metadata, such as the users"
         if lost:
@@ -283,24 +322,24 @@ def recover(path: Path, address: str) -> Contents:
     """
     with _opened(path) as (directory, engine, log):
         applied = engine.applied()
-        if lost := _lost(directory, engine, log):
+        if lost := what_is_lost(directory, engine, log):
             raise DataDirectoryError(f"{path} cannot be used, because a part of it is lost: {lost}")
         if not directory.cluster_id:
             raise DataDirectoryError(f"{path} has no data: its node has never belonged to a cluster")
         directory.set_lost(_INTERRUPTED)  # until the end, a node would not vote with this directory
         mark = replace(applied, writer=directory.instance)
-        for entries in _after(applied, log):
-            mark = _apply(engine, mark, entries)
+        for entries in entries_after(applied, log):
+            mark = apply(engine, mark, entries)
         mark = replace(mark, term=max(mark.term, log.initial_state()[0].term) + 1)
         log.close()
-        _begin_cluster(directory, engine, mark, address)
+        begin_cluster(directory, engine, mark, address)
         directory.clear_lost()
     return inspect(path)
 
 
-def _after(applied: Applied, log: DiskLog) -> Iterator[list[Entry]]:
-    """Yield the entries that are not in the state yet, some at a time."""
-    index, last = applied.index, log.last_index()
+def entries_after(applied: Applied, log: DiskLog) -> Iterator[list[Entry]]:
+    """Yield the entries that are not in the state yet, some at a time; none if the log does not continue the state."""
+    index, last = applied.index, log.last_index() if has_entry(log, applied) else 0
     while index < last:
         entries = log.entries(index + 1, last + 1, _BYTES_PER_COMMIT)
         yield entries
@@ -317,7 +356,7 @@ def _configuration(state: ConfState, entries: Iterable[Entry]) -> ConfState:
     return state
 
 
-def _apply(engine: Engine, mark: Applied, entries: Sequence[Entry]) -> Applied:
+def apply(engine: Engine, mark: Applied, entries: Sequence[Entry]) -> Applied:
     """Write the changes of log entries to the state."""
     changes = Layer()
     merge_entries(changes, entries)
