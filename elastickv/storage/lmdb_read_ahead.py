@@ -12,23 +12,14 @@ from collections.abc import Generator, Iterator
 from contextlib import suppress
 from itertools import islice
 from pathlib import Path
-from struct import Struct
 from struct import error as StructError
 from typing import Final
+
+from elastickv.storage.lmdb_pages import PAGE_HEADER_BYTES, Database, nodes_of
 
 WINDOW_BYTES: Final = 16 << 20
 _GAP_PAGES: Final = 4
 """One request that includes so many unneeded pages is faster than two."""
-
-# MDB_db, MDB_page and MDB_node in mdb.c, on processors with 64 bits.
-_DATABASE: Final = Struct("=6xH8xQQ8xQ")
-"""The depth, the numbers of leaf pages and of overflow pages, and the root."""
-_PAGE: Final = Struct("=Q4xH2x")
-"""Its number, and the end of the offsets of its nodes, which follow."""
-_NODE: Final = Struct("=IHH")
-"""The child in a branch, or the size of the value and flags in a leaf; then the size of the key, which follows."""
-_PAGE_NUMBER: Final = Struct("=Q")
-_IN_OVERFLOW_PAGES: Final = 1
 
 Run = tuple[int, int]
 """The first page, and the one after the last."""
@@ -36,14 +27,18 @@ Run = tuple[int, int]
 
 class ReadAhead:
     def __init__(self, file: Path, database: bytes, page_bytes: int) -> None:
-        """`database` is the record that describes it, from a transaction that stays open during the scan."""
+        """`database` is the record that describes it, from a transaction that stays open during the scan.
+        `page_bytes` is the page size of the file."""
         self._file = file
         self._page_bytes = page_bytes
-        known = len(database) == _DATABASE.size  # LMDB 1.0 has another record
-        self._depth, leaves, overflow, self._root = _DATABASE.unpack(database) if known else (0, 0, 0, 0)
+        try:
+            tree = Database.of(database)
+        except StructError:
+            tree = Database()
+        self._depth, self._root = tree.depth, tree.root
         self._gap_pages = _GAP_PAGES
         # Only the leaves know the pages of large values, and reading them twice is not worth it for a few.
-        self._large_values = overflow * 10 > leaves
+        self._large_values = tree.overflow_pages * 10 > tree.leaf_pages
 
     def beside(self, pairs: Iterator[tuple[bytes, bytes]]) -> Iterator[tuple[bytes, bytes]]:
         """Yield the pairs of a scan of the whole database, and keep WINDOW_BYTES ahead of it."""
@@ -84,29 +79,20 @@ class ReadAhead:
                     start, size = first * self._page_bytes, (end - first) * self._page_bytes
                     os.posix_fadvise(descriptor, start, size, os.POSIX_FADV_WILLNEED)
                 yield key, sum(end - first for first, end in runs) * self._page_bytes
-        except (OSError, OverflowError, RecursionError, StructError, TypeError, ValueError):
+        except (OSError, OverflowError, RecursionError, StructError, ValueError):
             return
 
     def _walk(self, descriptor: int, number: int, depth: int) -> Iterator[tuple[bytes, list[Run]]]:
         if depth < 1:
             return
         page = os.pread(descriptor, self._page_bytes, number * self._page_bytes)
-        found, end = _PAGE.unpack_from(page)
-        if found != number:
-            raise ValueError(f"page {number} has another format")
-        children: list[int] = []
-        key = b""
-        for offset in memoryview(page)[_PAGE.size : end].cast("H"):
-            low, high, key_bytes = _NODE.unpack_from(page, offset)
-            key_end = offset + _NODE.size + key_bytes
-            key = page[offset + _NODE.size : key_end]
-            if depth > 1:
-                children.append(high << 32 | low)
-            elif high & _IN_OVERFLOW_PAGES:
-                (first,) = _PAGE_NUMBER.unpack_from(page, key_end)
-                yield key, [(first, first + (_PAGE.size + low - 1) // self._page_bytes + 1)]
+        _, nodes = nodes_of(page, number)
+        children = [node.child for node in nodes] if depth > 1 else []
+        for node in nodes if depth == 1 else ():
+            if (first := node.overflow_page(page)) is not None:
+                yield node.key, [(first, first + (PAGE_HEADER_BYTES + node.value_bytes - 1) // self._page_bytes + 1)]
         if children:
-            yield (key if depth == 2 else b""), _runs(children, self._gap_pages)
+            yield (nodes[-1].key if depth == 2 else b""), _runs(children, self._gap_pages)
         if depth > 2 or self._large_values:
             for child in children:
                 yield from self._walk(descriptor, child, depth - 1)

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import mmap
 import os
 from collections.abc import Iterator
 from pathlib import Path
-from struct import Struct
 from struct import error as StructError
 from typing import Final
 
@@ -14,23 +12,9 @@ from elastickv.storage.checksums import checked, split_mark
 from elastickv.storage.codec import Corruption, decode_applied
 from elastickv.storage.lmdb_engine import APPLIED_KEY, DATA, MARK
 from elastickv.storage.lmdb_env import DATA_FILE
+from elastickv.storage.lmdb_pages import LEAF, PAGE_HEADER_BYTES, Database, Node, newest_meta, nodes_of
 
-# MDB_meta, MDB_db, MDB_page and MDB_node in mdb.c of LMDB 0.9, on processors with 64 bits.
-_PAGE_BYTES: Final = min(mmap.PAGESIZE, 32 << 10)
-_MAGIC: Final = 0xBEEFC0DE
-_HEADER: Final = Struct("=16xI108xQ8xQ")
-"""The magic number, the root of the list of databases, and the number of the transaction."""
-_DATABASE: Final = Struct("=32xQQ")
-"""The number of records, and the root."""
-_PAGE: Final = Struct("=Q2xHH2x")
-"""Its number, its kind, and the end of the offsets of its nodes, which follow."""
-_NODE: Final = Struct("=IHH")
-"""The child in a branch, or the size of the value and flags in a leaf; then the size of the key, which follows."""
-_PAGE_NUMBER: Final = Struct("=Q")
-_BRANCH: Final = 1
-_LEAF: Final = 2
-_IN_OVERFLOW_PAGES: Final = 1
-_UNREADABLE: Final = (OSError, OverflowError, StructError)
+_UNREADABLE: Final = (OSError, OverflowError, StructError, ValueError)
 
 Pair = tuple[bytes, bytes]
 
@@ -43,13 +27,14 @@ class Rescue:
         self._file = (state_dir / DATA_FILE).open("rb", buffering=0)
         try:
             self._size = os.fstat(self._file.fileno()).st_size
-            headers = [_HEADER.unpack(self._read(page * _PAGE_BYTES, _HEADER.size)) for page in (0, 1)]
-            _, root = max((transaction, root) for magic, root, transaction in headers if magic == _MAGIC)
-            databases = self._small_tree(root)
-            self.record_count, self._root = _DATABASE.unpack(databases[DATA])
-            self._bound, mark = split_mark(self._small_tree(_DATABASE.unpack(databases[MARK])[1])[APPLIED_KEY])
+            meta = newest_meta(self._read)
+            self._page_bytes = meta.page_bytes
+            databases = self._small_tree(meta.root)
+            data = Database.of(databases[DATA])
+            self.record_count, self._root = data.records, data.root
+            self._bound, mark = split_mark(self._small_tree(Database.of(databases[MARK]).root)[APPLIED_KEY])
             self.applied = decode_applied(mark)
-        except (*_UNREADABLE, ValueError, KeyError, Corruption) as error:
+        except (*_UNREADABLE, KeyError, Corruption) as error:
             self.close()
             raise Corruption("the header of the state cannot be read") from error
 
@@ -96,44 +81,33 @@ class Rescue:
 
     def _walk(self, number: int, start: bytes, branches: set[int]) -> Iterator[Pair | None]:
         try:
-            page = self._read(number * _PAGE_BYTES, _PAGE_BYTES)
-            found, kind, end = _PAGE.unpack_from(page)
-            offsets = Struct(f"={(end - _PAGE.size) // 2}H").unpack_from(page, _PAGE.size)
+            page = self._read(number * self._page_bytes, self._page_bytes)
+            kind, nodes = nodes_of(page, number)
         except _UNREADABLE:
             yield None
             return
-        if found != number or kind not in (_BRANCH, _LEAF) or not offsets or number in branches:
+        if number in branches:
             yield None
-        elif kind == _LEAF:
-            yield from (self._record(page, offset) for offset in offsets)
+        elif kind == LEAF:
+            yield from (self._record(page, node) for node in nodes)
         else:
             branches.add(number)  # damage may have made a circle
-            nodes = [_node(page, offset) for offset in offsets]
-            for place, (child, _, _) in enumerate(nodes):
-                if start and place + 2 < len(nodes) and nodes[place + 2][2] <= start:
+            for place, node in enumerate(nodes):
+                if start and place + 2 < len(nodes) and nodes[place + 2].key <= start:
                     yield None
                 else:
-                    yield from self._walk(child, start, branches)
+                    # The upper bits are 0 below 16 TB, so damage to them need not hide the child.
+                    yield from self._walk(node.child & 0xFFFFFFFF, start, branches)
 
-    def _record(self, page: bytes, offset: int) -> Pair | None:
-        size, flags, key = _node(page, offset)
-        at = offset + _NODE.size + len(key)
+    def _record(self, page: bytes, node: Node) -> Pair | None:
         try:
-            if flags & _IN_OVERFLOW_PAGES:
-                value = self._read(_PAGE_NUMBER.unpack_from(page, at)[0] * _PAGE_BYTES + _PAGE.size, size)
+            if (first := node.overflow_page(page)) is None:
+                value = page[node.end : node.end + node.value_bytes]
             else:
-                value = page[at : at + size]
+                value = self._read(first * self._page_bytes + PAGE_HEADER_BYTES, node.value_bytes)
         except _UNREADABLE:
             return None
-        return (key, value) if key and len(value) == size else None
+        return (node.key, value) if node.key and len(value) == node.value_bytes else None
 
     def _read(self, offset: int, size: int) -> bytes:
         return os.pread(self._file.fileno(), size, offset) if offset + size <= self._size else b""
-
-
-def _node(page: bytes, offset: int) -> tuple[int, int, bytes]:
-    """A node outside of the page has no key, and the header as its child."""
-    if offset + _NODE.size > len(page):
-        return 0, 0, b""
-    low, flags, key_bytes = _NODE.unpack_from(page, offset)
-    return low, flags, page[offset + _NODE.size : offset + _NODE.size + key_bytes]

@@ -1,11 +1,13 @@
 """Damage in the structure of a state, which the checksum of a record that is read does not show."""
 
+import struct
 import threading
 from contextlib import closing, suppress
 from itertools import product
 from pathlib import Path
 from random import Random
 
+import lmdb
 import pytest
 
 from elastickv.storage import damage
@@ -145,3 +147,30 @@ def test_a_rescue_skips_damaged_pages_and_never_returns_a_part_of_a_range(tmp_pa
             assert state.whole_range(b"14", b"16") == wanted
             outcomes.add("whole range" if len(found) < len(records) else "whole state")
     assert outcomes == {"skipped", "whole range", "whole state"}
+
+
+def with_page_size(directory: Path, size: int) -> None:
+    """Create an empty file as on a machine with these pages. LMDB then takes their size from it."""
+    lmdb.Environment(str(directory), lib_version=0).close()
+    file = directory / "data.mdb"
+    metas = [bytearray(file.read_bytes()[start : start + 152]) for start in (0, PAGE)]
+    for meta in metas:
+        struct.pack_into("=I", meta, 40, size)
+    file.write_bytes(b"".join(meta.ljust(size, b"\0") for meta in metas))
+
+
+@pytest.mark.parametrize("size", [4 << 10, 16 << 10, 32 << 10])
+def test_a_rescue_takes_the_page_size_from_the_file(tmp_path: Path, size: int) -> None:
+    with_page_size(tmp_path, size)
+    records = {b"%03d" % number: bytes(70_000 if number == 7 else 500) for number in range(200)}
+    with closing(LmdbEngine(tmp_path)) as engine:
+        for _ in range(2):  # both meta pages get these data
+            engine.write(WriteBatch(Applied(7, 1), dict(records), format_version=3))
+        assert engine.used_bytes() % size == 0
+    file = StateFile(tmp_path)
+    wrong_size = struct.pack("=I", 8 << 10)
+    for offset, damaged in ((0, b""), (0, bytes(152)), (size, bytes(152)), (40, wrong_size), (size + 40, wrong_size)):
+        file.write(0, file.content)
+        file.write(offset, damaged)
+        with closing(Rescue(tmp_path)) as state:
+            assert (state.applied.index, list(state.records())) == (7, list(records.items()))
