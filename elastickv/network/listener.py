@@ -11,6 +11,7 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from elastickv.network.addresses import addresses, is_absent
+from elastickv.network.buffers import keep_small
 from elastickv.network.tls import Port, Tls, reason_of
 from elastickv.network.tls_shutdown import TlsShutdown
 from elastickv.process.descriptors import is_scarce
@@ -57,12 +58,15 @@ class Listener:
         self._loop = asyncio.get_running_loop()
         if self._tls is None:
             self._server = await self._loop.create_server(self._protocol, addresses(host), port, backlog=backlog)
-            bound = [each.getsockname() for each in self._server.sockets]
         else:
             self._sockets = _bind(host, port, backlog)
             for listening in self._sockets:
                 self._loop.add_reader(listening, self._accept, listening, backlog)
-            bound = [each.getsockname() for each in self._sockets]
+        sockets = self._sockets if self._server is None else self._server.sockets
+        if self._kind is not Port.NODES:  # that port limits the connections of clients itself
+            for each in sockets:
+                keep_small(each)
+        bound = [each.getsockname() for each in sockets]
         self._port = bound[0][1]
         log.info("listening", extra={"address": host, "ip": ", ".join(each[0] for each in bound), "port": self._port})
         return self._port

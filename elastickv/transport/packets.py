@@ -14,6 +14,7 @@ from typing import Any, Final, cast
 
 from mypy_extensions import mypyc_attr
 
+from elastickv.network.buffers import TCP_NOTSENT_LOWAT
 from elastickv.network.nodes import Watched
 from elastickv.process.buffers import Builder
 from elastickv.thresholds import THRESHOLDS
@@ -26,7 +27,6 @@ STREAM_ERRORS: Final = (OSError, WireError)
 """The exceptions of a broken connection, including timeouts. Any other exception is a bug."""
 HEADER_BYTES: Final = 4
 MAX_PACKET_BYTES: Final = (1 << 32) - 1
-_TCP_NOTSENT_LOWAT: Final[int] = getattr(socket, "TCP_NOTSENT_LOWAT", 25)
 """A Python that was built with old headers of Linux, as that of conda-forge, lacks the name."""
 
 
@@ -248,7 +248,7 @@ class PacketStream(asyncio.Protocol):
     def limit_unsent(self, size: int) -> None:
         """Let the kernel hold about this many bytes that it has not sent, because later packets wait behind them."""
         if (connection := self._socket()) is not None:
-            connection.setsockopt(socket.IPPROTO_TCP, _TCP_NOTSENT_LOWAT, size)
+            connection.setsockopt(socket.IPPROTO_TCP, TCP_NOTSENT_LOWAT, size)
 
     def _socket(self) -> Any:
         return self.extra_info("socket")

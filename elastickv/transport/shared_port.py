@@ -13,6 +13,7 @@ from collections.abc import Callable
 from typing import Final, cast
 
 from elastickv.config import Address
+from elastickv.network.buffers import keep_small, keep_small_at
 from elastickv.network.listener import Listener
 from elastickv.network.tls import Certificate, Port, Tls
 from elastickv.process.budget import Budget, connection_bytes
@@ -54,6 +55,8 @@ class SharedPort:
         `grpc_port` is the port of the gRPC server on 127.0.0.1. Without it, only nodes can connect.
         """
         self._grpc_port = grpc_port
+        if grpc_port:
+            keep_small_at(grpc_port)
         return await self._listener.start(host, port, BACKLOG)
 
     def client(self, grpc_peer: str) -> str:
@@ -98,6 +101,7 @@ class SharedPort:
             client.abort()
             return
         set_keepalive(client.get_extra_info("socket"), CLIENT_IDLE_SECONDS, CLIENT_TIMEOUT_SECONDS)
+        keep_small(client.get_extra_info("socket"))
         client.pause_reading()
         host, port = (client.get_extra_info("peername") or ("", 0))[:2]
         certificate = Certificate() if self._tls is None else self._tls.certificate(client)
@@ -120,6 +124,7 @@ class SharedPort:
             logger.warning("a gRPC client could not be passed to the gRPC server: %s", error)
             client.abort()
             return
+        keep_small(transport.get_extra_info("socket"))
         port = transport.get_extra_info("sockname")[1]
         self.clients[port] = outside
         inside.on_lost = lambda: self.clients.pop(port, None)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import gc
+import os
 import resource
 import socket
 from collections.abc import AsyncIterator
@@ -12,6 +13,7 @@ from collections.abc import AsyncIterator
 import grpc
 import pytest
 
+from elastickv.network.buffers import TCP_NOTSENT_LOWAT, UNSENT_BYTES
 from elastickv.transport import shared_port
 from elastickv.transport.packets import PREFACE, PacketStream
 from elastickv.transport.settings import TransportSettings
@@ -161,6 +163,22 @@ async def test_a_grpc_client_that_does_not_read_is_disconnected(port: Port) -> N
             if not one.transport.is_closing()
         }
         assert 40_000 in timeouts
+
+
+async def test_the_kernel_keeps_little_for_a_grpc_client(port: Port) -> None:
+    """Its data pass three sockets of this process: two of the port, and that of the gRPC server."""
+    async with grpc.aio.insecure_channel(f"127.0.0.1:{port.number}") as channel:
+        port.node.channel = channel
+        await port.node.call("RawKV/RawGet", key=b"k")
+        ((inside, _),) = port.shared.clients.items()
+        limits = {}
+        for name in os.listdir("/proc/self/fd"):
+            with contextlib.suppress(OSError), contextlib.ExitStack() as stack:
+                one = socket.socket(fileno=int(name))
+                stack.callback(one.detach)
+                if one.family != socket.AF_UNIX and one.getpeername():
+                    limits[one.getsockname()[1]] = one.getsockopt(socket.IPPROTO_TCP, TCP_NOTSENT_LOWAT)
+        assert [limits[number] for number in (port.number, inside, port.node.port)] == [UNSENT_BYTES] * 3
 
 
 # --- listening ---

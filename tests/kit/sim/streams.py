@@ -241,6 +241,9 @@ class Server:
     def getsockname(self) -> tuple[str, int]:
         return "127.0.0.1", self._port
 
+    def setsockopt(self, level: int, option: int, value: int) -> None:
+        """Simulated connections have no kernel."""
+
     def close(self) -> None:
         self._streams.listeners.pop((LOCAL, self._port), None)
 
