@@ -187,6 +187,8 @@ def record_of(
         notes.append(f"Later log entries of the archive that are left out: {made['entries_left_out']}")
     if made.get("keys_expired_since"):
         notes.append(f"Redis keys that have expired since then, and do not exist: {made['keys_expired_since']}")
+    if made.get("time_ahead_ms"):
+        notes.append("The data have a time in the future, which the cluster continues. See `elastickv correct-time`")
     return {
         "request": dict(request),
         "cluster_id": made["cluster_id"],

@@ -186,3 +186,9 @@ def test_without_a_record_the_operator_says_which_cluster_is_the_former_one():
     facts = hosts(host("new", running=True), host("old", running=True))
     assert "more than one cluster" in decide(facts)["refusals"][0]
     assert decide(facts, "n2")["take_back"] == ["n2"]
+
+
+def test_data_with_a_time_in_the_future_are_pointed_out():
+    made = {"cluster_id": "new", "restored_cluster_id": "old", "time_ahead_ms": 28_800_000}
+    found = restore.record_of(made, hosts(host("old")), REQUEST, {"host": "n1", "text": "the archive"}, 0)
+    assert "elastickv correct-time" in str(found)

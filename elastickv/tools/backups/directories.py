@@ -20,8 +20,8 @@ from typing import Final
 import orjson
 
 from elastickv.admin.playbooks import PLAYBOOKS_FILE
-from elastickv.formats import SUPPORTED, newer
-from elastickv.kv.hybrid_clock import milliseconds
+from elastickv.formats import SUPPORTED, Since, newer
+from elastickv.kv.hybrid_clock import earliest, milliseconds
 from elastickv.kv.keyspace import AFTER_META, META, expiry_key, read_u64, u64
 from elastickv.kv.layers import Layer, Puts
 from elastickv.kv.state_machine import TIMESTAMP_KEY, merge_entries
@@ -41,6 +41,8 @@ from elastickv.storage.lmdb_rescue import Rescue
 from elastickv.storage.losses import AWAITS_SNAPSHOT, has_entry, lost_part
 from elastickv.tools.backups.archive import timestamp_of
 
+CLOCK_TOLERANCE_MS: Final = 500
+"""The default of --maxClockOffset."""
 _BYTES_PER_COMMIT: Final = 16 << 20
 _PAIR_OVERHEAD_BYTES: Final = 100
 _DRAFT: Final = "restored.draft"
@@ -109,12 +111,30 @@ def restore(
         for entries in _collected(later):
             mark = apply(engine, mark, entries)
         engine.refresh()
-        if newest_timestamp > read_u64(engine.get(TIMESTAMP_KEY) or u64(0)):
-            engine.write(WriteBatch(mark, {TIMESTAMP_KEY: u64(newest_timestamp)}))
-        if corrections:
-            engine.write(WriteBatch(mark, {CORRECTIONS_KEY: corrections}))
+        engine.write(WriteBatch(mark, _clock_records(engine, mark, newest_timestamp, corrections)))
         begin_cluster(directory, engine, mark, address)
     return inspect(path)
+
+
+def _clock_records(engine: Engine, mark: Applied, newest_timestamp: int, record: bytes) -> Puts:
+    """Return the records with which timestamps continue after the newest one, without bringing its time along.
+
+    That may come from a wrong clock, and would let the restored keys expire. But as after a restart, the time does not
+    begin before the last change of the data, or keys that had expired by then could return.
+    """
+    puts: Puts = {CORRECTIONS_KEY: record} if record else {}
+    own = read_u64(engine.get(TIMESTAMP_KEY) or u64(0))
+    if newest_timestamp <= own:
+        return puts
+    corrections = Corrections.decode(record or engine.get(CORRECTIONS_KEY))
+    newest_ms = milliseconds(newest_timestamp)
+    right_ms = max(time.time_ns() // 10**6, corrections.unix_ms(milliseconds(own)))
+    if corrections.unix_ms(newest_ms) > right_ms + CLOCK_TOLERANCE_MS:
+        if mark.conf_state.format_version < Since.TIME_CORRECTIONS and not corrections.steps:
+            newest_timestamp = max(own, earliest(right_ms))  # nodes of such a format may not know corrections
+        else:
+            puts[CORRECTIONS_KEY] = Corrections((*corrections.steps, (newest_ms, right_ms))).encode()
+    return puts | {TIMESTAMP_KEY: u64(newest_timestamp)}
 
 
 @contextmanager

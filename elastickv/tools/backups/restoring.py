@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import closing
 from dataclasses import asdict
 from datetime import datetime
 from pathlib import Path
 from typing import Any, TypeVar
 
+from elastickv.formats import Since
+from elastickv.kv.hybrid_clock import milliseconds
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.codec import Corruption
 from elastickv.tools.backups import directories, restore_points
@@ -51,7 +53,10 @@ def restore(file: str, until: datetime | None, path: Path, node_id: str, address
     header, end = source.reader.header, source.reader.end
     assert end is not None
     left_out = max(source.last_index - made.last_index, 0)
-    expired = directories.count_expired(path, source.unix_ms, time.time_ns() // 10**6)
+    now_ms = time.time_ns() // 10**6
+    expired = directories.count_expired(path, source.unix_ms, max(now_ms, made.last_unix_ms))
+    set_back_ms = max(0, source.corrections.unix_ms(milliseconds(source.newest_timestamp)) - made.last_unix_ms)
+    ahead_ms = made.last_unix_ms - now_ms if made.last_unix_ms > now_ms + directories.CLOCK_TOLERANCE_MS else 0
     lines = [f"restored cluster {header.cluster_id} as it was at {time_text(source.unix_ms)}"]
     if source.later is not None:
         lines[0] += f"; {left_out} later log entries are left out"
@@ -59,6 +64,7 @@ def restore(file: str, until: datetime | None, path: Path, node_id: str, address
         lines.append(
             f"{expired} Redis {'key has' if expired == 1 else 'keys have'} expired since then, and will not exist"
         )
+    lines += _about_time(made, set_back_ms, ahead_ms)
     lines.append(
         f"{path} has the data after log entry {made.last_index}; node {node_id} begins cluster {made.cluster_id}"
     )
@@ -67,8 +73,27 @@ def restore(file: str, until: datetime | None, path: Path, node_id: str, address
         "restored_unix_ms": source.unix_ms,
         "entries_left_out": left_out,
         "keys_expired_since": expired,
+        "time_set_back_ms": set_back_ms,
+        "time_ahead_ms": ahead_ms,
     }
     return {**asdict(made), **asdict(end), **facts}, "\n".join(lines)
+
+
+def _about_time(made: directories.Contents, set_back_ms: int, ahead_ms: int) -> Iterator[str]:
+    can_correct = made.format_version >= Since.TIME_CORRECTIONS
+    if set_back_ms:
+        yield (
+            f"the archive has times in the future, up to {time_text(made.last_unix_ms + set_back_ms)}; "
+            "the new cluster does not continue this time"
+            + ("" if can_correct else f", so in format {made.format_version} it may repeat their timestamps")
+        )
+    if ahead_ms:
+        yield (
+            f"warning: the new cluster begins at {time_text(made.last_unix_ms)}, the time of its data, which is "
+            f"{ahead_ms / 1000:.0f} s ahead of this machine's clock, so keys and items may expire early; if this clock "
+            "is right, restore an earlier time, or start the node and run "
+            f"{'' if can_correct else '`elastickv finalize` and '}`elastickv correct-time`"
+        )
 
 
 def overview(location: str) -> Result:
