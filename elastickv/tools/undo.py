@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 from elastickv.config import ADVERTISED_ADDRESS, BOOLEAN, OPTIONAL_PATH, STRING, Address, UsageError, flag, secret_files
 from elastickv.config.kinds import OPTIONAL_TIME, integer, optional
+from elastickv.formats import Since, needs_finalize
 from elastickv.tools.backups import locations
 from elastickv.tools.frame import Action, Call, Failure, Tool
 from elastickv.tools.settings import RedisClientSettings
@@ -109,6 +110,12 @@ def _undo(call: Call[UndoSettings]) -> None:
             report.summarize()
     if refused := report.counts[Outcome.REFUSED]:
         raise Failure(f"the cluster has refused {refused} of the items; the others are done")
+    if incomplete := report.counts[Outcome.INCOMPLETE]:
+        what = "writing their idempotent IDs, the times of consumers or the order of deliveries"
+        raise Failure(
+            f"all keys are back, but {incomplete} of the streams without some details, so XADD IDMP may add a message "
+            f"twice; {needs_finalize(what, Since.STREAM_DETAILS)}; then select them with --match, and add --replace"
+        )
     if not report.changes:
         call.show("there is nothing to change")
     else:

@@ -161,6 +161,17 @@ class Kind:
         """Whether two servers that have executed the same commands may have these values."""
         return bool(one == other)
 
+    # `elastickv undo`, which must not lose what other servers do not have
+
+    def exact_parts(self, db: Database, record: Record) -> tuple[int, int, Iterable[Part]]:
+        """The RDB version, and the `rdb_parts` of the type that keeps most of the value."""
+        kind, parts = self.rdb_parts(db, record, "valkey")
+        return rdb.VALKEY_VERSION, kind, parts
+
+    def details(self, db: Database, record: Record, now_ms: int) -> Iterator[list[bytes]]:
+        """Commands without their key, which add what RESTORE or the `pieces` of the `exact_parts` leave out."""
+        return iter(())
+
 
 def _pieces(kind: Kind, value: Encoded) -> Iterator[Piece]:
     for batch in value.batches(partial(kind.elements, value.kind), kind.words):

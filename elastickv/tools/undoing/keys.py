@@ -1,7 +1,7 @@
 """Gives Redis keys the values of an earlier time.
 
-Whether a key exists is decided by the command that writes it. A large value is written under another name, as a
-*draft*, and then renamed, so that no client sees a part of it.
+Whether a key exists is decided by the command that writes it. A value that needs several commands is written under
+another name, as a *draft*, and then renamed, so that no client sees a part of it.
 """
 
 from __future__ import annotations
@@ -11,12 +11,12 @@ import tempfile
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
-from itertools import islice
+from itertools import chain, islice
 from typing import IO, Any, Final
 
 import redis
 
-from elastickv.redis_api.codecs import glob, rdb
+from elastickv.redis_api.codecs import glob
 from elastickv.redis_api.values import key_scans, rdb_saving
 from elastickv.redis_api.values.database import Database
 from elastickv.redis_api.values.kinds import KINDS
@@ -38,6 +38,8 @@ _DRAFT_MS: Final = 3_600_000
 """The draft of a run that was killed expires after this time."""
 _TEMPORARY: Final = ("BUSY ", "outcome unknown", "no such key")
 """The last one is about a draft that has expired or was evicted."""
+_TOO_NEW: Final = ("unknown command", "needs format version")
+"""In the errors of a leader of an earlier release, and of a cluster that is not finalized."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,19 +127,21 @@ class _Target:
             else:
                 with tempfile.SpooledTemporaryFile(LARGE_BYTES, dir=str(self._past.scratch)) as file:
                     key = self._value(db, name, record, file)
-                    if key.size <= LARGE_BYTES:
+                    details = KINDS[record.type].details(db, record, now_ms)
+                    first = list(islice(details, 1))
+                    if key.size <= LARGE_BYTES and not first:
                         small.append(key.whole())
                     else:
-                        done(name, written[name] if self._write_large(key) else Outcome.KEPT)
+                        done(name, self._write_draft(key, chain(first, details), written[name]))
         for name, is_written in self._write_small(small):
             done(name, written[name] if is_written else Outcome.KEPT)
 
     def _value(self, db: Database, name: bytes, record: Record, file: IO[bytes]) -> LargeKey:
-        kind, parts = KINDS[record.type].rdb_parts(db, record, "valkey")
+        version, kind, parts = KINDS[record.type].exact_parts(db, record)
         size = sum(map(file.write, parts))
         if record.type is RecordType.STRING:
             size = strings.length_of(record)
-        return LargeKey(self._number, name, record.deadline, kind, rdb.VALKEY_VERSION, file, size)
+        return LargeKey(self._number, name, record.deadline, kind, version, file, size)
 
     def _write_small(self, keys: list[Key]) -> Iterator[tuple[bytes, bool]]:
         """Yield the names, and whether they were written. The first error comes after all of these."""
@@ -155,20 +159,32 @@ class _Target:
             key, error = failed[0]
             raise not_written(key, error) from error
 
-    def _write_large(self, key: LargeKey) -> bool:
-        """Report whether it was written. Each attempt has its own draft, because requests may arrive late."""
+    def _write_draft(self, key: LargeKey, details: Iterator[list[bytes]], success: Outcome) -> Outcome:
+        """Each attempt has its own draft, because requests may arrive late."""
         draft = b"%b:elastickv-undo:%b" % (key.name, secrets.token_hex(8).encode())
         try:
             for _ in self._writer.write([key._replace(name=draft, expires_ms=0)]):
                 self._report.show_progress(self._place)
+            outcome = success if self._add_details(key, draft, details) else Outcome.INCOMPLETE
             deadline = ("PEXPIREAT", draft, key.expires_ms) if key.expires_ms else ("PERSIST", draft)
             rename = ("RENAME" if self._replace else "RENAMENX", draft, key.name)
             _, renamed = self._ask([("MULTI",), deadline, rename, ("EXEC",)])[-1]
             if isinstance(renamed, Exception):
                 raise not_written(key, renamed) from renamed
-            return bool(renamed)
+            return outcome if renamed else Outcome.KEPT
         finally:
             patiently(partial(self._ask, [("UNLINK", draft)]), _is_temporary)
+
+    def _add_details(self, key: LargeKey, draft: bytes, details: Iterator[list[bytes]]) -> bool:
+        """Report whether the cluster knows all these commands."""
+        while batch := [(name, draft, *words) for name, *words in islice(details, KEYS_AT_ONCE)]:
+            for answer in self._ask([*batch, ("PEXPIRE", draft, _DRAFT_MS)], strict=False):
+                if isinstance(answer, Exception):
+                    if any(text in str(answer) for text in _TOO_NEW):
+                        return False
+                    raise not_written(key, answer) from answer
+            self._report.show_progress(self._place)
+        return True
 
     def delete_others(self, db: Database | None, pattern: bytes) -> None:
         """Delete the selected keys that did not exist then, or that would have expired by now."""

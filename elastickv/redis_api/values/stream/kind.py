@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from functools import partial
-from itertools import chain
+from itertools import chain, groupby
 from typing import Any, Final
 
 from elastickv.formats import Since
@@ -116,6 +116,42 @@ class StreamKind(Kind):
 
     def same(self, one: Any, other: Any, now_ms: int) -> bool:
         return _without_times(one) == _without_times(other)
+
+    def exact_parts(self, db: Database, record: Record) -> tuple[int, int, Iterable[Part]]:
+        parts = rdb_streams.stored_parts(Stream(db, b"", record), rdb_streams.NEWEST)
+        return rdb.NEWEST_VERSION, rdb_streams.NEWEST, parts
+
+    def details(self, db: Database, record: Record, now_ms: int) -> Iterator[list[bytes]]:
+        stream = Stream(db, b"", record)
+        producers = Producers(stream)
+        if producers.in_use and rdb_streams.settings_of(producers) == rdb_streams.NO_PRODUCERS:
+            yield [
+                b"XCFGSET",
+                b"IDMP-DURATION",
+                b"%d" % producers.duration,
+                b"IDMP-MAXSIZE",
+                b"%d" % producers.max_size,
+            ]
+        first = producers.first_remembered_at(now_ms)
+        for message, id in producers.messages():
+            if id >= first:
+                yield [b"XRESTORE", b"IDMP", message.hex().encode(), ids.text(id)]
+        groups = all_groups(stream)
+        are_claimed = sum(group.pending for group in groups) > PENDING_AT_ONCE
+        for group in groups:
+            for id in _delivered_out_of_order(group):
+                yield [b"XRESTORE", b"PENDING", group.name, ids.text(id)]
+            for one in group.consumers() if are_claimed else ():  # the XCLAIM of `pieces` changes their times
+                yield [b"XRESTORE", b"CONSUMER", group.name, one.name, b"%d" % one.seen_ms, b"%d" % one.active_ms]
+
+
+def _delivered_out_of_order(group: Group) -> Iterator[int]:
+    """A payload has only the millisecond of a delivery. Yield the entries of those in which the IDs do not rise."""
+    delivered = sorted((one.place, one.id) for one in group.all_pending(0, ids.LAST) if one.consumer)
+    for _, together in groupby(delivered, lambda one: one[0] >> 64):
+        found = [id for _, id in together]
+        if found != sorted(found):
+            yield from found
 
 
 def _loaded(db: Database, group: Group) -> GroupValue:

@@ -31,6 +31,7 @@ LARGEST_SIZE: Final = 10_000
 _SETTINGS: Final = Struct(">IIQQQQ16s")
 _PRODUCER: Final = Struct(">QQ")
 _HASH: Final = 16
+MESSAGE_BYTES: Final = 2 * _HASH
 _BETWEEN_PAUSES: Final = 256
 _DELETED_AT_ONCE: Final = 8
 """Each new message deletes the records of up to this many forgotten ones."""
@@ -89,7 +90,10 @@ class Producers:
     @property
     def _first_remembered(self) -> int:
         """Messages with lower IDs are forgotten."""
-        return max(self._view.now_ms - 1000 * self.duration + 1, 0) << 64
+        return self.first_remembered_at(self._view.now_ms)
+
+    def first_remembered_at(self, now_ms: int) -> int:
+        return max(now_ms - 1000 * self.duration + 1, 0) << 64
 
     def find(self, message: bytes) -> int | None:
         """The ID of the entry that was added for a message."""
@@ -152,6 +156,14 @@ class Producers:
         for _, message in forgotten:
             self._delete(message)
         self._floor = forgotten[-1][0] if len(forgotten) == _DELETED_AT_ONCE else max(self._floor, end)
+
+    def messages(self) -> Iterator[tuple[bytes, int]]:
+        """All stored messages with their IDs. Those of a producer are in the order in which they were added."""
+        start = self._prefix + b"o"
+        for _, message in self._view.scan(start, prefix_end(start)):
+            raw = self._view.get(self._prefix + b"m" + message)
+            assert raw is not None, "a message has all its records"
+            yield message, ids.id_of(raw[:16])
 
     def remembered(self) -> tuple[int, int]:
         """The numbers of producers and of messages that are not forgotten."""

@@ -24,8 +24,8 @@ from elastickv.redis_api.codecs.arguments import INT64_MAX
 from elastickv.redis_api.codecs.rdb import BadFormat, Reader
 from elastickv.redis_api.values.rdb_forms import WORDS_BETWEEN_PAUSES, Part, Pause
 from elastickv.redis_api.values.stream import ids
-from elastickv.redis_api.values.stream.groups import NEVER, UNKNOWN, Consumer, all_groups
-from elastickv.redis_api.values.stream.producers import LARGEST_SIZE, LONGEST_DURATION
+from elastickv.redis_api.values.stream.groups import NEVER, UNKNOWN, Consumer, Group, all_groups
+from elastickv.redis_api.values.stream.producers import LARGEST_SIZE, LONGEST_DURATION, Producers
 from elastickv.redis_api.values.stream.streams import Entry, Stream, size_of_words, words_of
 from elastickv.redis_api.values.stream.values import (
     ConsumerValue,
@@ -45,7 +45,7 @@ WITH_PRODUCERS: Final = 26
 NEWEST: Final = 27
 READ: Final = (OLD, WRITTEN, NEW, WITH_PRODUCERS, NEWEST)
 
-_NO_PRODUCERS: Final = ProducersValue(100, 100, [], 0, 0)
+NO_PRODUCERS: Final = ProducersValue(100, 100, [], 0, 0)
 """What Redis writes for a stream that does not use them."""
 
 _NODE_ENTRIES: Final = 100
@@ -73,7 +73,7 @@ def write(stream: StreamValue, pause: Pause = lambda: None, kind: int = WRITTEN)
     for group in stream.groups:
         parts += _group(group, pause, kind)
     if kind == NEWEST:
-        parts += _producers(stream.producers or _NO_PRODUCERS)
+        parts += _producers(stream.producers or NO_PRODUCERS)
     return parts
 
 
@@ -89,8 +89,11 @@ def _producers(value: ProducersValue) -> Parts:
     return [*parts, rdb.length(value.added), rdb.length(value.duplicates)]
 
 
-def stored_parts(stream: Stream) -> Iterator[bytes]:
-    """Like `write`, for a stream of any size: it is read while the parts are taken, and nothing is compressed."""
+def stored_parts(stream: Stream, kind: int = WRITTEN) -> Iterator[bytes]:
+    """Like `write`, for a stream of any size: it is read while the parts are taken, and nothing is compressed.
+
+    NEWEST has no idempotent IDs here, because only their hashes are stored.
+    """
     stream.db.view.will_read(stream.count)
     yield rdb.length(sum(1 for _ in _stored_nodes(stream)))
     first = 0
@@ -106,16 +109,42 @@ def stored_parts(stream: Stream) -> Iterator[bytes]:
         yield rdb.length(group.pending)
         for one in group.all_pending(0, ids.LAST):
             yield ids.key_of(one.id) + _time(one.delivered_ms) + rdb.length(one.count)
-        consumers = group.consumers()
-        if group.no_owner.pending and (not consumers or consumers[0].name):
-            consumers.insert(0, Consumer(b"", -1, 0, NEVER, 0))
-        yield rdb.length(len(consumers))
-        for consumer in consumers:
-            owners = [consumer] if consumer.name else [consumer, group.no_owner]
-            count = sum(owner.pending for owner in owners)
-            yield b"".join((*rdb.string(consumer.name), _time(consumer.seen_ms), rdb.length(count)))
-            for owner in owners:
-                yield from map(ids.key_of, group.pending_ids(owner, 0, ids.LAST))
+        yield from _newest_consumers(group) if kind == NEWEST else _common_consumers(group)
+    if kind == NEWEST:
+        yield b"".join(_producers(settings_of(Producers(stream))))
+
+
+def settings_of(producers: Producers) -> ProducersValue:
+    """The settings and counters, without the messages."""
+    if not producers.in_use:
+        return NO_PRODUCERS
+    return ProducersValue(producers.duration, producers.max_size, [], producers.added, producers.duplicates)
+
+
+def _common_consumers(group: Group) -> Iterator[bytes]:
+    consumers = group.consumers()
+    if group.no_owner.pending and (not consumers or consumers[0].name):
+        consumers.insert(0, Consumer(b"", -1, 0, NEVER, 0))
+    yield rdb.length(len(consumers))
+    for consumer in consumers:
+        owners = [consumer] if consumer.name else [consumer, group.no_owner]
+        count = sum(owner.pending for owner in owners)
+        yield b"".join((*rdb.string(consumer.name), _time(consumer.seen_ms), rdb.length(count)))
+        for owner in owners:
+            yield from map(ids.key_of, group.pending_ids(owner, 0, ids.LAST))
+
+
+def _newest_consumers(group: Group) -> Iterator[bytes]:
+    consumers = group.consumers()
+    yield rdb.length(len(consumers))
+    for consumer in consumers:
+        yield b"".join((*rdb.string(consumer.name), _time(consumer.seen_ms), _time(consumer.active_ms)))
+        yield rdb.length(consumer.pending)
+        yield from map(ids.key_of, group.pending_ids(consumer, 0, ids.LAST))
+    yield rdb.length(group.no_owner.pending)
+    if group.no_owner.pending:
+        for _, id in sorted([(one.place, one.id) for one in group.all_pending(0, ids.LAST) if not one.consumer]):
+            yield ids.key_of(id)
 
 
 def _nodes(entries: Iterable[tuple[int, T]], size_of: Callable[[T], int]) -> Iterator[list[tuple[int, T]]]:
@@ -291,7 +320,7 @@ def _read_producers(reader: Reader) -> ProducersValue | None:
         producer = reader.string()
         messages += [(producer, reader.string(), _read_id(reader)) for _ in range(reader.length())]
     found = ProducersValue(duration, max_size, messages, reader.length() & INT64_MAX, reader.length() & INT64_MAX)
-    return None if found == _NO_PRODUCERS else found
+    return None if found == NO_PRODUCERS else found
 
 
 def _read_id(reader: Reader) -> int:

@@ -1,0 +1,129 @@
+"""`undo` brings a stream back with everything that clients can see of it."""
+
+from contextlib import asynccontextmanager, nullcontext
+
+import pytest
+import redis
+
+from elastickv.redis_api.values.stream import kind
+from elastickv.tools.undo import undo
+from elastickv.tools.undoing import keys, past
+from tests.kit.clusters.redis_node import RedisNode
+from tests.kit.event_loop import in_thread
+from tests.kit.fakes.clock import ManualClock
+from tests.kit.fakes.engine import DictEngine
+from tests.kit.fakes.store import FakeStore
+
+
+class World:
+    def __init__(self, node, client, tmp_path, monkeypatch):
+        self.store, self.port, self.client, self.path, self.patch = node.store, node.port, client, tmp_path, monkeypatch
+
+    def say(self, line):
+        return self.client.execute_command(*line.split())
+
+    def write(self):
+        self.say("XADD s 1-1 f v")
+        self.say("XCFGSET s IDMP-DURATION 86400 IDMP-MAXSIZE 3")
+        added = [self.say(f"XADD s IDMP shop {name} * f v").decode() for name in "abcdb"]
+        self.say("XADD s IDMPAUTO bank * f v")
+        self.say("XGROUP CREATE s g 0")
+        self.say("XREADGROUP GROUP g first STREAMS s >")
+        self.say(f"XDEL s {added[3]}")
+        self.say(f"XNACK s g FAIL IDS 2 {added[2]} 1-1")
+        self.store.clock.advance(5)
+        self.say(f"XCLAIM s g second 0 {added[1]} {added[0]}")
+        self.store.clock.advance(5)
+        self.say("XREADGROUP GROUP g second STREAMS s >")
+        self.say("XGROUP CREATECONSUMER s g idle")
+        self.say("XADD settings 1-1 f v")
+        self.say("XCFGSET settings IDMP-DURATION 100")
+        self.say("XADD plain 1-1 f v")
+        self.store.clock.advance(5)
+
+    def undo(self):
+        """Flush all keys and bring them back."""
+        engine, lines = DictEngine(), []
+        engine.data.update(self.store.view.scan(b"", b""))
+        then = past.Past(FakeStore(ManualClock(wall_ms=self.store.clock.wall_ms()), engine).view, "c", self.path)
+        self.patch.setattr(past, "opened", lambda *_: nullcontext(then))
+        self.say("FLUSHALL")
+        code = undo(["backup", "--match", "*", "--redisAddress", f"127.0.0.1:{self.port}"], {}, lines.append)
+        assert sorted(self.say("KEYS *")) == [b"plain", b"s", b"settings"]
+        return code, "\n".join(lines)
+
+    def shown(self, name):
+        """Without the figures about nodes, which do not have the deleted entries any more."""
+        words = self.say(f"XINFO STREAM {name} FULL")
+        return {key: value for key, value in zip(words[::2], words[1::2], strict=True) if not key.startswith(b"radix")}
+
+    def seen(self):
+        return [(self.shown(name), self.say(f"PTTL {name}")) for name in ("s", "settings", "plain")]
+
+    def future(self, name):
+        """What later commands find: the order of the pending entries, and which messages are known."""
+        lines = [f"XREADGROUP GROUP g third CLAIM 0 STREAMS {name} >", f"XADD {name} IDMPAUTO bank * f v"]
+        replies = [self.say(line) for line in lines + [f"XADD {name} IDMP shop {one} * f v" for one in "dcbabd"]]
+        return replies[0][0][1], replies[1:]
+
+
+@pytest.fixture
+def world(tmp_path, monkeypatch):
+    @asynccontextmanager
+    async def running():
+        async with RedisNode() as node:
+            yield node
+
+    monkeypatch.setattr("signal.signal", lambda *_: None)
+    with in_thread(running()) as node, redis.Redis("127.0.0.1", node.port, protocol=2) as client:
+        client.response_callbacks.clear()
+        made = World(node, client, tmp_path, monkeypatch)
+        made.write()
+        yield made
+
+
+@pytest.mark.parametrize("pending_at_once", [5000, 1], ids=["few pending", "many pending"])
+def test_a_stream_comes_back_as_it_was(world, monkeypatch, pending_at_once):
+    monkeypatch.setattr(kind, "PENDING_AT_ONCE", pending_at_once)
+    monkeypatch.setattr(keys, "KEYS_AT_ONCE", 3)
+    before = world.seen()
+    world.say("COPY s copy")
+    future = world.future("copy")
+    world.say("DEL copy")
+    assert world.undo()[0] == 0
+    assert world.seen() == before
+    assert world.future("s") == future
+
+
+def test_an_older_format_gets_all_but_the_idempotent_ids_and_the_operator_is_told(world, capsys):
+    before = world.shown("s")
+    world.store.view.format_version = 3
+    code, text = world.undo()
+    assert (code, '1 restored without some details: "s"' in text) == (1, True)
+    assert "needs format version 4" in capsys.readouterr().err
+    assert world.shown("s") == before | {b"pids-tracked": 0, b"iids-tracked": 0}
+
+
+def test_an_older_format_lacks_nothing_once_the_idempotent_ids_are_forgotten(world):
+    world.say("XGROUP DELCONSUMER s g second")
+    world.store.clock.advance(86400)
+    before = world.seen()
+    world.store.view.format_version = 3
+    assert world.undo()[0] == 0
+    assert world.seen() == before
+
+
+def test_xrestore_names_what_is_wrong(world):
+    for line, error in {
+        "s IDMP 00 1-1": "64 hexadecimal digits",
+        f"s IDMP {'0' * 64} x": "Invalid stream ID",
+        "s IDMP a b c": "syntax error",
+        "none PENDING g 1-1": "no such key",
+        "s PENDING none 1-1": "NOGROUP",
+        "s PENDING g 2-2": "not pending",
+        "s CONSUMER g none 1 1": "no such consumer",
+        "s CONSUMER g first -1 1": "must not be negative",
+        "s CONSUMER g first 1 -2": "must not be negative",
+    }.items():
+        with pytest.raises(redis.ResponseError, match=error):
+            world.say(f"XRESTORE {line}")
