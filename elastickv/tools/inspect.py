@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import asdict
 
-from elastickv.tools.frame import FAILED, OK, Action, Call, Tool, to_stderr
+from elastickv.tools.frame import Action, Call, Tool
 from elastickv.tools.settings import DirectorySettings
 
 USAGE = """\
@@ -18,19 +18,20 @@ with the state of another node.
 """
 
 
-def _inspect(call: Call[DirectorySettings]) -> int:
+def _inspect(call: Call[DirectorySettings]) -> None:
     from elastickv.tools.backups import directories
 
     try:
-        contents = directories.inspect(call.settings.data_dir, check=True)
+        _show(call, asdict(directories.inspect(call.settings.data_dir, check=True)))
     except directories.DamagedDirectory as error:
-        to_stderr(f"elastickv: {error}")
-        contents = error.contents
-    facts = asdict(contents)
+        _show(call, asdict(error.contents))
+        raise
+
+
+def _show(call: Call[DirectorySettings], facts: dict[str, object]) -> None:
     width = max(map(len, facts))
     lines = [f"{name:{width}}  {', '.join(it) if isinstance(it, tuple) else it}" for name, it in facts.items()]
     call.result(facts, "\n".join(lines))
-    return FAILED if contents.damage else OK
 
 
 inspect = Tool("inspect", USAGE, {"": Action(DirectorySettings, _inspect)})

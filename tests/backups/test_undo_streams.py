@@ -8,6 +8,9 @@ import redis
 from elastickv.redis_api.values.stream import kind
 from elastickv.tools.undo import undo
 from elastickv.tools.undoing import keys, past
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clients.examples import calls, examples, large_keys
+from tests.kit.clients.resp import words
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.event_loop import in_thread
 from tests.kit.fakes.clock import ManualClock
@@ -54,8 +57,8 @@ class World:
 
     def shown(self, name):
         """Without the figures about nodes, which do not have the deleted entries any more."""
-        words = self.say(f"XINFO STREAM {name} FULL")
-        return {key: value for key, value in zip(words[::2], words[1::2], strict=True) if not key.startswith(b"radix")}
+        reply = self.say(f"XINFO STREAM {name} FULL")
+        return {key: value for key, value in zip(reply[::2], reply[1::2], strict=True) if not key.startswith(b"radix")}
 
     def seen(self):
         return [(self.shown(name), self.say(f"PTTL {name}")) for name in ("s", "settings", "plain")]
@@ -127,3 +130,12 @@ def test_xrestore_names_what_is_wrong(world):
     }.items():
         with pytest.raises(redis.ResponseError, match=error):
             world.say(f"XRESTORE {line}")
+
+
+def test_the_examples_of_xrestore_work():
+    """No comparison with another server runs them."""
+    client = DirectClient.alone()
+    own = [one for one in examples("example", "large") if one.command.name == "xrestore"]
+    for call in large_keys(4)["stream"]:
+        client.run(*call)
+    assert [client.encoded(words(*call)) for one in own for call in calls(one.text, 4)] == [b"+OK\r\n"] * 2

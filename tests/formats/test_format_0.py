@@ -6,6 +6,7 @@ import json
 import os
 import shutil
 from contextlib import closing, suppress
+from dataclasses import replace
 from unittest import mock
 
 import lmdb
@@ -96,7 +97,7 @@ def test_a_node_that_never_wrote_its_state_gets_all_data_from_its_log(old, recor
     shutil.rmtree(old / "state")
     last = stored(expected)[3][-1].index
     assert state_at(migrate(old), last) == state_at(expected, last)
-    assert directories.inspect(old) == directories.inspect(expected)
+    assert directories.inspect(old) == replace(directories.inspect(expected), first_index=1)
 
 
 class Crash(BaseException):
