@@ -12,7 +12,8 @@ Usage: elastickv inspect [flags]
 
 Shows what the data directory of a stopped node contains. When a cluster has lost its quorum, the node with the highest
 last term has the newest data, and among those with the same term, the one with the highest last index.
-It reads all data, and fails if they are damaged.
+It reads all data, and fails if the state is damaged. It then still shows the log, which `elastickv recover` can combine
+with the state of another node.
 
 """
 
@@ -20,7 +21,14 @@ It reads all data, and fails if they are damaged.
 def _inspect(call: Call[DirectorySettings]) -> None:
     from elastickv.tools.backups import directories
 
-    facts = asdict(directories.inspect(call.settings.data_dir, check=True))
+    try:
+        _show(call, asdict(directories.inspect(call.settings.data_dir, check=True)))
+    except directories.DamagedDirectory as error:
+        _show(call, asdict(error.contents))
+        raise
+
+
+def _show(call: Call[DirectorySettings], facts: dict[str, object]) -> None:
     width = max(map(len, facts))
     lines = [f"{name:{width}}  {', '.join(it) if isinstance(it, tuple) else it}" for name, it in facts.items()]
     call.result(facts, "\n".join(lines))
