@@ -9,6 +9,8 @@ from __future__ import annotations
 
 from enum import Enum, auto
 
+from elastickv.problems import Code, CodedError
+
 
 class Fault(Enum):
     """The kinds of failure that a request can meet."""
@@ -44,15 +46,25 @@ class Fault(Enum):
     """A defect of ours. Logged with its traceback; the client never sees one."""
 
 
-class KvError(Exception):
+class KvError(CodedError):
     """An expected failure.
 
     `message` is a plain sentence without a protocol prefix. `leader_id` and `leader_address` name the leader where
-    it is known (`NOT_LEADER`).
+    it is known (`NOT_LEADER`). `code` is for the programs that have to know more than the fault.
     """
 
-    def __init__(self, fault: Fault, message: str = "", *, leader_id: str = "", leader_address: str = "") -> None:
-        super().__init__(message or fault.name.lower().replace("_", " "))
+    def __init__(
+        self,
+        fault: Fault,
+        message: str = "",
+        *,
+        leader_id: str = "",
+        leader_address: str = "",
+        code: Code = Code.FAILED,
+    ) -> None:
+        if fault is Fault.NOT_LEADER and code is Code.FAILED:
+            code = Code.NOT_LEADER
+        super().__init__(message or fault.name.lower().replace("_", " "), code=code)
         self.fault = fault
         self.leader_id = leader_id
         self.leader_address = leader_address

@@ -42,6 +42,7 @@ from elastickv import __version__
 from elastickv.kv import effects
 from elastickv.kv.keyspace import prefix_end
 from elastickv.kv.layers import Layer, Puts
+from elastickv.problems import Code, Problem
 from elastickv.raft.types import ConfState, Entry, EntryKind, HardState, SnapshotMeta
 from elastickv.redis_api.acl.users import hash_passwords
 from elastickv.redis_api.values.tree.nodes import Leaf, leaf_record, read_leaf
@@ -68,9 +69,10 @@ from elastickv.storage.snapshot_file import repair_install
 
 _log = logging.getLogger(__name__)
 
-PUBLIC_SECRET: Final = (
+PUBLIC_SECRET: Final = Problem(
+    Code.PUBLIC_SECRET,
     "the cluster secret can be calculated from the cluster ID, because the data were migrated without a file "
-    f"{SECRET_FILE}; see docs/upgrades.md"
+    f"{SECRET_FILE}; see docs/upgrades.md",
 )
 
 _MIGRATED_FORMAT: Final = 2
@@ -125,7 +127,7 @@ def migrate(path: Path, node_id: str, require_pass: str) -> None:
     _log.warning("%s was migrated; the release that wrote it cannot open it any more", path)
 
 
-def warnings(directory: DataDirectory) -> list[str]:
+def warnings(directory: DataDirectory) -> list[Problem]:
     """Log and return what the status has to say about a migrated directory."""
     if directory.cluster_secret.decode() != _public_secret(directory.cluster_id):
         return []

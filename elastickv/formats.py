@@ -47,7 +47,8 @@ FORMATS: Final = {
     4: Format(
         "0.4.0",
         "Nodes ask each other about their Redis clients. "
-        "New DynamoDB streams have sequence numbers without leading zeros.",
+        "New DynamoDB streams have sequence numbers without leading zeros. "
+        "Failures in the relay have a code.",
     ),
 }
 """What each version means. The format before them has no number in its files; `format_0` describes and migrates it."""
@@ -82,6 +83,8 @@ class Since:
     """No node is left that needs the 64-bit cursors of SCAN (`redis_api.values.cursors`)."""
     CLUSTER_WIDE_CLIENTS: Final = 4
     SEQUENCE_NUMBERS_WITHOUT_ZEROS: Final = 4
+    FAILURE_CODES: Final = 4
+    """Followers of earlier releases accept only a fault in the head of a FAILURE, and compare its message."""
 
 
 def needs_finalize(what: str, version: int) -> str:

@@ -1,4 +1,4 @@
-"""The form of a notice, and the rule that it offers only commands which can work in the present state."""
+"""The form of a notice, its advice from the catalog, and the rule that it offers only commands which can work now."""
 
 from __future__ import annotations
 
@@ -7,11 +7,14 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import Final
 
+from elastickv.admin.catalog import CATALOG, PLAYBOOK, REPLACE, TOOL, Way
 from elastickv.admin.client import Report
 from elastickv.admin.cluster import learners_of, lost_data, summary
-from elastickv.admin.playbooks import Playbooks
+from elastickv.admin.playbooks import PLAIN, Playbooks
+from elastickv.problems import Code, Problem
 
 PROBLEM, WARNING = "problem", "warning"
+_LINK: Final = re.compile(r"\[([^]]+)\]\([^)]+\)")
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,6 +34,44 @@ class Notice:
     """The command that fixes it. Empty if it depends on the cause, cannot work now, or nothing has to be done."""
     alternatives: tuple[Alternative, ...] = ()
     """What to do instead, if the command cannot help."""
+    code: Code = Code.UNKNOWN
+    node: str = ""
+    """The ID of the node that it is about; empty if it is not about one node."""
+
+
+def notice(
+    level: str,
+    problem: Problem,
+    playbooks: Playbooks = PLAIN,
+    ways: Sequence[Way] | None = None,
+    replaced: Sequence[str] | None = None,
+    **values: str,
+) -> Notice:
+    """Add the advice that the catalog has for the code, or these `ways`. `values` complete them.
+
+    A command that replaces nodes is about those in `replaced`, by default the node of the problem."""
+    ways = CATALOG[problem.code].ways if ways is None else ways
+    first, *others = [complete(way, playbooks, problem.node, replaced, **values) for way in ways or [Way("")]]
+    return Notice(level, str(problem), first.remedy, first.command, tuple(others), problem.code, problem.node)
+
+
+def warning(code: Code, text: str, node: str = "", playbooks: Playbooks = PLAIN, **values: str) -> Notice:
+    return notice(WARNING, Problem(code, text, node), playbooks, None, None, **values)
+
+
+def complete(
+    way: Way, playbooks: Playbooks, node: str = "", replaced: Sequence[str] | None = None, **values: str
+) -> Alternative:
+    """Return a way of the catalog as a terminal shows it. See `notice`."""
+    command = way.command.format(node="{node}", host="{host}", **values)  # `Playbooks` checks and quotes these two
+    if command == REPLACE:
+        command = playbooks.replace([node] if replaced is None else replaced)
+    elif command.startswith(PLAYBOOK):
+        playbook, _, options = command.removeprefix(PLAYBOOK).partition(" ")
+        command = playbooks.command(playbook, options, node if "{" in options else "")
+    elif command.startswith(TOOL):
+        command = playbooks.tool(command.removeprefix(TOOL))
+    return Alternative(_LINK.sub(r"\1", way.remedy).format(**values), command)
 
 
 _LEADER: Final = "there is a leader"
@@ -65,10 +106,10 @@ def workable(found: Iterable[Notice], reports: Sequence[Report], playbooks: Play
         needs = next((needs for pattern, needs in NEEDS.items() if re.match(pattern, words)), ())
         return next((need for need in needs if not holds[need]), "")
 
-    def limited(notice: Notice) -> Notice:
-        notice = replace(notice, alternatives=tuple(way for way in notice.alternatives if not lacking(way.command)))
-        if need := lacking(notice.command):
-            return replace(notice, remedy=f"{notice.remedy} This has to wait until {need}.".lstrip(), command="")
-        return notice
+    def limited(each: Notice) -> Notice:
+        each = replace(each, alternatives=tuple(way for way in each.alternatives if not lacking(way.command)))
+        if need := lacking(each.command):
+            return replace(each, remedy=f"{each.remedy} This has to wait until {need}.".lstrip(), command="")
+        return each
 
     return list(map(limited, found))

@@ -23,6 +23,7 @@ from elastickv.admin.cluster import (
     upgrade_of,
 )
 from elastickv.pb import raftadmin_pb2 as pb
+from elastickv.problems import Code
 
 Wanted = Literal["voter", "learner", "absent"]
 
@@ -173,7 +174,7 @@ def transfer_leadership(
         with AdminClient(facts["leader_address"], max(deadline - time.monotonic(), QUERY_SECONDS), secret) as client:
             client.call(request, pb.RaftAdminTransferLeadershipResponse)
     except AdminError as error:
-        raise AdminError(f"{before} did not transfer the leadership to {target}: {error}") from None
+        raise AdminError(f"{before} did not transfer the leadership to {target}: {error}", code=error.code) from None
     while summary(ask(members, QUERY_SECONDS))["leader"] != target:
         if time.monotonic() > deadline:
             raise AdminError(f"{target} did not become the leader within {timeout:g} s after {before}")
@@ -205,7 +206,7 @@ def finalize_upgrade(
     if not version:
         raise AdminError(f"the leader {leader['id']} runs release {leader['version']}, which is too old: upgrade it")
     if leader["upgrade_obstacle"]:
-        raise AdminError(upgrade_of(facts["nodes"]))
+        raise AdminError(upgrade_of(facts["nodes"]), code=Code.UPGRADE_BLOCKED)
     if version != previous and not dry_run:
         with AdminClient(leader["address"], max(deadline - time.monotonic(), QUERY_SECONDS), secret) as client:
             version = client.call(pb.FinalizeUpgradeRequest(), pb.FinalizeUpgradeResponse).format_version
@@ -237,5 +238,5 @@ def with_leader(addresses: Sequence[str], deadline: float) -> dict[str, Any]:
             return facts
         if time.monotonic() > deadline:
             silent = ", ".join(facts["silent"]) or "none"
-            raise AdminError(f"there is no leader; nodes that do not answer: {silent}")
+            raise AdminError(f"there is no leader; nodes that do not answer: {silent}", code=Code.NO_LEADER)
         time.sleep(POLL_SECONDS)

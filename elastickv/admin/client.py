@@ -5,19 +5,21 @@ from __future__ import annotations
 import hmac
 from collections.abc import Iterator
 from functools import lru_cache
-from typing import Any, TypedDict, TypeVar
+from typing import Any, TypedDict, TypeVar, cast
 
 import grpc
 from google.protobuf.message import Message
 
+from elastickv import old_sentences
 from elastickv.config import TlsClientSettings
 from elastickv.observability.status import Facts, from_stats
 from elastickv.pb import raftadmin_pb2 as pb
+from elastickv.problems import Code, CodedError
 
 Answer = TypeVar("Answer", bound=Message)
 
 
-class AdminError(Exception):
+class AdminError(CodedError):
     """A node did not answer, or refused a call. The message says why."""
 
 
@@ -35,13 +37,14 @@ class Member(TypedDict):
 
 
 class Report(Facts, total=False):
-    """The status of one node. A node that is not reachable has only `id`, `address`, `reachable` and `error`, and
-    what the others know of it: `zone`, `leader_zones`, `lag` and `lag_seconds`."""
+    """The status of one node. A node that is not reachable has only `id`, `address`, `reachable`, `error` and
+    `error_code`, and what the others know of it: `zone`, `leader_zones`, `lag` and `lag_seconds`."""
 
     id: str
     address: str
     reachable: bool
     error: str
+    error_code: str
     node_id: str
     """What the node says. `id` is what the caller expects."""
     state: str
@@ -67,6 +70,8 @@ class Report(Facts, total=False):
     """Whether the node belongs to another cluster than the one that the status is about."""
     instance: str
     problem: str
+    problem_code: str
+    """A value of `problems.Code`; empty when there is no problem."""
     version: str
     """The release."""
     format_version: int
@@ -153,7 +158,7 @@ class AdminClient:
             result: Answer = run(request, timeout=self._timeout, metadata=self._metadata(path))
             return result
         except grpc.RpcError as error:
-            raise _error(error, sent_secret=bool(self._secret)) from None
+            raise _error(error, path, sent_secret=bool(self._secret)) from None
 
     def stream(self, request: Message, answer: type[Answer]) -> Iterator[Answer]:
         """Call a method that returns a stream. `timeout` is for the whole stream."""
@@ -162,7 +167,7 @@ class AdminClient:
         try:
             yield from run(request, timeout=self._timeout, metadata=self._metadata(path))
         except grpc.RpcError as error:
-            raise _error(error, sent_secret=bool(self._secret)) from None
+            raise _error(error, path, sent_secret=bool(self._secret)) from None
 
     def _metadata(self, path: str) -> tuple[tuple[str, str], ...]:
         return (("authorization", f"Bearer {token(self._secret, path)}"),) if self._secret else ()
@@ -173,7 +178,7 @@ class AdminClient:
         result = self.call(future, pb.AwaitResponse, "Await")
         self.call(future, pb.ForgetResponse, "Forget")
         if result.error:
-            raise AdminError(result.error)
+            raise AdminError(result.error, code=old_sentences.error_code(result.code, result.error))
         return result.index
 
     def report(self) -> Report:
@@ -217,22 +222,36 @@ def report_of(
     }
     facts: Facts = report
     facts.update(from_stats(stats))
-    return report
+    if "problem_code" in stats:
+        report["problem_code"] = stats["problem_code"]
+    return with_codes(report)
 
 
-def _error(error: Any, sent_secret: bool = False) -> AdminError:
-    reason = _reason(error)
-    refusal, stranger, _ = reason.partition(" is refused to strangers: ")
-    if stranger and sent_secret:
+def with_codes(report: Report) -> Report:
+    """Return the report with its codes, also if an earlier release has made it."""
+    return report if "problem_code" in report else cast(Report, {**report, **old_sentences.codes_of(report)})
+
+
+def no_report(node_id: str, address: str, error: AdminError) -> Report:
+    """Return what stands for the report of a node that has not answered."""
+    return {"id": node_id, "address": address, "reachable": False, "error": str(error), "error_code": error.code}
+
+
+def _error(error: Any, path: str, *, sent_secret: bool) -> AdminError:
+    if metadata := error.trailing_metadata():  # the node has answered, and gives its reason
+        reason = str(error.details())
+        code = old_sentences.error_code(dict(metadata).get("elastickv-code", ""), reason)
+    elif error.code() is grpc.StatusCode.DEADLINE_EXCEEDED:
+        return NoAnswer(LATE, code=Code.TIMED_OUT)
+    elif error.code() is grpc.StatusCode.UNAVAILABLE:
+        return AdminError("not reachable", code=Code.UNREACHABLE)
+    else:
+        reason = f"{error.code().name}: {error.details()}"
+        code = old_sentences.error_code("", str(error.details()))
+    if code is Code.SECRET_NEEDED and sent_secret:
         reason = (
-            f"{refusal}{stranger}the data directory (--raftDataDir) does not have the secret of this cluster. It "
-            "belongs to another one, such as that before a restore. Use the directory of a present member"
+            f"{path.rpartition('/')[2]} is refused to strangers: the data directory (--raftDataDir) does not have the "
+            "secret of this cluster. It belongs to another one, such as that before a restore. Use the directory of a "
+            "present member"
         )
-    return NoAnswer(reason) if reason == LATE else AdminError(reason)
-
-
-def _reason(error: Any) -> str:
-    if error.trailing_metadata():
-        return str(error.details())  # the node has answered; this is its reason
-    texts = {grpc.StatusCode.UNAVAILABLE: "not reachable", grpc.StatusCode.DEADLINE_EXCEEDED: LATE}
-    return texts.get(error.code()) or f"{error.code().name}: {error.details()}"
+    return AdminError(reason, code=code)

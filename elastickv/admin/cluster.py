@@ -7,14 +7,26 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from elastickv.admin.client import LATE, AdminClient, AdminError, Member, NoAnswer, Report
+from elastickv.admin.client import AdminClient, AdminError, Member, NoAnswer, Report, no_report, with_codes
 from elastickv.admin.zones import preference_of, zones_of
 from elastickv.pb import raftadmin_pb2 as pb
+from elastickv.problems import NO_PROBLEM, Code, Problem
 
 POLL_SECONDS = 0.3
 _COMPARE_SECONDS = 15.0
 """How long to look for a log index at which all nodes can calculate a digest."""
 _DIGEST_SECONDS = 3600.0
+_LOST_DATA = (Code.AMNESIAC, Code.LOST_LOG)
+_UNABLE = (
+    *_LOST_DATA,
+    Code.MOVED,
+    Code.DIVERGED,
+    Code.DAMAGED,
+    Code.DISK_BROKEN,
+    Code.DISK_STALLED,
+    Code.AWAITS_SNAPSHOT,
+)
+"""A node with one of these problems answers, but does not help to commit entries."""
 
 
 def ask(nodes: Mapping[str, str], timeout: float) -> list[Report]:
@@ -25,7 +37,7 @@ def ask(nodes: Mapping[str, str], timeout: float) -> list[Report]:
             with AdminClient(address, timeout) as client:
                 return {"id": node_id, "address": address, "reachable": True, **client.report()}
         except AdminError as error:
-            return {"id": node_id, "address": address, "reachable": False, "error": str(error)}
+            return no_report(node_id, address, error)
 
     with ThreadPoolExecutor(max(len(nodes), 1)) as pool:
         return with_lag(list(pool.map(report, nodes.keys(), nodes.values())))
@@ -40,12 +52,14 @@ def ask_members(addresses: Sequence[str], timeout: float, cluster_id: str = "") 
     first = {report["address"]: report for report in ask({address: address for address in addresses}, timeout)}
     answers = [report for report in first.values() if report["reachable"]]
     if not answers:
-        kind = NoAnswer if any(report["error"] == LATE for report in first.values()) else AdminError
+        codes = {report["error_code"] for report in first.values()}
         reasons = [f"{address}: {report['error']}" for address, report in first.items()]
-        if any(report["error"] == "not reachable" for report in first.values()):
+        if Code.UNREACHABLE in codes:
             # To a client, a node that refuses the handshake looks like one that does not run.
             reasons.append("if the nodes run, the cause may be TLS: check --tlsCaFile, --tlsCertFile and --tlsKeyFile")
-        raise kind("; ".join(reasons))
+        if Code.TIMED_OUT in codes:
+            raise NoAnswer("; ".join(reasons), code=Code.TIMED_OUT)
+        raise AdminError("; ".join(reasons), code=Code(codes.pop()) if len(codes) == 1 else Code.FAILED)
     cluster_id = cluster_id or next(filter(None, (report["cluster_id"] for report in answers)), "")
     strangers = [report for report in answers if report["cluster_id"] not in ("", cluster_id)]
     answers = [report for report in answers if report not in strangers]
@@ -67,9 +81,13 @@ def ask_members(addresses: Sequence[str], timeout: float, cluster_id: str = "") 
     return with_lag([{**known[address], "id": node_id} for node_id, address in nodes.items()], cluster_id)
 
 
+def _problem_code(report: Report) -> Code:
+    return Code(with_codes(report)["problem_code"])
+
+
 def has_moved(report: Report) -> bool:
     """Whether the node says that it is not at the address of the member with its ID."""
-    return report.get("problem", "").startswith("moved: ")
+    return _problem_code(report) is Code.MOVED
 
 
 def ask_expected(nodes: Mapping[str, str], timeout: float) -> list[Report]:
@@ -128,7 +146,7 @@ def own_answers(reports: Sequence[Report]) -> list[Report]:
 
 def lost_data(reports: Sequence[Report]) -> list[str]:
     """Return the nodes that wait to be replaced."""
-    return [report["id"] for report in own_answers(reports) if report["problem"].startswith(("amnesiac", "lost_log"))]
+    return [report["id"] for report in own_answers(reports) if _problem_code(report) in _LOST_DATA]
 
 
 def leader_of(reports: Sequence[Report]) -> Report | None:
@@ -137,10 +155,15 @@ def leader_of(reports: Sequence[Report]) -> Report | None:
     return max(leading, key=lambda report: report["term"], default=None)
 
 
-def stuck_members(reports: Sequence[Report]) -> dict[str, str]:
+def stuck_members(reports: Sequence[Report]) -> dict[str, Problem]:
     """Return the reason for each member that cannot catch up with the leader."""
     leader = leader_of(reports)
-    return leader.get("cannot_catch_up", {}) if leader else {}
+    if leader is None:
+        return {}
+    codes = with_codes(leader)["cannot_catch_up_codes"]
+    return {
+        member: Problem(Code(codes[member]), why, member) for member, why in leader.get("cannot_catch_up", {}).items()
+    }
 
 
 def learners_of(members: Sequence[Member]) -> set[str]:
@@ -165,18 +188,7 @@ def summary(reports: Sequence[Report]) -> dict[str, Any]:
     source = leader or max((r for r in answers if r["members"]), key=lambda r: r["configuration_index"], default=None)
     members = source["members"] if source else []
     cluster_ids = sorted(clusters(reports))
-    # A node that was started on an empty disk answers, too, but it cannot vote. Nor can the others here.
-    unable = (
-        "amnesiac",
-        "lost_log",
-        "moved",
-        "diverged",
-        "damaged",
-        "disk broken",
-        "disk stalled",
-        "this node has deleted its old state",
-    )
-    intact = [r["id"] for r in answers if r["members"] and not r["problem"].startswith(unable)]
+    intact = [r["id"] for r in answers if r["members"] and _problem_code(r) not in _UNABLE]
     # One that cannot catch up, or is cut off, does not help to commit entries.
     stuck = stuck_members(reports)
     heard = leader.get("heard_members") if leader else None
@@ -214,18 +226,18 @@ def summary(reports: Sequence[Report]) -> dict[str, Any]:
     }
 
 
-def upgrade_of(reports: Sequence[Report]) -> str:
+def upgrade_of(reports: Sequence[Report]) -> Problem:
     """Say whether an upgrade can be finalised; empty when there is none, and when there is no leader, who decides."""
     leader = leader_of(reports)
     if leader is None or leader["next_format_version"] <= leader["format_version"]:
-        return ""
+        return NO_PROBLEM
     version, obstacle = leader["next_format_version"], leader["upgrade_obstacle"]
     if obstacle:
-        return f"the upgrade to {version} cannot be finalised yet: {obstacle}"
-    return f"the upgrade to {version} can be finalised with `elastickv finalize`"
+        return Problem(Code.UPGRADE_BLOCKED, f"the upgrade to {version} cannot be finalised yet: {obstacle}")
+    return Problem(Code.UPGRADE_READY, f"the upgrade to {version} can be finalised with `elastickv finalize`")
 
 
-def compare_data(nodes: Mapping[str, str], secret: str = "") -> tuple[dict[str, pb.DigestResponse], list[str]]:
+def compare_data(nodes: Mapping[str, str], secret: str = "") -> tuple[dict[str, pb.DigestResponse], list[Problem]]:
     """Let the nodes (address by ID) calculate the digest of their data at the same log index. Return the digests, and
     what is wrong."""
     end = time.monotonic() + _COMPARE_SECONDS
@@ -240,86 +252,101 @@ def compare_data(nodes: Mapping[str, str], secret: str = "") -> tuple[dict[str, 
     while True:
         leader = leader_of(ask(nodes, _COMPARE_SECONDS))
         if leader is None:
-            return {}, ["the data cannot be compared, because there is no leader"]
+            return {}, [Problem(Code.NOT_COMPARED, "the data cannot be compared, because there is no leader")]
         index = leader["commit_index"]
         with ThreadPoolExecutor(len(nodes)) as pool:
             answers = dict(zip(nodes, pool.map(digest, nodes.keys(), nodes.values()), strict=True))
         failed = {node_id: answer for node_id, answer in answers.items() if isinstance(answer, AdminError)}
         # A node that has just written newer changes to its disk needs a newer index.
-        if not any("newer index" in str(error) for error in failed.values()) or time.monotonic() > end:
+        if not any(error.code is Code.INDEX_TOO_OLD for error in failed.values()) or time.monotonic() > end:
             break
         time.sleep(POLL_SECONDS)
     digests = {node_id: answer for node_id, answer in answers.items() if not isinstance(answer, AdminError)}
-    wrong = [f"the data of {node_id} cannot be compared: {error}" for node_id, error in failed.items()]
+    wrong = [
+        Problem(Code.NOT_COMPARED, f"the data of {node_id} cannot be compared: {error}", node_id)
+        for node_id, error in failed.items()
+    ]
     if len({answer.digest for answer in digests.values()}) > 1:
         texts = ", ".join(f"{node_id} {answer.digest} ({answer.keys} records)" for node_id, answer in digests.items())
-        wrong.append(f"the nodes have different data at index {index}: {texts}")
+        wrong.append(Problem(Code.DATA_DIFFER, f"the nodes have different data at index {index}: {texts}"))
     return digests, wrong
 
 
-def problems(  # noqa: C901
+def problems(
     reports: Sequence[Report],
     expected: Mapping[str, str] | None = None,
     *,
     absent: Collection[str] = (),
     learners: Collection[str] = (),
     commit: int = 0,
-) -> list[str]:
+) -> list[Problem]:
     """Return why the cluster is not healthy; empty when it is.
 
     If nodes are `expected` (address by ID), they must be the members, and vote unless they are among the `learners`.
     The nodes in `absent` are not checked. Every other node must have applied the log up to the index `commit`.
     """
-    found: list[str] = []
+    found: list[Problem] = []
     facts = summary(reports)
     members = {member["id"]: member for member in facts["members"]}
     if len(facts["cluster_ids"]) > 1:
-        found.append(f"more than one cluster: {', '.join(facts['cluster_ids'])}")
+        found.append(Problem(Code.TWO_CLUSTERS, f"more than one cluster: {', '.join(facts['cluster_ids'])}"))
     if facts["silent_leader"]:
-        found.append(f"the leader {facts['silent_leader']} does not answer")
+        found.append(Problem(Code.LEADER_SILENT, f"the leader {facts['silent_leader']} does not answer"))
     elif not facts["leader"]:
-        found.append("there is no leader")
+        found.append(Problem(Code.NO_LEADER, "there is no leader"))
     excused, stuck = set(absent), stuck_members(reports)
     for report in reports:
-        node_id, address = report["id"], report["address"]
+        node_id = report["id"]
         if node_id in excused or report.get("other_cluster") or (expected is not None and node_id not in expected):
             continue
-        if not report["reachable"]:
-            found.append(f"{node_id} at {address} does not answer: {report['error']}")
-        elif has_moved(report):
-            found.append(f"{node_id} reports: {report['problem']}")
-        else:
-            before = len(found)
-            if report["node_id"] != node_id:
-                found.append(f"{address} is {report['node_id']}, not {node_id}")
-            if report["problem"]:
-                found.append(f"{node_id} reports: {report['problem']}")
-            # A node that is excluded does not answer the leader, and its own problem says why.
-            if node_id in stuck and not (report["problem"] and stuck[node_id].startswith("it has not answered")):
-                found.append(f"{node_id} cannot catch up: {stuck[node_id]}")
-            if not report["cluster_id"]:
-                found.append(f"{node_id} does not belong to a cluster yet")
-            if facts["leader"] and report["leader_id"] != facts["leader"]:
-                found.append(f"{node_id} follows {report['leader_id'] or 'no leader'}, not {facts['leader']}")
-            # The other problems of this node, and a missing leader, are among its reasons.
-            if facts["leader"] and len(found) == before and (reasons := report.get("not_ready")):
-                found.append(f"{node_id} is not ready: {'; '.join(reasons)}")
-            if report["applied_index"] < commit:
-                found.append(f"{node_id} has applied {report['applied_index']} of {commit} entries")
-        if expected is None or not members:
-            continue
-        member = members.get(node_id)
-        if member is None:
-            found.append(f"{node_id} is not a member")
-        elif member["suffrage"] == "voter" and node_id in learners:
-            found.append(f"{node_id} is a voter, not a learner")
-        elif member["suffrage"] != "voter" and node_id not in learners:
-            found.append(f"{node_id} does not vote: it is a {member['suffrage']}")
-        elif member["address"] != expected[node_id]:
-            found.append(f"{node_id} is a member with the address {member['address']}, not {expected[node_id]}")
+        of_node = _of_node(report, facts["leader"], stuck.get(node_id, NO_PROBLEM), commit)
+        if expected is not None and members:
+            of_node += _of_membership(node_id, members.get(node_id), expected[node_id], learner=node_id in learners)
+        found += [Problem(code, text, node_id) for code, text in of_node]
     if expected is not None:
-        found += [f"{node_id} is a member, but not expected" for node_id in members.keys() - expected.keys() - excused]
+        for node_id in members.keys() - expected.keys() - excused:
+            found.append(Problem(Code.UNEXPECTED_MEMBER, f"{node_id} is a member, but not expected", node_id))
     return found
+
+
+def _of_node(report: Report, leader: str, stuck: Problem, commit: int) -> list[tuple[Code, str]]:
+    node_id, address = report["id"], report["address"]
+    if not report["reachable"]:
+        return [(Code.NODE_SILENT, f"{node_id} at {address} does not answer: {report['error']}")]
+    own = _problem_code(report), f"{node_id} reports: {report['problem']}"
+    if has_moved(report):
+        return [own]
+    found = []
+    if report["node_id"] != node_id:
+        found.append((Code.UNEXPECTED_NODE, f"{address} is {report['node_id']}, not {node_id}"))
+    if report["problem"]:
+        found.append(own)
+    # A node that is excluded does not answer the leader, and its own problem says why.
+    if stuck and not (report["problem"] and stuck.code is Code.NOT_ANSWERING):
+        found.append((stuck.code, f"{node_id} cannot catch up: {stuck}"))
+    if not report["cluster_id"]:
+        found.append((Code.NO_CLUSTER, f"{node_id} does not belong to a cluster yet"))
+    if leader and report["leader_id"] != leader:
+        found.append((Code.OTHER_LEADER, f"{node_id} follows {report['leader_id'] or 'no leader'}, not {leader}"))
+    # The other problems of this node, and a missing leader, are among its reasons.
+    if leader and not found and (reasons := report.get("not_ready")):
+        found.append((Code.NOT_READY, f"{node_id} is not ready: {'; '.join(reasons)}"))
+    if report["applied_index"] < commit:
+        found.append((Code.CATCHING_UP, f"{node_id} has applied {report['applied_index']} of {commit} entries"))
+    return found
+
+
+def _of_membership(node_id: str, member: Member | None, address: str, *, learner: bool) -> list[tuple[Code, str]]:
+    """Compare the member with what is expected."""
+    if member is None:
+        return [(Code.NOT_MEMBER, f"{node_id} is not a member")]
+    if member["suffrage"] == "voter" and learner:
+        return [(Code.NOT_LEARNER, f"{node_id} is a voter, not a learner")]
+    if member["suffrage"] != "voter" and not learner:
+        return [(Code.NOT_VOTER, f"{node_id} does not vote: it is a {member['suffrage']}")]
+    if member["address"] != address:
+        return [(Code.UNEXPECTED_ADDRESS, f"{node_id} is a member with the address {member['address']}, not {address}")]
+    return []
 
 
 def wait_until_healthy(
@@ -330,7 +357,7 @@ def wait_until_healthy(
     learners: Collection[str] = (),
     wait: float,
     stable: float,
-) -> tuple[list[Report], list[str]]:
+) -> tuple[list[Report], list[Problem]]:
     """Call `look` for up to `wait` seconds until the cluster is healthy. Return the last reports and the problems.
 
     The cluster must be healthy with the same leader and term for `stable` seconds. If only nodes that are not members
@@ -361,9 +388,8 @@ def wait_until_healthy(
         if not temporary and now - healthy_since >= stable:
             return reports, wrong
         if now >= end:
-            return reports, wrong or [
-                f"the leader or the term changed within the last {stable:g} s (now {facts['leader']})"
-            ]
+            text = f"the leader or the term changed within the last {stable:g} s (now {facts['leader']})"
+            return reports, wrong or [Problem(Code.LEADER_UNSTABLE, text)]
         time.sleep(POLL_SECONDS)
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import time
 from collections.abc import Iterator, Sequence
 from typing import TypedDict
@@ -11,8 +10,9 @@ from elastickv.admin.changes import ELECTION_SECONDS, MAX_LAG, QUERY_SECONDS, tr
 from elastickv.admin.client import AdminClient, AdminError, Report
 from elastickv.admin.cluster import POLL_SECONDS, ask_members, learners_of, problems, summary
 from elastickv.pb import raftadmin_pb2 as pb
+from elastickv.problems import Code
 
-_LACK_OF_SPACE = re.compile(r"\S+ (reports: disk full: |cannot catch up: the leader \S+ has no space)")
+_LACK_OF_SPACE = (Code.DISK_FULL, Code.LEADER_LACKS_SPACE)
 """Problems that a defragmentation may solve."""
 
 
@@ -51,7 +51,7 @@ def defragment(
             with AdminClient(members[node_id], timeout, secret) as client:
                 done = client.call(request, pb.DefragmentResponse)
         except AdminError as error:
-            raise AdminError(f"{node_id} cannot be defragmented: {error}") from None
+            raise AdminError(f"{node_id} cannot be defragmented: {error}", code=error.code) from None
         before, after = done.bytes_before, done.bytes_after
         return {"id": node_id, "changed": after != before, "bytes_before": before, "bytes_after": after}
 
@@ -83,7 +83,7 @@ def _healthy(addresses: Sequence[str], node_ids: Sequence[str], wait: float) -> 
         facts = with_leader(addresses, time.monotonic() + ELECTION_SECONDS)
         reports: list[Report] = facts["nodes"]
         absent = learners_of(facts["members"]).difference(node_ids) if node_ids else ()
-        wrong = [problem for problem in problems(reports, absent=absent) if not _LACK_OF_SPACE.match(problem)]
+        wrong = [problem for problem in problems(reports, absent=absent) if problem.code not in _LACK_OF_SPACE]
         if not wrong:
             return reports
         if time.monotonic() >= deadline:

@@ -9,7 +9,7 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from elastickv.admin.advice import WARNING, Notice, workable
+from elastickv.admin.advice import Notice, warning, workable
 from elastickv.admin.client import Report
 from elastickv.admin.cluster import learners_of, own_answers, problems, summary
 from elastickv.admin.load import Figures, busy
@@ -18,6 +18,7 @@ from elastickv.admin.notices import notices
 from elastickv.admin.playbooks import Playbooks
 from elastickv.admin.zones import Zone
 from elastickv.config import parse_address
+from elastickv.problems import Code
 
 SLOW_DISK_SECONDS: Final = 0.1
 """Warn when 1 % of the writes to the log take longer."""
@@ -41,22 +42,21 @@ def examine(
 
 def about_members(reports: Sequence[Report], playbooks: Playbooks) -> Iterator[Notice]:
     """Yield what is wrong with the choice of the members."""
-    add = playbooks.command("scale")
     voters = [member for member in summary(reports)["members"] if member["suffrage"] == "voter"]
     if 0 < len(voters) < 3:
         text = "the cluster does not tolerate the loss of any node"
-        yield Notice(WARNING, text, "Add machines to the inventory, until there are three or five.", add)
+        yield warning(Code.TOO_FEW_VOTERS, text, "", playbooks)
     elif voters and len(voters) % 2 == 0:
         text = f"{len(voters)} nodes tolerate the loss of no more nodes than {len(voters) - 1}"
-        yield Notice(WARNING, text, "Add another machine to the inventory, or remove a node.", add)
+        yield warning(Code.EVEN_VOTERS, text, "", playbooks)
     addresses = [parse_address(member["address"]) for member in voters]
     for host, count in Counter(address.host for address in addresses if not address.loopback).items():
         if count > 1:
-            yield Notice(WARNING, f"{count} nodes run on the same machine: {host}", "They fail together.")
+            yield warning(Code.SAME_MACHINE, f"{count} nodes run on the same machine: {host}")
     versions = {report["version"] for report in own_answers(reports)}
     if len(versions) > 1:
         text = f"the nodes run different releases: {', '.join(sorted(versions))}"
-        yield Notice(WARNING, text, "Finish the upgrade.", playbooks.command("site"))
+        yield warning(Code.MIXED_RELEASES, text, "", playbooks)
 
 
 def about_zones(reports: Sequence[Report]) -> Iterator[Notice]:
@@ -66,12 +66,12 @@ def about_zones(reports: Sequence[Report]) -> Iterator[Notice]:
     placed = {node for zone in zones for node in zone["voters"] + zone["learners"]}
     voting = [zone for zone in zones if zone["voters"]]
     if zones and (lacking := [member["id"] for member in facts["members"] if member["id"] not in placed]):
-        yield Notice(WARNING, f"the zone of {', '.join(lacking)} is not known", "Start every node with --zone.")
+        yield warning(Code.ZONE_UNKNOWN, f"the zone of {', '.join(lacking)} is not known")
     elif len(voting) > 1:
         for zone in voting:
             if not zone["survives_loss_when_healthy"]:
                 text = f"the cluster does not survive the loss of zone {zone['name']}, which has too many of the voters"
-                yield Notice(WARNING, text, "Spread the voters over three zones, with less than half of them in each.")
+                yield warning(Code.ZONE_TOO_LARGE, text)
     members = {member["id"] for member in facts["members"]}
     lists: dict[tuple[str, ...], list[str]] = {}
     for report in own_answers(reports):
@@ -79,35 +79,28 @@ def about_zones(reports: Sequence[Report]) -> Iterator[Notice]:
             lists.setdefault(tuple(report.get("leader_zones", ())), []).append(report["id"])
     if len(lists) > 1:
         each = "; ".join(f"{','.join(names) or 'none'} on {', '.join(nodes)}" for names, nodes in lists.items())
-        remedy = "Give all nodes the same list. The leadership only returns between nodes that agree."
-        yield Notice(WARNING, f"the nodes have different --leaderZones: {each}", remedy)
+        yield warning(Code.LEADER_ZONES_DIFFER, f"the nodes have different --leaderZones: {each}")
     known = [zone["name"] for zone in zones]
     for name in sorted({name for names in lists for name in names} - set(known)):
-        remedy = f"Correct the name. The zones of the members are: {', '.join(known) or 'none'}."
-        yield Notice(WARNING, f"--leaderZones names the zone {name}, in which there is no member", remedy)
+        text = f"--leaderZones names the zone {name}, in which there is no member"
+        yield warning(Code.LEADER_ZONE_EMPTY, text, zones=", ".join(known) or "none")
 
 
 def about_machines(figures: Mapping[str, Mapping[str, Any]], learners: Collection[str] = ()) -> Iterator[Notice]:
     """Yield what is wrong with the machines, from the figures of each node by ID. Learners may be far away."""
     for node_id, node in figures.items():
         if (seconds := node["log_sync_p99"]) > SLOW_DISK_SECONDS:
-            yield Notice(
-                WARNING,
-                f"the disk of {node_id} is slow: 1 % of the writes to its log took more than {1000 * seconds:.0f} ms",
-                "Every write waits for the disks of a majority. Use local SSDs, and no other programs on this disk.",
-            )
+            text = f"the disk of {node_id} is slow: 1 % of the writes to its log took more than {1000 * seconds:.0f} ms"
+            yield warning(Code.SLOW_DISK, text, node_id)
         for member, seconds in node["round_trip_p99"].items():
             if seconds > SLOW_NETWORK_SECONDS and member not in learners:
                 text = f"{member} answered 1 % of the heartbeats after more than {1000 * seconds:.0f} ms"
-                yield Notice(WARNING, text, "Its network is slow, or its machine is busy with something else.")
+                yield warning(Code.SLOW_NETWORK, text, member)
         total, free = node["memory_bytes"], node["memory_free_bytes"]
         if free < FREE_MEMORY * total:
             where = "container" if node.get("memory_limited") else "machine"
             text = f"the {where} of {node_id} has only {free / 1e6:,.0f} MB of free memory"
-            yield Notice(WARNING, text, "Find out what uses it, or add memory. Otherwise Linux may end the node.")
+            yield warning(Code.LITTLE_MEMORY, text, node_id)
         if (used := busy(node)) > BUSY_CORE:
-            yield Notice(
-                WARNING,
-                f"{node_id} uses {100 * used:.0f} % of a processor core, and cannot use much more",
-                "Distribute the clients over all nodes, because each of them answers reads.",
-            )
+            text = f"{node_id} uses {100 * used:.0f} % of a processor core, and cannot use much more"
+            yield warning(Code.BUSY, text, node_id)

@@ -2,42 +2,38 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
-from typing import Final
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from elastickv.admin.client import Report
+from elastickv.admin.catalog import LINK_REMEDIES
+from elastickv.admin.client import Report, with_codes
 from elastickv.network.nodes import Cause, LinkFault
-
-_REMEDIES: Final = {
-    Cause.REFUSED: "Check that no firewall rejects connections to the port of --address, and that the address leads "
-    "to this node.",
-    Cause.NO_ANSWER: "Check the routes, and that the firewalls admit the port of --address in both directions.",
-    Cause.DNS: "Check the name and the name servers on the machine that cannot resolve it. The name of a container "
-    "may exist only while it runs.",
-    Cause.CERTIFICATE: "Check the certificates, --tlsCaFile, --tls and the clocks of both nodes. A node reads its "
-    "files again after SIGHUP.",
-    Cause.LARGE_PACKETS: "Lower the MTU of both machines to that of the path between them, or let ICMP pass.",
-}
+from elastickv.problems import Code, Problem
 
 
 def remedy_for(faults: Iterable[LinkFault]) -> str:
-    return " ".join(dict.fromkeys(_REMEDIES[fault.cause] for fault in faults))
+    return " ".join(dict.fromkeys(LINK_REMEDIES[fault.cause] for fault in faults))
+
+
+def _faults(reported: Iterable[Mapping[str, str]] | None) -> Iterator[LinkFault]:
+    for fault in reported or ():
+        if fault["cause"] in LINK_REMEDIES:  # a later release may know more causes
+            yield LinkFault(fault["source"], fault["target"], Cause(fault["cause"]), fault["detail"])
 
 
 class LinkFaults:
     def __init__(self, reports: Sequence[Report]) -> None:
-        self.all = list(
-            dict.fromkeys(
-                LinkFault(fault["source"], fault["target"], Cause(fault["cause"]), fault["detail"])
-                for report in reports
-                for fault in report.get("link_faults") or ()
-                if fault["cause"] in _REMEDIES  # a later release may know more causes
-            )
-        )
+        self.all = list(dict.fromkeys(fault for report in reports for fault in _faults(report.get("link_faults"))))
+        self._not_ready = {report["id"]: list(_faults(with_codes(report)["not_ready_faults"])) for report in reports}
         self.running = {report["id"] for report in reports if report["reachable"]}
         """The nodes that answer the caller or another node."""
         self.running.update(*(report.get("heard_members") or () for report in reports))
         self._with_problem = {report["id"] for report in reports if report.get("problem")}
+
+    def named_by(self, problem: Problem) -> list[LinkFault]:
+        """Return the faults that explain a problem. Its notice names them."""
+        if problem.code is Code.NODE_SILENT:
+            return self.hiding(problem.node)
+        return self._not_ready[problem.node] if problem.code is Code.NOT_READY else []
 
     def hiding(self, node_id: str) -> list[LinkFault]:
         """Return the faults that explain why a node does not answer, although it may run."""

@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
-from elastickv.admin.advice import WARNING, Notice
+from elastickv.admin.advice import WARNING, Notice, notice, warning
+from elastickv.admin.catalog import ONLY_IN_BACKUPS, SWAP_BACK
 from elastickv.admin.client import Report
 from elastickv.admin.load import Figures
 from elastickv.admin.notices import ARCHIVE_SECONDS, age_text, archived_until
 from elastickv.admin.playbooks import Playbooks
 from elastickv.observability.logs import one_line
+from elastickv.problems import Code, Problem
 
 RECENT_SECONDS: Final = 86400
 MOST: Final = 5
@@ -35,36 +38,32 @@ def mistakes(reports: Sequence[Report], nodes: Iterable[Figures], now: float, pl
     events = [event for event in events if now - event[0] / 1000 < RECENT_SECONDS]
     if len(events) > MOST:
         text = f"more than {MOST} requests such as FLUSHALL were executed within a day"
-        yield Notice(WARNING, text, "The newest ones follow. The logs of the nodes have all of them.")
+        yield warning(Code.MANY_DELETIONS, text)
     for unix_ms, what, client, user in events[-MOST:]:
         text = f"{what} was executed {age_text(now - unix_ms / 1000)} ago, at {_time(unix_ms)}, by {client}"
-        yield Notice(
-            WARNING, one_line(text + (user and f" as {user}")), *_undoing(unix_ms, what, reports, now, playbooks)
-        )
+        deletion = Problem(Code.RECENT_DELETION, one_line(text + (user and f" as {user}")))
+        yield _undoing(deletion, unix_ms, what, archived_until(reports), now, playbooks)
 
 
-def _undoing(unix_ms: int, what: str, reports: Sequence[Report], now: float, playbooks: Playbooks) -> tuple[str, str]:
-    """Return the remedy and its command."""
+def _undoing(
+    deletion: Problem, unix_ms: int, what: str, archived: float | None, now: float, playbooks: Playbooks
+) -> Notice:
     name, _, operand = what.partition(" ")
     if name == "SWAPDB":
-        return f"If that was a mistake, send `{what}` again. What was written since then changes places, too.", ""
-    archived = archived_until(reports)
+        return notice(WARNING, deletion, ways=[SWAP_BACK], request=what)
     if not archived:
-        return (
-            "If that was a mistake, only an earlier backup has the data, without the writes that followed it, because "
-            "no archive can restore anything. docs/undo.md says how to take them from a backup."
-        ), ""
-    remedy, until_ms = (
-        "If that was a mistake, this brings the data back from the archive, while clients go on.",
-        unix_ms - 1,
-    )
-    if archived * 1000 < until_ms and now - archived >= ARCHIVE_SECONDS:
-        until_ms = int(archived * 1000)
-        remedy += f" It is behind, and lacks the last {age_text(unix_ms / 1000 - archived)} before the request."
+        return notice(WARNING, deletion, ways=[ONLY_IN_BACKUPS])
     selection = {"FLUSHALL": "match=*", "FLUSHDB": f"database={operand}", "DeleteTable": f"table={operand}"}.get(name)
     if selection is None or not re.fullmatch(r"[\w.-]*", operand):  # of a later release
-        return "", ""
-    return remedy, playbooks.command("undo", f"-e elastickv_undo_to={_time(until_ms)} -e elastickv_undo_{selection}")
+        return notice(WARNING, deletion, ways=[])
+    until_ms, gap = unix_ms - 1, ""
+    if archived * 1000 < until_ms and now - archived >= ARCHIVE_SECONDS:
+        until_ms = int(archived * 1000)
+        gap = f" It is behind, and lacks the last {age_text(unix_ms / 1000 - archived)} before the request."
+    found = warning(
+        deletion.code, deletion, "", playbooks, time=_time(until_ms), selection=f"elastickv_undo_{selection}"
+    )
+    return replace(found, remedy=found.remedy + gap)
 
 
 def _swapped(event: _Event) -> list[str]:

@@ -6,15 +6,18 @@ No node knows which of two clusters its owner wants: a rehearsal makes a newer o
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
-from elastickv.admin.advice import PROBLEM, WARNING, Alternative, Notice
+from elastickv.admin.advice import PROBLEM, WARNING, Notice, complete, notice
+from elastickv.admin.catalog import KEEP_BY_REPLACING, KEEP_BY_STARTING, KEEP_BY_STOPPING
 from elastickv.admin.client import Report
 from elastickv.admin.cluster import clusters, own_answers, summary
 from elastickv.admin.playbooks import Playbooks
 from elastickv.observability.status import Stranger
+from elastickv.problems import Code, Problem
 
 
-def two_clusters(text: str, reports: Sequence[Report], playbooks: Playbooks) -> Notice:
+def two_clusters(problem: Problem, reports: Sequence[Report], playbooks: Playbooks) -> Notice:
     """Offer a way to keep each of the clusters that answer."""
     found = clusters(reports)
     leading = {report["cluster_id"] for report in reports if report.get("state") == "leader"}
@@ -22,19 +25,15 @@ def two_clusters(text: str, reports: Sequence[Report], playbooks: Playbooks) -> 
     ways = []
     for cluster_id, nodes in found.items():
         others = [report["id"] for other, theirs in found.items() if other != cluster_id for report in theirs]
-        keep = f"To keep cluster {cluster_id} ({', '.join(report['id'] for report in nodes)})"
         if addresses.intersection(others):  # `ask_members` names them so if a member has their ID
-            ways.append(Alternative(f"{keep}, stop {', '.join(others)}.", ""))
-        elif cluster_id in leading:
-            remedy = f"{keep}, take {', '.join(others)} back. Their data are moved aside."
-            ways.append(Alternative(remedy, playbooks.replace(others)))
+            way = KEEP_BY_STOPPING
         else:
-            ways.append(Alternative(f"{keep}, stop {', '.join(others)}, and start its missing nodes.", ""))
+            way = KEEP_BY_REPLACING if cluster_id in leading else KEEP_BY_STARTING
+        cluster = f"{cluster_id} ({', '.join(report['id'] for report in nodes)})"
+        ways.append(complete(way, playbooks, replaced=others, cluster=cluster, others=", ".join(others)))
     danger = "Each of them accepts writes, which the other does not get. " if len(leading) > 1 else ""
-    remedy = (
-        f"{danger}After a restore or a recovery, keep the cluster that it has made, and keep clients from the other."
-    )
-    return Notice(PROBLEM, text, remedy, "", tuple(ways))
+    usual = notice(PROBLEM, problem)
+    return replace(usual, remedy=danger + usual.remedy, alternatives=tuple(ways))
 
 
 def strangers(reports: Sequence[Report], playbooks: Playbooks) -> Iterator[Notice]:
@@ -48,13 +47,7 @@ def strangers(reports: Sequence[Report], playbooks: Playbooks) -> Iterator[Notic
     members = {member["id"] for member in summary(reports)["members"]}
     for cluster_id, nodes in found.items():
         names = ", ".join(f"{each['id']} at {each['address']}" for each in nodes.values())
+        problem = Problem(Code.OTHER_CLUSTER_CALLS, f"nodes of another cluster, {cluster_id}, try to connect: {names}")
         # With the name of a member, the command would be about that member.
-        take_back = playbooks.replace([node_id for node_id in nodes if node_id not in members])
-        way = "To take them back, list them in the inventory and run this. Their data are moved aside."
-        yield Notice(
-            WARNING,
-            f"nodes of another cluster, {cluster_id}, try to connect: {names}",
-            "If they were lost before a restore or a recovery, they may accept writes that this cluster does not get. "
-            "Stop them, and keep clients from them.",
-            alternatives=(Alternative(way, take_back),) if take_back else (),
-        )
+        usual = notice(WARNING, problem, playbooks, replaced=[node_id for node_id in nodes if node_id not in members])
+        yield replace(usual, alternatives=tuple(way for way in usual.alternatives if way.command))

@@ -23,8 +23,9 @@ from elastickv.metadata.events import EVENTS_KEY, EventLog
 from elastickv.network.tls import Tls, TlsFiles
 from elastickv.observability.memory import own_memory, total_memory
 from elastickv.observability.sources import GrpcCounts
-from elastickv.observability.status import Facts
+from elastickv.observability.status import Facts, with_warnings
 from elastickv.pb.console_pb2 import ObserveRequest
+from elastickv.problems import Code, Problem
 from elastickv.redis_api.execution.state import NodeFacts
 from elastickv.redis_api.server import RedisServer
 from elastickv.redis_api.values.database import Databases
@@ -67,7 +68,8 @@ class Parts:
         self.port = SharedPort(self.transport.accept, self.tls, self.budget)
         self.comparisons = Comparisons(self.group, self.transport, settings.storage.compare_interval)
         self.soundness = Soundness(self.group, self.comparisons, settings.storage.compare_interval)
-        self.warnings = [*settings.warnings, *format_0.warnings(self.data_dir)]
+        self.warnings = [Problem(Code.DOUBTFUL_SETTING, text) for text in settings.warnings]
+        self.warnings += format_0.warnings(self.data_dir)
         self.control = GroupControl(self.group, shutdown, self.facts)
         self.relay = Relay(
             self.store, clock, self.transport.open_relay, rng.randbytes(8), settings.node.request_timeout
@@ -162,16 +164,15 @@ class Parts:
         """Handle a DynamoDB request that came over gRPC. The gRPC server is created before the DynamoDB server."""
         return await self.dynamo.serve_carried(data)
 
-    def _message_obstacles(self) -> list[str]:
-        return self.redis.obstacles()
+    def _message_obstacles(self) -> list[Problem]:
+        return [Problem(Code.MESSAGES_BLOCKED, text) for text in self.redis.obstacles()]
 
     def facts(self) -> Facts:
         """Facts that `elastickv status` and the consoles of all nodes use."""
         expires = self.tls.expires if self.tls is not None else 0
         archived_ms = self.replica.archives.restorable_ms(self.data_dir.cluster_id)
         return {
-            **self.soundness.facts(),
-            "warnings": self.warnings + self.redis.warnings() + self._open_apis(),
+            **with_warnings(self.soundness.facts(), self.warnings + self.redis.warnings() + self._open_apis()),
             "certificate_expires": expires,
             "certificate_authority": self.tls.expiring_authority if self.tls is not None else "",
             "backup_verified": self.backup_ms / 1000,
@@ -180,7 +181,7 @@ class Parts:
             "atomic_transactions": True,
         }
 
-    def _open_apis(self) -> list[str]:
+    def _open_apis(self) -> list[Problem]:
         return self.settings.open_apis(
             redis_password=not self.redis.state.users.default.needs_no_password,
             access_keys=self.dynamo.context.router.verify is not None,

@@ -15,6 +15,7 @@ from elastickv.kv.ports import ClusterControl
 from elastickv.network.nodes import Network
 from elastickv.observability.health import HEALTHY, Health, readiness
 from elastickv.observability.status import ClusterStatus
+from elastickv.problems import Code, Problem
 from elastickv.relay.client import RelayClient
 
 TICKS: Final = 4
@@ -27,7 +28,7 @@ class Readiness:
         control: ClusterControl,
         network: Network,
         relay: RelayClient,
-        message_obstacles: Callable[[], list[str]],
+        message_obstacles: Callable[[], list[Problem]],
         election_timeout: float,
     ) -> None:
         self._control = control
@@ -61,7 +62,7 @@ class Readiness:
 
     def judge(self) -> Health:
         if self._stopping:
-            return Health(False, ("this node is stopping",))
+            return Health(False, (Problem(Code.STOPPING, "this node is stopping"),))
         status = self._control.status()
         reasons = readiness(status, contact_limit_seconds=3 * self._election_timeout).reasons
         obstacles, concerned = self._obstacles(status)
@@ -71,11 +72,12 @@ class Readiness:
         if self._ticks > TICKS // 2 or not self._was_ready or any(not self._network.hears(end) for end, _ in faults):
             reasons += tuple(obstacles)
         if reasons:
-            return Health(False, (*reasons, *(str(fault) for _, fault in faults)))
+            causes = tuple(fault for _, fault in faults)
+            return Health(False, (*reasons, *(Problem(Code.LINK_FAULT, str(fault)) for fault in causes)), causes)
         self._was_ready = True
         return HEALTHY
 
-    def _obstacles(self, status: ClusterStatus) -> tuple[list[str], list[str]]:
+    def _obstacles(self, status: ClusterStatus) -> tuple[list[Problem], list[str]]:
         """Return the obstacles, and the members whose links could explain why this node is not ready."""
         leader, network, relay = status.leader_id, self._network, self._relay
         voters = [member.id for member in status.members if member.voter]
@@ -85,14 +87,19 @@ class Readiness:
         if status.role == "leader":
             unheard = [voter for voter in others if not network.hears(voter)]
             if 2 * len(unheard) >= len(voters):
-                return ["this node is the leader, but hears no majority of the voters"], unheard
+                return [
+                    Problem(Code.NO_MAJORITY, "this node is the leader, but hears no majority of the voters")
+                ], unheard
             if not relay.is_leader:
-                return ["this node is the leader, but does not execute requests yet"], []
+                return [Problem(Code.APPLYING_LOG, "this node is the leader, but does not execute requests yet")], []
             return self._message_obstacles(), []
         if not network.hears(leader):
-            return [f'this node has no working link with the leader "{leader}"'], [leader]
+            text = f'this node has no working link with the leader "{leader}"'
+            return [Problem(Code.NO_LINK_TO_LEADER, text)], [leader]
         if relay.usable and not relay.works:
-            return [f'this node cannot forward requests to the leader "{leader}"'], [leader]
+            text = f'this node cannot forward requests to the leader "{leader}"'
+            return [Problem(Code.NO_LINK_TO_LEADER, text)], [leader]
         if missed := network.missed_members(leader, [member.id for member in status.members if not member.voter]):
-            return [f"messages that are published here do not reach {', '.join(missed)}"], missed
+            text = f"messages that are published here do not reach {', '.join(missed)}"
+            return [Problem(Code.FOLLOWERS_APART, text)], missed
         return self._message_obstacles(), [leader]

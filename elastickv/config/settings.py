@@ -39,6 +39,7 @@ from elastickv.config.kinds import (
     size,
     whole,
 )
+from elastickv.problems import Code, Problem
 
 SINGLE_NODE_ID = "n1"
 
@@ -623,7 +624,9 @@ class CheckSettings:
     )
 
 
-WITHOUT_TLS = "passwords and data are sent without encryption, because --tls is not set; see docs/tls.md"
+WITHOUT_TLS = Problem(
+    Code.NO_TLS, "passwords and data are sent without encryption, because --tls is not set; see docs/tls.md"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -663,7 +666,7 @@ class Settings:
         sends_secrets = any(secret and address and not address.loopback for address, secret in listeners)
         return self.tls.mode == "off" and (sends_secrets or self.tls.remote_clients)
 
-    def open_apis(self, *, redis_password: bool, access_keys: bool) -> list[str]:
+    def open_apis(self, *, redis_password: bool, access_keys: bool) -> list[Problem]:
         """Return a warning if one API needs credentials, and other machines can use another one without any."""
         apis = (
             ("Redis", self.redis.address, redis_password),
@@ -674,7 +677,8 @@ class Settings:
         opened = " and ".join(name for name, address, protected in apis if not protected and not address.loopback)
         if not closed or not opened or (self.tls.mode == "require" and self.tls.auth_clients == "yes"):
             return []
-        return [f"clients need credentials for {closed}, but whoever reaches the port can use {opened}"]
+        text = f"clients need credentials for {closed}, but whoever reaches the port can use {opened}"
+        return [Problem(Code.OPEN_API, text)]
 
     def _for_members(self, listener: Address, known: Mapping[str, str]) -> str:
         own = self.grpc.address

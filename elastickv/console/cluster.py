@@ -12,7 +12,7 @@ from typing import Any, Final
 
 import orjson
 
-from elastickv.admin.client import AdminError, Report, report_of
+from elastickv.admin.client import AdminError, Report, no_report, report_of
 from elastickv.admin.cluster import summary, with_lag
 from elastickv.admin.examination import examine
 from elastickv.admin.load import SECONDS, Figures
@@ -56,7 +56,7 @@ class Cluster:
                 else:
                     answer = await self._carrier.ask(Leader(node_id, address), request, timeout)
             except AdminError as error:
-                return {"id": node_id, "address": address, "reachable": False, "error": str(error)}
+                return no_report(node_id, address, error)
             figures[node_id] = orjson.loads(answer.figures)
             report = report_of(answer.status, answer.configuration, answer.stats)
             return {"id": node_id, "address": address, "reachable": True, **report}

@@ -39,6 +39,7 @@ from elastickv.grpc_api.node_calls import NodeContext
 from elastickv.kv.ports import ClusterControl
 from elastickv.network.tls import Certificate
 from elastickv.observability import audit
+from elastickv.problems import Code
 
 _RAFT_ADMIN: Final = (
     "AddNonvoter", "AddVoter", "DemoteVoter", "RemoveServer", "LeadershipTransfer", "LeadershipTransferToServer",
@@ -142,6 +143,7 @@ class Access:
             f"{path.rpartition('/')[2]} is refused to strangers: {other_way}send the metadata "
             "'authorization: Bearer <secret>' with the cluster_secret from identity.json in a member's data directory. "
             "The subcommands of elastickv do this with --raftDataDir DIRECTORY",
+            code=Code.SECRET_NEEDED,
         )
 
     def record(self, path: str, request: Message, context: Context, outcome: str = "") -> None:

@@ -28,6 +28,7 @@ from typing import Final, cast
 
 from google.protobuf.message import Message
 
+from elastickv import old_sentences
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.calls import Methods, is_forwarded, time_limit
 from elastickv.grpc_api.errors import Context, Relayed, describe
@@ -179,7 +180,7 @@ class RaftAdmin:
         with suppress(KvError, Relayed):  # the result also expires by itself
             await self._forwarder.send(_FORGET, future, leader, self._limits.request_timeout)
         if response.error:
-            raise KvError(Fault.CONFLICT, response.error)
+            raise KvError(Fault.CONFLICT, response.error, code=old_sentences.error_code(response.code, response.error))
         return response.index
 
     async def _result_at(self, leader: Leader, future: pb.Future, timeout: float) -> pb.AwaitResponse:
@@ -325,7 +326,7 @@ class RaftAdmin:
         except UnknownToken:
             raise
         except KvError as error:
-            return pb.AwaitResponse(error=_first_generation_text(error))
+            return pb.AwaitResponse(error=_first_generation_text(error), code=error.code)
 
     async def forget(self, request: pb.Future, _: Context) -> pb.ForgetResponse:
         self._futures.forget(request.operation_token)

@@ -18,6 +18,7 @@ from elastickv.kv.view import View
 from elastickv.metadata.reports import add_report, read_report
 from elastickv.pb import console_pb2 as pb
 from elastickv.pb import raftadmin_pb2 as admin_pb
+from elastickv.problems import Code
 
 Figures = Callable[[pb.ObserveRequest], Awaitable[bytes]]
 """Returns the figures of this node, as JSON."""
@@ -59,7 +60,9 @@ class ConsoleCarrier:
         except Relayed as error:
             raise AdminError(error.details) from None
         except KvError as error:
-            raise AdminError("not reachable" if error.fault is Fault.NOT_LEADER else error.message) from None
+            if error.fault is Fault.NOT_LEADER:
+                raise AdminError("not reachable", code=Code.UNREACHABLE) from None
+            raise AdminError(error.message, code=error.code) from None
 
     async def transfer_leadership(self, leader: Leader, target: str, max_lag: int, timeout: float) -> None:
         """Let the leader, which is another node, transfer its leadership. Raises KvError."""

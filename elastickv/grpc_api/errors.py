@@ -3,7 +3,7 @@
 The trailing metadata `elastickv-fault` contains the name of the fault, because several faults have the same status. For
 example, a follower that has forwarded a request must distinguish "not the leader, nothing was done" from "a
 precondition did not hold", which are both FAILED_PRECONDITION. If the leader is known, it is in `leader-id` and
-`leader-address` and in the message.
+`leader-address` and in the message. `elastickv-code` has the code of the error (docs/problems.md).
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from typing import Any, Final, NoReturn
 import grpc
 import grpc.aio
 
+from elastickv import old_sentences
 from elastickv.errors import Fault, KvError
 
 Context = grpc.aio.ServicerContext[Any, Any]
@@ -39,6 +40,7 @@ STATUS: Final[Mapping[Fault, grpc.StatusCode]] = {
 }
 
 FAULT_KEY: Final = "elastickv-fault"
+CODE_KEY: Final = "elastickv-code"
 LEADER_ID_KEY: Final = "leader-id"
 LEADER_ADDRESS_KEY: Final = "leader-address"
 
@@ -62,7 +64,7 @@ def describe(error: KvError) -> str:
 
 
 def trailers(error: KvError) -> tuple[tuple[str, str], ...]:
-    pairs = [(FAULT_KEY, error.fault.name)]
+    pairs = [(FAULT_KEY, error.fault.name), (CODE_KEY, error.code.value)]
     if error.leader_id:
         pairs.append((LEADER_ID_KEY, _ascii(error.leader_id)))
     if error.leader_address:
@@ -83,9 +85,11 @@ def fault_of(error: grpc.aio.AioRpcError) -> KvError | None:
         fault = Fault[metadata[FAULT_KEY]]
     except KeyError:
         return None
+    message = error.details() or ""
     return KvError(
         fault,
-        error.details() or "",
+        message,
+        code=old_sentences.error_code(metadata.get(CODE_KEY, ""), message),
         leader_id=metadata.get(LEADER_ID_KEY, ""),
         leader_address=metadata.get(LEADER_ADDRESS_KEY, ""),
     )

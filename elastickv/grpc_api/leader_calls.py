@@ -23,7 +23,7 @@ from elastickv.kv.ports import Leader, Store
 from elastickv.kv.view import View
 from elastickv.relay import Relay
 from elastickv.relay.client import NO_LEADER, Request
-from elastickv.relay.frames import FAILURE, GRPC
+from elastickv.relay.frames import GRPC
 from elastickv.relay.server import Follower, Incoming
 
 Body = Callable[[View, Any], Message]
@@ -76,7 +76,7 @@ class LeaderCalls:
             try:
                 response = self._store.view.atomically(lambda view: body(view, request))
             except KvError as error:  # a refusal is a read, too
-                incoming.send_after(self._store.settle(), error.fault.name.encode(), [error.message.encode()], FAILURE)
+                incoming.fail(error, self._store.settle())
             else:
                 incoming.answer(b"", [response.SerializeToString()])
 

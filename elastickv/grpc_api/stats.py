@@ -75,6 +75,8 @@ def judged(status: ClusterStatus, ready: Health, network: Network) -> ClusterSta
     facts: Facts = {
         **status.facts,
         "not_ready": list(ready.reasons),
+        "not_ready_codes": [reason.code for reason in ready.reasons],
+        "not_ready_faults": [asdict(fault) for fault in ready.faults],
         "link_faults": [asdict(fault) for fault in network.faults()],
         "heard_members": [member.id for member in status.members if network.hears(member.id)],
     }
@@ -117,4 +119,5 @@ def stats(status: ClusterStatus) -> dict[str, str]:
         "next_format_version": str(status.next_format_version),
         "upgrade_obstacle": status.upgrade_obstacle,
         "problem": status.problem,
+        "problem_code": status.problem.code,
     }

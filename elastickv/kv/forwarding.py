@@ -62,7 +62,8 @@ async def execute_at_leader(
             if error.fault is not Fault.NOT_LEADER and (write or error.fault is not Fault.OUTCOME_UNKNOWN):
                 raise
             if loop.time() + pause >= deadline:
-                raise KvError(Fault.NO_QUORUM, f"no leader answered within the deadline: {error.message}") from None
+                message = f"no leader answered within the deadline: {error.message}"
+                raise KvError(Fault.NO_QUORUM, message, code=error.code) from None
         await asyncio.sleep(pause)
         pause = min(2 * pause, LONGEST_PAUSE)
 

@@ -9,22 +9,27 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from elastickv.network.nodes import LinkFault
 from elastickv.observability.status import ClusterStatus
+from elastickv.problems import Code, Problem
 
 
 @dataclass(frozen=True, slots=True)
 class Health:
     ok: bool
-    reasons: tuple[str, ...] = ()
+    reasons: tuple[Problem, ...] = ()
     """Sentences without a full stop; empty when `ok`."""
+    faults: tuple[LinkFault, ...] = ()
+    """The faults of links that are among the reasons."""
 
 
 HEALTHY = Health(True)
+_SHUT_DOWN = Health(False, (Problem(Code.STOPPING, "this node has shut down"),))
 
 
 def liveness(status: ClusterStatus) -> Health:
     if status.role == "shutdown":
-        return Health(False, ("this node has shut down",))
+        return _SHUT_DOWN
     return HEALTHY
 
 
@@ -35,22 +40,27 @@ def readiness(status: ClusterStatus, *, contact_limit_seconds: float, pending_li
     timeouts), or when more than `pending_limit` committed entries are not applied yet, such as after a restart.
     """
     if status.role == "shutdown":
-        return Health(False, ("this node has shut down",))
+        return _SHUT_DOWN
     reasons = []
     if status.problem:
         reasons.append(status.problem)
     if not status.members:
-        reasons.append("this node does not belong to a cluster yet; add it to one, or start it with --raftBootstrap")
+        text = "this node does not belong to a cluster yet; add it to one, or start it with --raftBootstrap"
+        reasons.append(Problem(Code.NO_CLUSTER, text))
     elif not any(member.id == status.node_id for member in status.members):
-        reasons.append("this node is not a member of its cluster; it was removed, or never added")
+        text = "this node is not a member of its cluster; it was removed, or never added"
+        reasons.append(Problem(Code.NOT_MEMBER, text))
     if status.members and not status.leader_id:
-        reasons.append("no leader is known; a majority of the voters must be up and reachable")
+        text = "no leader is known; a majority of the voters must be up and reachable"
+        reasons.append(Problem(Code.NO_MAJORITY, text))
     elif status.leader_id and status.role != "leader":
         contact = status.last_contact_seconds
         if contact is None:
-            reasons.append(f'this node has not received a message from the leader "{status.leader_id}" yet')
+            text = f'this node has not received a message from the leader "{status.leader_id}" yet'
+            reasons.append(Problem(Code.NO_LINK_TO_LEADER, text))
         elif contact > contact_limit_seconds:
-            reasons.append(f'the last message from the leader "{status.leader_id}" was received {contact:.1f} s ago')
+            text = f'the last message from the leader "{status.leader_id}" was received {contact:.1f} s ago'
+            reasons.append(Problem(Code.NO_LINK_TO_LEADER, text))
     if status.pending_entries > pending_limit:
-        reasons.append(f"{status.pending_entries} committed entries are not applied yet")
+        reasons.append(Problem(Code.APPLYING_LOG, f"{status.pending_entries} committed entries are not applied yet"))
     return Health(False, tuple(reasons)) if reasons else HEALTHY

@@ -171,7 +171,7 @@ def _has_body(request: h11.Request) -> bool:
 
 def _health(health: Health) -> Answer:
     status = HTTPStatus.OK if health.ok else HTTPStatus.SERVICE_UNAVAILABLE
-    body = {"ok": health.ok, "reasons": list(health.reasons)}
+    body = {"ok": health.ok, "reasons": list(health.reasons), "codes": [reason.code for reason in health.reasons]}
     return Answer(status, json.dumps(body).encode() + b"\n", "application/json", {"cache-control": "no-store"})
 
 

@@ -1,14 +1,17 @@
 """The status of a node, and the form of its facts in `RaftAdmin/Stats`."""
 
 import json
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Final, TypedDict
+
+from elastickv.problems import NO_PROBLEM, Problem
 
 _STUCK: Final = "cannot_catch_up."
 _JSON: Final = (
     "not_ready", "link_faults", "heard_members", "disputed_digests", "repairs", "agreeing_clocks", "backup_failures",
-    "strangers", "leader_zones", "member_zones", "member_lags",
+    "strangers", "leader_zones", "member_zones", "member_lags", "warning_codes", "cannot_catch_up_codes",
+    "not_ready_codes", "not_ready_faults",
 )  # fmt: skip
 BACKUP_TASKS: Final = ("create", "verify")
 
@@ -48,8 +51,11 @@ class Facts(TypedDict, total=False):
 
     warnings: list[str]
     """About the settings of the node."""
+    warning_codes: list[str]
+    """The code of each (`problems.Code`), in the same order."""
     cannot_catch_up: dict[str, str]
     """On the leader: the reason for each member that cannot catch up."""
+    cannot_catch_up_codes: dict[str, str]
     zone: str
     leader_zones: list[str]
     """--zone and --leaderZones."""
@@ -102,7 +108,10 @@ class Facts(TypedDict, total=False):
     recent_repairs: int
     """How many of them were in the last 30 days."""
     not_ready: list[str] | None
-    """The reasons of /readyz. Like the next two, it is only calculated for `Stats`, and None for earlier releases."""
+    """The reasons of /readyz. Like the following, it is only calculated for `Stats`. None for earlier releases."""
+    not_ready_codes: list[str]
+    not_ready_faults: list[dict[str, str]]
+    """Those of `link_faults` that are among the reasons."""
     link_faults: list[dict[str, str]] | None
     """The fields of each `network.nodes.LinkFault`."""
     heard_members: list[str] | None
@@ -172,13 +181,23 @@ class ClusterStatus:
     it, and followers say 0."""
     upgrade_obstacle: str = ""
     """Why the upgrade cannot be finalised yet; empty when it can."""
-    problem: str = ""
+    problem: Problem = NO_PROBLEM
     """Why this node does not work normally ("amnesiac: …", "waiting for …", "disk full"); empty when it does."""
     transferring_to: str = ""
     """The member to which this leader is transferring the leadership."""
     counters: dict[str, int] = field(default_factory=dict)
     """How often things have happened since the node has started. Only people read them."""
     facts: Facts = field(default_factory=Facts)
+
+
+def with_warnings(facts: Facts, warnings: Iterable[Problem]) -> Facts:
+    """Return the facts with further warnings. Each line counts as one, because `Stats` separates them by lines."""
+    lines = [(line, warning.code) for warning in warnings for line in warning.splitlines()]
+    return {
+        **facts,
+        "warnings": [*facts.get("warnings", ()), *(line for line, _ in lines)],
+        "warning_codes": [*facts.get("warning_codes", ()), *(code for _, code in lines)],
+    }
 
 
 def to_stats(facts: Facts) -> dict[str, str]:
@@ -197,6 +216,8 @@ def from_stats(stats: Mapping[str, str]) -> Facts:
     return {
         "warnings": stats.get("warnings", "").splitlines(),
         "cannot_catch_up": {key.removeprefix(_STUCK): stats[key] for key in sorted(stats) if key.startswith(_STUCK)},
+        "warning_codes": json.loads(stats.get("warning_codes", "[]")),
+        "cannot_catch_up_codes": json.loads(stats.get("cannot_catch_up_codes", "{}")),
         "zone": stats.get("zone", ""),
         "leader_zones": json.loads(stats.get("leader_zones", "[]")),
         "member_zones": json.loads(stats.get("member_zones", "{}")),
@@ -224,6 +245,8 @@ def from_stats(stats: Mapping[str, str]) -> Facts:
         "repairs": json.loads(stats.get("repairs", "[]")),
         "recent_repairs": int(stats.get("recent_repairs", "0")),
         "not_ready": json.loads(stats.get("not_ready", "null")),
+        "not_ready_codes": json.loads(stats.get("not_ready_codes", "[]")),
+        "not_ready_faults": json.loads(stats.get("not_ready_faults", "[]")),
         "link_faults": json.loads(stats.get("link_faults", "null")),
         "heard_members": json.loads(stats.get("heard_members", "null")),
     }

@@ -27,12 +27,14 @@ class Future(_message.Message):
     def __init__(self, operation_token: _Optional[str] = ...) -> None: ...
 
 class AwaitResponse(_message.Message):
-    __slots__ = ("error", "index")
+    __slots__ = ("error", "index", "code")
     ERROR_FIELD_NUMBER: _ClassVar[int]
     INDEX_FIELD_NUMBER: _ClassVar[int]
+    CODE_FIELD_NUMBER: _ClassVar[int]
     error: str
     index: int
-    def __init__(self, error: _Optional[str] = ..., index: _Optional[int] = ...) -> None: ...
+    code: str
+    def __init__(self, error: _Optional[str] = ..., index: _Optional[int] = ..., code: _Optional[str] = ...) -> None: ...
 
 class ForgetResponse(_message.Message):
     __slots__ = ()

@@ -16,6 +16,7 @@ from elastickv.network.closing import LINGER_SECONDS, until
 from elastickv.network.listener import Listener
 from elastickv.network.nodes import Network
 from elastickv.network.tls import Port
+from elastickv.problems import Problem
 from elastickv.process.budget import Holder
 from elastickv.process.tasks import cancel
 from elastickv.redis_api.client.connection import Connection
@@ -112,7 +113,7 @@ class RedisServer:
         """Return why messages or invalidations between this follower and its leader do not work now."""
         return self._peers.obstacles()
 
-    def warnings(self) -> list[str]:
+    def warnings(self) -> list[Problem]:
         return self._peers.older.warnings()
 
     def use_passwords(self, require_pass: str) -> None:

@@ -27,6 +27,7 @@ from elastickv.kv.forwarding import FIRST_PAUSE, LONGEST_PAUSE
 from elastickv.kv.ports import Leader, Store
 from elastickv.marks import reached
 from elastickv.pb import relay_pb2 as pb
+from elastickv.problems import Code
 from elastickv.relay import frames
 from elastickv.relay.frames import Arriving, Link, size_of
 from elastickv.transport.packets import STREAM_ERRORS, PacketStream
@@ -218,7 +219,7 @@ class RelayClient:
         if request is not None and request.write:
             self._give_up(request, "no_memory")
         elif request is not None:
-            self._fail(request, KvError(Fault.OVERLOAD, frames.DROPPED))
+            self._fail(request, frames.dropped(Fault.OVERLOAD))
 
     def _answer(self, request: Request, head: bytes, parts: list[bytes]) -> None:
         request.end()
@@ -234,7 +235,8 @@ class RelayClient:
     def _give_up(self, request: Request, reason: str) -> None:
         reached("the outcome of a forwarded write stays unknown")
         self.unknown[reason] += 1
-        self._fail(request, KvError(Fault.OUTCOME_UNKNOWN, UNKNOWN[reason]))
+        code = Code.DROPPED if reason == "no_memory" else Code.FAILED
+        self._fail(request, KvError(Fault.OUTCOME_UNKNOWN, UNKNOWN[reason], code=code))
 
     # answers
 
@@ -286,9 +288,9 @@ class RelayClient:
                 request.executed = True
             elif kind == frames.FAILURE:
                 del self._sent[request_id]
-                error = KvError(Fault[head.decode()], b"".join(parts).decode())
+                error = frames.read_failure(head, b"".join(parts))
                 if error.fault is Fault.OUTCOME_UNKNOWN and request.write:
-                    self.unknown["no_memory" if error.message == frames.DROPPED else "no_majority"] += 1
+                    self.unknown["no_memory" if error.code is Code.DROPPED else "no_majority"] += 1
                 self._fail(request, error)
 
     # the fate of requests

@@ -7,7 +7,11 @@ from collections.abc import Callable, Iterator
 from itertools import chain
 from typing import Final
 
+from elastickv import old_sentences
+from elastickv.errors import Fault, KvError
+from elastickv.formats import Since
 from elastickv.pb import relay_pb2 as pb
+from elastickv.problems import Code
 from elastickv.thresholds import THRESHOLDS
 from elastickv.transport.packets import PacketStream
 
@@ -25,7 +29,7 @@ INTERIM: Final = 5
 EXECUTED: Final = 6
 """A receipt without the reply, which is too large for the log."""
 FAILURE: Final = 7
-"""The head is the name of a `Fault`, the body its message."""
+"""The head is the name of a `Fault`, and from format 4 on a space and a `Code`. The body is the message."""
 
 # From both.
 PING: Final = 8
@@ -33,7 +37,7 @@ PIECE: Final = 9
 """A part of the body of the next other frame with this ID."""
 
 DROPPED: Final = "the request or its reply was dropped, because clients have used up the memory of a node"
-"""The message of a FAILURE."""
+"""The message of a FAILURE. It must not change while nodes of format 3 can be members, because they compare it."""
 
 KIND_BITS: Final = 15
 REDIS: Final = 16
@@ -78,6 +82,22 @@ def decode(data: bytes) -> Frames:
     frames.index = message.index
     frames.behind = message.behind
     return frames
+
+
+def dropped(fault: Fault) -> KvError:
+    return KvError(fault, DROPPED, code=Code.DROPPED)
+
+
+def failure_head(error: KvError, format_version: int) -> bytes:
+    if format_version < Since.FAILURE_CODES:
+        return error.fault.name.encode()
+    return f"{error.fault.name} {error.code.value}".encode()
+
+
+def read_failure(head: bytes, body: bytes) -> KvError:
+    fault, _, code = head.decode().partition(" ")
+    message = body.decode()
+    return KvError(Fault[fault], message, code=old_sentences.error_code(code, message))
 
 
 def size_of(parts: list[bytes]) -> int:

@@ -110,7 +110,7 @@ class Follower:
             elif self.dropped and request_id in self.dropped:
                 if kind != frames.PIECE:
                     self.dropped.remove(request_id)
-                    Incoming(self, kind, request_id, b"", b"").fail(Fault.OVERLOAD, frames.DROPPED)
+                    Incoming(self, kind, request_id, b"", b"").fail(frames.dropped(Fault.OVERLOAD))
             elif kind == frames.PIECE:
                 link.keep_piece(request_id, body)
                 self.server.store.budget.note(len(body))
@@ -206,10 +206,12 @@ class Incoming:
         if self._begun or error.fault is Fault.NOT_LEADER:
             self.follower.close()
         else:
-            self.fail(error.fault, error.message)
+            self.fail(error)
 
-    def fail(self, fault: Fault, message: str) -> None:
-        self.follower.link.send(frames.FAILURE, self.id, fault.name.encode(), message.encode())
+    def fail(self, error: KvError, ticket: Ticket | None = None) -> None:
+        """Send an error, when the ticket is released."""
+        head = frames.failure_head(error, self.follower.server.view.format_version)
+        self.send_after(ticket, head, [error.message.encode()], frames.FAILURE)
 
 
 class _Reply:
@@ -249,7 +251,7 @@ class _Reply:
         self._parts, self.size = None, 0
         request.follower.link.stop_sending(request.id)
         wrote = request.kind & frames.KIND_BITS == frames.WRITE
-        request.fail(Fault.OUTCOME_UNKNOWN if wrote else Fault.OVERLOAD, frames.DROPPED)
+        request.fail(frames.dropped(Fault.OUTCOME_UNKNOWN if wrote else Fault.OVERLOAD))
         return f"the reply to a client of {request.follower.node_id} was dropped"
 
 

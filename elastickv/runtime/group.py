@@ -281,7 +281,7 @@ class Group:
     def join_cluster(self, cluster_id: str, secret: bytes) -> None:
         self.replica.data_dir.set_cluster(cluster_id, secret)
         _log.info("joined cluster", extra={"cluster": cluster_id})
-        self.bootstrap.report("")
+        self.bootstrap.joined()
 
     def peer_answered(self, peer: Hello) -> None:
         self.replica.peers.addresses.answered(peer)

@@ -22,6 +22,7 @@ from elastickv.kv.time_corrections import Corrections
 from elastickv.kv.view import View
 from elastickv.marks import reached
 from elastickv.metadata.archives import ARCHIVES_KEY, Archives
+from elastickv.problems import Code
 from elastickv.raft.node import DropReason, ProposalDropped, RawNode
 from elastickv.raft.types import ConfState, NodeId, Role, SnapshotMeta
 from elastickv.runtime.cluster_clock import ClusterClock
@@ -328,7 +329,7 @@ class Replica:
         if dropped.reason is DropReason.NOT_JOINT:
             return KvError(Fault.CONFLICT, "the configuration is not joint")
         if dropped.reason is DropReason.TRANSFERRING:
-            return KvError(Fault.CONFLICT, "the leadership is being transferred")
+            return KvError(Fault.CONFLICT, "the leadership is being transferred", code=Code.NOT_LEADER)
         return self.not_leader()
 
     def not_leader(self) -> KvError:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from elastickv.observability.status import ClusterStatus, Facts, Lag, MemberStatus
+from elastickv.observability.status import ClusterStatus, Facts, Lag, MemberStatus, with_warnings
+from elastickv.problems import NO_PROBLEM, Code, Problem
 from elastickv.raft.types import Role
 from elastickv.runtime.group import Group
 from elastickv.runtime.identity.upgrades import Upgrade, next_upgrade
@@ -48,7 +49,8 @@ def status_of(group: Group, own: Facts) -> ClusterStatus:
     snapshot = group.snapshots.meta
     upgrade = upgrade_of(group) if is_leader else Upgrade(0)
     free, total = group.reserve.free_and_total or (0, 0)
-    warnings = *own.get("warnings", ()), replica.clock.problem, *replica.peers.addresses.warnings(now)
+    warnings = [Problem(Code.WRONG_CLOCK, replica.clock.problem)] if replica.clock.problem else []
+    warnings += [Problem(Code.MEMBER_ELSEWHERE, text) for text in replica.peers.addresses.warnings(now)]
     time_error = replica.clock.error(replica.peers.voters) if group.executor.serving else None
     agreeing = replica.clock.agreeing(replica.settings.node_id, replica.peers.voters) if time_error else []
     return ClusterStatus(
@@ -90,12 +92,12 @@ def status_of(group: Group, own: Facts) -> ClusterStatus:
             "snapshots_installed": group.snapshots.installed,
         },
         facts={
-            **own,
-            "warnings": [warning for warning in warnings if warning],
+            **with_warnings(own, warnings),
             "time_error_seconds": round(time_error or 0.0, 3),
             "agreeing_clocks": agreeing,
             "timestamp_lead_ms": replica.view.corrections.lead_ms,
             "cannot_catch_up": dict(stuck),
+            "cannot_catch_up_codes": {member: reason.code for member, reason in stuck.items()},
             "zone": replica.settings.zone,
             "leader_zones": list(replica.settings.leader_zones),
             "member_zones": group.zones.recorded,
@@ -117,15 +119,20 @@ def _lag(group: Group, member: str, match: int) -> Lag:
     return {"entries": max(node.commit - index, 0), "seconds": round(group.lags.seconds(index), 3)}
 
 
-def _problem(group: Group) -> str:
+def _problem(group: Group) -> Problem:
     """Return why this node does not work normally, for `status` and health checks; empty when it does."""
     replica = group.replica
     if replica.stopping:
-        return "shutting down"
-    problem = replica.peers.problem or group.bootstrap.problem or replica.failure
-    if replica.damage and not problem:
-        return f"damaged: {replica.damage}"
-    return problem or group.disk_faults.problem or (AWAITS_SNAPSHOT if replica.awaits_snapshot else "")
+        return Problem(Code.STOPPING, "shutting down")
+    if problem := replica.peers.problem or group.bootstrap.problem:
+        return problem
+    if replica.failure:
+        return Problem(Code.FATAL, replica.failure)
+    if replica.damage:
+        return Problem(Code.DAMAGED, f"damaged: {replica.damage}")
+    if problem := group.disk_faults.problem:
+        return problem
+    return Problem(Code.AWAITS_SNAPSHOT, AWAITS_SNAPSHOT) if replica.awaits_snapshot else NO_PROBLEM
 
 
 def upgrade_of(group: Group) -> Upgrade:

@@ -14,6 +14,7 @@ import orjson
 
 from elastickv.errors import Fault, KvError, NotServing
 from elastickv.formats import SUPPORTED, newer
+from elastickv.problems import Code
 from elastickv.raft.types import (
     ConfChange,
     ConfChangeKind,
@@ -37,7 +38,7 @@ class Corruption(KvError):
     """Data on disk is not what was written."""
 
     def __init__(self, message: str) -> None:
-        super().__init__(Fault.INTERNAL, message)
+        super().__init__(Fault.INTERNAL, message, code=Code.DAMAGED)
 
 
 class DamagedState(Corruption, NotServing):
@@ -45,10 +46,15 @@ class DamagedState(Corruption, NotServing):
 
     def __init__(self, message: str) -> None:
         NotServing.__init__(self, message)
+        self.code = Code.DAMAGED
 
 
 class NewerFormat(Corruption):
     """The data may be intact, but a newer release has written them."""
+
+    def __init__(self, message: str) -> None:
+        super().__init__(message)
+        self.code = Code.FAILED  # not DAMAGED, or a recovery would pass over these data
 
 
 def load_object(data: bytes, what: str, newest: int = SUPPORTED.newest) -> dict[str, Any]:

@@ -31,6 +31,7 @@ import orjson
 
 from elastickv import __version__
 from elastickv.formats import SUPPORTED, FormatRange, newer
+from elastickv.problems import Code, CodedError
 from elastickv.storage.durable import disk_faults, make_directory, remove_tree, size_of_tree, write_file
 from elastickv.storage.file_systems import same_mount, space
 from elastickv.storage.snapshot_file import repair_install
@@ -43,7 +44,7 @@ MIGRATING: Final = "migrating_from_format_0"
 """The identity has this key while the migration is unfinished."""
 
 
-class DataDirectoryError(ValueError):
+class DataDirectoryError(CodedError, ValueError):
     """The directory cannot be used; the message is for the operator."""
 
 
@@ -329,7 +330,7 @@ def _read_or_create_identity(path: Path, node_id: str, formats: FormatRange) -> 
         identity = orjson.loads(file.read_bytes())
         version = int(identity["format"])
     except (ValueError, KeyError, TypeError) as error:
-        raise DataDirectoryError(f"{file} is damaged: {error}") from error
+        raise DataDirectoryError(f"{file} is damaged: {error}", code=Code.DAMAGED) from error
     if version > formats.newest:
         raise DataDirectoryError(newer(f"data directory {path}", version, identity.get("release"), formats.newest))
     if identity.get("node_id", node_id) != node_id:
@@ -342,7 +343,7 @@ def _read_or_create_identity(path: Path, node_id: str, formats: FormatRange) -> 
         )
     for name in ("node_id", "instance", "cluster_id", "cluster_secret"):
         if not isinstance(identity.get(name), str):
-            raise DataDirectoryError(f"{file} is damaged: {name} is missing")
+            raise DataDirectoryError(f"{file} is damaged: {name} is missing", code=Code.DAMAGED)
     return dict(identity)
 
 

@@ -14,6 +14,7 @@ from elastickv import __version__, is_compiled
 from elastickv.config import Flag, TlsClientSettings, UsageError, flag_lines, flags_of, read_command_line, settings_of
 from elastickv.config.flags import nearest
 from elastickv.errors import KvError
+from elastickv.problems import Code, CodedError
 
 OK, FAILED = 0, 1
 
@@ -43,6 +44,12 @@ class Call(Generic[S_co]):
     def result(self, facts: object, text: str) -> None:
         """Show the facts with --json, otherwise the text."""
         self.show(json.dumps(facts, indent=2) if getattr(self.settings, "as_json", False) else text)
+
+    def fail(self, text: str, code: Code) -> None:
+        """Report an error. With --json, its code follows on stderr, because callers take all of stdout for a result."""
+        to_stderr(f"elastickv: {text}")
+        if getattr(self.settings, "as_json", False):
+            to_stderr(json.dumps({"code": code}))
 
     def warn_unused(self, when: str, *names: str) -> None:
         """Warn about those of these flags that were given. They are not refused, because scripts may have them."""
@@ -135,9 +142,9 @@ class Tool:
         except (UsageError, BrokenPipeError):
             raise
         except KeyboardInterrupt:
-            to_stderr("elastickv: the command was interrupted before it was complete")
+            call.fail("the command was interrupted before it was complete", Code.FAILED)
         except _failures() as error:
-            to_stderr(f"elastickv: {error_text(error)}")
+            call.fail(error_text(error), error.code if isinstance(error, CodedError) else Code.FAILED)
         return FAILED
 
 

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from elastickv.config import BOOLEAN, MEMBERS, NODE_IDS, Member, UsageError, duration, flag
+from elastickv.problems import Code
 from elastickv.tools.frame import FAILED, OK, Action, Call, Tool
 from elastickv.tools.settings import ProtectedSettings
 
@@ -137,7 +138,7 @@ def _status(call: Call[StatusSettings]) -> int:
         cluster = f"cluster {' and '.join(facts['cluster_ids']) or 'not created'}"
         formats = f"format version {facts['format_version']}" + (f"; {facts['upgrade']}" if facts["upgrade"] else "")
         # The line about the format version contains the one about an upgrade.
-        others = [each for each in found if each.text != facts["upgrade"]]
+        others = [each for each in found if each.code not in (Code.UPGRADE_READY, Code.UPGRADE_BLOCKED)]
         until = archived_until(reports)
         archive = f"archive: restorable until {age_text(time.time() - until)} ago" if until else ""
         lines = [*table(facts), *zone_lines(facts), formats, cluster, *soundness_lines(reports, time.time())]

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Protocol
 
 from elastickv.formats import SUPPORTED, FormatRange
+from elastickv.problems import Problem
 from elastickv.raft.types import Member, Message, NodeId, SnapshotMeta
 
 
@@ -176,7 +177,7 @@ class PeerTransport(Protocol):
         """
         ...
 
-    def snapshot_failure(self, node_id: NodeId) -> str:
+    def snapshot_failure(self, node_id: NodeId) -> Problem:
         """Return why the last snapshot for this node was not delivered; empty when it was, or when that is unknown."""
         ...
 

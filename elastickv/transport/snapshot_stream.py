@@ -24,6 +24,7 @@ from random import Random
 from typing import Final
 
 from elastickv.errors import KvError
+from elastickv.problems import Code, Problem
 from elastickv.process.tasks import cancel, on_thread
 from elastickv.raft.types import Message, NodeId, SnapshotMeta
 from elastickv.transport import handshake, snapshot_files, wire
@@ -49,6 +50,10 @@ class _Broken(Exception):
 class _Refused(Exception):
     """The receiver does not take the snapshot."""
 
+    def __init__(self, reason: str, code: Code = Code.SNAPSHOT_NOT_DELIVERED) -> None:
+        super().__init__(reason)
+        self.code = code
+
 
 class SnapshotSender:
     """Sends snapshots, at most one at a time to each node."""
@@ -60,7 +65,7 @@ class SnapshotSender:
         self._random = random
         self._transfers: dict[NodeId, asyncio.Task[bool]] = {}
         self._tasks: set[asyncio.Task[bool]] = set()
-        self.failures: dict[NodeId, str] = {}
+        self.failures: dict[NodeId, Problem] = {}
         """Why the last transfer to a node has failed."""
 
     def send(
@@ -86,8 +91,11 @@ class SnapshotSender:
         error = task.exception()
         if error is not None:
             logger.error("the snapshot for %s could not be sent", message.to, exc_info=error)
-            self.failures[message.to] = f"the snapshot could not be sent: {error}"
+            self._failed(message.to, f"the snapshot could not be sent: {error}")
         done(error is None and task.result())
+
+    def _failed(self, node_id: NodeId, reason: str, code: Code = Code.SNAPSHOT_NOT_DELIVERED) -> None:
+        self.failures[node_id] = Problem(code, reason)
 
     def cancel(self, node_id: NodeId) -> None:
         transfer = self._transfers.get(node_id)
@@ -118,12 +126,12 @@ class SnapshotSender:
                     return True
                 except _Refused as refusal:
                     logger.warning("no snapshot can be sent to %s: %s", message.to, refusal)
-                    self.failures[message.to] = str(refusal)
+                    self._failed(message.to, str(refusal), refusal.code)
                     return False
                 except (_Broken, *STREAM_ERRORS) as error:
                     reason = str(error) or type(error).__name__
                     logger.info("sending a snapshot to %s was interrupted: %s", message.to, reason)
-                    self.failures[message.to] = f"the transfer of the snapshot was interrupted: {reason}"
+                    self._failed(message.to, f"the transfer of the snapshot was interrupted: {reason}")
                 # Only data that the receiver has kept counts as progress. So this loop ends even if the checksum of a
                 # file never matches.
                 if attempt.resumed_at > best:
@@ -134,7 +142,7 @@ class SnapshotSender:
                 await backoff.pause()
         except KvError as error:
             logger.warning("the snapshot for %s could not be sent: %s", message.to, error)
-            self.failures[message.to] = f"the snapshot could not be sent: {error}"
+            self._failed(message.to, f"the snapshot could not be sent: {error}")
         return False
 
 
@@ -215,7 +223,7 @@ def _check_end(end: wire.SnapshotEnd) -> None:
     if end.retry:
         raise _Broken(end.reason)
     if end.code == DISK_FULL:
-        raise _Refused(f"it has no space for the snapshot: {end.reason}")
+        raise _Refused(f"it has no space for the snapshot: {end.reason}", Code.MEMBER_LACKS_SPACE)
     raise _Refused(f"it has refused the snapshot: {end.reason} ({end.code})")
 
 

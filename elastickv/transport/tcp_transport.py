@@ -25,6 +25,7 @@ from pathlib import Path
 from random import Random
 
 from elastickv.network.nodes import LinkFault
+from elastickv.problems import NO_PROBLEM, Problem
 from elastickv.process.tasks import cancel
 from elastickv.raft.types import Member, Message, NodeId, SnapshotMeta
 from elastickv.transport import handshake
@@ -112,8 +113,8 @@ class TcpTransport:
             return
         running.sender.send(message, meta, source, member.address, done)
 
-    def snapshot_failure(self, node_id: NodeId) -> str:
-        return self._running.sender.failures.get(node_id, "") if self._running is not None else ""
+    def snapshot_failure(self, node_id: NodeId) -> Problem:
+        return self._running.sender.failures.get(node_id, NO_PROBLEM) if self._running is not None else NO_PROBLEM
 
     async def probe(self, address: str, timeout: float, founder: Hello | None = None) -> Hello | None:
         return await self._dialer.probe(address, timeout, founder)

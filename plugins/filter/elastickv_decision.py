@@ -34,6 +34,7 @@ from typing import Any
 
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_restore import former_clusters, unfinished_lines
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import names
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_codes as codes
 
 FRESH, RUNNING, STOPPED, PARTIAL, INTERRUPTED, CONFLICT, UNKNOWN = (
     "FRESH", "RUNNING", "STOPPED", "PARTIAL", "INTERRUPTED", "CONFLICT", "UNKNOWN",
@@ -316,7 +317,7 @@ def _reports_loss(node: Evidence) -> bool:
 
     The files do not show this: a node that was started on an empty disk gets its cluster's ID from another member.
     """
-    return str(node.get("live", {}).get("problem", "")).startswith(("amnesiac", "lost_log"))
+    return codes.problem_code(node.get("live", {})) in (codes.AMNESIAC, codes.LOST_LOG)
 
 
 def _runs(node: Evidence) -> bool:

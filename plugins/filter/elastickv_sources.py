@@ -12,6 +12,7 @@ from typing import Any
 
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_restore import former_clusters, time_text
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import names
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_codes as codes
 
 NODE, ARCHIVE, BACKUP = "node", "archive", "backup"
 _CLOCK_SECONDS = 5
@@ -72,8 +73,8 @@ class _Found:
 
     def add_node(self, host: str, result: Result, seen: Mapping[str, Any], learners: Collection[str]) -> None:
         if result.get("rc") != 0:
-            error = _error(result)
-            if seen["data"]["state"] == "member" and not (result.get("rc") == 1 and "damaged" in error):
+            code, error = _read_error(result)
+            if seen["data"]["state"] == "member" and not (result.get("rc") == 1 and code == codes.DAMAGED):
                 self.unknown.append(host)
             self.rows.append(
                 f"{host}: {'the data cannot be inspected' if host in self.unknown else 'no usable data'}: {error}"
@@ -122,8 +123,14 @@ class _Found:
             self.rows.append(f"{BACKUP}: the repository has none")
 
 
+def _read_error(result: Result) -> tuple[str, str]:
+    """Return its code and its text."""
+    code, text = codes.read_error(str(result.get("stderr") or result.get("msg", "")))
+    return code, text
+
+
 def _error(result: Result) -> str:
-    return str(result.get("stderr") or result.get("msg", "")).strip()
+    return _read_error(result)[1]
 
 
 def _first_ms(pair: tuple[Mapping[str, Any], str]) -> int:

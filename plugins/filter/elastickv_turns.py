@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import learner_ids
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_codes as codes
 
 Node = Mapping[str, Any]
 Status = Mapping[str, Any]
@@ -43,6 +44,11 @@ def answer(results: Sequence[Mapping[str, Any]], nodes: Sequence[Node]) -> dict[
 def broken(status: Status) -> list[str]:
     """Return the IDs of the nodes that do not answer or have a problem."""
     return [*status["silent"], *(node["id"] for node in status["nodes"] if node.get("problem"))]
+
+
+def otherwise_healthy(status: Status) -> bool:
+    """Return whether all problems of the cluster, if it has any, are about nodes that do not answer."""
+    return set(codes.nodes_of_problems(status)) <= set(status["silent"])
 
 
 def turns(nodes: Sequence[Node], status: Status) -> list[Node]:
@@ -88,6 +94,7 @@ class FilterModule:
             "elastickv_candidates": candidates,
             "elastickv_answer": answer,
             "elastickv_broken": broken,
+            "elastickv_otherwise_healthy": otherwise_healthy,
             "elastickv_turns": turns,
             "elastickv_without": without,
             "elastickv_drill_problem": drill_problem,

@@ -5,15 +5,14 @@
 from __future__ import annotations
 
 import json
-import re
 import sys
 import time
 from collections.abc import Mapping
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_codes as codes
 
-_NEW_LEADER = re.compile("is not the leader|the leadership is being transferred|because the leader changed")
 _ATTEMPTS = 5
 
 
@@ -30,14 +29,14 @@ def change(module: AnsibleModule, words: list[str], nodes: Mapping[str, str], se
 
 def query(module: AnsibleModule, words: list[str], secret: str = "") -> dict[str, Any]:
     """Run a subcommand, and return its result. If there is none, end the module with the error of the program."""
-    code, result, error = run(module, words, secret)
+    code, result, error, error_code = _run(module, words, secret)
     # The leadership returns to a preferred zone at any time. These subcommands continue where they have stopped.
     for _ in range(_ATTEMPTS - 1):
-        if words[0] in ("member", "leader") and _NEW_LEADER.search(error):
+        if words[0] in ("member", "leader") and error_code == codes.NOT_LEADER:
             time.sleep(1)
-            code, result, error = run(module, words, secret)
+            code, result, error, error_code = _run(module, words, secret)
     if not result:
-        module.fail_json(msg=error, cmd=[*program(module), *words], rc=code)
+        module.fail_json(msg=error, cmd=[*program(module), *words], rc=code, code=error_code)
     return result
 
 
@@ -48,8 +47,14 @@ def output_of(module: AnsibleModule, words: list[str], secret: str = "") -> tupl
 
 def run(module: AnsibleModule, words: list[str], secret: str = "") -> tuple[int, dict[str, Any], str]:
     """Run a subcommand, and return its exit code, its result and its error."""
+    return _run(module, words, secret)[:3]
+
+
+def _run(module: AnsibleModule, words: list[str], secret: str) -> tuple[int, dict[str, Any], str, str]:
+    """Like `run`, and with the code of the error."""
     code, output, error = output_of(module, [*words, "--json"], secret)
     try:
-        return code, json.loads(output), ""
+        return code, json.loads(output), "", ""
     except ValueError:
-        return code, {}, (error or output).strip().removeprefix("elastickv: ") or "the program wrote nothing"
+        error_code, text = codes.read_error(error or output)
+        return code, {}, text.removeprefix("elastickv: ") or "the program wrote nothing", error_code

@@ -109,7 +109,9 @@ lines: {description: The status as text., type: list, elements: str, returned: w
 ask_another: {description: Whether another node should be asked., type: bool, returned: with O(container)}
 why: {description: "Why the node cannot be asked, with the end of its log.", type: str, returned: with O(container)}
 nodes:
-  description: Status of each node (id, address, reachable, state, leader_id, term, applied_index, lag, problem, ...).
+  description:
+    - Status of each node (id, address, reachable, state, leader_id, term, applied_index, lag, problem, ...).
+    - With an image of 0.4.0 or later, problem_code has the code of the problem.
   type: list
   elements: dict
   returned: always

@@ -161,7 +161,8 @@ def test_the_data_of_all_nodes_is_compared(
     second.node.data = "decaf"
     assert cli.main(status) == 1
     different = "the nodes have different data at index 12: n1 c0ffee (5 records), n2 decaf (5 records)"
-    assert capsys.readouterr().out.endswith(f"\nproblem: {different}\n")
+    advice = "Copy the data directory of the node that differs. Replace the node, or let the next regular comparison"
+    assert capsys.readouterr().out.endswith(f"\nproblem: {different}\n  {advice} repair it.\n")
     assert cli.main([*status, "--json"]) == 1
     shown = json.loads(capsys.readouterr().out)
     assert shown["problems"] == [different]

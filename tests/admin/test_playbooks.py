@@ -9,9 +9,10 @@ from pathlib import Path
 import pytest
 
 from elastickv import cli
+from elastickv.admin.catalog import CATALOG
 from elastickv.admin.cluster import problems
 from elastickv.admin.examination import about_members
-from elastickv.admin.notices import REMEDIES, notices
+from elastickv.admin.notices import notices
 from elastickv.admin.playbooks import PLAIN, read_playbooks
 from tests.admin.conftest import Served
 from tests.kit.fakes.playbooks import FOR_A_DEAD_NODE, PROGRAM, note_playbooks
@@ -44,7 +45,9 @@ def test_every_offered_playbook_exists_and_gets_the_inventory(tmp_path: Path) ->
     assert [each.command.removeprefix(f"{PROGRAM} ").split()[0] for each in found] == [
         f"elastickv.cluster.{name}" for name in ("start", "certificates", "backup", "site")
     ]
-    commands = [each for _, _, first, *others in REMEDIES for each in (first, *(command for _, command in others))]
+    commands = [
+        way.command for entry in CATALOG.values() for ways in (entry.ways, *entry.cases.values()) for way in ways
+    ]
     names = {each.split()[0].rpartition(".")[2] for each in commands if each.startswith("elastickv.cluster.")}
     assert "recover" in names
     assert names <= {path.stem for path in (Path(__file__).parents[2] / "playbooks").glob("*.yml")}

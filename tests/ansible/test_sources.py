@@ -53,7 +53,20 @@ def test_the_newest_term_decides_before_the_index() -> None:
     ]
 
 
-@pytest.mark.parametrize(("code", "error"), [(125, "No such image"), (1, "is in use by another process"), (137, "")])
+def test_damaged_data_are_known_by_their_code() -> None:
+    found = survivors(host(1, 1), failed(1, 'reworded\n{"code": "damaged"}'))
+    assert (found["host"], found["table"][1]) == ("n1", "n2: no usable data: reworded")
+
+
+@pytest.mark.parametrize(
+    ("code", "error"),
+    [
+        (125, "No such image"),
+        (1, "is in use by another process"),
+        (137, ""),
+        (1, '/damaged is in use\n{"code": "failed"}'),
+    ],
+)
 def test_data_that_cannot_be_inspected_may_be_the_newest(code: int, error: str) -> None:
     found = survivors(host(1, 1), failed(code, error))
     assert found["host"] == ""

@@ -304,8 +304,9 @@ def test_the_program_is_only_told_about_learners_among_the_nodes(learners, flags
     assert module("elastickv_info").status_of(ADDRESSES, learners)[2:] == flags
 
 
-def test_a_change_of_a_member_continues_with_a_new_leader(monkeypatch):
-    answers = [(1, "", "elastickv: node n4 is not the leader"), (0, '{"changed": true, "before": {}, "after": {}}', "")]
+@pytest.mark.parametrize("error", ["node n4 is not the leader", 'reworded\n{"code": "not_leader"}'])
+def test_a_change_of_a_member_continues_with_a_new_leader(monkeypatch, error):
+    answers = [(1, "", f"elastickv: {error}"), (0, '{"changed": true, "before": {}, "after": {}}', "")]
     shared = module("elastickv_member").change.__globals__
     monkeypatch.setitem(shared, "output_of", lambda *_: answers.pop(0))
     assert run_module("elastickv_member", nodes=ADDRESSES, id="n2", address="x:1")["changed"]

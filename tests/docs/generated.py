@@ -4,6 +4,7 @@ import re
 from pathlib import Path
 
 from elastickv import config
+from elastickv.admin import reference as problems
 from elastickv.cli import SUBCOMMANDS
 from elastickv.dynamodb_api import reference as dynamodb
 from elastickv.dynamodb_api.operations import OPERATIONS
@@ -20,8 +21,18 @@ def with_table(name, table):
     return f"{before}\n\n{table}\n\n{after}"
 
 
+def with_tables(name, tables):
+    """Fill each marked place of the page with the table of its name."""
+    page = (DOCS / name).read_text(encoding="utf-8")
+    places = r"(<!-- (\w+): begin, written by `make docs` -->).*?(?=<!-- \2: end -->)"
+    page, count = re.subn(places, lambda place: f"{place[1]}\n\n{tables[place[2]]}\n\n", page, flags=re.DOTALL)
+    assert count == len(tables), f"{name} lacks the place for one of {list(tables)}"
+    return page
+
+
 PAGES = {
     "flags.md": config.markdown(),
+    "problems.md": with_tables("problems.md", problems.tables()),
     "metrics.md": metrics.markdown(),
     "commands.md": commands.page([(name, each.summary, each.load()) for name, each in SUBCOMMANDS.items()]),
     "redis-commands.md": with_table("redis-commands.md", redis.table()),

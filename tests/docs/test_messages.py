@@ -9,13 +9,15 @@ from functools import cache
 
 import pytest
 
-from elastickv.admin.notices import PROBLEM, REMEDIES, notice
+from elastickv.admin.advice import PROBLEM, notice
+from elastickv.admin.catalog import SECTIONS
+from elastickv.problems import Code, Problem
 from elastickv.transport import base
 from tests.docs.pages import files, pages, rows, section, text
 
 PAGE = "docs/problems.md"
 WRITERS = {
-    "admin/cluster.py": ("problems", "compare_data", "wait_until_healthy", "upgrade_of"),
+    "admin/cluster.py": ("problems", "_of_node", "_of_membership", "compare_data", "wait_until_healthy", "upgrade_of"),
     "admin/examination.py": ("about_members", "about_zones", "about_machines"),
     "admin/notices.py": ("notices", "_comparison", "_repairs", "_space", "_certificates", "_archive", "_backup"),
     "app/readiness.py": ("judge", "_obstacles"),
@@ -24,16 +26,19 @@ WRITERS = {
     "runtime/members/bootstrap.py": ("_obstacle", "_lacking_promises"),
     "runtime/cluster_clock.py": ("check",),
     "runtime/disk/faults.py": ("_overdue",),
-    "runtime/disk/flushing.py": ("_check_space",),
+    "runtime/disk/reserve.py": ("check",),
     "runtime/repair/snapshots.py": ("obstacle",),
     "runtime/repair/stragglers.py": ("check",),
 }
 """The functions that write the texts of `status` and `doctor`. Add those that report a new kind of problem."""
+QUOTING = ("elastickv/admin/catalog.py", "elastickv/old_sentences.py")
+"""These only quote messages, so they do not show that a message exists."""
 HOLE = re.compile(r"…|\bn[12]\b")
 
 
 def sources():
-    return [name for name in files() if name.startswith("elastickv/") and name.endswith(".py") and "/pb/" not in name]
+    names = [name for name in files() if name.startswith("elastickv/") and name.endswith(".py") and "/pb/" not in name]
+    return [name for name in names if name not in QUOTING]
 
 
 def templates(node):
@@ -62,12 +67,7 @@ def beginning(template):
 
 def undocumented(found):
     documented = "\n".join(quoted(text(PAGE)))
-    # These are no messages: remedies, which begin with a capital letter, commands, and a text that is searched for.
-    messages = [
-        each
-        for each in found
-        if len(re.findall(r"\w+", each)) > 1 and not re.match(r"[A-Z]|docker |archive --|newer index", each)
-    ]
+    messages = [each for each in found if len(re.findall(r"\w+", each)) > 1]
     assert messages
     return [each for each in messages if beginning(each) not in documented]
 
@@ -89,25 +89,12 @@ def test_every_reason_for_which_a_node_ends_is_explained():
 def test_every_code_with_which_nodes_refuse_each_other_is_explained():
     codes = {value for name, value in vars(base).items() if name.isupper() and value == name.lower()}
     reported = {message.removesuffix(": …") for message in quoted(text(PAGE))}
-    assert codes - reported == {row[0][0] for row in rows(text(PAGE), "code")}
+    assert codes - reported == {row[0][0] for row in rows(section(PAGE, "Refused connections between nodes"), "code")}
 
 
-def as_shown():
-    """Return the messages of the page as `status` shows them."""
-    own = [f"n2 reports: {message}" for message in quoted(section(PAGE, "What a node reports"))]
-    stuck = [f"n2 cannot catch up: {message}" for message in quoted(section(PAGE, "A member cannot catch up"))]
-    return own + stuck + quoted(text(PAGE))
-
-
-@pytest.mark.parametrize("pattern", [pattern for pattern, *_ in REMEDIES])
-def test_every_problem_with_a_remedy_is_explained(pattern):
-    assert any(re.match(pattern, message) for message in as_shown())
-
-
-def test_status_has_a_remedy_for_each_problem_with_a_code():
-    coded = [message for message in as_shown() if re.fullmatch(r"n2 reports: \w+( \w+)?: …", message)]
-    assert len(coded) > 5
-    assert [message for message in coded if not notice(PROBLEM, message).remedy] == []
+def test_status_has_a_remedy_for_each_problem_of_a_node():
+    codes = [*SECTIONS["node"], *SECTIONS["founding"], *SECTIONS["cannot_catch_up"]]
+    assert [code for code in codes if not notice(PROBLEM, Problem(code, "", "n2")).remedy] == [Code.STOPPING]
 
 
 @cache

@@ -20,7 +20,8 @@ def test_damage_is_refused_by_recover_and_its_repair_is_reported(make_cluster):
 
     for words in (["inspect", "--json"], ["recover", cluster_id, "--address", node.address]):
         done = elastickv(*words, "--raftDataDir", node.data_dir)
-        # With this exit code and "damaged", recover.yml goes on with the other nodes.
+        # With this exit code and the code, recover.yml goes on with the other nodes. Earlier playbooks read the text.
+        assert done.stderr.endswith('{"code": "damaged"}\n') is ("--json" in words), done.stderr
         assert (done.returncode, "its state is damaged" in done.stderr) == (1, True), done.stderr
 
     node.start()

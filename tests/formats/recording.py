@@ -19,6 +19,7 @@ from unittest import mock
 
 import xxhash
 
+from elastickv.errors import Fault
 from elastickv.formats import SUPPORTED, FormatRange, Since
 from elastickv.kv import effects, raw, transactions
 from elastickv.kv.keyspace import read_u64, u64
@@ -26,6 +27,7 @@ from elastickv.kv.layers import Layer
 from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
 from elastickv.kv.view import View
 from elastickv.metadata import access_keys
+from elastickv.problems import Code
 from elastickv.raft.types import (
     REPAIR_REQUEST,
     SNAPSHOT_REQUEST,
@@ -141,6 +143,15 @@ def _relay_records(layer: Layer) -> Iterator[tuple[str, Encoded]]:
     yield "relay frames", Encoded(packet.encode(), _read_frames, _fields(packet))
 
 
+def _failure_records(version: int) -> Iterator[tuple[str, Encoded]]:
+    def read(head: bytes) -> tuple[Fault, Code]:
+        error = frames.read_failure(head, b"why")
+        return error.fault, error.code
+
+    head = frames.failure_head(frames.dropped(Fault.OVERLOAD), version)
+    yield "head of a failure in the relay", Encoded(head, read, (Fault.OVERLOAD, Code.DROPPED))
+
+
 def _damage_records(applied: bytes) -> Iterator[tuple[str, Encoded]]:
     stored = checksums.with_checksum(b"key", b"value")
     yield "record with checksum", Encoded(stored, lambda data: checksums.checked(b"key", data), b"value")
@@ -185,6 +196,8 @@ def _records(version: int) -> Iterator[tuple[str, Encoded]]:
     yield "effects, empty", Encoded(effects.encode(Layer()), effects.decode, effects.Effects({}, [], 0))
     if version >= Since.RELAY:
         yield from _relay_records(layer)
+    if version >= Since.FAILURE_CODES:
+        yield from _failure_records(version)
 
     changed = [ConfChange((), Transition.AUTO), ConfChange((), Transition.AUTO, version)]
     for transition in Transition:

@@ -9,6 +9,7 @@ import grpc
 import grpc.aio
 import pytest
 
+from elastickv.admin.client import AdminClient, AdminError
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.calls import HOP_KEY
 from elastickv.grpc_api.errors import Relayed
@@ -16,6 +17,7 @@ from elastickv.grpc_api.forwarding import Forwarder
 from elastickv.kv.keyspace import BACKUP_KEY, u64
 from elastickv.metadata.backups import FAILURES_KEY, failures_in
 from elastickv.pb import raftadmin_pb2 as pb
+from elastickv.problems import Code
 from tests.kit.clusters.grpc_node import Node, follower_of, grpc_node, refused
 from tests.kit.event_loop import until_idle
 from tests.kit.eventually import eventually
@@ -202,6 +204,19 @@ async def test_local_operations_of_a_follower_fail_through_await(node: Node, met
     future = await node.call(f"RaftAdmin/{method}")
     response = await node.call("RaftAdmin/Await", operation_token=future.operation_token)
     assert response.error == "node is not the leader; the leader is n2 at 10.0.0.12:50051"
+    assert response.code == "not_leader"
+
+
+async def test_the_admin_client_gets_the_code_of_an_error(node: Node) -> None:
+    def fail(request: Any, answer: Any = None) -> Code:
+        with AdminClient(node.address, 60) as client, pytest.raises(AdminError, match="reworded") as caught:
+            client.call(request, answer) if answer else client.change(request)
+        return caught.value.code
+
+    node.control.fault = KvError(Fault.CONFLICT, "reworded", code=Code.NOT_LEADER)
+    assert await asyncio.to_thread(fail, pb.RemoveServerRequest(id="n9")) is Code.NOT_LEADER
+    transfer = pb.RaftAdminTransferLeadershipRequest(), pb.RaftAdminTransferLeadershipResponse
+    assert await asyncio.to_thread(fail, *transfer) is Code.NOT_LEADER
 
 
 async def test_await_returns_the_failure_of_an_operation(node: Node) -> None:

@@ -4,6 +4,7 @@ import pytest
 
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.errors import STATUS, describe, fault_of, trailers
+from elastickv.problems import Code
 
 
 @pytest.mark.parametrize("fault", Fault)
@@ -28,13 +29,13 @@ def test_the_leader_is_in_the_message_once() -> None:
 
 @pytest.mark.parametrize("fault", Fault)
 def test_faults_are_decoded_from_the_metadata(fault: Fault) -> None:
-    error = KvError(fault, "why", leader_id="n1", leader_address="h:1")
+    error = KvError(fault, "why", leader_id="n1", leader_address="h:1", code=Code.INDEX_TOO_OLD)
     rpc_error = grpc.aio.AioRpcError(
         STATUS[fault], grpc.aio.Metadata(), grpc.aio.Metadata(*trailers(error)), "why", None
     )
     found = fault_of(rpc_error)
     assert found is not None
-    assert (found.fault, found.message) == (fault, "why")
+    assert (found.fault, found.message, found.code) == (fault, "why", Code.INDEX_TOO_OLD)
     assert (found.leader_id, found.leader_address) == ("n1", "h:1")
 
 

@@ -8,6 +8,7 @@ from grpc_health.v1.health_pb2 import HealthCheckRequest, HealthCheckResponse
 
 from elastickv.grpc_api.health import Health
 from elastickv.kv.ports import Leader
+from elastickv.problems import Code, Problem
 from tests.kit.clusters.grpc_node import Node, grpc_node
 from tests.kit.event_loop import pass_time
 from tests.kit.eventually import eventually
@@ -57,7 +58,7 @@ async def test_a_leader_that_has_not_applied_its_first_entry(node: Node) -> None
         {"leader_id": "", "leader_address": ""},
         {"last_contact_seconds": 60.0},
         {"last_contact_seconds": None},
-        {"problem": "amnesiac: this voter lost its disk"},
+        {"problem": Problem(Code.AMNESIAC, "amnesiac: this voter lost its disk")},
         {"members": ()},
         {"role": "shutdown"},
     ],

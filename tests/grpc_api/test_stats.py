@@ -1,6 +1,7 @@
 import pytest
 
 from elastickv.grpc_api.stats import configuration_text, go_duration, last_contact, peers, stats
+from elastickv.problems import Code, Problem
 from tests.kit.fakes.control import healthy_status
 
 HASHICORP_NAMES = (
@@ -33,7 +34,7 @@ def test_stats_has_all_names_of_hashicorp_raft() -> None:
 
 
 def test_figures() -> None:
-    figures = stats(healthy_status(problem="disk full", counters={"uptime": 5, "term": -1}))
+    figures = stats(healthy_status(problem=Problem(Code.DISK_FULL, "disk full"), counters={"uptime": 5, "term": -1}))
     assert figures["state"] == "Leader"
     assert figures["term"] == "7"
     assert figures["fsm_pending"] == "2"
@@ -41,7 +42,7 @@ def test_figures() -> None:
     assert figures["latest_configuration_index"] == "42"
     assert figures["cluster_id"] == "c1"
     assert figures["instance"] == "a1b2"
-    assert figures["problem"] == "disk full"
+    assert (figures["problem"], figures["problem_code"]) == ("disk full", "disk_full")
     assert figures["uptime"] == "5"
     assert figures["pending_configuration_change"] == "false"
 

@@ -7,6 +7,8 @@ import pytest
 
 from elastickv.observability.health import HEALTHY, Health, liveness, readiness
 from elastickv.observability.status import ClusterStatus
+from elastickv.old_sentences import codes_of
+from elastickv.problems import Code, Problem
 
 MakeStatus = Callable[..., ClusterStatus]
 
@@ -32,7 +34,7 @@ def test_a_leader_needs_no_contact_to_itself(status: MakeStatus) -> None:
         ({"last_contact_seconds": None}, 'this node has not received a message from the leader "n1" yet'),
         ({"members": (), "leader_id": ""}, "does not belong to a cluster yet"),
         ({"node_id": "n9"}, "is not a member"),
-        ({"problem": "disk full"}, "disk full"),
+        ({"problem": Problem(Code.DISK_FULL, "disk full")}, "disk full"),
         ({"pending_entries": 1001}, "1001 committed entries are not applied yet"),
     ],
 )
@@ -41,6 +43,7 @@ def test_not_ready(status: MakeStatus, changes: dict[str, Any], reason: str) -> 
     assert not health.ok
     assert len(health.reasons) == 1
     assert reason in health.reasons[0]
+    assert [health.reasons[0].code] == codes_of({"not_ready": health.reasons})["not_ready_codes"], "as for older nodes"
 
 
 def test_a_node_with_a_problem_that_a_restart_does_not_solve_is_live(status: MakeStatus) -> None:

@@ -12,12 +12,13 @@ import pytest
 from elastickv.observability.health import HEALTHY, Health
 from elastickv.observability.http import Answer, Limits, MetricsServer, Request
 from elastickv.observability.metrics import Metrics
+from elastickv.problems import Code, Problem
 from tests.kit.event_loop import until_idle
 
 Ask = Callable[[bytes], Awaitable[bytes]]
 Open = Callable[..., Awaitable[int]]
 
-NOT_READY = Health(False, ("no leader is known",))
+NOT_READY = Health(False, (Problem(Code.NO_MAJORITY, "no leader is known"),))
 
 
 @pytest.fixture
@@ -96,15 +97,15 @@ async def test_a_token(serve: Open, headers: list[str], status: int) -> None:
 async def test_health_needs_no_token(serve: Open) -> None:
     port = await serve(token="s3cret", ready=NOT_READY)
     live, ready = await ask(port, get("/livez")), await ask(port, get("/readyz"))
-    assert (status_of(live), json.loads(body_of(live))) == (200, {"ok": True, "reasons": []})
+    assert (status_of(live), json.loads(body_of(live))) == (200, {"ok": True, "reasons": [], "codes": []})
     assert status_of(ready) == 503
-    assert json.loads(body_of(ready)) == {"ok": False, "reasons": ["no leader is known"]}
+    assert json.loads(body_of(ready)) == {"ok": False, "reasons": ["no leader is known"], "codes": ["no_majority"]}
 
 
 async def test_head_has_the_length_and_no_body(serve: Open) -> None:
     reply = await ask(await serve(), get("/livez", method="HEAD"))
     assert status_of(reply) == 200
-    assert b"content-length: 28" in reply.lower()
+    assert b"content-length: 41" in reply.lower()
     assert body_of(reply) == b""
 
 

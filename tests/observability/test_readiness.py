@@ -82,6 +82,8 @@ async def test_a_follower_that_misses_a_running_member(node):
     node.lose("n3")
     node.network.missed = ["n3"]
     assert node.reasons() == ["messages that are published here do not reach n3", "n1 cannot reach n3: no DNS"]
+    assert [reason.code for reason in node.reasons()] == ["followers_apart", "link_fault"]
+    assert node.readiness.judge().faults == tuple(node.network.link_faults)
 
 
 async def test_a_leader_needs_a_majority(node):

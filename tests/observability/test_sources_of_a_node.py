@@ -11,6 +11,7 @@ from elastickv.app import Node
 from elastickv.config import load
 from elastickv.errors import Fault, KvError
 from elastickv.kv.layers import Layer
+from elastickv.problems import Code, Problem
 from elastickv.storage.durable import disk_error
 from tests.kit.eventually import eventually
 from tests.kit.ports import free_port
@@ -62,9 +63,10 @@ async def test_a_membership_change_whose_outcome_is_unknown_has_failed(node: Nod
 
 async def test_damage_is_shown_even_if_the_disk_is_full(node: Node) -> None:
     assert value(node, "elastickv_storage_damaged") == 0
-    node.group.reserve.problem = "disk full: 0 MiB free"
+    node.group.reserve.problem = Problem(Code.DISK_FULL, "disk full: 0 MiB free")
     node.replica.on_damage("a zeroed page")
     assert node.control.status().problem == "damaged: a zeroed page"
+    assert node.control.status().problem.code is Code.DAMAGED
     assert value(node, "elastickv_storage_damaged") == 1
 
 
@@ -100,6 +102,7 @@ async def test_a_broken_disk_is_not_called_full(node, monkeypatch, caplog, part,
         flushing.check_space()
         assert shown() == (broken, not broken)
         assert node.control.status().problem.startswith("disk broken: the disk refused a write") == broken
+        assert node.control.status().problem.code is (Code.DISK_BROKEN if broken else Code.DISK_FULL)
         assert ("the disk is broken" in caplog.text) == broken
     node.group.reserve.log_recovered()
     await eventually(lambda: shown() == (0, 0) and not node.control.status().problem)

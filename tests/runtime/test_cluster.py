@@ -27,6 +27,7 @@ async def test_the_first_node_alone_does_not_create_the_cluster(tmp_path: Path) 
     async with cluster(tmp_path) as nodes:
         await nodes.start("n1")
         await eventually(lambda: "waiting for a majority" in nodes.running["n1"].control.status().problem)
+        assert nodes.running["n1"].control.status().problem.code == "awaits_majority"
         hello = nodes.running["n1"].group.hello()
         assert (hello.fresh, hello.promised_to) == (True, "")
         with pytest.raises(KvError) as caught:

@@ -112,8 +112,9 @@ async def test_a_node_that_has_lost_its_log_has_no_digest_until_it_is_replaced(t
         await leader.control.remove_member("n3", 0)
         await leader.control.add_voter("n3", nodes.members["n3"].address, 0, timeout=60)
         await nodes.converged()
-        with pytest.raises(KvError, match="newer index"):
+        with pytest.raises(KvError, match="newer index") as caught:
             await node.control.digest(before)
+        assert caught.value.code == "index_too_old"
         own = await node.control.digest()
         assert own == await leader.control.digest(own.index)
     finally:

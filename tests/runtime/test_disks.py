@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from elastickv.old_sentences import codes_of
 from elastickv.runtime.disk.space import measure
 from elastickv.runtime.repair import snapshots, stragglers
 from elastickv.storage.backup_file import BackupReader
@@ -251,6 +252,9 @@ def stuck(leader: RunningNode) -> str:
     status = leader.control.status()
     reason = next(member.stuck for member in status.members if member.id == "n3")
     assert status.facts["cannot_catch_up"].get("n3", "") == reason
+    assert status.facts["cannot_catch_up_codes"] == codes_of(status.facts)["cannot_catch_up_codes"], (
+        "as for older nodes"
+    )
     return reason
 
 

@@ -71,6 +71,7 @@ def test_a_refusal_ends_when_the_configuration_contains_the_instance(node: Node)
 def test_a_refusal_because_of_a_lost_disk_is_a_problem_until_the_node_is_replaced(node: Node) -> None:
     node.peers.refused_us("n2", Refusal(AMNESIAC, "your disk is new", 11))
     assert node.peers.problem == f"{AMNESIAC}: your disk is new"
+    assert node.peers.problem.code == "amnesiac"
     node.own = replace(OWN, configuration_index=12)
     node.know("i2")
     assert node.peers.problem == ""

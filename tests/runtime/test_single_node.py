@@ -11,6 +11,7 @@ import pytest
 from elastickv.errors import Fault, KvError
 from elastickv.kv.layers import Puts
 from elastickv.kv.view import View
+from elastickv.problems import Code, Problem
 from elastickv.raft.types import Entry, Kind, Message, SnapshotMeta
 from elastickv.runtime.control import GroupControl
 from elastickv.runtime.disk import flushing
@@ -48,7 +49,7 @@ async def test_writes_survive_without_any_flush(tmp_path: Path) -> None:
             await store.execute(put(b"k%d" % number, b"v"))
         assert group.flushing.flushed_index < group.replica.machine.index
         # As after kill -9: nothing is flushed at the end.
-        group.reserve.problem = "skip the last flush"
+        group.reserve.problem = Problem(Code.DISK_FULL, "skip the last flush")
     async with node(tmp_path) as (group, store):
         assert [await store.execute(get(b"k%d" % number)) for number in range(50)] == [b"v"] * 50
 

@@ -37,6 +37,11 @@ def flags(_: Path) -> Iterator[str]:
         yield f"--{name} {flag.environment}"
 
 
+def codes(_: Path) -> Iterator[str]:
+    for module in modules("problems"):
+        yield from filter(None, module.Code)
+
+
 def metrics(_: Path) -> Iterator[str]:
     for name, metric in importlib.import_module("elastickv.observability.metrics").METRICS.items():
         # A histogram has all series of a summary.

@@ -15,8 +15,8 @@ RECORDED = Path(__file__).with_name("recorded")
 KINDS = {
     finder.__name__: finder
     for finder in (
-        declared.flags, declared.grpc, declared.image, declared.make, declared.metrics, declared.python,
-        running.subcommands, running.results,
+        declared.codes, declared.flags, declared.grpc, declared.image, declared.make, declared.metrics,
+        declared.python, running.subcommands, running.results,
         collection.playbooks, collection.roles, collection.variables, collection.filters, collection.modules,
     )
 }  # fmt: skip

@@ -13,6 +13,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.formats import Since
 from elastickv.kv.ports import Ticket
 from elastickv.marks import reached
+from elastickv.problems import Code
 from elastickv.redis_api.client.forwarding.relay import (
     LIMIT_SHIFT,
     NO_EVICT,
@@ -368,7 +369,7 @@ class RemoteClient(Requester):
         return self.session.no_evict
 
     def shed(self) -> str:
-        self._disconnect(DROPPED)
+        self._disconnect(Code.DROPPED, DROPPED)
         return f"the request of Redis client {self.name.decode()} at {self.session.who()[0]} was ended"
 
     @property
@@ -376,13 +377,13 @@ class RemoteClient(Requester):
         return self._reply_limit
 
     def cut_off(self) -> None:
-        self._disconnect(OVER_OUTPUT_LIMIT)
+        self._disconnect(Code.OVER_OUTPUT_LIMIT, OVER_OUTPUT_LIMIT)
 
-    def _disconnect(self, reason: str) -> None:
+    def _disconnect(self, code: Code, reason: str) -> None:
         """Followers of all releases disconnect a client after this fault. Without a request, it only loses its
         watches."""
         if self.incoming is not None and not self._ended:
-            self.incoming.fail(Fault.PERMISSION_DENIED, reason)
+            self.incoming.fail(KvError(Fault.PERMISSION_DENIED, reason, code=code))
         self.end()
 
     @property

@@ -19,6 +19,7 @@ from itertools import repeat
 from typing import Final
 
 from elastickv.observability.memory import total_memory
+from elastickv.problems import Code
 from elastickv.redis_api.codecs.replies import Verbatim
 from elastickv.redis_api.commands.server import redis_address, replicas
 from elastickv.redis_api.execution.blocking import Blocked
@@ -240,7 +241,7 @@ def _persistence(call: Call) -> Lines:
     yield "aof_last_bgrewrite_status", "err" if state.saves.last_failed else "ok"
     yield "aof_rewrites", state.saves.count
     yield "aof_rewrites_consecutive_failures", state.saves.failures
-    yield "aof_last_write_status", "err" if status.problem.startswith(("disk full", "disk broken")) else "ok"
+    yield "aof_last_write_status", "err" if status.problem.code in (Code.DISK_FULL, Code.DISK_BROKEN) else "ok"
     yield from _unused(
         "aof_last_cow_size module_fork_in_progress module_fork_last_cow_size slot_migration_fork_in_progress"
     )

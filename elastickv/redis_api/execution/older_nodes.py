@@ -15,6 +15,7 @@ from typing import Final
 from elastickv.config import parse_address
 from elastickv.kv.ports import Leader
 from elastickv.network.tls import options_for_nodes
+from elastickv.problems import Code, Problem
 from elastickv.process.tasks import cancel
 from elastickv.redis_api.codecs.resp import encode_command
 from elastickv.redis_api.execution.session import Session
@@ -120,15 +121,16 @@ class OlderNodes:
     async def stop(self) -> None:
         await cancel(*self._tasks)
 
-    def warnings(self) -> list[str]:
+    def warnings(self) -> list[Problem]:
         """This is no reason not to be ready, because that would stop the upgrade which repairs it."""
         leader = self._state.leader()
         if leader is None or leader.id not in self.failures:
             return []
-        return [
+        text = (
             f"Redis messages do not reach the leader {leader.id}, whose older release needs its Redis listener at "
             f"{self._state.redis_address(leader)} ({self.failures[leader.id]}): open that port, or finish the upgrade"
-        ]
+        )
+        return [Problem(Code.OLD_LEADER_UNREACHABLE, text)]
 
     def accept(self, session: Session, node: str) -> None:
         session.peer = stream = _Incoming(self._streams, node, session)

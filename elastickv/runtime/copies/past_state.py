@@ -20,6 +20,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.layers import Layer
 from elastickv.kv.merging import Pair, merged
 from elastickv.kv.state_machine import merge_entries
+from elastickv.problems import Code
 from elastickv.raft.storage import StorageError
 from elastickv.runtime.disk.flushing import Flushing
 from elastickv.runtime.replica import Replica
@@ -54,6 +55,7 @@ class PastState:
             raise KvError(
                 Fault.COMPACTED,
                 f"this node no longer has the state at index {index}: repeat the request with a newer index",
+                code=Code.INDEX_TOO_OLD,
             )
         self.index = index
         self.pauses = USUAL_PAUSES
@@ -113,7 +115,9 @@ def _changes(log: DiskLog, first: int, last: int, stop: threading.Event) -> Laye
         try:
             entries = log.entries(first, last + 1, THRESHOLDS.past_step_bytes)
         except StorageError as error:
-            raise KvError(Fault.COMPACTED, f"{error}: repeat the request with a newer index") from error
+            raise KvError(
+                Fault.COMPACTED, f"{error}: repeat the request with a newer index", code=Code.INDEX_TOO_OLD
+            ) from error
         merge_entries(changes, entries)
         first += len(entries)
         changes.keys()  # sorts the new keys; sorting all of them at the end would block the event loop

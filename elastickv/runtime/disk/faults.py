@@ -13,6 +13,7 @@ from typing import Final
 
 from elastickv.kv.executor import SLOW_BYTES_PER_SECOND
 from elastickv.marks import reached
+from elastickv.problems import Code, Problem
 from elastickv.runtime.disk.flushing import Flushing
 from elastickv.runtime.disk.reserve import Reserve
 from elastickv.runtime.replica import Replica
@@ -51,8 +52,8 @@ class DiskFaults:
         self._may_yield_at = 0.0
 
     @property
-    def problem(self) -> str:
-        return self.stalled or self._reserve.problem
+    def problem(self) -> Problem:
+        return Problem(Code.DISK_STALLED, self.stalled) if self.stalled else self._reserve.problem
 
     def tick(self, now: float, *, serving: bool) -> None:
         if now - self._ticked_at > self._replica.settings.election_timeout:

@@ -18,6 +18,7 @@ from typing import Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.executor import Executor
+from elastickv.problems import NO_PROBLEM, Code, Problem
 from elastickv.runtime.disk.space import DiskSpace, measure, unallocated
 from elastickv.runtime.replica import Replica
 from elastickv.storage.codec import DamagedState
@@ -44,7 +45,7 @@ class Reserve:
     def __init__(self, replica: Replica, executor: Executor) -> None:
         self._replica = replica
         self._executor = executor
-        self.problem = ""
+        self.problem = NO_PROBLEM
         """Why this node refuses requests that add data when it is the leader; empty when it does not."""
         self.broken = False
         """Whether the problem is an error of the disk, and not a lack of space."""
@@ -68,7 +69,7 @@ class Reserve:
         except DamagedState:
             return None
         except OSError as error:
-            self._refuse_data(f"the free space of the data directory cannot be determined: {error}")
+            self._refuse_data(f"the free space of the data directory cannot be determined: {error}", Code.SPACE_UNKNOWN)
             return None
         room = space.tightest
         self.state_bytes, self.reclaimable_bytes = space.state_bytes, space.reclaimable_bytes
@@ -82,7 +83,7 @@ class Reserve:
         elif self.problem and space.ample and not write_is_overdue:
             _log.warning("the disk works again" if self.broken else "there is enough disk space again")
             self.broken = False
-            self._set_problem("")
+            self._set_problem(NO_PROBLEM)
         return space
 
     # readers of an old state
@@ -144,16 +145,16 @@ class Reserve:
             return False
         return room.free < max(room.reserve, _LAST_BYTES)
 
-    def _refuse_data(self, reason: str, *, may_be_short_write: bool = False) -> None:
+    def _refuse_data(self, reason: str, code: Code = Code.DISK_FULL, *, may_be_short_write: bool = False) -> None:
         broken = shows_broken_disk(reason, may_be_short_write=may_be_short_write)
         if not self.problem or broken != self.broken:
             fault = "the disk is broken" if broken else "little disk space"
             _log.error("%s; as the leader, this node refuses requests that add data: %s", fault, reason)
         self.broken = broken
-        self._set_problem(f"disk broken: {reason}" if broken else reason)
+        self._set_problem(Problem(Code.DISK_BROKEN, f"disk broken: {reason}") if broken else Problem(code, reason))
 
-    def _set_problem(self, problem: str) -> None:
+    def _set_problem(self, problem: Problem) -> None:
         if problem != self.problem:
-            self.problem = self._replica.view.full = problem
+            self.problem, self._replica.view.full = problem, str(problem)
             for hook in self._executor.hooks.on_full:
                 hook()

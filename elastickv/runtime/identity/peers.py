@@ -19,6 +19,7 @@ import time
 from collections.abc import Callable
 from dataclasses import replace
 
+from elastickv.problems import NO_PROBLEM, Code, Problem
 from elastickv.raft.types import ConfChangeKind, ConfChangeStep, ConfState, Member, NodeId
 from elastickv.runtime.identity.addresses import Addresses, same_address
 from elastickv.runtime.identity.strangers import Strangers
@@ -136,10 +137,10 @@ class Peers:
         self.refused_by_peers = False
 
     @property
-    def problem(self) -> str:
+    def problem(self) -> Problem:
         """Why this node cannot take part in its cluster; empty when it can."""
         if self.lost and self.voters == {self._node_id}:
-            return f"{AMNESIAC}: {self.lost}; {ACCEPT}"
+            return Problem(Code.AMNESIAC, f"{AMNESIAC}: {self.lost}; {ACCEPT}")
         foreign = [
             refusal
             for node_id, refusal in self.refused.items()
@@ -150,7 +151,7 @@ class Peers:
         displaced = self.addresses.displaced
         misplaced = foreign[0] if foreign and (displaced or len(foreign) > (len(self.voters) - 1) // 2) else None
         found = self.diverged or self._exclusion or misplaced or displaced
-        return f"{found.code}: {found.reason}" if found is not None else ""
+        return Problem(Code(found.code), f"{found.code}: {found.reason}") if found is not None else NO_PROBLEM
 
     def check(self, peer: Hello, *, calling: bool = False) -> Refusal | None:
         """Decide whether to accept a connection with this peer, which this node has opened if it is `calling`. Return

@@ -23,8 +23,9 @@ import secrets
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 
-from elastickv.errors import KvError
+from elastickv.errors import Fault, KvError
 from elastickv.marks import reached
+from elastickv.problems import NO_PROBLEM, Code, Problem
 from elastickv.process.tasks import cancel
 from elastickv.raft.types import ConfChange, ConfChangeKind, ConfChangeStep, Entry, EntryKind, HardState, Member, NodeId
 from elastickv.runtime.identity.upgrades import conflict
@@ -62,6 +63,10 @@ def founder_of(node_id: NodeId, promises: Mapping[NodeId, NodeId]) -> NodeId:
     return node_id
 
 
+def _problem_of(error: KvError) -> Problem:
+    return Problem(Code.DISK_FULL if error.fault is Fault.DISK_FULL else error.code, error.message)
+
+
 class Bootstrap:
     """Creates the cluster of a group as soon as that is safe."""
 
@@ -71,7 +76,7 @@ class Bootstrap:
         self._transport = transport
         self._created = created
         self._task: asyncio.Task[None] | None = None
-        self.problem = ""
+        self.problem = NO_PROBLEM
         """Why the cluster has not been created yet; empty when this node creates none."""
 
     def begin(self, members: Sequence[Member]) -> None:
@@ -105,9 +110,13 @@ class Bootstrap:
         try:
             replica.data_dir.set_promised_to(founder)
         except KvError as error:
-            self.report(str(error))
+            self.report(_problem_of(error))
 
-    def report(self, problem: str) -> None:
+    def joined(self) -> None:
+        """Note that this node has joined a cluster, and so waits for nothing."""
+        self.report(NO_PROBLEM)
+
+    def report(self, problem: Problem) -> None:
         if problem != self.problem:
             if problem:
                 _log.warning("the cluster is not created yet: %s", problem)
@@ -134,7 +143,7 @@ class Bootstrap:
                 try:
                     problem = await self._try(voters)
                 except KvError as error:
-                    problem = str(error)
+                    problem = _problem_of(error)
                 if not self._may_found():
                     break
                 self.report(problem)
@@ -143,9 +152,9 @@ class Bootstrap:
             _log.critical("the cluster cannot be created; this node stops", exc_info=error)
             replica.fatal(f"the cluster cannot be created: {error}")
             return
-        self.report("")
+        self.report(NO_PROBLEM)
 
-    async def _try(self, voters: Sequence[Member]) -> str:
+    async def _try(self, voters: Sequence[Member]) -> Problem:
         """Create the cluster, or return why not. Nobody is asked for a promise before a majority is there."""
         replica, own_id = self._replica, self._replica.settings.node_id
         others = [member for member in voters if member.id != own_id]
@@ -172,41 +181,45 @@ class Bootstrap:
             return hello
         return await self._transport.probe(member.address, _PROBE_TIMEOUT_SECONDS, self._replica.hello()) or hello
 
-    def _lacking_promises(self, known: Sequence[Hello], voters: int) -> str:
+    def _lacking_promises(self, known: Sequence[Hello], voters: int) -> Problem:
         """Return what this node waits for; empty when a majority counts for it. An older node counts for everybody."""
         own_id = self._replica.settings.node_id
         promises = {one.node_id: one.promised_to for one in known}
         promises |= {one.node_id: own_id for one in known if one.formats.newest < FORMAT_VERSION}
         founders = {node_id: founder_of(node_id, promises) for node_id in promises}
         if promises[own_id] == own_id and list(founders.values()).count(own_id) > voters // 2:
-            return ""
+            return NO_PROBLEM
         if rivals := {founders[node_id] for node_id in promises if promises[node_id]} - {own_id}:
-            return f"waiting for {min(rivals)}, which has begun to create the cluster"
+            return Problem(Code.AWAITS_FOUNDER, f"waiting for {min(rivals)}, which has begun to create the cluster")
         missing = ", ".join(node_id for node_id in promises if not promises[node_id])
-        return f"waiting for the consent of {missing} to create the cluster"
+        return Problem(Code.AWAITS_CONSENT, f"waiting for the consent of {missing} to create the cluster")
 
     def _may_found(self) -> bool:
         """Report whether this node still has no data; another cluster may have added it in the meantime."""
         return self._replica.fresh and not self._replica.stopping
 
-    def _obstacle(self, others: Sequence[Member], answers: Sequence[Hello | None]) -> str:
+    def _obstacle(self, others: Sequence[Member], answers: Sequence[Hello | None]) -> Problem:
         """Return why the cluster must not be created yet; empty when it is safe."""
         fresh = set()
         for member, hello in zip(others, answers, strict=True):
             if hello is None:
                 continue
             if hello.node_id != member.id:
-                return f"{member.address} answers as node {hello.node_id}, not as {member.id}"
+                return Problem(
+                    Code.WRONG_INITIAL_MEMBER, f"{member.address} answers as node {hello.node_id}, not as {member.id}"
+                )
             if hello.cluster_id or not hello.fresh:
-                return (
+                return Problem(
+                    Code.CLUSTER_EXISTS,
                     f"node {member.id} already belongs to cluster {hello.cluster_id or '(unnamed)'}: this node's data "
-                    "directory is new; waiting to be contacted by that cluster"
+                    "directory is new; waiting to be contacted by that cluster",
                 )
             if reason := conflict(self._replica.hello(), hello):
-                return reason
+                return Problem(Code.NO_COMMON_FORMAT, reason)
             fresh.add(member.id)
         initial_members = len(others) + 1
         if len(fresh) + 1 <= initial_members // 2:
             missing = ", ".join(member.id for member in others if member.id not in fresh)
-            return f"waiting for a majority of the {initial_members} initial members; not answering: {missing}"
-        return ""
+            text = f"waiting for a majority of the {initial_members} initial members; not answering: {missing}"
+            return Problem(Code.AWAITS_MAJORITY, text)
+        return NO_PROBLEM

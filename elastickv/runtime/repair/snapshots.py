@@ -20,6 +20,7 @@ from pathlib import Path
 
 from elastickv.errors import Fault, KvError
 from elastickv.marks import reached
+from elastickv.problems import NO_PROBLEM, Code, Problem
 from elastickv.raft.ready import Ready
 from elastickv.raft.types import Message, NodeId, Role, SnapshotMeta
 from elastickv.runtime.disk.flushing import Flushing
@@ -41,6 +42,7 @@ _LONGEST_COPY_PAUSE_SECONDS = 60.0
 _SPACE_PAUSE_SECONDS = 1.0
 _USUAL_ATTEMPTS = 2
 """A member that restarts during a transfer needs a second one."""
+_NOT_DELIVERED = Problem(Code.SNAPSHOT_NOT_DELIVERED, "the transfer of the snapshot failed")
 
 
 class _NoSpace(KvError):
@@ -52,7 +54,7 @@ class _Attempts:
     """The transfers to a member since it last followed the log."""
 
     count: int = 0
-    failure: str = ""
+    failure: Problem = NO_PROBLEM
     """Why the last one has failed; empty when it has succeeded."""
     ended_at: float = 0.0
     index: int = 0
@@ -106,7 +108,7 @@ class Snapshots:
         self._installing: asyncio.Task[None] | None = None
         self._retry_at = 0.0
         self._failed_copies = 0
-        self._copy_failure = ""
+        self._copy_failure = NO_PROBLEM
         self._attempts: dict[NodeId, _Attempts] = {}
         self.installed = 0
         self.sent = 0
@@ -164,7 +166,7 @@ class Snapshots:
 
     # members that need a snapshot
 
-    def obstacle(self, peer: NodeId) -> str:
+    def obstacle(self, peer: NodeId) -> Problem:
         """Return why a member that needs a snapshot does not get one; empty when no reason is known."""
         attempts = self._attempts.get(peer, _Attempts())
         if self._copy_failure and peer not in self._sending:
@@ -172,8 +174,8 @@ class Snapshots:
         if attempts.failure and attempts.count >= _USUAL_ATTEMPTS:
             return attempts.failure
         if attempts.count > _USUAL_ATTEMPTS and peer in self._sending:
-            return f"it needs a snapshot again after {attempts.count} transfers"
-        return ""
+            return Problem(Code.SNAPSHOT_NOT_DELIVERED, f"it needs a snapshot again after {attempts.count} transfers")
+        return NO_PROBLEM
 
     def under_way(self, peer: NodeId, now: float) -> bool:
         """Report whether a snapshot is being created, or sent to this member, or may still be being installed."""
@@ -190,7 +192,7 @@ class Snapshots:
         """Forget the failures of all members but these, which do not follow the log yet."""
         self._attempts = {peer: attempts for peer, attempts in self._attempts.items() if peer in peers}
         if not peers:
-            self._copy_failure, self._outgrown = "", False
+            self._copy_failure, self._outgrown = NO_PROBLEM, False
 
     # creating
 
@@ -213,7 +215,9 @@ class Snapshots:
         replica = self._replica
         if self._outgrown and (lack := self._reserve.why_snapshot_must_not_be_repeated()):
             raise _NoSpace(
-                Fault.DISK_FULL, f"no space for a snapshot, because its state grows during a transfer: {lack}"
+                Fault.DISK_FULL,
+                f"the leader {replica.settings.node_id} has no space for a snapshot, because its state grows during a "
+                f"transfer: {lack}",
             )
         await self._flushing.flush()
         async with self._flushing.held():
@@ -230,17 +234,18 @@ class Snapshots:
             return
         error = task.exception()
         if error is None:
-            self._failed_copies, self._copy_failure = 0, ""
+            self._failed_copies, self._copy_failure = 0, NO_PROBLEM
             return
         replica = self._replica
         replica.log.snapshot_wanted = False  # the core asks again if it still needs one
         if not self._copy_failure or not isinstance(error, _NoSpace):
             _log.error("a snapshot could not be created: %s", error)
         if isinstance(error, _NoSpace):
-            self._copy_failure = f"the leader {replica.settings.node_id} has {error}"
+            self._copy_failure = Problem(Code.LEADER_LACKS_SPACE, error.message)
             pause = _SPACE_PAUSE_SECONDS
         else:
-            self._copy_failure = f"the leader {replica.settings.node_id} cannot create a snapshot: {error}"
+            text = f"the leader {replica.settings.node_id} cannot create a snapshot: {error}"
+            self._copy_failure = Problem(Code.SNAPSHOT_NOT_CREATED, text)
             self._failed_copies += 1
             pause = _pause(self._failed_copies, _LONGEST_COPY_PAUSE_SECONDS)
         self._retry_at = replica.clock.monotonic() + pause
@@ -275,7 +280,7 @@ class Snapshots:
         attempts.count += 1
         attempts.ended_at = self._replica.clock.monotonic()
         attempts.index = taken.snapshot.meta.index
-        attempts.failure = "" if ok else self._transport.snapshot_failure(peer) or "the transfer of the snapshot failed"
+        attempts.failure = NO_PROBLEM if ok else self._transport.snapshot_failure(peer) or _NOT_DELIVERED
         if ok:
             self.sent += 1
             self._delivered[peer] = attempts.index, attempts.ended_at

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import logging
 
+from elastickv.problems import Code, Problem
 from elastickv.raft.types import NodeId, Role
 from elastickv.runtime.repair.snapshots import Snapshots
 from elastickv.runtime.replica import Replica
@@ -21,7 +22,7 @@ class Stragglers:
     def __init__(self, replica: Replica, snapshots: Snapshots) -> None:
         self._replica = replica
         self._snapshots = snapshots
-        self.reasons: dict[NodeId, str] = {}
+        self.reasons: dict[NodeId, Problem] = {}
         """Why these members cannot catch up. Empty unless this node is the leader."""
         self._seen: dict[NodeId, tuple[tuple[int, bool], float]] = {}
         """For members that are behind: their last acknowledged index and whether they answer, and since when."""
@@ -53,7 +54,8 @@ class Stragglers:
                 reasons[peer] = obstacle
             elif now - since >= STALL_SECONDS:
                 what = "acknowledged no entry" if answers else "not answered the leader"
-                reasons[peer] = f"it has {what} for {now - since:.0f} s"
+                code = Code.NOT_ACKNOWLEDGING if answers else Code.NOT_ANSWERING
+                reasons[peer] = Problem(code, f"it has {what} for {now - since:.0f} s")
             if peer in reasons and peer not in self.reasons:
                 _log.warning("%s cannot catch up: %s", peer, reasons[peer])
         self._seen, self.reasons = seen, reasons

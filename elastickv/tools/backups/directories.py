@@ -26,6 +26,7 @@ from elastickv.kv.keyspace import AFTER_META, META, expiry_key, read_u64, u64
 from elastickv.kv.layers import Layer, Puts
 from elastickv.kv.state_machine import TIMESTAMP_KEY, merge_entries
 from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
+from elastickv.problems import Code
 from elastickv.raft.confchange import changed, from_conf_state, to_conf_state
 from elastickv.raft.types import ConfChange, ConfState, Entry, EntryKind, HardState, Member, SnapshotMeta
 from elastickv.storage import damage
@@ -191,10 +192,11 @@ def _lock(path: Path) -> DataDirectory:
 def _opened(path: Path, *, check: bool = False) -> Iterator[tuple[DataDirectory, LmdbEngine, DiskLog]]:
     with closing(_lock(path)) as directory:
         if reason := damage.recorded(directory.state_dir) or (check and damage.examine(directory.state_dir)):
-            # The word "damaged" lets the playbook go on with the other nodes.
+            # The code lets recover.yml go on with the other nodes. Earlier playbooks look for the word "damaged".
             raise DataDirectoryError(
                 f"{path} cannot be used, because its state is damaged: {reason}; if there is neither another copy nor "
-                f"a backup, `elastickv recover {directory.cluster_id} --discardDamaged` keeps the sound records"
+                f"a backup, `elastickv recover {directory.cluster_id} --discardDamaged` keeps the sound records",
+                code=Code.DAMAGED,
             )
         with closing(LmdbEngine(directory.state_dir)) as engine, closing(DiskLog(directory.log_dir)) as log:
             yield directory, engine, log

@@ -37,7 +37,7 @@
         _elastickv_wait_seconds: "{{ elastickv_firewall_gate_seconds }}"
         _elastickv_absent: "{{ _elastickv_status.silent }}"
       when:
-        - _elastickv_status.problems | reject('match', '(' ~ _elastickv_status.silent | map('regex_escape') | join('|') ~ ') ') | list | length == 0
+        - _elastickv_status | elastickv.cluster.elastickv_otherwise_healthy
         - ansible_play_hosts | map('extract', hostvars) | map(attribute='__elastickv_firewall_rules.loaded', default=false) is any
   rescue:
     - name: Load the previous rules

@@ -18,6 +18,7 @@ from pathlib import Path
 from random import Random
 
 from elastickv.errors import KvError
+from elastickv.problems import NO_PROBLEM, Problem
 from elastickv.raft.types import Member, Message, NodeId, SnapshotMeta
 from elastickv.transport import handshake
 from elastickv.transport.base import Hello, Inbox, Refusal, SnapshotSource
@@ -276,8 +277,8 @@ class InMemoryTransport:
         self._transfers[message.to] = transfer
         self.network.call_later(0.0, transfer.begin)
 
-    def snapshot_failure(self, node_id: NodeId) -> str:
-        return ""
+    def snapshot_failure(self, node_id: NodeId) -> Problem:
+        return NO_PROBLEM
 
     async def probe(self, address: str, timeout: float, founder: Hello | None = None) -> Hello | None:
         found = self.network.find(address, self)

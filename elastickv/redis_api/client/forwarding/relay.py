@@ -21,6 +21,7 @@ from typing import Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.formats import Since
+from elastickv.problems import Code
 from elastickv.redis_api.client.forwarding.forwarder import LEADER_SILENT, Forwarder, executed_commands
 from elastickv.redis_api.client.forwarding.rules import ForwardingRules, watches
 from elastickv.redis_api.client.forwarding.transactions import Packed, Queued
@@ -52,7 +53,7 @@ LIMIT_SHIFT: Final = 8
 
 FEWEST_COMMANDS: Final = 16
 OVER_OUTPUT_LIMIT: Final = "the reply exceeds client-output-buffer-limit"
-"""After a failure with this message, or with `DROPPED`, the client is disconnected."""
+"""Like `DROPPED`, this message must not change yet. After a failure with either code, the client is disconnected."""
 
 
 class RelayForwarder(Forwarder):
@@ -293,10 +294,10 @@ class RelayForwarder(Forwarder):
         self._unblock = b""
         self._has_watched = self._has_watched or watches(commands)
         unknown = error.fault is Fault.OUTCOME_UNKNOWN
-        if error.message == OVER_OUTPUT_LIMIT:
+        if error.code is Code.OVER_OUTPUT_LIMIT:
             self.owner.cut_off()
             return
-        if error.message == DROPPED:
+        if error.code is Code.DROPPED:
             log.warning("%s: %s", self.owner.shed(), DROPPED)
             return
         if error.fault is Fault.PERMISSION_DENIED or (unknown and self.rules.may_wait(commands[0])):
