@@ -11,6 +11,7 @@ from elastickv.admin import changes
 from elastickv.admin.changes import Wanted, change_member, choose, plan, why_not, with_leader
 from elastickv.admin.client import AdminError, Member, Report
 from elastickv.admin.cluster import ask_members
+from elastickv.problems import Code
 from tests.kit.fakes.reports import MEMBERS, report, silent, three
 
 LEARNER: Member = {"id": "n4", "address": "d:1", "suffrage": "learner"}
@@ -77,6 +78,16 @@ def test_a_member_that_cannot_catch_up_does_not_count_for_the_remaining_quorum(m
     with pytest.raises(AdminError, match="would lose its quorum"):
         change_member(["a:1"], "n2", "absent", timeout=5, dry_run=True)
     assert change_member(["a:1"], "n3", "absent", timeout=5, dry_run=True)["changed"]
+
+
+def test_a_failed_transfer_keeps_the_code_of_its_cause(monkeypatch):
+    client = MagicMock()
+    client.call.side_effect = AdminError("reworded", code=Code.NOT_LEADER)
+    monkeypatch.setattr(changes, "ask_members", lambda *_: three())
+    monkeypatch.setattr(changes, "AdminClient", lambda *_: nullcontext(client))
+    with pytest.raises(AdminError, match="did not transfer") as caught:
+        changes.transfer_leadership(["a:1"], to="n2", max_lag=0, timeout=5)
+    assert caught.value.code is Code.NOT_LEADER
 
 
 def test_a_leader_that_does_not_hand_over_is_demoted_with_a_warning(monkeypatch):

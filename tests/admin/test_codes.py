@@ -6,9 +6,10 @@ import json
 import pytest
 
 from elastickv import cli
+from elastickv.admin import defragmentation
 from elastickv.admin.advice import notice
 from elastickv.admin.catalog import CATALOG, SECTIONS
-from elastickv.admin.client import report_of
+from elastickv.admin.client import AdminError, report_of
 from elastickv.admin.cluster import has_moved, lost_data, problems, summary
 from elastickv.admin.notices import notices
 from elastickv.grpc_api.stats import judged, stats
@@ -81,6 +82,18 @@ def test_the_silence_of_an_excluded_node_is_no_further_problem(reason, codes):
     leader = coded("n1", cannot_catch_up={"n3": "reworded"}, cannot_catch_up_codes={"n3": reason})
     shown = found(n1=leader, n3=coded("n3", problem="reworded", problem_code="removed"))
     assert [each.code for each in shown] == ["removed", *codes]
+
+
+def test_a_lack_of_space_does_not_prevent_a_defragmentation(monkeypatch):
+    def defragment(code):
+        reports = three(n3=coded("n3", problem="reworded", problem_code=code))
+        monkeypatch.setattr(defragmentation, "with_leader", lambda *_: summary(reports))
+        return list(defragmentation.defragment(["a:1"], ["n9"], min_percent=0, timeout=1))
+
+    with pytest.raises(AdminError, match="not healthy"):
+        defragment("disk_stalled")
+    with pytest.raises(AdminError, match="n9 is not a member"):  # this is checked next
+        defragment("disk_full")
 
 
 def test_a_node_that_runs_elsewhere_is_not_to_be_started():

@@ -164,6 +164,14 @@ async def test_a_follower_never_denies_a_change_that_has_begun(node, monkeypatch
     assert node.control.calls == [("remove_member", "n3", 0)]
 
 
+async def test_a_forwarded_change_that_fails_keeps_its_code(node):
+    node.control.fault = KvError(Fault.CONFLICT, "reworded", code=Code.NOT_LEADER)
+    async with grpc_node(store=follower_of(node)) as follower:
+        future = await follower.call("RaftAdmin/RemoveServer", id="n3")
+        response = await follower.call("RaftAdmin/Await", operation_token=future.operation_token)
+    assert (response.error, response.code) == ("reworded", "not_leader")
+
+
 async def test_a_follower_without_room_for_a_token_does_not_deny_the_change(node):
     async with grpc_node(store=follower_of(node)) as follower:
         follower.server._futures._max_count = 0

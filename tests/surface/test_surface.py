@@ -32,6 +32,7 @@ def test_the_names_are_the_recorded_ones() -> None:
 
 
 REMOVALS = [
+    ("codes", "elastickv/problems.py", "SLOW_DISK = auto()", 'SLOW_DISK = "slow"', "slow_disk"),
     ("flags", "elastickv/config/settings.py", '"raftLeaseReads"', '"leases"', "--raftLeaseReads ELASTICKV_RAFT_LEASE"),
     ("grpc", "elastickv/pb/distribution_pb2.py", "raft_group_id", "raft_group_no", "raft_group_id = "),
     ("image", "images/app", "| drill | version", "| version", "/app drill"),
