@@ -9,7 +9,7 @@ from elastickv.old_sentences import codes_of, error_code
 
 PROBLEMS = {
     "": "",
-    "amnesiac: node n2 no longer has the log entries": "amnesiac",
+    "amnesiac: node n2 no longer has log entries that it had acknowledged": "amnesiac",
     "moved: node n2 runs at b:2, but the cluster knows it at b:1. If it is a copy, stop it.": "moved",
     "diverged: the leader n1 lacks entries that this node has committed, up to index 9": "diverged",
     "removed: node n2 was removed from the cluster": "removed",

@@ -25,7 +25,7 @@ def test_the_text_of_an_error_only_counts_without_a_code(text, code):
 
 
 def test_the_problem_of_a_node():
-    assert codes.problem_code({"problem": "amnesiac: node n2 no longer has the log entries"}) == codes.AMNESIAC
+    assert codes.problem_code({"problem": "amnesiac: node n2 no longer has log entries"}) == codes.AMNESIAC
     assert codes.problem_code({"problem": "reworded", "problem_code": "amnesiac"}) == codes.AMNESIAC
     assert codes.problem_code({"reachable": False}) == ""
 
