@@ -48,7 +48,7 @@ FORMATS: Final = {
         "0.4.0",
         "Nodes ask each other about their Redis clients. "
         "New DynamoDB streams have sequence numbers without leading zeros. "
-        "The command XRESTORE.",
+        "The command XRESTORE. Failures in the relay have a code.",
     ),
 }
 """What each version means. The format before them has no number in its files; `format_0` describes and migrates it."""
@@ -85,6 +85,8 @@ class Since:
     SEQUENCE_NUMBERS_WITHOUT_ZEROS: Final = 4
     STREAM_DETAILS: Final = 4
     """XRESTORE, with which `undo` writes what no RDB type of streams has."""
+    FAILURE_CODES: Final = 4
+    """Followers of earlier releases accept only a fault in the head of a FAILURE, and compare its message."""
 
 
 def needs_finalize(what: str, version: int) -> str:

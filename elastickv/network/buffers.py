@@ -17,6 +17,7 @@ RECEIVE_BYTES: Final = 256 << 10
 """Linux doubles this for its bookkeeping. A client can send about this much in each round trip."""
 
 TCP_NOTSENT_LOWAT: Final[int] = getattr(socket, "TCP_NOTSENT_LOWAT", 25)
+"""A Python that was built with old headers of Linux, as that of conda-forge, lacks the name."""
 
 
 def keep_small(connection: Any) -> None:

@@ -303,7 +303,7 @@ class Group:
     def join_cluster(self, cluster_id: str, secret: bytes) -> None:
         self.replica.data_dir.set_cluster(cluster_id, secret)
         _log.info("joined cluster", extra={"cluster": cluster_id})
-        self.bootstrap.report("")
+        self.bootstrap.joined()
 
     def peer_answered(self, peer: Hello) -> None:
         self.replica.peers.addresses.answered(peer)
@@ -490,7 +490,7 @@ class Group:
 
     def _on_log_error(self, error: Exception) -> None:
         if isinstance(error, KvError) and error.fault is Fault.DISK_FULL:
-            self.reserve.log_refused(str(error))
+            self.reserve.log_refused(error)
         else:
             _log.critical("the log cannot be written; this node stops", exc_info=error)
             self.replica.fatal(f"the log cannot be written: {error}")

@@ -25,13 +25,20 @@ DISK_ERRORS = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EIO, errno.EFBIG, err
 occurs after the kernel has made a damaged file system read-only."""
 
 
+class DiskError(KvError):
+    def __init__(self, what: str, number: int) -> None:
+        super().__init__(Fault.DISK_FULL, f"the disk refused {what}: {os.strerror(number)}")
+        self.errno = number
+
+
 def disk_error(what: str, code: int) -> KvError:
-    return KvError(Fault.DISK_FULL, f"the disk refused {what}: {os.strerror(code)}")
+    return DiskError(what, code)
 
 
-def shows_broken_disk(message: str, *, may_be_short_write: bool) -> bool:
-    """Return whether more space would not help against the error with this message."""
-    return os.strerror(errno.EROFS) in message or (os.strerror(errno.EIO) in message and not may_be_short_write)
+def shows_broken_disk(error: Exception, *, may_be_short_write: bool = False) -> bool:
+    """Return whether more space would not help against this error."""
+    number = error.errno if isinstance(error, DiskError | OSError) else 0
+    return number == errno.EROFS or (number == errno.EIO and not may_be_short_write)
 
 
 @contextmanager

@@ -27,7 +27,6 @@ STREAM_ERRORS: Final = (OSError, WireError)
 """The exceptions of a broken connection, including timeouts. Any other exception is a bug."""
 HEADER_BYTES: Final = 4
 MAX_PACKET_BYTES: Final = (1 << 32) - 1
-"""A Python that was built with old headers of Linux, as that of conda-forge, lacks the name."""
 
 
 @mypyc_attr(allow_interpreted_subclasses=True)

@@ -8,6 +8,7 @@ from contextlib import closing
 import pytest
 
 from elastickv.errors import Fault, KvError
+from elastickv.problems import Code
 from elastickv.raft.types import Entry, EntryKind, Kind, Message
 from tests.kit.clusters.group_cluster import cluster
 from tests.kit.eventually import eventually
@@ -52,6 +53,8 @@ async def test_a_follower_gets_a_snapshot_for_a_record_that_the_leader_cannot_re
         await eventually(lambda: leader.group.replica.node.durable_index == leader.group.replica.node.last_index)
         log._drop_recent(len(log._recent))  # as after 16 MB of further writes
         damage(leader.group.replica.data_dir.log_dir, monkeypatch)
+        warnings = []
+        leader.group.checks.insert(0, lambda: warnings.append(leader.control.status().facts["warning_codes"]))
         await nodes.start("n3")
         follower, missed, acknowledged = nodes.running["n3"], leader.group.replica.machine.index, 0
         async with asyncio.timeout(30):
@@ -63,6 +66,8 @@ async def test_a_follower_gets_a_snapshot_for_a_record_that_the_leader_cannot_re
         assert follower.group.replica.view.get(b"old") == OLD_VALUE
         assert {node.group.replica.view.get(b"counter") for node in nodes.running.values()} == {b"%d" % acknowledged}
         await eventually(lambda: leader.group.replica.data_dir.repairs)
+        assert [Code.LOG_DAMAGED] in warnings, "the status says so until the file is removed"
+        assert not leader.control.status().facts["warnings"]
         assert "is damaged: the record at byte" in leader.group.replica.data_dir.repairs[0][1]
         assert caplog.text.count("the log cannot be read") == 1
         assert not any(OLD_VALUE[1:] in path.read_bytes() for path in leader.group.replica.data_dir.log_dir.iterdir())

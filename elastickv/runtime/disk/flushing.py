@@ -340,7 +340,7 @@ class Flushing:
             )
         elif isinstance(error, KvError) and error.fault is Fault.DISK_FULL:
             self._retry_at = replica.clock.monotonic() + _RETRY_SECONDS
-            self._reserve.state_refused(str(error))
+            self._reserve.state_refused(error)
         elif not isinstance(error, DamagedState):  # a snapshot replaces that
             _log.critical("the state cannot be written", exc_info=error)
             replica.fatal(f"the state cannot be written: {error}")

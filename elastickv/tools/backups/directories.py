@@ -26,6 +26,7 @@ from elastickv.kv.keyspace import AFTER_META, META, expiry_key, read_u64, u64
 from elastickv.kv.layers import Layer, Puts
 from elastickv.kv.state_machine import TIMESTAMP_KEY, merge_entries
 from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
+from elastickv.problems import Code
 from elastickv.raft.confchange import changed, from_conf_state, to_conf_state
 from elastickv.raft.types import ConfChange, ConfState, Entry, EntryKind, HardState, Member, SnapshotMeta
 from elastickv.storage import damage
@@ -80,7 +81,7 @@ class DamagedDirectory(DataDirectoryError):
     """The state is damaged. The log may still be of use."""
 
     def __init__(self, message: str, contents: Contents) -> None:
-        super().__init__(message)
+        super().__init__(message, code=Code.DAMAGED)
         self.contents = contents
 
 
@@ -233,7 +234,7 @@ def _lock(path: Path) -> DataDirectory:
 def _opened(path: Path, *, check: bool = False) -> Iterator[tuple[DataDirectory, LmdbEngine, DiskLog]]:
     with closing(_lock(path)) as directory, closing(DiskLog(directory.log_dir)) as log:
         if reason := damage.recorded(directory.state_dir) or (check and damage.examine(directory.state_dir)):
-            # The word "damaged" lets the playbook go on with the other nodes.
+            # The code lets recover.yml go on with the other nodes. Earlier playbooks look for the word "damaged".
             raise DamagedDirectory(
                 f"{path} cannot be used, because its state is damaged: {reason}; if its log is the newest, "
                 f"`elastickv recover {directory.cluster_id} --stateFrom DIR --logFrom DIR` combines it with the sound "

@@ -1,5 +1,7 @@
 """What scripts cannot access, and what they cannot change for later scripts."""
 
+import hashlib
+
 import pytest
 
 from elastickv.config import RedisSettings
@@ -66,18 +68,12 @@ def test_failures_of_the_host_are_strings(server: DirectClient, monkeypatch: pyt
         raise SystemError("secret")
 
     monkeypatch.setattr(scripts_of(server.state).engine.lua, "table", broken)
-    error = server.eval_error("return redis.call('command', 'info', 'get')")
-    assert error.startswith(b"ERR internal error script:")
-    kinds = (
-        "local ok, e = pcall(redis.call, unpack(ARGV)) local r = redis.pcall(unpack(ARGV)) "
-        "return {type(e), e, type(r), r.err}"
-    )
-    assert server.eval(kinds, "command", "info", "get") == [
-        b"string",
-        b"ERR internal error",
-        b"table",
-        b"ERR internal error",
-    ]
+    for call in ("redis.call('command', 'info', 'get')", "pcall(redis.pcall, 'command', 'info', 'get')"):
+        assert server.eval_error(f"return {call}") == b"ERR internal error", "a failed command ends the whole request"
+    sha1 = hashlib.sha1
+    monkeypatch.setattr(hashlib, "sha1", lambda text: broken() if text == b"text" else sha1(text))
+    caught = "local ok, e = pcall(redis.sha1hex, 'text') return {type(e), e}"
+    assert server.eval(caught) == [b"string", b"ERR internal error"]
 
 
 @pytest.mark.parametrize(
