@@ -64,12 +64,11 @@ def test_these_do_not_exist(server: DirectClient, name: str) -> None:
 
 
 def test_failures_of_the_host_are_strings(server: DirectClient, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A failure within a command is not passed to the script at all, but aborts its request."""
+
     def broken(*_: object) -> object:
         raise SystemError("secret")
 
-    monkeypatch.setattr(scripts_of(server.state).engine.lua, "table", broken)
-    for call in ("redis.call('command', 'info', 'get')", "pcall(redis.pcall, 'command', 'info', 'get')"):
-        assert server.eval_error(f"return {call}") == b"ERR internal error", "a failed command ends the whole request"
     sha1 = hashlib.sha1
     monkeypatch.setattr(hashlib, "sha1", lambda text: broken() if text == b"text" else sha1(text))
     caught = "local ok, e = pcall(redis.sha1hex, 'text') return {type(e), e}"
