@@ -48,17 +48,18 @@ def test_a_seed_of_each_operation_passes():
     assert min(counts["nodes that stopped by themselves"], counts["lasting failures"]) > 0, counts
 
 
-def inject(seed):
-    """Declare a function that takes a repair out. `seed` has found the bug, and is tried first."""
+def inject(seed, operation=""):
+    """Declare a function that takes a repair out. `seed` has found the bug, and is tried first. After it, only seeds
+    are tried in which this operation fails."""
 
     def declare(function):
-        BUGS[function.__name__] = function, seed
+        BUGS[function.__name__] = function, seed, operation
         return function
 
     return declare
 
 
-@inject(0)
+@inject(121, "log: read for a follower")
 def an_entry_counts_as_refused_when_an_older_record_cannot_be_read(monkeypatch):
     def propose(group, data):
         try:
@@ -78,12 +79,12 @@ def an_entry_counts_as_refused_when_an_older_record_cannot_be_read(monkeypatch):
     monkeypatch.setattr(Group, "deliver", deliver)
 
 
-@inject(0)
+@inject(8)
 def a_script_that_lacks_memory_keeps_its_writes(monkeypatch):
     monkeypatch.setattr(engine, "_no_memory", lambda: RedisError(b"ERR not enough memory"))
 
 
-@inject(0)
+@inject(72, "state: write")
 def a_failed_flush_changes_the_layer_that_long_reads_share(monkeypatch):
     class SharingLayer(Layer):
         def copy_from(self, other):
@@ -98,20 +99,21 @@ def a_failed_flush_changes_the_layer_that_long_reads_share(monkeypatch):
     monkeypatch.setattr(flushing, "Layer", SharingLayer)
 
 
-@inject(0)
+@inject(110, "state: apply an entry")
 def a_node_flushes_an_entry_that_it_has_applied_halfway(monkeypatch):
     monkeypatch.setattr(Replica, "distrust_memory", Replica.begin_to_stop)
 
 
-@inject(0)
+@inject(170, "state: put")
 def a_fast_write_that_fails_halfway_is_committed(monkeypatch):
     monkeypatch.setattr(View, "spoil", lambda view: None)
 
 
 def find(name, seeds):
+    take_out, _, operation = BUGS[name]
     with pytest.MonkeyPatch.context() as monkeypatch:
-        BUGS[name][0](monkeypatch)
-        return first_violation(map(FailingCluster, seeds))
+        take_out(monkeypatch)
+        return first_violation(one for one in map(FailingCluster, seeds) if operation in ("", one.failure.name))
 
 
 @pytest.mark.timeout(1800)

@@ -40,6 +40,8 @@ class FailingCluster(ServerCluster):
         )
         if from_the_log:  # the state has the members, but not yet the record that fails
             self.profile = replace(self.profile, flush_seconds=0.3, think_seconds=0.4)
+        if self.failure.name == "state: write":  # clients go on writing while flushes are repeated
+            self.profile = replace(self.profile, flush_seconds=0.02, think_seconds=0.8)
         self.aimed_faults.left = list(self.profile.faults)
         self.features = [name for name in self.features if name not in ("format 1", "examples")]
         self._older = []

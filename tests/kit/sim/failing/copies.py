@@ -21,14 +21,14 @@ if TYPE_CHECKING:
     from tests.kit.sim.failing.cluster import FailingCluster
 
 Pairs = list[tuple[bytes, bytes]]
-KINDS = ("download", "download", "download", "backup", "digest", "archive", "archive", "administer")
+KINDS = ("download", "backup", "digest", "archive", "administer")
 
 
 class Copies:
     def __init__(self, cluster: FailingCluster, rng: Random) -> None:
         self._cluster = cluster
         self._rng = rng
-        self._kinds = rng.sample(KINDS, 3)
+        self._kinds = ["download", *rng.sample(KINDS, 2)]
 
     def truth(self, index: int) -> Pairs:
         """Return the data after this log entry."""
