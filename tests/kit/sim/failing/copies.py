@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import io
-from contextlib import closing
+from contextlib import aclosing, closing
 from random import Random
 from typing import TYPE_CHECKING
 
@@ -74,7 +74,8 @@ class Copies:
         self.check(f"a download from {node.id}", index, pairs)
 
     async def _backup(self, node: SimNode) -> None:
-        parts = [part async for part in node.control.backup()]
+        async with aclosing(node.control.backup()) as stream:
+            parts = [part async for part in stream]
         reader = BackupReader(io.BytesIO(b"".join(parts)), "the backup")
         self.check(f"a backup of {node.id}", reader.header.index, list(reader.pairs()))
 
