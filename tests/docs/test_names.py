@@ -173,6 +173,7 @@ def test_the_page_on_retries_has_the_errors_of_each_api():
         Fault.OVERLOAD,
         Fault.DISK_FULL,
         Fault.TOO_LARGE,
+        Fault.INTERNAL,
         Fault.OUTCOME_UNKNOWN,
     )
     *answered, _ = rows(text("docs/guarantees.md"), "cause")
