@@ -78,9 +78,13 @@ async def test_ten_times_as_many(before: str, measured: str, growth: int) -> Non
     assert growth * cost(40) > cost(400)
 
 
-async def test_the_commands_of_a_category_are_found_once(client: DirectClient) -> None:
-    send(client, "ACL SETUSER u +@read")
-    assert lines_run(send, client, "ACL SETUSER u [+@read]", 100) < 200_000
+@pytest.mark.parametrize("rule", ["+@read", "-@slow", "+@all"])
+async def test_a_category_costs_as_much_as_one_command(client: DirectClient, rule: str) -> None:
+    def cost(rule: str) -> int:
+        send(client, f"ACL SETUSER u {rule}")
+        return lines_run(send, client, f"ACL SETUSER u [{rule}]", 100)
+
+    assert cost(rule) < 2 * cost("+get")
 
 
 def test_the_patterns_of_another_node_are_not_all_tried() -> None:

@@ -89,3 +89,9 @@ def all_commands(commands: Mapping[str, Command] = COMMANDS) -> Iterator[Command
 def members(category: str) -> tuple[Command, ...]:
     """Finding them takes milliseconds, and each rule of each user asks."""
     return tuple(command for command in all_commands() if category in categories(command))
+
+
+@cache
+def names_in(category: str) -> frozenset[str]:
+    """Return the names of the commands of a category, or of all commands for "all"."""
+    return frozenset(command.name for command in (all_commands() if category == "all" else members(category)))

@@ -17,7 +17,7 @@ from functools import cached_property
 from hashlib import sha256
 from typing import Final
 
-from elastickv.redis_api.acl.categories import CATEGORIES, all_commands, members
+from elastickv.redis_api.acl.categories import CATEGORIES, names_in
 from elastickv.redis_api.codecs.patterns import Patterns
 from elastickv.redis_api.codecs.resp import split_words
 from elastickv.redis_api.table.registry import COMMANDS, Command
@@ -151,8 +151,7 @@ class Selector:
             category = word[2:].decode("latin-1").lower()
             if category not in CATEGORIES:
                 raise RuleError(word, UNKNOWN)
-            for command in members(category):
-                self._permit(command, mark == b"+")
+            self._permit_category(category, allow=mark == b"+")
             self._add_rule(mark, word[1:].lower())
         elif mark == b"+":
             self._allow_command(word)
@@ -217,9 +216,20 @@ class Selector:
         for sub in command.subcommands.values():
             self._permit(sub, allow)
 
+    def _permit_category(self, category: str, *, allow: bool) -> None:
+        """Like `_permit` for each command, but without a loop in Python: one command may have 50,000 such rules."""
+        names = names_in(category)
+        if allow:
+            self.allowed |= names
+        else:
+            self.allowed -= names
+            self.all_commands = False
+        for name in names.intersection(self.first_args):
+            del self.first_args[name]
+
     def _reset_commands(self, *, allow: bool) -> None:
         self.all_commands = self.future_commands = allow
-        self.allowed = {command.name for command in all_commands()} if allow else set()
+        self.allowed = set(names_in("all")) if allow else set()
         self.first_args.clear()
         self.rules.clear()
         self.subrules.clear()
