@@ -29,7 +29,7 @@ from tests.kit.ports import fresh_network
 ACCOUNTS = [f"account:{number}" for number in range(8)]
 TOTAL = 1000 * len(ACCOUNTS)
 PADDING_MEGABYTES = 18
-"""A node keeps the newest 16 MB of its log in memory. The padding is random, because the zeros of a long string are not stored."""
+"""A node keeps the newest 16 MB of its log in memory."""
 
 
 def move_money(node: Node, name: str, rng: Random, stop: threading.Event) -> dict[str, str]:
@@ -68,7 +68,7 @@ def play(cluster: LocalCluster, rng: Random) -> str:
     with leader.redis() as client:
         client.set("marker", marker)
         for _ in range(PADDING_MEGABYTES):
-            client.set("padding", rng.randbytes(1 << 20))
+            client.set("padding", rng.randbytes(1 << 20))  # zeros would not be stored
     flip_a_bit(victim, marker, rng)
     elastickv("leader", f"--to={victim.id}", "--address", victim.address, check=True)
     lagging.start()
