@@ -179,3 +179,48 @@ async def test_a_long_read_shows_one_moment_while_flushes_fail(tmp_path, monkeyp
                 await fail_to_flush()
                 assert (first, view.get(b"b")) == (b"old", b"old")
         await eventually(lambda: node.group.replica.engine.get(b"b") == b"new")
+
+
+@pytest.mark.parametrize(("number", "code"), [(errno.ESTALE, Code.SPACE_UNKNOWN), (errno.EIO, Code.DISK_BROKEN)])
+async def test_data_are_refused_while_the_free_space_cannot_be_measured(tmp_path, monkeypatch, number, code):
+    def fail(path):
+        raise OSError(number, os.strerror(number))
+
+    def add_a_key(view):
+        view.check_space()
+        view.put(b"new", b"1")
+
+    async with cluster(tmp_path, 1) as nodes:
+        await nodes.start("n1")
+        await nodes.put(b"counter", b"0")
+        node = await nodes.leader()
+        reserve = node.group.reserve
+        with monkeypatch.context() as patch:
+            patch.setattr(os, "statvfs", fail)
+            await eventually(lambda: reserve.problem)
+            assert reserve.problem.code is code
+            with pytest.raises(KvError, match=os.strerror(number)) as refused:
+                await node.store.execute(add_a_key)
+            assert refused.value.fault is Fault.DISK_FULL
+            assert reserve.needs_space(size_before=-(1 << 30)), "a backup that makes the state grow must end"
+        await eventually(lambda: not reserve.problem)
+        await node.store.execute(increment)
+        assert [node.group.replica.view.get(key) for key in (b"counter", b"new")] == [b"1", None]
+
+
+async def test_an_impossible_change_of_the_members_is_refused_without_an_entry(tmp_path):
+    async with cluster(tmp_path, 1) as nodes:
+        await nodes.start("n1")
+        await nodes.put(b"counter", b"0")
+        node = await nodes.leader()
+        before = node.group.replica.conf_index
+        for change, cause in (
+            (lambda: node.control.remove_member("n1", 0), "voter"),
+            (lambda: node.control.demote_voter("n1", 0), "voter"),
+            (lambda: node.control.add_learner("n2", "n2:port", 0), "address n2:port is not valid"),
+        ):
+            with pytest.raises(KvError, match=cause) as refused:
+                await change()
+            assert refused.value.fault is Fault.BAD_REQUEST
+        await node.store.execute(increment)
+        assert node.group.replica.conf_index == before

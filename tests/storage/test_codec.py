@@ -95,3 +95,9 @@ def test_damaged_configurations_are_refused(record: dict[str, Any]) -> None:
         codec.conf_state_from_dict(record)
     with pytest.raises(Corruption):
         codec.snapshot_meta_from_dict({"index": 1, "term": 1, "conf_state": record})
+
+
+@pytest.mark.parametrize("record", [{}, {"index": None}, {"index": "x"}])
+def test_a_damaged_snapshot_record_is_refused(record: dict[str, Any]) -> None:
+    with pytest.raises(Corruption, match="a snapshot record is damaged"):
+        codec.snapshot_meta_from_dict(record)

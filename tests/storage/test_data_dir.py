@@ -11,7 +11,7 @@ import pytest
 
 from elastickv.errors import Fault, KvError
 from elastickv.formats import FormatRange
-from elastickv.storage.data_dir import DataDirectory, DataDirectoryError
+from elastickv.storage.data_dir import DataDirectory, DataDirectoryError, read_secret_file
 from tests.kit.small_disk import SmallDisk
 
 
@@ -171,3 +171,9 @@ def test_a_full_disk_raises_disk_full(small_disk: SmallDisk) -> None:
     small_disk.empty()
     directory.set_cluster("c1", b"s")
     directory.close()
+
+
+def test_a_secret_that_cannot_be_read_is_not_taken_for_none(tmp_path: Path) -> None:
+    (tmp_path / "cluster-secret").mkdir()  # as Docker makes it, when the file of a mount is missing
+    with pytest.raises(DataDirectoryError, match="cluster-secret cannot be read: Is a directory"):
+        read_secret_file(tmp_path)
