@@ -9,9 +9,10 @@ from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import unquote, urlsplit
 
 import pytest
-from playwright.sync_api import expect, sync_playwright
+from playwright.sync_api import expect
 
 from tests.docs.pages import blocks, copy_project, pages, spans, tokens
+from tests.kit.browser import TIMEOUT_MS, browser_tab
 from tests.kit.tools import program
 
 pytestmark = pytest.mark.e2e
@@ -62,13 +63,11 @@ def test_the_site_shows_the_same_tables_lists_and_code_as_github(site):
 def test_the_search_leads_to_a_page(site):
     with (
         ThreadingHTTPServer(("127.0.0.1", 0), partial(SimpleHTTPRequestHandler, directory=site)) as server,
-        sync_playwright() as playwright,
+        browser_tab(program("chromium")) as page,
     ):
         threading.Thread(target=server.serve_forever).start()
         try:
             origin, foreign = f"http://127.0.0.1:{server.server_port}/", []
-            page = playwright.chromium.launch(executable_path=program("chromium")).new_page()
-            page.set_default_timeout(120_000)
             page.route(
                 lambda url: not url.startswith(origin), lambda route: (foreign.append(route.request.url), route.abort())
             )
@@ -76,7 +75,9 @@ def test_the_search_leads_to_a_page(site):
             page.get_by_role("button", name="Search").first.click()
             page.get_by_placeholder("Search").fill("GLIDE")
             page.locator("a[href*='h=GLIDE']").filter(has_text="Clients that need the leader").click()
-            expect(page).to_have_url(re.compile(r"docs/clients\.html.*#clients-that-need-the-leader"), timeout=120_000)
+            expect(page).to_have_url(
+                re.compile(r"docs/clients\.html.*#clients-that-need-the-leader"), timeout=TIMEOUT_MS
+            )
             assert foreign == []
         finally:
             server.shutdown()

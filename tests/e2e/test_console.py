@@ -5,18 +5,18 @@ import re
 import sys
 import time
 from collections.abc import Callable, Iterator
-from contextlib import closing
 from functools import partial
 from pathlib import Path
 from typing import Any
 
 import pytest
-from playwright.sync_api import Locator, Page, Route, expect, sync_playwright
+from playwright.sync_api import Locator, Page, Route, expect
 
 from elastickv import cli
 from elastickv.config import WITHOUT_TLS
 from elastickv.drill.recording import END, EVENTS, RUN, append_event
 from tests.e2e.conftest import ClusterFactory
+from tests.kit.browser import TIMEOUT_MS, browser_tab
 from tests.kit.clients.dynamo_client import client as dynamodb
 from tests.kit.clusters.local_cluster import LocalCluster, Node
 from tests.kit.eventually import wait_until
@@ -26,7 +26,7 @@ PASSWORD = "s3cret"
 HOSTILE = '<img src=x onerror="window.attacked=1">'
 PAGES = ("", "redis", "redis/large/0", "redis/hot", "dynamodb/orders", "slow-log", "clients", "reports")
 
-expect.set_options(timeout=120_000)
+expect.set_options(timeout=TIMEOUT_MS)
 
 
 @pytest.fixture(scope="module")
@@ -65,12 +65,7 @@ def fill(node: Node) -> None:
 @pytest.fixture(scope="module")
 def tab() -> Iterator[Page]:
     """All tests share it, because a new one takes a second."""
-    with (
-        sync_playwright() as playwright,
-        closing(playwright.chromium.launch(executable_path=program("chromium"), args=["--disable-gpu"])) as browser,
-    ):
-        tab = browser.new_page()
-        tab.set_default_timeout(120_000)
+    with browser_tab(program("chromium")) as tab:
         yield tab
 
 
