@@ -16,6 +16,7 @@ from mypy_extensions import mypyc_attr
 
 from elastickv.network.buffers import TCP_NOTSENT_LOWAT
 from elastickv.network.nodes import Watched
+from elastickv.network.writing import abort_after_failed_write
 from elastickv.process.buffers import Builder
 from elastickv.thresholds import THRESHOLDS
 from elastickv.transport.settings import TransportSettings
@@ -156,12 +157,15 @@ class PacketStream(asyncio.Protocol):
         if transport is None or transport.is_closing():
             return
         header = len(packet).to_bytes(HEADER_BYTES, "little")
-        if self._unsent:
-            self._unsent.extend((header, packet))
-        elif len(packet) <= THRESHOLDS.joined_packet_bytes:
-            transport.write(header + packet)
-        else:
-            transport.writelines((header, packet))
+        try:
+            if self._unsent:
+                self._unsent.extend((header, packet))
+            elif len(packet) <= THRESHOLDS.joined_packet_bytes:
+                transport.write(header + packet)
+            else:
+                transport.writelines((header, packet))
+        except Exception:
+            abort_after_failed_write(transport)
 
     def send_pieces(self, pieces: list[bytes]) -> None:
         """Like `send` for the joined pieces. The connection is not writable until a large packet is sent."""
@@ -204,7 +208,10 @@ class PacketStream(asyncio.Protocol):
         if transport is None or transport.is_closing():
             unsent.clear()
         elif parts:
-            transport.writelines(parts)
+            try:
+                transport.writelines(parts)
+            except Exception:
+                abort_after_failed_write(transport)
 
     def receive(self, on_packet: Callable[[bytes], None], on_writable: Callable[[], None]) -> None:
         """From now on, call `on_packet` with each packet, and `on_writable` when the connection is writable again.

@@ -43,6 +43,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.kv.ports import Ticket
 from elastickv.network.closing import IDLE_SECONDS, end_output, has_unread_input
 from elastickv.network.held_input import HeldInput
+from elastickv.network.writing import write_or_abort
 from elastickv.process.budget import FREEING_SECONDS, connection_bytes
 from elastickv.thresholds import THRESHOLDS
 
@@ -512,7 +513,7 @@ class Connection(asyncio.Protocol):
     def _respond(self, exchange: Exchange) -> None:
         exchange.finished()
         if self._transport is not None and self.is_open:
-            self._transport.write(exchange.response)
+            write_or_abort(self._transport, exchange.response)
 
     def _flush(self) -> None:
         """Send all responses up to the first that is not ready."""
@@ -547,4 +548,4 @@ class Connection(asyncio.Protocol):
             parts.append(exchange.response)
             exchange.finished()
         if self._transport is not None and self.is_open:
-            self._transport.write(b"".join(parts))
+            write_or_abort(self._transport, b"".join(parts))

@@ -14,6 +14,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from elastickv.config import OutputLimit
+from elastickv.network.writing import write_or_abort
 from elastickv.process import allocator
 from elastickv.redis_api.client.owner import Owner
 from elastickv.redis_api.client.pending import PendingReplies, bytes_of
@@ -249,18 +250,14 @@ class Output:
             self._unsent.append(data)
             self.send_unsent()
         elif self.transport is not None:
-            self.transport.write(data)
+            write_or_abort(self.transport, data)
 
     def send_unsent(self) -> None:
         unsent = self._unsent
         if unsent and self.transport is not None:
             data = unsent[0] if len(unsent) == 1 else b"".join(unsent)
             unsent.clear()
-            try:
-                self.transport.write(data)
-            except Exception:  # must not keep `Sender.send_all` from sending the replies to other clients
-                log.exception("replies to client %d could not be sent", self._session.id)
-                self._owner.abort()
+            write_or_abort(self.transport, data)
 
     def pass_through(self, data: bytes) -> None:
         """Send replies of the leader as they came. `data` may end in the middle of a reply, so no push is added."""

@@ -32,23 +32,10 @@ _LOG_PART_BYTES: Final = 128 << 10
 
 async def backup(replica: Replica, flushing: Flushing, reserve: Reserve) -> AsyncGenerator[bytes, None]:
     """Yield a backup of the present state in parts. Raises the errors of `PastState`, and KvError(DISK_FULL)."""
-    machine = replica.machine
-    corrections = Corrections.decode(machine.applied_at(CORRECTIONS_KEY))
-    # The clock of a follower may be a little behind the leader's.
-    steady_ms = max(replica.clock.steady_ms(), milliseconds(read_u64(machine.applied_at(TIMESTAMP_KEY) or u64(0))))
-    header = Header(
-        format_version=replica.view.format_version,
-        release=replica.settings.version,
-        cluster_id=replica.data_dir.cluster_id,
-        index=machine.index,
-        term=machine.term,
-        unix_ms=steady_ms - corrections.lead_ms,
-        time_corrections=corrections.steps,
-    )
-    # Nothing is awaited before this, or a flush could replace the state of that index.
-    state = PastState(replica, flushing, header.index)
+    state = PastState(replica, flushing, replica.machine.index)
     guard = replica.loop.create_task(_end_when_space_is_needed(replica, reserve, state), name="backup guard")
     try:
+        header = _header(replica)  # before any await, so that it has the index of the state
         await on_disk(replica, header.index)
         parts = _parts(header, state)
         while part := await on_thread(state.stop, next, parts, b""):
@@ -62,6 +49,22 @@ async def backup(replica: Replica, flushing: Flushing, reserve: Reserve) -> Asyn
         guard.cancel()
         state.stop.set()
         await asyncio.to_thread(state.close)
+
+
+def _header(replica: Replica) -> Header:
+    machine = replica.machine
+    corrections = Corrections.decode(machine.applied_at(CORRECTIONS_KEY))
+    # The clock of a follower may be a little behind the leader's.
+    steady_ms = max(replica.clock.steady_ms(), milliseconds(read_u64(machine.applied_at(TIMESTAMP_KEY) or u64(0))))
+    return Header(
+        format_version=replica.view.format_version,
+        release=replica.settings.version,
+        cluster_id=replica.data_dir.cluster_id,
+        index=machine.index,
+        term=machine.term,
+        unix_ms=steady_ms - corrections.lead_ms,
+        time_corrections=corrections.steps,
+    )
 
 
 async def _end_when_space_is_needed(replica: Replica, reserve: Reserve, state: PastState) -> str:

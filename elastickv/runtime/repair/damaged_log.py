@@ -70,5 +70,7 @@ class DamagedLog:
         replica, reason, self.reason = self._replica, self.reason, ""
         reached("a damaged record is removed from the log")
         _log.warning("the log is repaired, because the state has the entries now; the damage was: %s", reason)
-        with suppress(KvError):
+        try:
             replica.data_dir.add_repair(replica.clock.wall_ms(), reason)
+        except KvError as error:
+            _log.warning("`status` will not list this repair, because it could not be recorded: %s", error)

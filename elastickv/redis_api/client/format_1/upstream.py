@@ -27,6 +27,7 @@ from typing import Final, Protocol, cast
 import hiredis
 
 from elastickv.formats import Since
+from elastickv.network.writing import write_or_abort
 from elastickv.redis_api.codecs.resp import Words, encode_command
 from elastickv.redis_api.execution.session import Session
 
@@ -128,7 +129,7 @@ class Upstream(asyncio.Protocol):
         ]
         self.syncing = session.sync_epoch
         self.waiting_since = self.forwarder.now()
-        self.transport.write(encode_command(command))
+        write_or_abort(self.transport, encode_command(command))
 
     def send(self, data: bytes, commands: list[Words], arrived_at: int, *, writes: bool) -> None:
         if not self.unanswered:
@@ -137,7 +138,7 @@ class Upstream(asyncio.Protocol):
         self.unanswered.extend(commands)
         self._sent_commands += len(commands)
         self.sent.append(Sent(len(commands), self._sent_commands, arrived_at, writes))
-        self.transport.write(data)
+        write_or_abort(self.transport, data)
 
     def take_answered(self) -> Iterator[Sent]:
         """Remove and yield what was answered completely."""
