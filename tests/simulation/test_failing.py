@@ -24,6 +24,7 @@ from elastickv.runtime.replica import Replica
 from elastickv.storage.disk_log import DiskLog
 from tests.kit.sim.cluster import Result
 from tests.kit.sim.failing.cluster import FailingCluster
+from tests.kit.sim.failing.copies import KINDS
 from tests.kit.sim.failing.operations import OPERATIONS
 from tests.kit.sim.runner import first_violation, run_seed
 
@@ -44,7 +45,7 @@ def test_a_seed_of_each_operation_passes():
         assert isinstance(outcome, Result), str(outcome)
         counts.update(outcome.counts)
     assert sum(counts[f"{name}: failed"] for name in OPERATIONS) > len(OPERATIONS) / 2, counts
-    assert all(counts[f"{kind}: right"] for kind in ("download", "backup", "digest", "archive", "administer")), counts
+    assert all(counts[f"{kind}: right"] for kind in KINDS), counts
     assert min(counts["nodes that stopped by themselves"], counts["lasting failures"]) > 0, counts
 
 

@@ -7,7 +7,9 @@ on. As under a supervisor, a node that stops by itself is started again. No oper
 - every copy of the data shows one moment, and so does each node at the end (`copies`);
 - while the failure lasts, clients are served, and `status` blames no other node (`cluster`).
 
-    operations  which calls can fail, and how
-    copies      backups, digests, long reads and the other requests of administrators, and the truth that they must show
-    cluster     the settings of a seed, and its run
+    operations      which calls can fail, and how
+    copies          backups, digests, long reads and the archiver's reads, and the truth that they must show
+    download        RDB files
+    administration  the calls of RaftAdmin
+    cluster         the settings and limits of a seed, and its run
 """

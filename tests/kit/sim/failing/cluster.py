@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from dataclasses import replace
 from random import Random
+from unittest.mock import patch
 
 from elastickv.errors import KvError
 from tests.kit.sim.cluster import RECOVERY_SECONDS, Result
+from tests.kit.sim.failing.administration import Administration
 from tests.kit.sim.failing.copies import Copies
 from tests.kit.sim.failing.operations import Failure, Way
 from tests.kit.sim.node import SimNode
@@ -19,6 +21,12 @@ from tests.kit.sim.violation import Violation, expect
 LASTING_SECONDS = 13.0
 """After this time, a leader has named the members that cannot catch up."""
 MOST_LAG_SECONDS = 0.5
+LIMITS = {
+    "elastickv.redis_api.execution.dispatch.MOST_WORDS": range(8, 40),
+    "elastickv.redis_api.execution.footprint.MOST_AT_ONCE": [1],
+}
+"""Limits without a flag, and values that the clients reach: the words of a transaction, and the keys that a client
+watches or waits for."""
 
 
 class FailingCluster(ServerCluster):
@@ -47,12 +55,23 @@ class FailingCluster(ServerCluster):
         self._older = []
         self.script_bytes = rng.choice([None, rng.randint(16 << 20, 17 << 20)])
         self._fails_at = rng.randint(8, 22)
+        self.administration = Administration(self, rng)
+        self._demotes = rng.random() < 0.15
+        self._limits = {name: rng.choice(values) for name, values in LIMITS.items() if rng.random() < 0.15}
+        if self.failure.damages_the_log:
+            self.tight_disks = False  # a node keeps its state until a snapshot has repaired it, so both must fit
 
     def settings(self) -> str:
-        return f"{super().settings()}\n{self.failure}"
+        return f"{super().settings()}\n{self.failure}\n{self._limits}"
+
+    def started(self, node: SimNode) -> None:
+        super().started(node)
+        self.copies_of_data.started(node)
 
     def _run(self) -> Result:
-        with self.failure.installed():
+        with self.failure.installed(), ExitStack() as limits:
+            for name, value in self._limits.items():
+                limits.enter_context(patch(name, value))
             return super()._run()
 
     async def _work(self) -> None:
@@ -75,6 +94,8 @@ class FailingCluster(ServerCluster):
         if operation.catches_up:
             await self._leave_behind(follower, leader, truncate=operation.catches_up == "with a snapshot")
         self.failure.begin(leader if of_leader else follower)
+        if self._demotes:
+            await self.administration.demote_and_promote(self.failure.node)
 
     async def _leave_behind(self, follower: SimNode, leader: SimNode, *, truncate: bool) -> None:
         """Stop the follower while the leader commits some entries. It starts again when this returns."""
@@ -147,6 +168,7 @@ class FailingCluster(ServerCluster):
         self._wait(self._all_are_sound, deadline, "a node does not recover without an operator", step=0.1)
         for node in self.nodes.values():
             self.copies_of_data.check(node.id, node.group.replica.machine.index, self._contents(node))
+        self.administration.check()
 
     def _judge_lasting_failure(self) -> None:
         self.world.run_until(self.world.now + LASTING_SECONDS)
@@ -168,7 +190,9 @@ class FailingCluster(ServerCluster):
     async def _write_through(self, *nodes: SimNode) -> None:
         """A node without memory may refuse single requests. But it serves those that it can, or stops."""
         for node in nodes:
-            while not await Client(self, node).change_once() and self.failure.way is not Way.NO_MEMORY:  # noqa: ASYNC110
+            while True:
+                if await Client(self, node).change_once() or self.failure.way is Way.NO_MEMORY:
+                    break
                 await asyncio.sleep(0.5)
 
     def _all_are_sound(self) -> bool:

@@ -14,6 +14,7 @@ from elastickv.kv.state_machine import merge_entries
 from elastickv.runtime.copies.digests import digest_of_pairs
 from elastickv.storage.backup_file import BackupReader
 from elastickv.storage.log_archive import records_in
+from tests.kit.sim.failing.download import Download, record_files
 from tests.kit.sim.node import SimNode
 from tests.kit.sim.violation import InjectedMemoryError, expect
 
@@ -21,14 +22,22 @@ if TYPE_CHECKING:
     from tests.kit.sim.failing.cluster import FailingCluster
 
 Pairs = list[tuple[bytes, bytes]]
-KINDS = ("download", "backup", "digest", "archive", "administer")
+KINDS = ("long_read", "backup", "digest", "archive", "download", "administer")
+FROM_OUTSIDE = ("download", "administer")
+"""These run on the loop of the clients, and the others on that of the node."""
 
 
 class Copies:
     def __init__(self, cluster: FailingCluster, rng: Random) -> None:
         self._cluster = cluster
         self._rng = rng
-        self._kinds = ["download", *rng.sample(KINDS, 2)]
+        self._kinds = ["long_read", *rng.sample(KINDS, 2)]
+        self._files: list[bytes] = []
+        """What the RDB files must be that nodes have begun to send."""
+
+    def started(self, node: SimNode) -> None:
+        if "download" in self._kinds:
+            record_files(self._cluster, node, self._files)
 
     def truth(self, index: int) -> Pairs:
         """Return the data after this log entry."""
@@ -46,7 +55,8 @@ class Copies:
         while await cluster.next_request(counted=False):
             node = rng.choice([cluster.failure.node] * 2 + [None]) or rng.choice(list(cluster.nodes.values()))
             if node.up:
-                node.loop.create_task(self._ask(node, rng.choice(self._kinds)))
+                kind = rng.choice(self._kinds)
+                (cluster.client_loop if kind in FROM_OUTSIDE else node.loop).create_task(self._ask(node, kind))
             await asyncio.sleep(rng.random() * (0.02 + cluster.world.now / 10))
 
     async def _ask(self, node: SimNode, kind: str) -> None:
@@ -62,16 +72,21 @@ class Copies:
             cluster.counts[f"{kind}: right"] += 1
 
     async def _download(self, node: SimNode) -> None:
-        """Read from the view of an RDB file as slowly as a client may: one half now, and the other much later."""
+        earlier = len(self._files)
+        file = await Download(self._cluster, node).file()
+        expect(file in self._files[earlier:], f"an RDB file from {node.id} does not show the moment of its SYNC")
+
+    async def _long_read(self, node: SimNode) -> None:
+        """Read from a view of the committed data as slowly as a client may: one half now, and the other much later."""
         await node.store.read_barrier()
         index = node.group.replica.machine.index
-        view, _ = node.store.committed(lambda: None)
+        view, _ = type(node.store).committed(node.store, lambda: None)  # not that of `record_files`
         with closing(view):
             first = list(view.scan(b"", b""))
             middle = first[len(first) // 2][0] if first else b""
             await asyncio.sleep(self._rng.choice([0.01, 0.1, 1.5]))
             pairs = [pair for pair in first if pair[0] < middle] + list(view.scan(middle, b""))
-        self.check(f"a download from {node.id}", index, pairs)
+        self.check(f"a long read at {node.id}", index, pairs)
 
     async def _backup(self, node: SimNode) -> None:
         async with aclosing(node.control.backup()) as stream:
@@ -94,6 +109,4 @@ class Copies:
             expect(list(record.entries) == right, f"{node.id} has other entries for an archive than {wanted}")
 
     async def _administer(self, node: SimNode) -> None:
-        control = node.control
-        control.status()
-        await self._rng.choice([control.snapshot, control.barrier, control.verify_leader, control.defragment])()
+        await self._cluster.administration.call_any(node)

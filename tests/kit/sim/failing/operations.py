@@ -158,7 +158,11 @@ class Failure:
     def begin(self, node: SimNode) -> None:
         """Count the calls of the present process of this node."""
         self.node, self._life = node, node.life
-        node.log_is_damaged = self.operation.fail is damage_record and self.way is Way.WRONG_BYTES
+        node.log_is_damaged = self.damages_the_log
+
+    @property
+    def damages_the_log(self) -> bool:
+        return self.operation.fail is damage_record and self.way is Way.WRONG_BYTES
 
     @property
     def goes_on(self) -> bool:
@@ -181,6 +185,15 @@ class Failure:
 
         with patch.object(operation.owner, operation.name, call):
             yield
+
+    @contextmanager
+    def suspended(self) -> Iterator[None]:
+        """For the calls with which the simulation looks at a node."""
+        node, self.node = self.node, None
+        try:
+            yield
+        finally:
+            self.node = node
 
     def _is_due(self) -> bool:
         node, thread = self.node, getcurrent()

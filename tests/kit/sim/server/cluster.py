@@ -175,6 +175,7 @@ class ServerCluster(ShortRun):
         requests = self.history.requests
         self.counts["Redis: outcome unknown"] = sum(one.unknown for one in requests)
         self.counts["Redis: nothing was done"] = sum(one.refused for one in requests)
+        self.counts["requests with too many arguments"] = sum(b"too many arg" in (one.reply or b"") for one in requests)
         self.counts["scripts that lacked memory"] = sum(b"ScriptMemory" in (one.reply or b"") for one in requests)
         return replace(
             self._result(),

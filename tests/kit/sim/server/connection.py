@@ -11,7 +11,7 @@ from elastickv.redis_api.codecs.resp import encode_command
 from tests.kit.clients.resp import OK, QUEUED, decode
 from tests.kit.sim.node import SimNode
 from tests.kit.sim.server.history import Request
-from tests.kit.sim.server.replies import elements, end_of, is_refusal, is_unknown
+from tests.kit.sim.server.replies import ReplyEnd, elements, is_refusal, is_unknown
 from tests.kit.sim.violation import expect
 
 if TYPE_CHECKING:
@@ -32,6 +32,7 @@ class Connection(asyncio.Protocol):
         self._cluster = cluster
         self._invalidated = asyncio.Event()
         self._input = b""
+        self._reply_end = ReplyEnd()
         self._expected: deque[tuple[Request, bytes | None]] = deque()
         """For each command that has no reply yet: its request, and the usual reply if it is not the last one of it."""
         self._refusal = b""
@@ -86,7 +87,7 @@ class Connection(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         self._input += data
-        while self.open and (end := end_of(self._input)):
+        while self.open and (end := self._reply_end.find_in(self._input)):
             reply, self._input = self._input[:end], self._input[end:]
             is_push = reply.startswith(b">") or (self.redirected_from is not None and not self._expected)
             push = decode(reply) if is_push else [b""]

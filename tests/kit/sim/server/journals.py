@@ -5,14 +5,12 @@ So every read shows which writes it has seen, and in which order.
 
 from __future__ import annotations
 
-import asyncio
 from abc import ABC, abstractmethod
 from contextlib import suppress
 from dataclasses import dataclass
 from graphlib import CycleError, TopologicalSorter
 from itertools import pairwise
 from math import inf
-from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
 
 from elastickv.errors import Fault, KvError
@@ -20,6 +18,7 @@ from elastickv.pb import distribution_pb2
 from elastickv.pb import transactionalkv_pb2 as pb
 from tests.kit.sim.forwarding.connections import DynamoConnection, Trouble
 from tests.kit.sim.node import SimNode
+from tests.kit.sim.server.grpc_calls import finished_call
 from tests.kit.sim.violation import InjectedMemoryError, Violation, expect
 
 if TYPE_CHECKING:
@@ -169,24 +168,12 @@ def _item(name: str) -> dict[str, object]:
 
 
 class TransactionalKV(Journals):
-    """Calls the methods of the services on the loop of a node, because gRPC itself has real threads and sockets."""
-
     LEAST_ENTRY_BYTES = 4 << 10
-    _CONTEXT = SimpleNamespace(time_remaining=lambda: None, invocation_metadata=tuple)
 
     async def _call(self, node: SimNode, path: str, request: object) -> Any:
         """Raises KvError for the errors that a fault explains."""
-        service, _, name = path.partition("/")
-        method = next(methods[name] for one, methods, _ in node.process.grpc._services if one.name == service)
-        loop, done = node.loop, self._cluster.client_loop.create_future()
-        task = loop.create_task(method(request, self._CONTEXT))
-        task.add_done_callback(done.set_result)
-        while not done.done():
-            if loop.is_closed():
-                raise KvError(Fault.OUTCOME_UNKNOWN)
-            await asyncio.wait([done], timeout=0.1)
+        task = await finished_call(self._cluster, node, path, request)
         error = task.exception()
-        self._cluster.note(node.id, f"answers {path}", error or task.result())
         explained = getattr(error, "fault", None) in (Fault.NOT_LEADER, Fault.NO_QUORUM, Fault.OUTCOME_UNKNOWN)
         if self._cluster.aimed_faults.lacks_memory and isinstance(error, KvError):
             explained |= error.fault is Fault.OVERLOAD or (error.fault is Fault.TOO_LARGE and path.endswith("Scan"))

@@ -18,6 +18,8 @@ _REFUSALS = (
     b"-ERR disk full",
     b"-EXECABORT Transaction discarded because of: disk full",
     b"-ERR not enough memory",
+    b"-ERR the transaction has too many arguments",
+    b"-ERR too many arguments or keys",
     b"-ERR internal error",  # the run fails anyway if a node logs an exception that no fault explains
 )
 RUN_SECONDS = 90
@@ -29,20 +31,33 @@ _UNITS = {
 }
 
 
+class ReplyEnd:
+    """Finds the end of a reply that arrives in pieces, without reading a piece twice."""
+
+    def __init__(self, begin: int = 0) -> None:
+        self._at, self._missing = begin, 1
+
+    def find_in(self, data: bytes) -> int:
+        """Return where the reply ends, or 0 if it is incomplete. The next reply must begin at the start of `data`."""
+        while self._missing:
+            stop = data.find(b"\r\n", self._at)
+            if stop < 0:
+                return 0
+            mark, rest, self._at = data[self._at], data[self._at + 1 : stop], stop + 2
+            self._missing -= 1
+            if mark in b"$=" and rest != b"-1":
+                self._at += int(rest) + 2
+            elif mark in b"*~>%" and rest != b"-1":
+                self._missing += int(rest) * (2 if mark in b"%" else 1)
+        if self._at > len(data):
+            return 0
+        end, self._at, self._missing = self._at, 0, 1
+        return end
+
+
 def end_of(data: bytes, at: int = 0) -> int:
     """Return where the reply that begins at `at` ends, or 0 if it is incomplete."""
-    missing = 1
-    while missing:
-        stop = data.find(b"\r\n", at)
-        if stop < 0:
-            return 0
-        mark, rest, at = data[at], data[at + 1 : stop], stop + 2
-        missing -= 1
-        if mark in b"$=" and rest != b"-1":
-            at += int(rest) + 2
-        elif mark in b"*~>%" and rest != b"-1":
-            missing += int(rest) * (2 if mark in b"%" else 1)
-    return at if at <= len(data) else 0
+    return ReplyEnd(at).find_in(data)
 
 
 def elements(reply: bytes) -> list[bytes]:
