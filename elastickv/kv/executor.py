@@ -234,6 +234,9 @@ class Executor:
             self._propose(batch)
         except KvError:
             self._schedule(self._seal_turn)
+        except Exception as error:
+            batch.spoiled = True
+            self._schedule(partial(_raise, error))  # this stops the node, as the same error in `seal` does
         else:
             self._replicator.replicate()
 
@@ -513,3 +516,7 @@ class Executor:
             if self.view.forming:
                 # The forming batch cannot be committed before the entry that has timed out.
                 self._drop_forming(KvError(Fault.NO_QUORUM, "no majority confirmed earlier writes in time"))
+
+
+def _raise(error: Exception) -> None:
+    raise error

@@ -17,6 +17,7 @@ Decision: docs/decisions/0036-jobs.md
 from __future__ import annotations
 
 import asyncio
+import logging
 from abc import abstractmethod
 from collections import deque
 from collections.abc import Callable
@@ -34,6 +35,8 @@ from elastickv.kv.snapshot_view import SnapshotView
 from elastickv.kv.view import View
 from elastickv.marks import reached
 from elastickv.thresholds import THRESHOLDS
+
+log = logging.getLogger(__name__)
 
 NO_MEMORY: Final = "the request needs more memory than the node has left for clients; nothing was done"
 
@@ -255,8 +258,8 @@ class Jobs:
         started = self.stopwatch_ns()
         job.slice_end = started + THRESHOLDS.slice_ns
         if job.writes:
-            self.writer = job
             view.take_up(job.layers)
+            self.writer = job
         job.enter()
         if job.writes:
             view.pause_with(job.pause)
@@ -328,6 +331,9 @@ class Jobs:
                 self.view.keep()
         except KvError as error:
             job.fault = error
+        except Exception:
+            log.exception("the writes of a request could not be kept")
+            job.fault = KvError(Fault.INTERNAL)
         while self.view.depth:
             reached("the writes of a job are discarded")
             self.view.undo()

@@ -434,8 +434,13 @@ class View:
 
     def _write_out(self, key: bytes) -> None:
         attempt, self.attempt = self.attempt, NO_ATTEMPT  # an interruption would lose the writes of earlier requests
-        self.put(key, self.forming.unwritten.pop(key).written())
-        self.attempt = attempt
+        try:
+            self.put(key, self.forming.unwritten.pop(key).written())
+        except Exception:
+            self.spoil_all()  # the record may have their writes, too
+            raise
+        finally:
+            self.attempt = attempt
 
     def delete(self, key: bytes) -> None:
         """Delete a key. If it does not exist, this still adds a deletion to the log entry, so check first if that is
@@ -493,7 +498,12 @@ class View:
         """Call this after an unexpected exception in a request that has no layer of its own, and so cannot be undone.
 
         If the request may have written, the forming batch is dropped, and all its requests fail without an effect."""
-        if self.dependency is self.forming and not self.depth:
+        if self.dependency is self.forming:
+            self.spoil_all()
+
+    def spoil_all(self) -> None:
+        """Like `spoil`, whatever the present request has written. The APIs then read again what they have cached."""
+        if self.writable and not self.depth:
             reached("a batch is dropped because a request has failed halfway")
             self.forming.spoiled = self.forming.must_log = True
             self.pinned = self.forming  # the request may also have changed records that are cached as objects
@@ -522,7 +532,12 @@ class View:
         self.write_out()
         inner = self.forming
         outer = self.inflight[-1]
-        outer.merge(inner)
+        try:
+            outer.merge(inner)
+        except Exception:
+            self.undo()
+            self.spoil_all()
+            raise
         outer.size_bytes += inner.size_bytes
         self.undo()
         if inner.pins:

@@ -185,5 +185,9 @@ class Writing(RequestJob):
 
     def discard(self) -> None:
         self.state.deferred.clear()
-        self.state.reload()
+        try:
+            self.state.reload()
+        except Exception:
+            log.exception("the changes of client %d could not be undone in memory", self.call.session.id)
+            self.state.view.spoil_all()
         self.call.session.restore(self._before)

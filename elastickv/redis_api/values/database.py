@@ -697,9 +697,10 @@ class Databases:
     def save_sizes(self) -> None:
         """Add the counts that changed to the batch; called right before it is proposed."""
         while self.dirty:  # a job may be suspended in between
-            database = self.dirty.popitem()[0]
+            database = next(reversed(self.dirty))
             sizes = pack_sizes(database.size, database.expiring, database.with_field_deadlines)
             self.view.put(SIZE_PREFIX + u32(database.generation), sizes)
+            self.dirty.pop(database, None)  # only now, so that the counts are not lost if `put` fails
 
     def expire_due(self, limit: int) -> int:
         """Remove at most `limit` keys whose deadline has passed. Returns how many were removed."""

@@ -107,4 +107,5 @@ async def entries_after(replica: Replica, after: int) -> tuple[bytes, int]:
         entries = log.entries(after + 1, last + 1, _LOG_PART_BYTES)
         return encode_entries(after, log.term(after), entries), entries[-1].index
     except Compacted:
-        return encode_entries(last, log.term(last), ()), last
+        machine = replica.machine  # a snapshot may have replaced the entry `last`, too
+        return encode_entries(machine.index, machine.term, ()), machine.index
