@@ -92,6 +92,14 @@ def members(category: str) -> tuple[Command, ...]:
 
 
 @cache
-def names_in(category: str) -> frozenset[str]:
-    """Return the names of the commands of a category, or of all commands for "all"."""
-    return frozenset(command.name for command in (all_commands() if category == "all" else members(category)))
+def command_bits() -> dict[str, int]:
+    """Return a bit for the full name of each command. A set of commands is the sum of their bits."""
+    return {command.name: 1 << place for place, command in enumerate(all_commands())}
+
+
+@cache
+def bits_by_name() -> dict[bytes, int]:
+    """Return the commands that an ACL rule means, by what follows its sign: get, client, client|id, @read or @all."""
+    meant = {command.name: (command, *command.subcommands.values()) for command in all_commands()}
+    meant |= {f"@{category}": members(category) for category in CATEGORIES} | {"@all": tuple(all_commands())}
+    return {name.encode(): sum(command_bits()[one.name] for one in commands) for name, commands in meant.items()}

@@ -124,7 +124,7 @@ def denial(user: User, command: Command, argv: Sequence[bytes], database: int, c
 
 
 def may_run(selector: Selector, command: Command, argv: Sequence[bytes]) -> bool:
-    if selector.all_commands or command.name in selector.allowed or Flag.NO_AUTH in command.flags:
+    if selector.allows(command) or Flag.NO_AUTH in command.flags:
         return True
     words = selector.first_args.get(command.name)
     return words is not None and len(argv) > 1 and argv[1].lower() in words

@@ -6,8 +6,10 @@ patterns. If that is not enough to allow the command, `denial` decides. So this 
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
+from itertools import filterfalse
+from operator import methodcaller
 
 from elastickv.redis_api.acl.permissions import NAME_DATABASES, may_run, may_touch, most_needed
 from elastickv.redis_api.acl.rules import Selector, User
@@ -44,15 +46,24 @@ class _Grant:
         if self._all_keys:
             return True
         if self._find_keys is not None:
-            return all(self._has(key) for key in self._find_keys(argv))
+            return self._has_all(self._find_keys(argv))
         at = self._first
         if at:
             last = min(self._last, len(argv) - 1) if self._last >= 0 else len(argv) + self._last
+            if len(argv) > THRESHOLDS.many_arguments:
+                return self._has_all(argv[at : last + 1 : self._step])
             while at <= last:
                 if not self._has(argv[at]):
                     return False
                 at += self._step
         return True
+
+    def _has_all(self, keys: Iterable[bytes]) -> bool:
+        """Without a loop in Python, because this check cannot pause."""
+        others: Iterator[bytes] = filterfalse(methodcaller("startswith", tuple(self._prefixes)), keys)
+        for matches in self._matchers:
+            others = filterfalse(matches, others)
+        return next(others, None) is None
 
     def _has(self, key: bytes) -> bool:
         return any(key.startswith(prefix) for prefix in self._prefixes) or any(

@@ -11,13 +11,13 @@ subcommands.
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from hashlib import sha256
 from typing import Final
 
-from elastickv.redis_api.acl.categories import CATEGORIES, names_in
+from elastickv.redis_api.acl.categories import bits_by_name, command_bits
 from elastickv.redis_api.codecs.patterns import Patterns
 from elastickv.redis_api.codecs.resp import split_words
 from elastickv.redis_api.table.registry import COMMANDS, Command
@@ -43,6 +43,7 @@ _SPACES: Final = re.compile(rb"[\s\0]").search
 
 READ: Final = 1
 WRITE: Final = 2
+_ACCESS: Final = {b"R": READ, b"W": WRITE, b"RW": READ | WRITE, b"WR": READ | WRITE}
 
 
 class RuleError(Exception):
@@ -73,8 +74,8 @@ class Selector:
     """+@all was applied, and no command was removed since."""
     future_commands: bool = False
     """Commands of future versions are allowed: of +@all and -@all, the last one was +@all."""
-    allowed: set[str] = field(default_factory=set)
-    """Full names of commands, "container|sub" for subcommands."""
+    allowed: int = 0
+    """The sum of the `command_bits` of commands and subcommands."""
     first_args: dict[str, set[bytes]] = field(default_factory=dict)
     """Commands that are allowed only with one of these first arguments (lower case)."""
     keys: dict[bytes, int] = field(default_factory=dict)
@@ -96,11 +97,14 @@ class Selector:
     def channel_patterns(self) -> Patterns:
         return Patterns(self.channels)
 
+    def allows(self, command: Command) -> bool:
+        """Return whether the command is allowed with any arguments."""
+        return self.all_commands or bool(self.allowed & command_bits().get(command.name, 0))
+
     def copy(self) -> Selector:
         first_args = {name: set(words) for name, words in self.first_args.items()}
         return replace(
             self,
-            allowed=set(self.allowed),
             first_args=first_args,
             keys=dict(self.keys),
             channels=dict(self.channels),
@@ -109,139 +113,117 @@ class Selector:
         )
 
     def apply(self, word: bytes) -> None:
-        """Apply one rule; raise RuleError if it is not valid."""
-        lowered = word.lower()
-        match lowered:
-            case b"allkeys" | b"~*":
-                self.all_keys = True
-                self.keys.clear()
-            case b"resetkeys":
-                self.all_keys = False
-                self.keys.clear()
-            case b"allchannels" | b"&*":
-                self.all_channels = True
-                self.channels.clear()
+        """Apply one rule; raise RuleError if it is not valid. Every node does this for all rules of a changed user in
+        one step, so the rules that can be many take few calls."""
+        mark = word[:1]
+        if mark in (b"+", b"-"):
+            self._change_commands(word, mark)
+        elif mark in (b"~", b"%") and word != b"~*":
+            self._add_keys(word, mark)
+        elif mark == b"&" and word != b"&*":
+            self._add_channels(word)
+        else:
+            self._apply_keyword(word)
+
+    def _apply_keyword(self, word: bytes) -> None:
+        match word.lower():
             case b"resetchannels":
                 self.all_channels = False
                 self.channels.clear()
-            case b"allcommands" | b"+@all":
+            case b"allchannels" | b"&*":
+                self.all_channels = True
+                self.channels.clear()
+            case b"resetkeys":
+                self.all_keys = False
+                self.keys.clear()
+            case b"allkeys" | b"~*":
+                self.all_keys = True
+                self.keys.clear()
+            case b"allcommands":
                 self._reset_commands(allow=True)
-            case b"nocommands" | b"-@all":
+            case b"nocommands":
                 self._reset_commands(allow=False)
             case b"alldbs":
                 self.databases = None
             case b"resetdbs":
                 self.databases = frozenset()
-            case _ if lowered.startswith(b"db="):
+            case lowered if lowered.startswith(b"db="):
                 self.databases = _databases(word)
             case _:
-                self._apply_marked(word)
-
-    def _apply_marked(self, word: bytes) -> None:
-        mark = word[:1]
-        if mark in b"~%" and mark:
-            self._add_keys(word)
-        elif mark == b"&":
-            if self.all_channels:
-                raise RuleError(word, AFTER_ALL_CHANNELS)
-            if has_spaces(word[1:]):
                 raise RuleError(word, SYNTAX)
-            self.channels[word[1:]] = None
-        elif mark in b"+-" and mark and word[1:2] == b"@":
-            category = word[2:].decode("latin-1").lower()
-            if category not in CATEGORIES:
-                raise RuleError(word, UNKNOWN)
-            self._permit_category(category, allow=mark == b"+")
-            self._add_rule(mark, word[1:].lower())
-        elif mark == b"+":
-            self._allow_command(word)
-        elif mark == b"-":
-            command_or_none = COMMANDS.named(word[1:])
-            if command_or_none is None:
-                raise RuleError(word, UNKNOWN)
-            self._permit_family(command_or_none, allow=False)
-            self._add_rule(mark, command_or_none.name.encode())
-        else:
-            raise RuleError(word, SYNTAX)
 
-    def _add_keys(self, word: bytes) -> None:
+    def _add_channels(self, word: bytes) -> None:
+        if self.all_channels:
+            raise RuleError(word, AFTER_ALL_CHANNELS)
+        if _SPACES(word):
+            raise RuleError(word, SYNTAX)
+        self.channels[word[1:]] = None
+
+    def _add_keys(self, word: bytes, mark: bytes) -> None:
         if self.all_keys:
             raise RuleError(word, AFTER_ALL_KEYS)
         access, pattern = READ | WRITE, word[1:]
-        if word[:1] == b"%":
-            letters, tilde, pattern = word[1:].partition(b"~")
-            wanted = letters.upper()
-            if not tilde or not wanted or sorted(wanted) not in ([*b"R"], [*b"W"], [*b"RW"]):
+        if mark == b"%":
+            letters, tilde, pattern = pattern.partition(b"~")
+            access = _ACCESS.get(letters.upper(), 0)
+            if not tilde or not access:
                 raise RuleError(word, SYNTAX)
-            access = READ * (b"R" in wanted) | WRITE * (b"W" in wanted)
-        if has_spaces(pattern):
+        if _SPACES(pattern):
             raise RuleError(word, SYNTAX)
         self.keys[pattern] = self.keys.get(pattern, 0) | access
 
-    def _allow_command(self, word: bytes) -> None:
-        name, bar, sub = word[1:].rpartition(b"|")
-        if not bar:
-            command = COMMANDS.named(sub)
-            if command is None:
-                raise RuleError(word, UNKNOWN)
-            self._permit_family(command, allow=True)
-            self._add_rule(b"+", command.name.encode())
+    def _change_commands(self, word: bytes, mark: bytes) -> None:
+        allow = mark == b"+"
+        name = word[1:].lower() if allow else word[1:].lower().removesuffix(b"|")
+        if name == b"@all":
+            self._reset_commands(allow=allow)
             return
-        command = COMMANDS.named(name)
+        bits = bits_by_name().get(name)
+        if bits is not None:
+            self._permit(bits, allow)
+        elif allow:
+            self._allow_first_argument(word, name)
+        else:
+            raise RuleError(word, UNKNOWN)
+        self._add_rule(mark, name)
+
+    def _permit(self, bits: int, allow: bool) -> None:
+        if allow:
+            self.allowed |= bits
+        else:
+            self.allowed &= ~bits
+            self.all_commands = False
+        if self.first_args:
+            for name in [one for one in self.first_args if command_bits()[one] & bits]:
+                del self.first_args[name]
+
+    def _allow_first_argument(self, word: bytes, name: bytes) -> None:
+        """Apply a rule such as +select|0. `name` is neither a command nor a subcommand."""
+        before, _, argument = name.rpartition(b"|")
+        command = COMMANDS.named(before)
         if command is None:
             raise RuleError(word, UNKNOWN)
         if "|" in command.name:
             raise RuleError(word, FIRST_ARG_OF_SUBCOMMAND)
-        if not sub:
-            raise RuleError(word, SYNTAX)
-        if command.subcommands:
-            subcommand = COMMANDS.named(word[1:])
-            if subcommand is None:
-                raise RuleError(word, UNKNOWN)
-            self._permit(subcommand, True)
-        else:
-            self.first_args.setdefault(command.name, set()).add(sub.lower())
-        self._add_rule(b"+", word[1:].lower())
-
-    def _permit(self, command: Command, allow: bool) -> None:
-        if allow:
-            self.allowed.add(command.name)
-        else:
-            self.allowed.discard(command.name)
-            self.all_commands = False
-        self.first_args.pop(command.name, None)
-
-    def _permit_family(self, command: Command, *, allow: bool) -> None:
-        self._permit(command, allow)
-        for sub in command.subcommands.values():
-            self._permit(sub, allow)
-
-    def _permit_category(self, category: str, *, allow: bool) -> None:
-        """Like `_permit` for each command, but without a loop in Python: one command may have 50,000 such rules."""
-        names = names_in(category)
-        if allow:
-            self.allowed |= names
-        else:
-            self.allowed -= names
-            self.all_commands = False
-        for name in names.intersection(self.first_args):
-            del self.first_args[name]
+        if not argument or command.subcommands:
+            raise RuleError(word, UNKNOWN if argument else SYNTAX)
+        self.first_args.setdefault(command.name, set()).add(argument)
 
     def _reset_commands(self, *, allow: bool) -> None:
         self.all_commands = self.future_commands = allow
-        self.allowed = set(names_in("all")) if allow else set()
+        self.allowed = bits_by_name()[b"@all"] if allow else 0
         self.first_args.clear()
         self.rules.clear()
         self.subrules.clear()
 
     def _add_rule(self, mark: bytes, name: bytes) -> None:
         """Add a rule, and remove older ones about the same command or category, and about its subcommands."""
-        for older in (name, *self.subrules.pop(name, ())):
+        self.rules.pop(name, None)
+        for older in self.subrules.pop(name, ()):
             self.rules.pop(older, None)
         self.rules[name] = mark + name
-        command, bar, _ = name.partition(b"|")
-        if bar:
-            self.subrules.setdefault(command, set()).add(name)
+        if b"|" in name:
+            self.subrules.setdefault(name.partition(b"|")[0], set()).add(name)
 
     # describing
 
@@ -328,12 +310,14 @@ class User:
         passwords = [b"#" + one for one in self.passwords]
         return b" ".join([b"user", self.name, *self.flags(), *passwords, self.root.describe(), *selectors])
 
-    def changed(self, words: Sequence[bytes]) -> User:
+    def changed(self, words: Iterable[bytes]) -> User:
         """Return this user with these rules applied; raise RuleError if one is not valid. `merge_selectors` must have
         joined the rules in parentheses."""
         draft = _Draft(self)
         for word in filter(None, words):
-            if word.lower() == b"reset":
+            if word[:1] in b"~%&+-":
+                draft.selectors[0].apply(word)
+            elif word.lower() == b"reset":
                 draft = _Draft(User(self.name))
             else:
                 draft.apply(word)

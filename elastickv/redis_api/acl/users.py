@@ -14,19 +14,19 @@ from typing import Final
 
 from elastickv.kv.keyspace import USERS_KEY
 from elastickv.kv.ports import Store
+from elastickv.redis_api.acl import lines
 from elastickv.redis_api.acl.permits import Permits
-from elastickv.redis_api.acl.rules import RuleError, Selector, User, hash_password, merge_selectors
-from elastickv.redis_api.codecs.resp import split_words
+from elastickv.redis_api.acl.rules import RuleError, User, hash_password, merge_selectors
 from elastickv.redis_api.values.shared import SharedRecord
 
 log = logging.getLogger(__name__)
 
 DEFAULT: Final = b"default"
-_PLAIN_BYTES: Final = bytes(byte for byte in range(32, 127) if byte not in b'"\\')
 
 
 class Users:
     def __init__(self, store: Store, require_pass: bytes) -> None:
+        self._store = store
         self._first_default = User(DEFAULT).changed([b"on", b"nopass", b"~*", b"&*", b"+@all"])
         self.pending_passwords = hash_passwords(require_pass)
         """The hashes of --redisRequirePass until the leader has them; empty afterwards, and without the flag."""
@@ -113,12 +113,13 @@ class Users:
         flags = [b"%b=%b" % pair for pair in self._flags.items()]
         flag = [b" ".join([b"flag", self._applied_flag, *flags])] if self._applied_flag else []
         raw = b"\n".join([*flag, *map(self._line_of, users.values())])
+        self._store.view.pause()  # the record is parsed in one step, as on the other nodes
         if raw != self._record.raw:
             self._record.write(raw)
 
     def _line_of(self, user: User) -> bytes:
         known = self._lines.get(user.name)
-        return known[1] if known is not None and known[0] is user else _written(user)
+        return known[1] if known is not None and known[0] is user else lines.written(user)
 
     # on every node
 
@@ -151,6 +152,7 @@ class Users:
 
     def _changed(self, raw: bytes) -> None:
         users = {DEFAULT: self._first_default}
+        parsed: dict[bytes, tuple[User, bytes]] = {}
         self._applied_flag, self._flags = b"", {}
         for line in raw.split(b"\n") if raw else ():
             kind, _, rest = line.partition(b" ")
@@ -164,13 +166,14 @@ class Users:
                 users[name] = known
                 continue
             try:
-                users[name] = User(name).changed(merge_selectors(split_words(rules) or []))
+                users[name] = User(name).changed(merge_selectors(lines.words_of(rules)))
+                parsed[name] = users[name], line
             except RuleError as error:
                 # The rule is from another version. A user without permissions is safer than one with too many.
                 log.error("the rule %r of user %r is unknown to this version; the user is disabled", error.word, name)
                 users[name] = User(name)
         self._recorded = users
-        self._lines = {name: (user, self._line_of(user)) for name, user in users.items()}
+        self._lines = {name: parsed.get(name) or (user, self._line_of(user)) for name, user in users.items()}
         self._permits.clear()
         users = self._with_pending_passwords(users)
         self.all = {name: users[name] for name in sorted(users)}
@@ -180,19 +183,3 @@ class Users:
 def hash_passwords(require_pass: bytes) -> bytes:
     """Return the hashes of all lines, sorted and separated by commas."""
     return b",".join(sorted({hash_password(line) for line in require_pass.split(b"\n") if line}))
-
-
-def _written(user: User) -> bytes:
-    """Return the line of a user in the record, quoted so that `split_words` returns the original words."""
-    passwords = [b"#" + one for one in user.passwords]
-    selectors = [_quoted(b"(%b)" % _quoted_words(selector)) for selector in user.selectors[1:]]
-    return b" ".join([b"user", user.name, *user.flags(), *passwords, _quoted_words(user.root), *selectors])
-
-
-def _quoted_words(selector: Selector) -> bytes:
-    return b" ".join(map(_quoted, selector.describe().split(b" ")))
-
-
-def _quoted(word: bytes) -> bytes:
-    plain = not word.translate(None, _PLAIN_BYTES)
-    return b'"%b"' % (word if plain else b"".join(b"\\x%02x" % byte for byte in word))

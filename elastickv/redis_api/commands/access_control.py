@@ -16,9 +16,12 @@ from elastickv.redis_api.codecs.arguments import integer as read_integer
 from elastickv.redis_api.codecs.errors import RedisError, subcommand_syntax
 from elastickv.redis_api.codecs.replies import OK, Members
 from elastickv.redis_api.commands.help import container
+from elastickv.redis_api.execution.footprint import length_of
+from elastickv.redis_api.execution.jobs import run_job
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.table.documentation import documentation_of, manual
 from elastickv.redis_api.table.registry import COMMANDS, Flag, Handler, Reply
+from elastickv.thresholds import THRESHOLDS
 
 _OPEN: Final = Flag.NOSCRIPT | Flag.LOADING | Flag.STALE | Flag.LOCAL
 _AT_LEADER: Final = Flag.ADMIN | Flag.NOSCRIPT | Flag.LOADING | Flag.STALE
@@ -102,7 +105,12 @@ def _sub(name: str, arity: int, flags: Flag, *, refusal: str = "") -> Callable[[
 @_sub("setuser", -3, _AT_LEADER | Flag.AWAIT_COPY)
 def acl_setuser(call: Call) -> Reply:
     """Applies all rules or none."""
-    users = call.state.users
+    is_long = len(call.argv) > THRESHOLDS.many_arguments or length_of(call.argv) > THRESHOLDS.piece_bytes
+    return run_job(call, _set_user, True) if is_long and not call.view.in_job else _set_user(call)
+
+
+def _set_user(call: Call) -> Reply:
+    users, view = call.state.users, call.view
     name = call.argv[2]
     if rules.has_spaces(name):
         raise _BAD_USERNAME
@@ -111,23 +119,24 @@ def acl_setuser(call: Call) -> Reply:
         added = sum(word.startswith(b"(") for word in words)
         if added and len(before.selectors) - 1 + added > _MOST_SELECTORS:
             raise RedisError(b"ERR a user can have at most %d selectors" % _MOST_SELECTORS)
-        if sum(len(word.split(maxsplit=_MOST_RULES)) for word in words) > _MOST_RULES:
+        if sum(len(word.split(maxsplit=_MOST_RULES)) for word in view.paced(words)) > _MOST_RULES:
             raise RedisError(b"ERR too many arguments; the limit is %d rules" % _MOST_RULES)
-        user = before.changed(words)
+        user = before.changed(view.paced(words))
     except UnmatchedParenthesis as error:
         raise RedisError(b"ERR Unmatched parenthesis in acl selector starting at '%b'." % error.word) from None
     except RuleError as error:
         raise RedisError(b"ERR Error in ACL SETUSER modifier '%b': %b" % (error.word, error.reason)) from None
-    for rule, version in _formats_of(user) if call.view.format_version < SUPPORTED.newest else ():
-        if call.view.format_version < version:
+    for rule, version in view.paced(_formats_of(user)) if view.format_version < SUPPORTED.newest else ():
+        if view.format_version < version:
             reason = needs_finalize("this rule", version).encode()
             raise RedisError(b"ERR Error in ACL SETUSER modifier '%b': %b" % (rule, reason))
+    others = [rule for rule in view.paced(call.argv[3:]) if rule[:1] not in (b">", b"<", b"#", b"!")]
+    view.pause()
     users.acting = call.session
     try:
         users.put(user)
     finally:
         users.acting = None
-    others = [rule for rule in call.argv[3:] if rule[:1] not in (b">", b"<", b"#", b"!")]
     call.session.record("ACL SETUSER", {"name": name, "rules": others, "passwords": len(call.argv) - 3 - len(others)})
     return OK
 

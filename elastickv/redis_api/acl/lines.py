@@ -1,0 +1,45 @@
+"""The line of a user in the stored record. It is that of an ACL file, with each rule in quotes:
+
+    user app on sanitize-payload "~app:*" "resetchannels" "-@all" "+get"
+
+A word with other than printable characters is written as \\xNN for each byte, and so is a selector, because it
+contains quotes. Every node reads a changed line in one step, so nothing here loops over bytes in Python.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from elastickv.redis_api.acl.rules import Selector, User
+
+_PLAIN_BYTES: Final = bytes(byte for byte in range(32, 127) if byte not in b'"\\')
+
+
+def written(user: User) -> bytes:
+    passwords = [b"#" + one for one in user.passwords]
+    selectors = [_quoted(b"(%b)" % _quoted_words(selector)) for selector in user.selectors[1:]]
+    return b" ".join([b"user", user.name, *user.flags(), *passwords, _quoted_words(user.root), *selectors])
+
+
+def _quoted_words(selector: Selector) -> bytes:
+    words = selector.describe()
+    if not words.translate(None, _PLAIN_BYTES):
+        return b'"%b"' % words.replace(b" ", b'" "')
+    return b" ".join(map(_quoted, words.split(b" ")))
+
+
+def _quoted(word: bytes) -> bytes:
+    if not word.translate(None, _PLAIN_BYTES):
+        return b'"%b"' % word
+    return b'"\\x%b"' % word.hex(" ").replace(" ", "\\x").encode()
+
+
+def words_of(rules: bytes) -> list[bytes]:
+    """Return the words of a line after the name of the user."""
+    return [_unescaped(word) if word.startswith(b'"\\x') else word.strip(b'"') for word in rules.split(b" ")]
+
+
+def _unescaped(quoted: bytes) -> bytes:
+    word = bytes.fromhex(quoted[1:-1].replace(b"\\x", b"").decode())
+    is_plain_selector = word.startswith(b'("') and b"\\" not in word and b"'" not in word
+    return word.replace(b'"', b"") if is_plain_selector else word  # without quotes, it is split faster
