@@ -80,9 +80,11 @@ class Connection(asyncio.Protocol, ABC):
         return replies
 
     def _excuses(self) -> tuple[int, int]:
-        """Return in how many terms the node has led, and how many unknown outcomes and shed clients it has counted."""
+        """Return in how many terms the node has led, and how many unknown outcomes and shed clients it has counted.
+        A write to the client that the simulation has let fail counts, too."""
         terms = list(self._cluster.invariants.leaders.values()).count(self.node.id)
-        return terms, sum(self.node.relay.client.unknown.values()) + self.node.process.budget.shed_count
+        counted = sum(self.node.relay.client.unknown.values()) + self.node.process.budget.shed_count
+        return terms, counted + self._cluster.counts["failed writes to the network"]
 
     def _take(self, reply: object) -> None:
         if self._done is None:
