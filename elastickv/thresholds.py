@@ -71,6 +71,9 @@ class Thresholds:
     """So many keys are invalidated in one turn after `tracking-table-max-keys` was lowered."""
     tracked_at_once: int = _threshold(1 << 16, least=3)
     """After a read with more words, the client is told to drop all keys, because remembering them would take long."""
+    watched_singly: int = _threshold(1 << 14, least=1)
+    """A client that watches or waits for more keys has them in one `KeySet`. This is the only threshold that clients
+    can notice: such a client does not keep its place among those that wait for the same key."""
     few_key_patterns: int = _threshold(32, least=0)
     """Up to this many patterns of a user are compared with a key one by one."""
     budget_steps: int = _threshold(16, least=1)

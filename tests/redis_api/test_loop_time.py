@@ -214,3 +214,30 @@ async def test_no_command_blocks_the_event_loop(client: Client, store: MeasuredS
     limit = 20 * min(count_to(100_000) for _ in range(5))
     for seconds, name in sorted(times)[-5:]:
         report_time(seconds, limit=limit, what=name)
+
+
+MANY_KEYS = [f"key:{number}" for number in range(ELEMENTS)]
+
+
+@pytest.mark.parametrize(
+    "commands",
+    [
+        [["WATCH", *MANY_KEYS], ["MULTI"], ["SET", "a", "1"], ["EXEC"]],
+        [["WATCH", *MANY_KEYS], ["SWAPDB", "0", "1"], ["FLUSHALL"], ["UNWATCH"]],
+        [["BLPOP", *MANY_KEYS, "0.01"]],
+        [["XREAD", "BLOCK", "10", "STREAMS", *MANY_KEYS, *["$"] * ELEMENTS]],
+    ],
+    ids=["EXEC", "SWAPDB", "BLPOP", "XREAD"],
+)
+async def test_watching_many_keys_does_not_block_the_event_loop(client: Client, store: MeasuredStore, commands) -> None:
+    set_thresholds(watched_singly=100)
+    meter = Meter(store)
+    for words in commands:
+        if words[0] in ("MULTI", "SET"):  # `run` would queue its ECHO
+            client.writer.write(encoded(words))
+        else:
+            assert b"-ERR" not in await client.run(encoded(words))
+    meter.stop()
+    reads, objects, _ = meter.most
+    assert reads <= ELEMENTS // 10
+    assert objects <= ELEMENTS // 2

@@ -209,6 +209,9 @@ class GeneralLoop(Requester):
         self._output.reply_owed = False
         self._commits.repeat(argv if self._transaction is None else self._transaction, self._before)
 
+    def ask_again(self, argv: Words) -> None:
+        self.repeat(argv)
+
     def leader_lost(self, blocked: Blocked) -> None:
         if self.session.forwarded_from:
             blocked.unblock(ROLE_CHANGED)  # a node of format 1 would repeat the command with its whole timeout

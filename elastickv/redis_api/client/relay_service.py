@@ -39,7 +39,7 @@ from elastickv.redis_api.execution.link import ConnectionStats
 from elastickv.redis_api.execution.policy import CLIENT
 from elastickv.redis_api.execution.requester import Requester
 from elastickv.redis_api.execution.session import Block, Later, Session, Unfinished
-from elastickv.relay.frames import ANSWER, DROPPED, INTERIM
+from elastickv.relay.frames import ANSWER, INTERIM, dropped
 from elastickv.relay.server import Follower, Incoming
 from elastickv.thresholds import THRESHOLDS
 
@@ -326,9 +326,13 @@ class RemoteClient(Requester):
             return False
         reached("a blocked client of a silent member is not served")
         self.blocking.remove(blocked)
-        incoming.send_after(None, b"0", [encode_command(blocked.to_repeat())])
-        self.send(None)
+        self.ask_again(blocked.to_repeat())
         return True
+
+    def ask_again(self, argv: Words) -> None:
+        assert self.incoming is not None
+        self.incoming.send_after(None, b"0", [encode_command(argv)])
+        self.send(None)
 
     def leader_lost(self, blocked: Blocked) -> None:
         self.repeat(blocked.argv)
@@ -369,7 +373,7 @@ class RemoteClient(Requester):
         return self.session.no_evict
 
     def shed(self) -> str:
-        self._disconnect(Code.DROPPED, DROPPED)
+        self._disconnect(dropped(Fault.PERMISSION_DENIED))
         return f"the request of Redis client {self.name.decode()} at {self.session.who()[0]} was ended"
 
     @property
@@ -377,13 +381,13 @@ class RemoteClient(Requester):
         return self._reply_limit
 
     def cut_off(self) -> None:
-        self._disconnect(Code.OVER_OUTPUT_LIMIT, OVER_OUTPUT_LIMIT)
+        self._disconnect(KvError(Fault.PERMISSION_DENIED, OVER_OUTPUT_LIMIT, code=Code.OVER_OUTPUT_LIMIT))
 
-    def _disconnect(self, code: Code, reason: str) -> None:
-        """Followers of all releases disconnect a client after this fault. Without a request, it only loses its
+    def _disconnect(self, error: KvError) -> None:
+        """Followers of all releases disconnect a client after PERMISSION_DENIED. Without a request, it only loses its
         watches."""
         if self.incoming is not None and not self._ended:
-            self.incoming.fail(KvError(Fault.PERMISSION_DENIED, reason, code=code))
+            self.incoming.fail(error)
         self.end()
 
     @property

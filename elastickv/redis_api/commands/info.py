@@ -15,7 +15,7 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from functools import lru_cache
-from itertools import repeat
+from itertools import chain, repeat
 from typing import Final
 
 from elastickv.observability.memory import total_memory
@@ -122,7 +122,6 @@ def _clients(call: Call) -> Lines:
     clients = call.session.clients
     connections = [one.link.stats() for one in clients.values()]
     blocked = [one.blocked for one in clients.with_remote() if type(one.blocked) is Blocked]
-    queues = {queue for one in blocked for queue in one.queues}
     yield "connected_clients", len(clients)
     yield "cluster_connections", sum(bool(one.forwarded_from) for one in clients.values())
     yield "maxclients", call.state.limits.max_clients
@@ -138,10 +137,12 @@ def _clients(call: Call) -> Lines:
     yield "tracking_clients", len(call.state.tracking.sessions)
     yield "pubsub_clients", sum(bool(one.subscriptions) for one in clients.values())
     yield "watching_clients", sum(bool(one.watched) or one.remote_watch for one in clients.with_remote())
-    yield "total_watched_keys", len({name for one in clients.with_remote() for name in one.watched})
+    watched = [one.watched.since_ms for one in clients.with_remote() if one.watched]
+    yield "total_watched_keys", len(set(chain.from_iterable(watched)))
     yield "clients_in_timeout_table", sum(one.timer is not None for one in blocked)
-    yield "total_blocking_keys", len(queues)
-    yield "total_blocking_keys_on_nokey", sum(queue.any_change > 0 for queue in queues)
+    yield "total_blocking_keys", len(set(chain.from_iterable([one.key_names() for one in blocked])))
+    on_no_key = [one.key_names() for one in blocked if one.kind is None]
+    yield "total_blocking_keys_on_nokey", len(set(chain.from_iterable(on_no_key)))
     yield "clients_in_monitor", len(call.state.monitors)
     state = call.state
     yield "paused_reason", "client_pause" if state.pause.active else "none"

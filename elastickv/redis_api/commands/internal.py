@@ -129,11 +129,9 @@ def elastickv_exec(call: Call) -> Reply:
     queue = queue_in(call.argv)
     if queue is None or not all(_may_be_forwarded(call, argv) for argv in queue):
         raise EXEC_ABORT
-    dirty = is_dirty(call)
+    dirty, watched = is_dirty(call), call.session.watched
     call.session.unwatch()
-    if dirty:
-        return NULL_ARRAY
-    return run_queue(call, queue)
+    return NULL_ARRAY if dirty else run_queue(call, queue, watched)
 
 
 def _may_be_forwarded(call: Call, argv: list[bytes]) -> bool:

@@ -17,10 +17,13 @@ from elastickv.redis_api.codecs.errors import (
 )
 from elastickv.redis_api.codecs.replies import NULL_ARRAY, OK
 from elastickv.redis_api.execution import footprint
+from elastickv.redis_api.execution.jobs import run_job
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.execution.transaction import run_queue
+from elastickv.redis_api.execution.watches import Watches
 from elastickv.redis_api.table.documentation import manual
 from elastickv.redis_api.table.registry import ALL_KEYS, COMMANDS, Flag, Reply
+from elastickv.thresholds import THRESHOLDS
 
 command = partial(COMMANDS.command, group="transactions")
 
@@ -60,24 +63,16 @@ def exec(call: Call) -> Reply:
     queue = session.queue
     if queue is None:
         raise EXEC_WITHOUT_MULTI
-    failed = session.queue_failed
-    try:
-        dirty = is_dirty(call)
-    finally:  # also if a watched key cannot be read
-        session.end_transaction()
+    failed, dirty, watched = session.queue_failed, is_dirty(call), session.watched
+    session.end_transaction()
     if failed:
         raise EXEC_ABORT
-    if dirty:
-        return NULL_ARRAY
-    return run_queue(call, queue)
+    return NULL_ARRAY if dirty else run_queue(call, queue, watched)
 
 
 def is_dirty(call: Call) -> bool:
-    """Whether a watched key has changed or expired since WATCH."""
-    session = call.session
-    if session.dirty or session.remote_watch:  # a former leader has watched the keys
-        return True
-    return any(watched.has_expired_since() for watched in session.watched.values())
+    """Whether a watched key has changed since WATCH, or a former leader has watched the keys."""
+    return call.session.watch_failed or call.session.remote_watch
 
 
 @manual("""
@@ -106,16 +101,30 @@ def watch(call: Call) -> Reply:
     session = call.session
     if session.queue is not None:
         raise WATCH_INSIDE_MULTI
-    if len(session.watched) + len(call.argv) - 1 > footprint.MOST_AT_ONCE:
+    count = 0 if session.watched is None else len(session.watched.since_ms)
+    if count + len(call.argv) - 1 > footprint.MOST_AT_ONCE:
         session.dirty = True  # a client that ignores the error must not commit without its watches
         raise footprint.TOO_MANY
     session.reserve(footprint.WATCH_BYTES * len(call.argv) + footprint.length_of(call.argv))
     # A follower answers the next reads, and must have every write that is too early to make EXEC fail.
     call.view.depend_on_all()
     session.dirty = session.dirty or call.databases.in_job  # only beside a script that is busy
-    if not session.dirty:  # otherwise EXEC returns nil anyway
+    if session.watch_failed:  # EXEC returns nil anyway
+        return OK
+    if len(call.argv) > THRESHOLDS.many_arguments:
+        return run_job(call, _watch_keys, True)  # like a write, it lets no key change before its end
+    return _watch_keys(call)
+
+
+def _watch_keys(call: Call) -> Reply:
+    session = call.session
+    watched = session.watched = session.watched or Watches(call.databases)
+    try:
         for key in call.argv[1:]:
-            session.watch(key)
+            watched.add(call.db, key)
+    except BaseException:  # also if the job is aborted
+        watched.changed = True
+        raise
     return OK
 
 

@@ -14,6 +14,10 @@ only if the key holds the type that it waits for. XREADGROUP is also run when th
 An element that is pushed to a missing list while BLPOP or BRPOP waits for it leaves the data as they were. `hand_over`
 then passes it on without a log entry (docs/decisions/0041).
 
+A client that waits for very many keys is in no queue, because to enter them all would take long, and so would running
+its command between two others. It has a `KeySet` instead. When one of the keys changes, its wait ends, and the command
+is executed again like a new request, with the rest of its timeout.
+
 When this node stops being the leader, the commands of its blocked clients go to the next one.
 """
 
@@ -22,7 +26,7 @@ from __future__ import annotations
 import asyncio
 from abc import abstractmethod
 from collections import OrderedDict, deque
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from elastickv.errors import NotServing
@@ -38,7 +42,7 @@ from elastickv.redis_api.execution.policy import RESUMED
 from elastickv.redis_api.execution.session import Block, Call, Session, Unfinished
 from elastickv.redis_api.execution.state import ServerState
 from elastickv.redis_api.table.registry import Flag
-from elastickv.redis_api.values.database import Database
+from elastickv.redis_api.values.database import Database, KeySet
 from elastickv.thresholds import THRESHOLDS
 
 _HAND_OVER: Final[int] = Flag.HAND_OVER.value
@@ -79,6 +83,10 @@ class Client(Recipient):
         return False
 
     @abstractmethod
+    def ask_again(self, argv: list[bytes]) -> None:
+        """Have this command executed instead of the one whose wait has ended."""
+
+    @abstractmethod
     def leader_lost(self, blocked: Blocked) -> None:
         """End the wait on this node, which is no longer the leader."""
 
@@ -86,7 +94,7 @@ class Client(Recipient):
 class Blocked:
     """A blocked client, until `Blocking.remove` is called."""
 
-    __slots__ = ("_blocking", "again", "argv", "block", "client", "first", "kind", "queues", "timer")
+    __slots__ = ("_blocking", "again", "argv", "block", "client", "first", "key_set", "kind", "queues", "timer")
 
     def __init__(self, blocking: Blocking, client: Client, block: Block) -> None:
         self._blocking = blocking
@@ -95,8 +103,12 @@ class Blocked:
         self.kind = block.kind
         self.first = self.block = block
         self.queues: list[_Queue] = []
+        self.key_set: KeySet | None = None
         self.timer: asyncio.TimerHandle | None = None
         self.again: asyncio.TimerHandle | None = None
+
+    def key_names(self) -> Iterable[bytes]:
+        return self.first.names or [queue.name for queue in self.queues]
 
     def to_repeat(self) -> list[bytes]:
         """Return the command for the next leader, at which it waits for the rest of its timeout."""
@@ -130,7 +142,7 @@ class _Queue:
         """How many of them are run again after any change, also after the deletion of the key."""
         self.name = database.databases.watch(database, key, self)
 
-    def __call__(self) -> None:
+    def __call__(self, name: bytes) -> None:
         """The key has changed."""
         self._blocking.key_changed(self)
 
@@ -162,6 +174,7 @@ class Blocking:
         self._loop = loop
         self._queues: dict[tuple[Database, bytes], _Queue] = {}
         self._clients: dict[Blocked, None] = {}
+        self._with_key_sets: dict[Blocked, None] = {}
         self.ready: OrderedDict[_Queue, None] = OrderedDict()
         """Queues whose key has changed, in this order. It is never replaced, so that hot loops can keep it."""
         self._served: deque[Client] = deque()
@@ -177,7 +190,11 @@ class Blocking:
         """Append a client to the queues of its keys."""
         blocked = Blocked(self, client, block)
         database = client.session.call.db
-        for key in dict.fromkeys(block.keys):
+        if block.names is not None:
+            reached("a client waits for so many keys that they are one set")
+            blocked.key_set = KeySet(block.names, lambda _: self._start_again_soon(blocked))
+            self._databases.key_sets[blocked.key_set] = self._with_key_sets[blocked] = None
+        for key in dict.fromkeys(block.keys) if block.names is None else ():
             queue = self._queues.get((database, key))
             if queue is None:
                 queue = self._queues[database, key] = _Queue(self, database, key)
@@ -186,7 +203,7 @@ class Blocking:
             blocked.queues.append(queue)
         self._clients[blocked] = None
         client.session.blocked = blocked
-        client.session.blocked_bytes = BLOCKED_KEY_BYTES * len(blocked.queues)
+        client.session.blocked_bytes = BLOCKED_KEY_BYTES * len(block.names or blocked.queues)
         waited_ms = client.session.begin_waiting(block.original, block.argv)
         if 0 < block.timeout_ms < _LONGEST_TIMER * 1000:
             blocked.timer = self._loop.call_later(max(0, block.timeout_ms - waited_ms) / 1000, blocked.unblock, None)
@@ -197,12 +214,30 @@ class Blocking:
             blocked.again.cancel()
             blocked.again = None
         if 0 < after_ms < _LONGEST_TIMER * 1000:
-            blocked.again = self._loop.call_later(after_ms / 1000, self.key_changed, blocked.queues[0])
+            blocked.again = self._loop.call_later(after_ms / 1000, self._time_to_look, blocked)
+
+    def _time_to_look(self, blocked: Blocked) -> None:
+        if blocked.key_set is None:
+            self.key_changed(blocked.queues[0])
+        else:
+            self._start_again(blocked)
+
+    def _start_again_soon(self, blocked: Blocked) -> None:
+        self._loop.call_soon(self._start_again, blocked)
+
+    def _start_again(self, blocked: Blocked) -> None:
+        if blocked in self._with_key_sets:
+            self.remove(blocked)
+            blocked.client.session.waiting_in = blocked.argv
+            blocked.client.ask_again(blocked.argv)
 
     def _wake(self, database: Database, key: bytes) -> None:
         queue = self._queues.get((database, key))
         if queue is not None:
             self.key_changed(queue)
+        for blocked in self._with_key_sets:
+            if database.watch_name(database.physical(key)) in (blocked.block.names or ()):
+                self._start_again_soon(blocked)
 
     def remove(self, blocked: Blocked) -> None:
         """Remove a client from all queues."""
@@ -214,6 +249,10 @@ class Blocking:
             blocked.timer.cancel()
             blocked.timer = None
         self._set_again(blocked, 0)
+        if blocked.key_set is not None:
+            del self._with_key_sets[blocked]
+            self._databases.key_sets.pop(blocked.key_set, None)
+            blocked.key_set = None
         queues, blocked.queues = blocked.queues, []
         for queue in queues:
             queue.clients.pop(blocked, None)
@@ -294,6 +333,7 @@ class Blocking:
         block, session = blocked.block, blocked.client.session
         if (
             not block.route.flag_bits & _HAND_OVER
+            or databases.key_sets
             or session.forwarded_from
             or call.session.forwarded_from
             or len(databases.watched.get(queue.name, ())) != 1  # WATCH must notice a change

@@ -22,7 +22,7 @@ def flags_of(session: Session) -> str:
         + ("t" if mode is not None else "")
         + ("R" if mode is not None and mode.broken else "")
         + ("B" if mode is not None and mode.broadcast else "")
-        + ("d" if session.dirty else "")
+        + ("d" if session.watch_failed else "")
         + ("c" if session.closing else "")
         + ("e" if session.no_evict else "")
         + ("T" if session.no_touch else "")
@@ -57,7 +57,8 @@ def describe(session: Session, argv: list[bytes] | None = None, *, all_fields: b
         "psub": len(names[Kind.PATTERN]),
         "ssub": len(names[Kind.SHARD]),
         "multi": -1 if queued is None else len(queued),
-        "watch": len(session.watched) or int(session.remote_watch),  # only the leader knows how many keys it watches
+        # Only the leader knows how many keys it watches.
+        "watch": int(session.remote_watch) if session.watched is None else len(session.watched.since_ms),
         "qbuf": unread,
         "qbuf-free": 0,
         "argv-mem": pending,

@@ -109,7 +109,9 @@ def _handle(call: Call, route: Route) -> object:
             return attempt(call, route)
         except TooLong:
             call.too_long = None
-    return run_job(call, lambda call: _in_job(route, call), route.attempt == WRITING)
+    # No key may change between the reads of a blocking command and the registration of its `KeySet`.
+    exclusive = route.attempt == WRITING or (route.blocking and len(call.argv) > THRESHOLDS.watched_singly)
+    return run_job(call, lambda call: _in_job(route, call), exclusive)
 
 
 def _check_words(session: Session, route: Route, argv: list[bytes]) -> None:

@@ -78,7 +78,7 @@ class Requester(Client):
         reached("a job ends by waiting for keys")
         block.route, block.original, block.spent_ns = job.route, job.original, job.spent_ns
         self.wait(block)
-        for key in block.keys:  # they may have changed since its snapshot
+        for key in block.keys if block.names is None else ():  # they may have changed since its snapshot
             self.state.wake(self.session.call.db, key)
 
     def cancel(self) -> None:

@@ -27,13 +27,13 @@ from elastickv.redis_api.execution.policy import Policy
 from elastickv.redis_api.execution.rdb_request import NO_REQUEST
 from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.state import ServerState
+from elastickv.redis_api.execution.watches import Watches
 from elastickv.redis_api.messages.pubsub import Subscriptions
 from elastickv.redis_api.messages.tracking import TrackingOptions
 from elastickv.redis_api.messages.unsent_reads import UnsentReads
 from elastickv.redis_api.table.registry import Command
 from elastickv.redis_api.values.database import Database, Databases
-from elastickv.redis_api.values.field_expiry import expired_since
-from elastickv.redis_api.values.records import FIELD_DEADLINES, RecordType, has_expired
+from elastickv.redis_api.values.records import RecordType
 from elastickv.thresholds import THRESHOLDS
 
 _FIRST_IDS: Final = range(10**12, 9 * 10**13)
@@ -100,7 +100,11 @@ class Call:
             raise footprint.TOO_MANY
         if self.resumed is None:
             self.session.reserve(len(keys) * footprint.BLOCKED_KEY_BYTES)
-        return Block(keys, kind, timeout_ms, argv or self.argv)
+        block = Block(keys, kind, timeout_ms, argv or self.argv)
+        if len(keys) > THRESHOLDS.watched_singly:
+            database = self.db
+            block.names = {database.watch_name(database.physical(key)) for key in self.view.paced(keys)}
+        return block
 
     def will_reply(self, size: int) -> None:
         """Announce that the reply will have at least this size. Raises TooLong or, if the client may not have so much,
@@ -134,10 +138,12 @@ class Unfinished:
 class Block(Unfinished):
     """The client waits for keys. The command runs again when one of them changes."""
 
-    __slots__ = ("again_ms", "any_change", "argv", "confirmed", "keys", "kind", "timeout_ms")
+    __slots__ = ("again_ms", "any_change", "argv", "confirmed", "keys", "kind", "names", "timeout_ms")
 
     def __init__(self, keys: Sequence[bytes], kind: RecordType | None, timeout_ms: int, argv: list[bytes]) -> None:
         self.keys = keys
+        self.names: set[bytes] | None = None
+        """Their names for a `KeySet`, if they are too many for a queue each."""
         self.kind = kind
         """The command runs again only when the key holds this type; None for any change, also its deletion."""
         self.any_change = kind is None
@@ -203,39 +209,6 @@ class Receiver(Protocol):
     def handle(self, commands: list[list[bytes]]) -> None: ...
 
     def close(self) -> None: ...
-
-
-class WatchedKey:
-    """A key that the session watches. It is called when the key changes."""
-
-    __slots__ = ("database", "expired", "key", "name", "session", "since_ms")
-
-    def __init__(self, session: Session, database: Database, key: bytes, raw: bytes | None) -> None:
-        """`raw` is the record of the key."""
-        self.session = session
-        self.database = database
-        self.key = key
-        self.since_ms = database.view.now_ms
-        self.expired = raw is not None and has_expired(raw, self.since_ms)
-        """The key had already expired when it was watched, so its deletion does not count as a change."""
-        self.name = session.state.databases.watch(database, key, self)
-
-    def __call__(self) -> None:
-        if self.expired and self.database.view.get(self.database.physical(self.key)) is None:
-            self.expired = False
-            self.session.state.databases.watch(self.database, self.key, self)
-            return
-        self.session.dirty = True
-
-    def has_expired_since(self) -> bool:
-        """Return whether the key, or a field of it, has expired since it was watched."""
-        database = self.database
-        raw = None if self.expired else database.view.get(database.physical(self.key))
-        if raw is None:
-            return False
-        return has_expired(raw, database.view.now_ms) or (
-            bool(raw[0] & FIELD_DEADLINES) and expired_since(database, self.key, self.since_ms)
-        )
 
 
 class Clients(dict[int, "Session"]):
@@ -320,7 +293,6 @@ class Session:
         "waiting_in",
         "waiting_since",
         "watched",
-        "watched_bytes",
         "wrote",
     )
 
@@ -373,12 +345,11 @@ class Session:
         """The current command runs in EXEC or a script, where nothing may block."""
         self.sync_epoch = 0
         """Incremented by changes that must be sent to the leader before the next forwarded command."""
-        self.watched: dict[bytes, WatchedKey] = {}
-        self.watched_bytes = 0
+        self.watched: Watches | None = None
         self.remote_watch = False
         """The leader watches keys for this client."""
         self.dirty = False
-        """A watched key has changed, or may have changed: EXEC answers nil."""
+        """A change of a watched key may have been missed: EXEC answers nil."""
         self.tracking: TrackingOptions | None = None
         self.unsent_reads: UnsentReads | None = None
         """Set together with `tracking`."""
@@ -509,7 +480,9 @@ class Session:
 
     def held_bytes(self) -> int:
         """Return the memory of the state that the client has asked for. Its connection adds input and output."""
-        size = len(self.name) + len(self.library_name) + len(self.library_version) + self.watched_bytes
+        size = len(self.name) + len(self.library_name) + len(self.library_version)
+        if self.watched is not None:
+            size += self.watched.held_bytes
         size += self.state.pubsub.held_bytes(self)
         if self.queue is not None:
             size += self.queue_bytes + footprint.WORD_BYTES * self.queue_words
@@ -543,14 +516,6 @@ class Session:
         self.unwatch()
         self.update_mode()
 
-    def watch(self, key: bytes) -> None:
-        database = self.call.db
-        physical = database.physical(key)
-        if database.watch_name(physical) not in self.watched:
-            watched = WatchedKey(self, database, key, database.view.get(physical))
-            self.watched[watched.name] = watched
-            self.watched_bytes += footprint.WATCH_BYTES + 2 * len(key)
-
     def record(self, action: str, details: Mapping[str, object]) -> None:
         """Write a change to the audit log."""
         client, user = self.who()
@@ -562,10 +527,9 @@ class Session:
         return client.decode("utf-8", "replace"), self.user.name.decode("utf-8", "replace")
 
     def unwatch(self) -> None:
-        for name, watched in self.watched.items():
-            self.state.databases.unwatch(name, watched)
-        self.watched.clear()
-        self.watched_bytes = 0
+        if self.watched is not None:
+            self.watched.end()
+            self.watched = None
         if self.remote_watch:
             self.remote_watch = False
             self.sync_epoch += 1  # ELASTICKV.SESSION makes the leader forget them too
@@ -574,7 +538,12 @@ class Session:
     @property
     def has_watched(self) -> bool:
         """Whether the next EXEC depends on a WATCH that this node has executed."""
-        return bool(self.watched) or self.dirty
+        return self.watched is not None or self.dirty
+
+    @property
+    def watch_failed(self) -> bool:
+        """Whether a watched key has changed, or may have changed."""
+        return self.dirty or (self.watched is not None and self.watched.changed)
 
     def lose_watches(self) -> None:
         """The leader has changed, so changes of watched keys may have been missed: make EXEC answer nil."""

@@ -10,13 +10,14 @@ from collections import deque
 
 from elastickv.redis_api.acl.rules import User
 from elastickv.redis_api.codecs.pieces import Pieces
-from elastickv.redis_api.codecs.replies import Raw, encode
+from elastickv.redis_api.codecs.replies import NULL_ARRAY, Raw, encode
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.jobs import in_pieces, run_job
 from elastickv.redis_api.execution.large_commands import log_reply
 from elastickv.redis_api.execution.policy import IN_EXEC
 from elastickv.redis_api.execution.route import Route
 from elastickv.redis_api.execution.session import Call, Session
+from elastickv.redis_api.execution.watches import Watches
 from elastickv.redis_api.table.registry import Flag
 from elastickv.thresholds import THRESHOLDS
 
@@ -53,12 +54,14 @@ class Incomplete:
         return _joined(self.replies)
 
 
-def run_queue(call: Call, queue: list[Words]) -> object:
-    """Return the reply, `Incomplete` or `Suspended`."""
-    return run_job(call, lambda call: _run_all(call, queue), True) if queue else _joined([])
+def run_queue(call: Call, queue: list[Words], watched: Watches | None) -> object:
+    """Return the reply, `Incomplete` or `Suspended`. The reply is nil if one of the watched keys has expired."""
+    return run_job(call, lambda call: _run_all(call, queue, watched), True) if queue or watched else _joined([])
 
 
-def _run_all(call: Call, queue: list[Words]) -> object:
+def _run_all(call: Call, queue: list[Words], watched: Watches | None) -> object:
+    if watched is not None and watched.have_expired():
+        return NULL_ARRAY
     session = call.session
     result = Incomplete(queue, [])
     families: set[str] = set()

@@ -21,7 +21,7 @@ synchronous and goes through the view.
 from __future__ import annotations
 
 import random
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import contextmanager
 from struct import Struct
 from typing import Final, Protocol, TypeVar
@@ -85,6 +85,10 @@ _LONGEST_INTEGER: Final = 20
 
 Listener = Callable[["Database", int, bytes, bytes], None]
 """Called with (database, event class, event name, key); see `events`."""
+
+
+Watcher = Callable[[bytes], None]
+"""Called with the `watch_name` of a key that has changed; with b"" if any key of a `KeySet` may have changed."""
 
 
 class OpenCollection(Unwritten, Protocol):
@@ -363,7 +367,7 @@ class Database:
             if databases.listener is not None:
                 self.notify(events.NEW, b"new", key)
         self.view.put(physical, raw)
-        if databases.watched:
+        if databases.watched or databases.key_sets:
             self.touched(physical)
 
     def store(
@@ -385,7 +389,7 @@ class Database:
         self.view.put(physical, raw)
         if deadline:
             self._index(expiry_key(deadline, physical))
-        if self.databases.watched:
+        if self.databases.watched or self.databases.key_sets:
             self.touched(physical)
         if of_fields or self.databases.listener is not None:
             if old is not None and has_expired(old, self.view.now_ms):
@@ -432,7 +436,7 @@ class Database:
         ):
             self._release(raw, new)
         self.view.put(record.physical, new)
-        if self.databases.watched:
+        if self.databases.watched or self.databases.key_sets:
             self.touched(record.physical)
         return new
 
@@ -442,7 +446,7 @@ class Database:
         Until then `collection` returns it.
         """
         self.view.put_unwritten(record.physical, collection)
-        if self.databases.watched:
+        if self.databases.watched or self.databases.key_sets:
             self.touched(record.physical)
 
     def collection(self, key: bytes, wanted: RecordType, kind: type[Kept], reads: bool = False) -> Kept | Record | None:
@@ -465,7 +469,7 @@ class Database:
         """`rewrite` for an inline collection that stays inline. This is the hot path of HSET and SADD."""
         raw = record.raw[: record.start] + payload
         self.view.put(record.physical, raw)
-        if self.databases.watched:
+        if self.databases.watched or self.databases.key_sets:
             self.touched(record.physical)
         return raw
 
@@ -585,16 +589,28 @@ class Database:
 
     def touched(self, physical: bytes) -> None:
         """A key changed: call back the clients that watch it."""
-        if self.databases.watched:
+        if self.databases.watched or self.databases.key_sets:
             self.databases.touch(self.watch_name(physical))
 
     def touch_all(self) -> None:
         """All keys changed: call back the clients that watch an existing key of this database."""
-        number = u32(self.number)
-        for name in [one for one in self.databases.watched if one.startswith(number)]:
-            physical = self.prefix + name[len(number) :]
-            if self._get(physical) is not None:
-                self.touched(physical)
+        number, databases = u32(self.number), self.databases
+        names = [*databases.watched]
+        for keys in databases.key_sets:
+            names += keys.names
+        for name in self.view.paced(names):
+            if name.startswith(number) and self._get(self.prefix + name[len(number) :]) is not None:
+                databases.touch(name)
+
+
+class KeySet:
+    """Watches many keys. It is registered at once however many they are, but each change of any key must ask it."""
+
+    __slots__ = ("callback", "names")
+
+    def __init__(self, names: Collection[bytes], callback: Watcher) -> None:
+        self.names = names
+        self.callback = callback
 
 
 class Databases:
@@ -609,8 +625,10 @@ class Databases:
         """Generations of numbers beyond this node's --redisDatabases, which a node with a larger value has used."""
         self._followed: tuple[bytes | None, bytes | None] | None = None
         """The records that `follow` has read last; None when others were in use since then."""
-        self.watched: dict[bytes, set[Callable[[], None]]] = {}
+        self.watched: dict[bytes, set[Watcher]] = {}
         """Callbacks for WATCH, called when the key changes, by `Database.watch_name`."""
+        self.key_sets: dict[KeySet, None] = {}
+        """Like a callback in `watched`, each is removed when it is called."""
         self.dirty: dict[Database, None] = {}
         """Databases whose counts have changed since they were last written."""
         self.hits = 0
@@ -654,27 +672,41 @@ class Databases:
 
     def touch(self, name: bytes) -> None:
         """Call back those who watch a key, when its change takes effect."""
+        if self.key_sets:
+            self._touch_key_sets(name)
         if name not in self.watched:
             return
         if self.in_job:
             self._touched[name] = None
             return
         for callback in self.watched.pop(name):
-            callback()
+            callback(name)
+
+    def _touch_key_sets(self, name: bytes) -> None:
+        for keys in [one for one in self.key_sets if name in one.names]:
+            if self.in_job:
+                self._touched[name] = None
+            else:
+                del self.key_sets[keys]
+                keys.callback(name)
 
     def touch_all(self) -> None:
         """Any key may have changed."""
         watched, self.watched = self.watched, {}
-        for callbacks in watched.values():
+        key_sets, self.key_sets = self.key_sets, {}
+        for name, callbacks in watched.items():
             for callback in callbacks:
-                callback()
+                callback(name)
+        for keys in key_sets:
+            keys.callback(b"")
 
     def end_job(self, kept: bool) -> None:
         self.in_job = False
         if self._touched:
             touched, self._touched = self._touched, {}
             for name in touched if kept else ():
-                self.touch(name)
+                if self.key_sets or name in self.watched:
+                    self.touch(name)
 
     def follow(self) -> None:
         """Read the catalog again on a follower, if it has changed. Call this before commands read."""
@@ -768,6 +800,7 @@ class Databases:
         if one == other:
             return
         first, second = self.numbered[one], self.numbered[other]
+        self.view.before_change(len(self.watched) + sum([len(keys.names) for keys in self.key_sets]))
         self.save_sizes()
         # A watched key has changed if it existed before the swap or exists after it.
         first.touch_all()
@@ -784,13 +817,21 @@ class Databases:
         self.view.put(_CATALOG_KEY, b"".join(map(u32, [self.next_generation, *generations])))
         self.view.pin()
 
-    def watch(self, database: Database, key: bytes, callback: Callable[[], None]) -> bytes:
+    def watch(self, database: Database, key: bytes, callback: Watcher) -> bytes:
         """Call back once when the key changes. Returns the name for `unwatch`."""
         name = database.watch_name(database.physical(key))
-        self.watched.setdefault(name, set()).add(callback)
+        self.watch_by_name(name, callback)
         return name
 
-    def unwatch(self, name: bytes, callback: Callable[[], None]) -> None:
+    def watch_by_name(self, name: bytes, callback: Watcher) -> None:
+        self.watched.setdefault(name, set()).add(callback)
+
+    def named(self, name: bytes) -> tuple[Database, bytes]:
+        """Return the database and the physical key for a `watch_name`."""
+        database = self.numbered[read_u32(name)]
+        return database, database.prefix + name[4:]
+
+    def unwatch(self, name: bytes, callback: Watcher) -> None:
         """Remove a `watch`, even if it was already called back."""
         callbacks = self.watched.get(name)
         if callbacks is not None:

@@ -272,7 +272,7 @@ def test_events(hashes: DirectClient) -> None:
 def test_watch_notices_a_field_that_changes_in_place(hashes: DirectClient) -> None:
     hashes.run("HSET", "h", "f", "1")
     told: list[str] = []
-    hashes.databases.watch(hashes.call.db, b"h", lambda: told.append("changed"))
+    hashes.databases.watch(hashes.call.db, b"h", lambda _: told.append("changed"))
     hashes.run("HSET", "h", "f", "2")
     assert told == ["changed"]
 

@@ -573,7 +573,7 @@ class Watcher:
     def __init__(self) -> None:
         self.times = 0
 
-    def __call__(self) -> None:
+    def __call__(self, name: bytes) -> None:
         self.times += 1
 
 

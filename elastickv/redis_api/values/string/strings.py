@@ -83,5 +83,5 @@ def save(db: Database, key: bytes, record: Record | None, chunks: Chunks, change
     raw = b"".join((bytes((old[0] | CHUNKED | EDITED,)), old[1 : record.start], chunks.header()))
     if raw != old:
         db.view.put(record.physical, raw)
-    if changed and db.databases.watched:
+    if changed:
         db.touched(record.physical)
