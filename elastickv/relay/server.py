@@ -381,7 +381,7 @@ class RelayServer:
                 service.execute(incoming)
         except Exception:
             log.exception("a request of node %s failed", incoming.follower.node_id)
-            self.view.spoil()
+            self.view.spoil_all()
             self.store.settle()
             # Some of its commands may be in an earlier batch.
             incoming.refuse(KvError(Fault.OUTCOME_UNKNOWN, "internal error at the leader; outcome unknown"))

@@ -764,3 +764,35 @@ def test_a_request_that_fails_before_it_writes_costs_the_others_nothing():
     leader.view.spoil()
     leader.end_turns()
     assert len(leader.log.entries) == 1
+
+
+class Unencodable:
+    def written(self):
+        raise MemoryError
+
+
+def test_a_request_that_cannot_encode_the_record_of_an_earlier_one_costs_the_batch():
+    leader = Leader()
+    leader.view.put(b"first half", b"v")
+    leader.view.put_unwritten(b"second half", Unencodable())
+    earlier = leader.settle()
+    with pytest.raises(MemoryError):
+        leader.view.begin()
+    leader.end_turns()
+    assert (earlier.results, leader.log.entries) == (["OVERLOAD"], [])
+
+
+def test_an_error_while_a_large_batch_is_sealed_is_raised_outside_of_its_request():
+    leader = Leader()
+    errors = [MemoryError()]
+
+    def fail_once():
+        if errors:
+            raise errors.pop()
+
+    leader.executor.hooks.before_proposal.append(fail_once)
+    client = write_much(leader, b"a")
+    with pytest.raises(MemoryError):  # the group stops the node
+        leader.end_turn()
+    leader.executor.seal()
+    assert (client.results, leader.log.entries) == (["OVERLOAD"], [])

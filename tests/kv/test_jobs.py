@@ -79,3 +79,13 @@ async def test_a_task_that_no_longer_waits_for_its_turn_delays_no_other(jobs):
     assert not waiting.done()
     assert await job.end() == "complete"
     await asyncio.wait_for(waiting, 10)
+
+
+async def test_a_job_whose_records_cannot_be_encoded_ends_without_an_effect(store, jobs):
+    class Unencodable:
+        def written(self):
+            raise MemoryError
+
+    job = Scripted(jobs, writes=True, first=lambda _: store.view.put_unwritten(b"other", Unencodable()))
+    assert (await job.end(), store.view.get(b"k")) == (Fault.INTERNAL, None)
+    assert await Scripted(jobs, writes=True).end() == "complete"

@@ -13,6 +13,7 @@ from tests.kit.clients.direct_client import DirectClient
 from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.event_loop import until_idle
 from tests.kit.eventually import eventually
+from tests.kit.fakes.wire import WireWithoutMemory
 
 GET = encode_command([b"GET", b"a"])
 SET = encode_command([b"SET", b"a", b"2"])
@@ -142,7 +143,7 @@ async def test_a_transport_that_fails_does_not_affect_other_clients(
     await asyncio.sleep(0)
     assert first.wire.closed
     assert second.wire.written == b"$-1\r\n"
-    assert "could not be sent" in caplog.text
+    assert "a write has failed" in caplog.text
 
 
 async def test_unsent_replies_count_against_the_output_limit(node: RedisNode, client: DirectClient) -> None:
@@ -220,3 +221,9 @@ async def test_the_memory_of_a_very_long_reply_is_returned_while_it_is_sent(clie
     client.send("GET sparse")
     await eventually(lambda: sum(sizes) == size + len(f"${size}\r\n\r\n"))
     assert 0 < trimmed_at[0] < size
+
+
+async def test_a_client_whose_reply_cannot_be_written_gets_no_later_one(client):
+    client.connection.output.transport = WireWithoutMemory()
+    client.send("ECHO lost")
+    assert client.connection.output.transport.closed

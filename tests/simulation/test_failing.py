@@ -107,7 +107,7 @@ def a_node_flushes_an_entry_that_it_has_applied_halfway(monkeypatch):
 
 @inject(170, "state: put")
 def a_fast_write_that_fails_halfway_is_committed(monkeypatch):
-    monkeypatch.setattr(View, "spoil", lambda view: None)
+    monkeypatch.setattr(View, "spoil_all", lambda view: None)
 
 
 def find(name, seeds):

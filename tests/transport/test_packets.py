@@ -11,6 +11,7 @@ from elastickv.transport.packets import PacketStream
 from elastickv.transport.settings import TransportSettings
 from tests.kit.certificates import Authority
 from tests.kit.eventually import eventually
+from tests.kit.fakes.wire import WireWithoutMemory
 
 
 @pytest.mark.parametrize(("size", "records"), [(100, 1), (16_380, 1), (20_000, 3)])
@@ -76,3 +77,11 @@ async def test_large_packets_are_sent_and_put_together_in_steps(tmp_path, tls):
         await eventually(lambda: len(received) == 4)
     assert received == [b"before", b"head" + large + b"tail", b"after", large]
     assert max(held) <= 2 << 20
+
+
+@pytest.mark.parametrize("size", [10, 100_000, 7_000_000])
+async def test_a_connection_ends_when_a_packet_cannot_be_written(size):
+    stream, wire = PacketStream(TransportSettings()), WireWithoutMemory()
+    stream.connection_made(wire)
+    stream.send_pieces([bytes(size)])
+    await eventually(lambda: wire.closed)

@@ -315,7 +315,10 @@ def failure(
     else:
         name = route.name if route is not None else argv[0].decode("latin-1")
         log.error("command %r of client %d failed", name, session.id, exc_info=error)
-        state.view.spoil()
+        if isinstance(route, Route) and route.replicates:
+            state.view.spoil_all()  # before its first write, it may have changed cached counts and records
+        else:
+            state.view.spoil()
         reply = INTERNAL
     if route is not None:
         route.failed += 1

@@ -51,3 +51,8 @@ class Wire(asyncio.Transport):
 
     def get_write_buffer_size(self) -> int:
         return self.unread
+
+
+class WireWithoutMemory(Wire):
+    def write(self, data: Any) -> None:
+        raise MemoryError
