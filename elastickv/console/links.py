@@ -106,7 +106,6 @@ class RedisLink:
         self._connection.abort()
         self._connect()
         self.session.user, self.session.authenticated = old.user, old.authenticated
-        self.session.sync_epoch += 1
         self.session.update_mode()
         self._connection.authentication_changed()
 

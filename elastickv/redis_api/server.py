@@ -137,8 +137,8 @@ class RedisServer:
         await until(lambda: not (jobs.running or jobs.waiting), loop.time() + LINGER_SECONDS)
         nodes = [session for session in clients.values() if session.forwarded_from]
         for session in list(clients.values()):
-            if session.forwarded_from:
-                session.link.refuse_forwarded()
+            if session.older_follower is not None:
+                session.older_follower.refuse()
             else:
                 session.link.close_after_replies()
         await until(lambda: not any(session.id in clients for session in nodes), deadline)
@@ -212,7 +212,7 @@ class RedisServer:
         if leader is not None and leader.id != self._last_leader:
             self._last_leader = leader.id
             self._sentinel_events.update()
-        if self.hub.waiting or self.hub.waiting_long:
+        if self.hub.waiting:
             self.hub.loop.call_soon(self.hub.wake)
 
     def _check_clients(self) -> None:

@@ -91,11 +91,13 @@ async def test_xread_gets_the_entry_that_has_ended_its_wait(peer, other, key_set
     await peer.expect_only(b"*1\r\n*2\r\n$1\r\nb\r\n*1\r\n*2\r\n$3\r\n1-1\r\n*2\r\n$1\r\nf\r\n$1\r\nv\r\n")
 
 
-async def test_changes_do_not_prolong_the_timeout(peer, other):
+async def test_changes_do_not_prolong_the_timeout(cluster, peer, other):
     async def change_for_ever():
         while True:
             other.send("MULTI", "RPUSH b gone", "DEL b", "EXEC")
             await asyncio.sleep(0.05)
+            for name in cluster.nodes:
+                cluster.store(name).clock.advance(0.05)
 
     changing = asyncio.create_task(change_for_ever())
     peer.send("BLPOP a b c 0.3")

@@ -37,7 +37,7 @@ async def node(monkeypatch):
 async def opened(client, reply=OK):
     """Wait for the client's connection to the leader, and give this reply to ELASTICKV.SESSION."""
     forwarder = client.connection.forwarder
-    await eventually(lambda: forwarder.upstream and forwarder.upstream.syncing >= 0, pause=0)
+    await eventually(lambda: forwarder.upstream and forwarder.upstream.syncing, pause=0)
     upstream = forwarder.upstream
     upstream.transport.take()
     upstream.data_received(reply)
@@ -45,7 +45,7 @@ async def opened(client, reply=OK):
 
 
 def time_out(client):
-    client.connection.continue_waiting(asyncio.get_running_loop().time() + 2 * TIMEOUT)
+    client.connection.forwarder.continue_waiting(asyncio.get_running_loop().time() + 2 * TIMEOUT)
 
 
 @pytest.mark.parametrize("commands", [1, 2])

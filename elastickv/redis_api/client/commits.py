@@ -18,6 +18,7 @@ from elastickv.redis_api.client.owner import Owner
 from elastickv.redis_api.client.pending import Answered, Entry, PendingReplies, Restore, Transaction
 from elastickv.redis_api.codecs.errors import from_fault
 from elastickv.redis_api.codecs.replies import encode
+from elastickv.redis_api.execution.older_follower import OlderFollower
 from elastickv.redis_api.execution.session import SavedSession
 
 
@@ -80,11 +81,11 @@ class Commits:
             for later in [pending.ticket for pending in self._outbox]:
                 if type(later) is Batch:
                     self._share_proof(later)
-        held = self._held
+        held, follower = self._held, self._owner.session.older_follower
         if held is not None and held.ticket is ticket:
             self._undo(held)
-        if leadership_lost and self._owner.session.forwarded_from:
-            self._refuse_from(ticket)
+        if leadership_lost and follower is not None:
+            self._refuse_from(ticket, follower)
         else:
             for pending in [one for one in self._outbox if one.ticket is ticket]:
                 pending.ticket, pending.retry = None, leadership_lost
@@ -100,14 +101,14 @@ class Commits:
         self._owner.session.use_settings(held.before.settings)
         self._owner.wake()
 
-    def _refuse_from(self, ticket: Ticket) -> None:
+    def _refuse_from(self, ticket: Ticket, follower: OlderFollower) -> None:
         """Drop the replies that wait for this ticket, and all later ones: the node that forwards these commands repeats
         them at the new leader."""
         waiting = [pending.ticket is ticket for pending in self._outbox]
         if any(waiting):
             for _ in waiting[waiting.index(True) :]:
                 self._outbox.pop()
-            self._owner.refuse_forwarded()
+            follower.refuse()
 
     def _answer_with(self, error: KvError, pending: PendingReplies) -> None:
         """Replace the replies by an error."""

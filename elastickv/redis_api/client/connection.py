@@ -28,8 +28,7 @@ from elastickv.network.closing import end_output
 from elastickv.process.budget import connection_bytes
 from elastickv.process.descriptors import are_scarce
 from elastickv.redis_api.client.commits import Commits
-from elastickv.redis_api.client.format_1.forwarder import Format1Forwarder
-from elastickv.redis_api.client.format_1.unblocking import apply_unblock
+from elastickv.redis_api.client.forwarders import forwarder_class
 from elastickv.redis_api.client.forwarding.forwarder import Forwarder
 from elastickv.redis_api.client.forwarding.relay import RelayForwarder
 from elastickv.redis_api.client.forwarding.rules import ForwardingRules
@@ -42,7 +41,7 @@ from elastickv.redis_api.client.output import Output
 from elastickv.redis_api.client.pauses import admit
 from elastickv.redis_api.client.pending import Answered, Entry, bytes_of, first_commands
 from elastickv.redis_api.client.sockets import address_of, set_socket_options
-from elastickv.redis_api.codecs.errors import MAX_CLIENTS, RedisError
+from elastickv.redis_api.codecs.errors import MAX_CLIENTS
 from elastickv.redis_api.codecs.replies import Raw, encode
 from elastickv.redis_api.codecs.resp import Words
 from elastickv.redis_api.execution.announcements import Announcements
@@ -104,10 +103,7 @@ class Connection(asyncio.Protocol):
         self._fast_path = True
         """New commands may go to the hot loop at once, because nothing is waiting before them. Set by `advance`."""
         self._closed_by_peer = False
-        """The node that forwards commands here was told that this one is not the leader, and closes the connection.
-
-        If this node closed it, commands that are still on their way would reset the connection. The other node might
-        then lose the last replies, and could not tell whether its commands were executed."""
+        """The other side has got the last reply, and will close the connection (`end_with`)."""
         self._continuing = False
         self._own_bytes = 0
         """The memory of the idle connection; 0 once it is closed."""
@@ -278,8 +274,7 @@ class Connection(asyncio.Protocol):
         if self.session.closing and not (self.input.closed or self.forwarder.unanswered):
             self.output.flush()  # closes the connection after the last reply
         elif not backlog:
-            if not self.forwarder.unanswered:
-                self.hub.forget(self)
+            self.hub.forget(self)
             self._rest()
         idle = state is State.EXECUTING and not (backlog or self.input.held.size or self.session.closing)
         self._fast_path = idle and self.session.plain and self.forwarder.leave()
@@ -307,8 +302,6 @@ class Connection(asyncio.Protocol):
         if not isinstance(entry, list):
             if self.forwarder.unanswered:
                 return False
-            if isinstance(entry, Answered):
-                self.forwarder.stop_clock()
             self._commits.take_entry()
             return True
         admitted = admit(self.hub, self, entry) if self._state.some_wait else True
@@ -342,16 +335,16 @@ class Connection(asyncio.Protocol):
         forwarder = self.forwarder
         if self.output.outbox:
             return False  # replies from the time when this node was the leader are still waiting
-        if self.session.forwarded_from:
-            self.refuse_forwarded()
+        if self.session.older_follower is not None:
+            self.session.older_follower.refuse()
             return False
         if not forwarder.unanswered and self._reads.begin():
             return False
-        if forwarder.uses_relay != self.hub.relay.usable:
+        kind = forwarder_class(self.hub.relay)
+        if type(forwarder) is not kind:
             if not forwarder.leave():
                 return False
             forwarder.close()
-            kind = RelayForwarder if self.hub.relay.usable else Format1Forwarder
             self.forwarder = self.input.forwarder = kind(self.hub, self, self.output, self._rules, self._general_loop)
             return True
         if not forwarder.forward():
@@ -390,8 +383,8 @@ class Connection(asyncio.Protocol):
         if self.input.ended or self.input.closed:
             self.stop_waiting()  # an element that is sent to the client would be lost
             self.close_after_replies()
-        elif self.session.forwarded_from:
-            apply_unblock(self.session, self.backlog)
+        else:
+            self.input.look_ahead()
 
     def resume(self) -> None:
         outbox = self.output.outbox
@@ -416,29 +409,23 @@ class Connection(asyncio.Protocol):
     def unblock_at_leader(self, how: bytes) -> None:
         self.forwarder.unblock(how)
 
-    # waiting for the leader
+    # waiting in `Hub`
 
     def continue_waiting(self, now: float) -> None:
         if self.input.closed:
             self.hub.forget(self)
-            return
-        forwarder = self.forwarder
-        forwarder.check(now)
-        self.advance()
-        if not forwarder.keep_checking() and not self.backlog:
-            self.hub.forget(self)
+        else:
+            self.advance()
 
     # flow
 
     def pause_writing(self) -> None:
         self.output.paused = True
         self._fast_path = False
-        self.forwarder.pause()
         self.input.adjust_reading()
 
     def resume_writing(self) -> None:
         self.output.resume()
-        self.forwarder.resume()
         self.wake()
 
     def authentication_changed(self) -> None:
@@ -473,9 +460,9 @@ class Connection(asyncio.Protocol):
         tls = self._state.facts.tls
         return tls is None or self.transport is None or tls.is_node(self.transport)
 
-    def refuse_forwarded(self) -> None:
+    def end_with(self, reply: bytes) -> None:
         self._closed_by_peer = True
-        self.output.send_reply(encode(RedisError(b"NOTLEADER " + self.session.refusal)))
+        self.output.send_reply(reply)
         self.close_after_replies()
 
     def end_without_reply(self) -> None:

@@ -84,9 +84,13 @@ class Input:
         self._backlog_bytes = self.unfinished + len(data) + (self._backlog_bytes if self._backlog else 0)
         self.unfinished = 0
         self._backlog.extend(commands)
-        if self._session.forwarded_from:
-            apply_unblock(self._session, self._backlog)
+        self.look_ahead()
         return True
+
+    def look_ahead(self) -> None:
+        """Execute a command of the backlog that ends the wait of the present one. Only older followers send one."""
+        if self._session.older_follower is not None:
+            apply_unblock(self._session, self._backlog)
 
     def check_rest(self, received: int) -> bool:
         """Handle incomplete and malformed input after a read. Return whether an error was added to the backlog."""

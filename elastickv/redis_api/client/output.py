@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import deque
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Final
 
 from elastickv.config import OutputLimit
@@ -92,6 +92,7 @@ class Output:
         "_state",
         "_stats",
         "_unsent",
+        "on_resume",
         "outbox",
         "owed",
         "paused",
@@ -108,6 +109,8 @@ class Output:
         self._call = session.call
         self.transport: asyncio.Transport | None = None
         """None before the client has connected, and after the connection was closed on this side."""
+        self.on_resume: Callable[[], None] | None = None
+        """Called once, when the client reads again."""
         self.paused = False
         """The client does not read its replies."""
         self.outbox: deque[PendingReplies] = deque()
@@ -382,3 +385,6 @@ class Output:
         """Note that the client reads its replies again."""
         self.paused = False
         self._soft_since = 0.0
+        then, self.on_resume = self.on_resume, None
+        if then is not None:
+            then()

@@ -156,7 +156,6 @@ def client_setname(call: Call) -> Reply:
     if not is_name(name):
         raise _BAD_NAME
     call.session.name = name
-    call.session.sync_epoch += 1
     return OK
 
 
@@ -239,7 +238,6 @@ def client_no_evict(call: Call) -> Reply:
 def client_no_touch(call: Call) -> Reply:
     """Commands of this client do not count as accesses for the eviction of keys."""
     call.session.no_touch = _on_or_off(call.argv[2])
-    call.session.sync_epoch += 1
     call.session.update_mode()
     return OK
 

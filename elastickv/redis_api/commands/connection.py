@@ -120,10 +120,8 @@ def hello(call: Call) -> Reply:
         raise _HELLO_NO_AUTH
     if name is not None:
         session.name = name
-        session.sync_epoch += 1
-    if protocol and protocol != call.protocol:
+    if protocol:
         call.protocol = protocol
-        session.sync_epoch += 1
         session.update_mode()
     zone = call.state.availability_zone
     return {
@@ -154,9 +152,7 @@ def select(call: Call) -> Reply:
     numbered = call.databases.numbered
     if not 0 <= number < len(numbered):
         raise errors.DB_OUT_OF_RANGE
-    if call.db is not numbered[number]:
-        call.db = numbered[number]
-        call.session.sync_epoch += 1
+    call.db = numbered[number]
     return OK
 
 

@@ -17,6 +17,7 @@ from elastickv.redis_api.codecs.errors import (
 from elastickv.redis_api.codecs.replies import NO_REPLY, NULL_ARRAY, OK
 from elastickv.redis_api.commands.transactions import is_dirty
 from elastickv.redis_api.execution.dispatch import queue_in
+from elastickv.redis_api.execution.older_follower import OlderFollower
 from elastickv.redis_api.execution.peers import Peers
 from elastickv.redis_api.execution.session import Call
 from elastickv.redis_api.execution.transaction import run_queue
@@ -59,7 +60,7 @@ def elastickv_session(call: Call) -> Reply:
         raise RedisError(b"NOTLEADER " + (leader.address.encode() if leader is not None else b"unknown"))
     session.forwarded_from = node.decode("utf-8", "replace")
     session.measured = False
-    session.refusal = refusal
+    session.older_follower = OlderFollower(session.link, address or b"a client of " + node, refusal)
     flags = string_to_integer(modes) or 0
     if not flags & 1:
         session.unwatch()
@@ -69,7 +70,6 @@ def elastickv_session(call: Call) -> Reply:
         raise WRONG_PASSWORD
     session.user = user
     session.origin = origin
-    session.forwarded_for = address or b"a client of " + node
     session.name = name
     session.authenticated = True
     session.link.authentication_changed()

@@ -29,8 +29,9 @@ class Link(Holder, Protocol):
         """Execute nothing more, and close the connection after all replies so far have been sent."""
         ...
 
-    def refuse_forwarded(self) -> None:
-        """Execute no more commands that another node forwards, and let it close the connection."""
+    def end_with(self, reply: bytes) -> None:
+        """Send a last reply, and let the other side close the connection. If this node closed it, commands that are
+        still on their way would reset it, and the other side might lose the last replies."""
         ...
 
     def may_be_node(self) -> bool:

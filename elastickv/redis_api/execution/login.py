@@ -22,9 +22,7 @@ def log_in(session: Session, name: bytes, password: bytes, command: bytes) -> No
         state.audit.add(b"auth", context, command, name, info, state.clock.wall_ms())
         raise WRONG_PASSWORD
     session.authenticated = True
-    if session.user is not user:
-        session.user = user
-        session.sync_epoch += 1
+    session.user = user
     session.update_mode()
     session.link.authentication_changed()
 

@@ -23,6 +23,7 @@ from elastickv.redis_api.codecs.errors import from_fault
 from elastickv.redis_api.codecs.replies import NULL_ARRAY
 from elastickv.redis_api.execution import footprint
 from elastickv.redis_api.execution.link import Link
+from elastickv.redis_api.execution.older_follower import OlderFollower
 from elastickv.redis_api.execution.policy import Policy
 from elastickv.redis_api.execution.rdb_request import NO_REQUEST
 from elastickv.redis_api.execution.route import Route
@@ -253,7 +254,6 @@ class Session:
         "database_in_queue",
         "dirty",
         "follows_redirects",
-        "forwarded_for",
         "forwarded_from",
         "held_pushes",
         "id",
@@ -269,6 +269,7 @@ class Session:
         "name",
         "no_evict",
         "no_touch",
+        "older_follower",
         "ordinary",
         "origin",
         "peer",
@@ -281,13 +282,11 @@ class Session:
         "queue_failed",
         "queue_words",
         "rdb_request",
-        "refusal",
         "remote_watch",
         "skip_next",
         "skipping",
         "state",
         "subscriptions",
-        "sync_epoch",
         "tracking",
         "unsent_reads",
         "waiting_in",
@@ -324,10 +323,10 @@ class Session:
         self.local_address = b""
         self.forwarded_from = ""
         """The node of the client, if that is another one; else empty."""
+        self.older_follower: OlderFollower | None = None
+        """Set if that node has a connection of its own for the client."""
         self.measured = True
         """Its commands count for the load of this node. Those of other nodes and of the web console do not."""
-        self.refusal = b""
-        """The token by which that node recognises a real NOTLEADER error (see `Upstream.refusal`)."""
         self._user = state.users.default
         self._user_name = self._user.name
         self.permits: Permits | None = state.users.permits_of(self._user)
@@ -343,8 +342,6 @@ class Session:
         """No more commands are executed, and the connection closes after all replies have been sent."""
         self.in_exec = False
         """The current command runs in EXEC or a script, where nothing may block."""
-        self.sync_epoch = 0
-        """Incremented by changes that must be sent to the leader before the next forwarded command."""
         self.watched: Watches | None = None
         self.remote_watch = False
         """The leader watches keys for this client."""
@@ -353,8 +350,6 @@ class Session:
         self.tracking: TrackingOptions | None = None
         self.unsent_reads: UnsentReads | None = None
         """Set together with `tracking`."""
-        self.forwarded_for = b""
-        """The address of the client that another node forwards for; else empty."""
         self.origin = b""
         """The cluster-wide name of the client that another node forwards for, if it tracks keys; else empty."""
         self.peer: Receiver | None = None
@@ -401,7 +396,6 @@ class Session:
         self.authenticated = self.user.needs_no_password
         self.unwatch()
         self.dirty = False
-        self.sync_epoch += 1
         self.state.pubsub.forget(self)
         self.state.tracking.stop(self)
         self.state.monitors.pop(self, None)
@@ -432,7 +426,6 @@ class Session:
         self.use_settings(saved.settings)
 
     def use_settings(self, settings: Settings) -> None:
-        self.sync_epoch += settings != self.settings()
         (
             self.call.db,
             self.call.protocol,
@@ -523,17 +516,14 @@ class Session:
 
     def who(self) -> tuple[str, str]:
         """Return the address and the user of the client."""
-        client = self.forwarded_for or self.address
+        client = self.address if self.older_follower is None else self.older_follower.client
         return client.decode("utf-8", "replace"), self.user.name.decode("utf-8", "replace")
 
     def unwatch(self) -> None:
         if self.watched is not None:
             self.watched.end()
             self.watched = None
-        if self.remote_watch:
-            self.remote_watch = False
-            self.sync_epoch += 1  # ELASTICKV.SESSION makes the leader forget them too
-        self.dirty = False
+        self.remote_watch = self.dirty = False
 
     @property
     def has_watched(self) -> bool:

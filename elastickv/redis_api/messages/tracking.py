@@ -89,7 +89,6 @@ class TrackingClient(Subscriber, Protocol):
 
     tracking: TrackingOptions | None
     unsent_reads: UnsentReads | None
-    sync_epoch: int
 
     @property
     def id(self) -> int: ...
@@ -144,7 +143,6 @@ class Tracking:
             mode.prefixes.sort()
         self.clients = session.clients
         self.sessions[session.id] = session
-        session.sync_epoch += 1  # the leader must know who tracks
         session.update_mode()
         session.link.authentication_changed()
         self._pubsub.set_tracking_clients(len(self.sessions))
@@ -155,7 +153,6 @@ class Tracking:
         if mode is None:
             return
         session.unsent_reads = None
-        session.sync_epoch += 1
         for prefix in mode.prefixes:
             listeners = self.prefixes.get(prefix, {})
             listeners.pop(session, None)

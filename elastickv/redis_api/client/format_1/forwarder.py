@@ -24,6 +24,7 @@ from typing import Final
 
 from elastickv.errors import Fault, KvError
 from elastickv.kv.forwarding import FIRST_PAUSE, connect
+from elastickv.network.writing import write_or_abort
 from elastickv.redis_api.client.format_1.unblocking import UNBLOCK
 from elastickv.redis_api.client.format_1.upstream import Upstream
 from elastickv.redis_api.client.forwarding.forwarder import (
@@ -38,7 +39,7 @@ from elastickv.redis_api.client.general_loop import GeneralLoop
 from elastickv.redis_api.client.hub import Hub
 from elastickv.redis_api.client.output import Output
 from elastickv.redis_api.client.owner import Owner
-from elastickv.redis_api.client.pending import Entry, first_commands
+from elastickv.redis_api.client.pending import Answered, Entry, first_commands
 from elastickv.redis_api.codecs.errors import UNBLOCKED, RedisError, from_fault
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.codecs.resp import Words, encode_command
@@ -50,6 +51,8 @@ log = logging.getLogger(__name__)
 
 OLD_LEADER_SECONDS: Final = 1.0
 """How long a former leader may take to answer the commands that it has received."""
+BLOCKED_CHECK_SECONDS: Final = 1.0
+"""How often a command that waits for keys at the leader is checked."""
 LONG_SECONDS: Final = 60.0
 """How long the leader may work on a command of many elements before it sends anything."""
 
@@ -65,8 +68,8 @@ class Format1Forwarder(Forwarder):
     |------------|---------------------------------|---------------------------------------------------------------|
     | idle       | `upstream` is None              | connecting, when there are a command and a leader             |
     | connecting | `_connecting`                   | syncing; idle if that fails                                   |
-    | syncing    | `upstream.syncing >= 0`         | ready; idle if the leader refuses the session or is silent    |
-    | ready      | `upstream.epoch` is the current | sent or holding; syncing or idle if session or leader changes |
+    | syncing    | `upstream.syncing`              | ready; idle if the leader refuses the session or is silent    |
+    | ready      | `upstream.is_synced`            | sent or holding; syncing or idle if session or leader changes |
     | sent       | `upstream.unanswered`           | ready after the last reply; idle after `upstream_lost`        |
     | holding    | `_held_command`                 | ready when the reply is passed on; idle after `upstream_lost` |
     """
@@ -75,13 +78,13 @@ class Format1Forwarder(Forwarder):
         self, hub: Hub, owner: Owner, output: Output, rules: ForwardingRules, general_loop: GeneralLoop
     ) -> None:
         super().__init__(hub, owner, output, rules, general_loop)
-        self.uses_relay = False
         self.now = hub.loop.time
         self.advance = owner.advance
         self.upstream: Upstream | None = None
         self.congested = False
         self._connecting: asyncio.Task[None] | None = None
         self._next_attempt = 0.0
+        self._next_check: asyncio.TimerHandle | None = None
         self._waiting_since = 0.0
         """Loop time since which the first command of the backlog waits for a leader; 0 when it does not."""
         self._refused_since = 0.0
@@ -109,16 +112,9 @@ class Format1Forwarder(Forwarder):
         route = self.hub.router.get(upstream.unanswered[0])
         return route is not None and route.blocking
 
-    def keep_checking(self) -> bool:
-        if not self.owner.backlog and not self._leader_changed_at and self.waits_for_keys:
-            self.hub.wait_long(self.owner)
-        elif self.unanswered:
-            self.hub.wait(self.owner)
-        return self.unanswered
-
     def unblock(self, how: bytes) -> None:
         assert self.upstream is not None
-        self.upstream.transport.write(encode_command([UNBLOCK, how]))
+        write_or_abort(self.upstream.transport, encode_command([UNBLOCK, how]))
 
     def end_wait(self) -> None:
         self._wait_ended = True
@@ -129,15 +125,15 @@ class Format1Forwarder(Forwarder):
         upstream = self.upstream
         return upstream is None or upstream.between_replies or not upstream.unanswered
 
-    def stop_clock(self) -> None:
+    def _stop_clock(self) -> None:
         self._waiting_since = self._refused_since = 0.0
 
     def leave(self) -> bool:
-        self.stop_clock()
+        self._stop_clock()
         if self.upstream is None:
             return True
         if self.unanswered:
-            self.hub.wait(self.owner)
+            self.hub.wait(self)
             return False
         self._drop(self.upstream)
         return True
@@ -161,11 +157,11 @@ class Format1Forwarder(Forwarder):
             if self._connecting is None and now >= self._next_attempt:
                 self._next_attempt = now + FIRST_PAUSE
                 self._connecting = self.hub.loop.create_task(self._connect(address))
-        elif upstream.address == address and upstream.epoch == session.sync_epoch:
+        elif upstream.address == address and upstream.is_synced(session):
             return upstream
-        elif upstream.syncing < 0 and not self.unanswered:
+        elif not upstream.syncing and not self.unanswered:
             upstream.sync(session)
-        self.hub.wait(self.owner)
+        self.hub.wait(self)
         return None
 
     def _leader_address(self) -> str:
@@ -177,7 +173,7 @@ class Format1Forwarder(Forwarder):
             exclusion = state.store.exclusion.encode()
             self._answer_head(RedisError(b"CLUSTERDOWN this node is excluded from its cluster: " + exclusion))
         elif leader is None or leader.id == state.facts.id:
-            self.hub.wait_for_leader(self.owner)
+            self.hub.wait(self)  # it also checks whenever the leader changes
         elif address := state.redis_address(leader):
             return address
         else:
@@ -209,7 +205,7 @@ class Format1Forwarder(Forwarder):
             or (upstream.unanswered and self.output.has_pushes)  # pushes can only be sent between replies
             or self.waits_for_keys  # later commands wait here, where the client's limits apply to them
         ):
-            self.hub.wait(self.owner)
+            self.hub.wait(self)
             return False
         if not session.ordinary:
             return self._send_alone(upstream)
@@ -220,7 +216,8 @@ class Format1Forwarder(Forwarder):
         run, writes, plain = self.rules.take_run(backlog, free)
         if not run:
             return self._send_alone(upstream)
-        session.remote_watch = session.remote_watch or (not plain and watches(run))
+        if not plain and watches(run):
+            session.remote_watch = upstream.watching = True
         data = self.raw_input(run) or b"".join(map(encode_command, run))
         self._send(upstream, data, run, writes=writes, may_wait=not plain and self.rules.may_wait(run[0]))
         return True
@@ -230,6 +227,7 @@ class Format1Forwarder(Forwarder):
         if upstream.unanswered:
             return False
         argv = self.take_alone()
+        upstream.watching = upstream.watching and type(argv) is not Packed  # EXEC ends the watches
         hold = argv.needs_this_node if type(argv) is Packed else self.rules.awaits_copy(argv)
         self._held_command = argv if hold else None
         writes, may_wait = not self.rules.only_reads(argv), self.rules.may_wait(argv)
@@ -249,7 +247,7 @@ class Format1Forwarder(Forwarder):
         session.last_command = commands[-1]
         self._waiting_since = 0.0
         upstream.send(data, commands, 0 if may_wait else session.arrived_at, writes=writes)
-        self.hub.wait(self.owner)
+        self.hub.wait(self)
 
     # replies
 
@@ -284,6 +282,20 @@ class Format1Forwarder(Forwarder):
     def _pass_on(self, data: bytes) -> None:
         if not self.drop_replies:
             self.output.pass_through(data)
+        if self.output.paused:
+            self._wait_for_client()
+
+    def _wait_for_client(self) -> None:
+        """Read no replies while the client does not. This time does not count against the leader."""
+        self._stop_clock()
+        if self.upstream is not None:
+            self.upstream.transport.pause_reading()
+            self.output.on_resume = partial(self._read_again, self.upstream)
+
+    def _read_again(self, upstream: Upstream) -> None:
+        if not upstream.lost:
+            upstream.waiting_since = self.now()
+            upstream.transport.resume_reading()
 
     async def _reply_after_copy(self, argv: Words, data: bytes) -> None:
         """Pass on the reply `data` after this node has applied the change that the command made."""
@@ -319,13 +331,15 @@ class Format1Forwarder(Forwarder):
             owner.backlog.appendleft(self._repeat_or_fail(argv, refused, fails))
             fails = fails or not (refused or self.rules.only_reads(argv))  # an earlier read could see this write
         unanswered.clear()
-        if refused and owner.backlog:
+        if owner.backlog and isinstance(owner.backlog[0], Answered):
+            self._stop_clock()
+        elif refused and owner.backlog:
             now = self.now()
             if not self._refused_since or now - upstream.waiting_since > OLD_LEADER_SECONDS:
                 self._refused_since = now  # the node was still the leader when it received the commands
             self._waiting_since = self._refused_since
             # `Hub` checks this regularly, but perhaps always while the commands are being sent to a former leader.
-            self.check(now)
+            self._check(now)
         self.hub.loop.call_later(FIRST_PAUSE, self.advance)
 
     def _repeat_or_fail(self, argv: Words, refused: bool, fails: bool) -> Entry:
@@ -353,19 +367,34 @@ class Format1Forwarder(Forwarder):
 
     # time
 
-    def check(self, now: float) -> None:
+    def continue_waiting(self, now: float) -> None:
+        """Implements `owner.Waiter`."""
+        self._check(now)
+        self.advance()
+        if self.backlog or self._leader_changed_at or (self.unanswered and not self.waits_for_keys):
+            return
+        self.hub.forget(self)
+        if self.unanswered and self._next_check is None:
+            self._next_check = self.hub.loop.call_later(BLOCKED_CHECK_SECONDS, self._check_blocked)
+
+    def _check_blocked(self) -> None:
+        self._next_check = None
+        self.hub.wait(self)
+
+    def _check(self, now: float) -> None:
         """Fail commands that have waited too long."""
         if self.output.paused:
-            return  # they wait for the client, not for the leader
+            self._wait_for_client()
+            return
         timeout = self.hub.state.facts.request_timeout
         upstream = self.upstream
         if upstream is not None and upstream.unanswered:
             self._check_unanswered(upstream, now, timeout)
-        elif upstream is not None and upstream.syncing >= 0 and now - upstream.waiting_since > timeout:
+        elif upstream is not None and upstream.syncing and now - upstream.waiting_since > timeout:
             self._drop(upstream)
         late = now - self._waiting_since > timeout or self.hub.state.store.leaderless
         if self._waiting_since and late and not self.unanswered:
-            self.stop_clock()
+            self._stop_clock()
             self.fail_backlog()
 
     def _check_unanswered(self, upstream: Upstream, now: float, timeout: float) -> None:
@@ -417,6 +446,9 @@ class Format1Forwarder(Forwarder):
         self.owner.session.lose_watches()
 
     def close(self) -> None:
+        self.hub.forget(self)
+        if self._next_check is not None:
+            self._next_check.cancel()
         if self._connecting is not None:
             self._connecting.cancel()
         if self._copy_task is not None:
@@ -424,15 +456,3 @@ class Format1Forwarder(Forwarder):
         if self.upstream is not None:
             self.upstream.close()
             self.upstream = None
-
-    def pause(self) -> None:
-        """Stop reading replies of the leader, because the client does not read."""
-        if self.upstream is not None:
-            self.upstream.transport.pause_reading()
-
-    def resume(self) -> None:
-        """Read replies again. The time for which the client did not read does not count against the leader."""
-        self.stop_clock()
-        if self.upstream is not None:
-            self.upstream.waiting_since = self.now()
-            self.upstream.transport.resume_reading()

@@ -70,16 +70,31 @@ class Recipient(Protocol):
     def sync_refused(self, upstream: Upstream, text: str) -> None: ...
 
 
+def _settings_of(session: Session) -> Words:
+    call = session.call
+    origin = session.state.tracking.origin(session) if session.tracking is not None else b""
+    return [
+        b"%d" % call.db.number,
+        b"%d" % call.protocol,
+        session.name,
+        b"%d" % session.no_touch,
+        session.user.name,
+        origin,
+    ]
+
+
 class Upstream(asyncio.Protocol):
     """The connection to the leader's Redis server."""
 
     def __init__(self, forwarder: Recipient, address: str) -> None:
         self.forwarder = forwarder
         self.address = address
-        self.epoch = -1
-        """The `Session.sync_epoch` that the leader has confirmed."""
-        self.syncing = -1
-        """The `Session.sync_epoch` that was sent and is not confirmed yet; -1 for none."""
+        self._settings: Words = []
+        """The session as the leader has it, or will have it when `syncing` has ended."""
+        self.watching = False
+        """The leader may watch keys for the client."""
+        self.syncing = False
+        """ELASTICKV.SESSION was sent and is not confirmed yet."""
         self.unanswered: deque[Words] = deque()
         self.sent: deque[Sent] = deque()
         """The last of these commands are unanswered."""
@@ -111,25 +126,23 @@ class Upstream(asyncio.Protocol):
         self.lost = True
         self.transport.abort()
 
+    def is_synced(self, session: Session) -> bool:
+        """Return whether the leader has the present state of the client's session."""
+        must_unwatch = self.watching and not session.remote_watch
+        return not (self.syncing or must_unwatch) and self._settings == _settings_of(session)
+
     def sync(self, session: Session) -> None:
         """Give the leader the state of the client's session."""
         state = session.state
         node = state.facts.id.encode() or b"?"
-        command = [
-            b"ELASTICKV.SESSION",
-            b"%b %b" % (node, session.address) if state.store.view.format_version >= Since.CLIENT_ADDRESSES else node,
-            b"%d" % session.call.db.number,
-            b"%d" % session.call.protocol,
-            session.name,
-            b"%d" % (session.remote_watch + 2 * session.no_touch),
-            session.user.name,
-            state.tracking.origin(session) if session.tracking is not None else b"",
-            self.refusal.encode(),
-            state.node_secret,
-        ]
-        self.syncing = session.sync_epoch
+        if state.store.view.format_version >= Since.CLIENT_ADDRESSES:
+            node += b" " + session.address
+        self._settings, self.watching, self.syncing = _settings_of(session), session.remote_watch, True
+        database, protocol, name, no_touch, user, origin = self._settings
+        modes = b"%d" % (self.watching + 2 * int(no_touch))
+        words = [node, database, protocol, name, modes, user, origin, self.refusal.encode(), state.node_secret]
         self.waiting_since = self.forwarder.now()
-        write_or_abort(self.transport, encode_command(command))
+        write_or_abort(self.transport, encode_command([b"ELASTICKV.SESSION", *words]))
 
     def send(self, data: bytes, commands: list[Words], arrived_at: int, *, writes: bool) -> None:
         if not self.unanswered:
@@ -166,7 +179,7 @@ class Upstream(asyncio.Protocol):
         reader = self._reader
         try:
             reader.feed(data)
-            if self.syncing >= 0:
+            if self.syncing:
                 self._take_sync_reply(reader.gets())
                 return
             unanswered = self.unanswered
@@ -215,8 +228,7 @@ class Upstream(asyncio.Protocol):
             self.close()
             self.forwarder.sync_refused(self, str(reply))
             return
-        self.epoch = self.syncing
-        self.syncing = -1
+        self.syncing = False
         self.forwarder.advance()
 
     def pause_writing(self) -> None:

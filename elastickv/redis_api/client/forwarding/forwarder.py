@@ -46,7 +46,6 @@ class Forwarder:
         self, hub: Hub, owner: Owner, output: Output, rules: ForwardingRules, general_loop: GeneralLoop
     ) -> None:
         self.hub = hub
-        self.uses_relay = True
         self.owner = owner
         self.session = owner.session
         self.backlog = owner.backlog
@@ -98,22 +97,6 @@ class Forwarder:
     @abstractmethod
     def close(self) -> None:
         """The client has disconnected."""
-
-    def check(self, now: float) -> None:
-        """Fail commands that have waited too long. The relay needs neither this nor the next four."""
-
-    def keep_checking(self) -> bool:
-        """Have `check` called again if that is needed, and return whether it is."""
-        return False
-
-    def stop_clock(self) -> None:
-        """No command waits for a leader any more, so the request timeout begins anew for the next one."""
-
-    def pause(self) -> None:
-        """The client does not read its replies."""
-
-    def resume(self) -> None:
-        """It reads again."""
 
     def raw_input(self, run: list[Words]) -> bytes:
         """Return the bytes in which exactly these commands came; b"" if there are none."""
