@@ -11,9 +11,10 @@ subcommands.
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
-from functools import cached_property
+from functools import cached_property, partial
 from hashlib import sha256
 from typing import Final
 
@@ -38,7 +39,6 @@ FIRST_ARG_OF_SUBCOMMAND: Final = b"Allowing first-arg of a subcommand is not sup
 BAD_DATABASE: Final = b"The provided database ID is out of range"
 
 _NUMBER: Final = re.compile(rb"[+-]?[0-9]{1,19}\Z").match
-_HASH: Final = re.compile(rb"[0-9a-f]{64}\Z").match
 _SPACES: Final = re.compile(rb"[\s\0]").search
 
 READ: Final = 1
@@ -76,7 +76,7 @@ class Selector:
     """Commands of future versions are allowed: of +@all and -@all, the last one was +@all."""
     allowed: int = 0
     """The sum of the `command_bits` of commands and subcommands."""
-    first_args: dict[str, set[bytes]] = field(default_factory=dict)
+    first_args: defaultdict[str, set[bytes]] = field(default_factory=partial(defaultdict, set))
     """Commands that are allowed only with one of these first arguments (lower case)."""
     keys: dict[bytes, int] = field(default_factory=dict)
     """Patterns of keys, with READ and WRITE permissions."""
@@ -85,7 +85,7 @@ class Selector:
     """None for all."""
     rules: dict[bytes, bytes] = field(default_factory=dict)
     """The command rules, for `describe_commands`, by what follows their sign."""
-    subrules: dict[bytes, set[bytes]] = field(default_factory=dict)
+    subrules: defaultdict[bytes, set[bytes]] = field(default_factory=partial(defaultdict, set))
     """For each command the names in `rules` of its subcommands or first arguments."""
 
     @cached_property
@@ -102,14 +102,14 @@ class Selector:
         return self.all_commands or bool(self.allowed & command_bits().get(command.name, 0))
 
     def copy(self) -> Selector:
-        first_args = {name: set(words) for name, words in self.first_args.items()}
+        first_args = defaultdict(set, {name: set(words) for name, words in self.first_args.items()})
         return replace(
             self,
             first_args=first_args,
             keys=dict(self.keys),
             channels=dict(self.channels),
             rules=dict(self.rules),
-            subrules={name: set(names) for name, names in self.subrules.items()},
+            subrules=defaultdict(set, {name: set(names) for name, names in self.subrules.items()}),
         )
 
     def apply(self, word: bytes) -> None:
@@ -200,14 +200,14 @@ class Selector:
     def _allow_first_argument(self, word: bytes, name: bytes) -> None:
         """Apply a rule such as +select|0. `name` is neither a command nor a subcommand."""
         before, _, argument = name.rpartition(b"|")
-        command = COMMANDS.named(before)
+        command = COMMANDS.get(before.decode("latin-1")) or COMMANDS.named(before)
         if command is None:
             raise RuleError(word, UNKNOWN)
         if "|" in command.name:
             raise RuleError(word, FIRST_ARG_OF_SUBCOMMAND)
         if not argument or command.subcommands:
             raise RuleError(word, UNKNOWN if argument else SYNTAX)
-        self.first_args.setdefault(command.name, set()).add(argument)
+        self.first_args[command.name].add(argument)
 
     def _reset_commands(self, *, allow: bool) -> None:
         self.all_commands = self.future_commands = allow
@@ -222,8 +222,9 @@ class Selector:
         for older in self.subrules.pop(name, ()):
             self.rules.pop(older, None)
         self.rules[name] = mark + name
-        if b"|" in name:
-            self.subrules.setdefault(name.partition(b"|")[0], set()).add(name)
+        command, bar, _ = name.partition(b"|")
+        if bar:
+            self.subrules[command].add(name)
 
     # describing
 
@@ -335,7 +336,10 @@ class _Draft:
 
     def apply(self, word: bytes) -> None:
         lowered, mark = word.lower(), word[:1]
-        if lowered in (b"on", b"off"):
+        if mark in (b">", b"#"):
+            self.no_password = False
+            self.passwords[_digest(word)] = None
+        elif lowered in (b"on", b"off"):
             self.enabled = lowered == b"on"
         elif lowered in (b"nopass", b"resetpass"):
             self.no_password = lowered == b"nopass"
@@ -344,9 +348,6 @@ class _Draft:
             self.sanitize = lowered == b"sanitize-payload"
         elif lowered == b"clearselectors":
             del self.selectors[1:]
-        elif mark in (b">", b"#"):
-            self.no_password = False
-            self.passwords[_digest(word)] = None
         elif mark in (b"<", b"!"):
             if (digest := _digest(word)) not in self.passwords:
                 raise RuleError(word, NO_SUCH_PASSWORD)
@@ -361,7 +362,7 @@ def _digest(word: bytes) -> bytes:
     """Return the hash of the password that a rule adds or removes."""
     if word[:1] in (b">", b"<"):
         return hash_password(word[1:])
-    if not _HASH(word[1:]):
+    if len(word) != 1 + 64 or word[1:].translate(None, b"0123456789abcdef"):
         raise RuleError(word, BAD_HASH)
     return word[1:]
 

@@ -142,6 +142,8 @@ class RemoteClient(Requester):
         """They are not the answer yet."""
         self._recorded = False
         """The log has them."""
+        self._instead: list[bytes] | None = None
+        """The command with which a blocking command is to be repeated, from `record` until `send`."""
         self._unblock = b""
         self._ended = False
         self._reply_limit = 0
@@ -272,7 +274,8 @@ class RemoteClient(Requester):
         if waiting is None and not self._continues:
             return ANSWER, self._parts
         if not self._count and isinstance(waiting, Block) and waiting.argv != waiting.original:
-            return INTERIM, [encode_command(waiting.argv)]
+            self._instead = self._instead or [encode_command(waiting.argv)]
+            return INTERIM, self._instead
         return INTERIM, self._parts[:]
 
     def record(self) -> None:
@@ -285,7 +288,7 @@ class RemoteClient(Requester):
         kind, parts = self._frame()
         if parts and self.incoming is not None and not self._recorded:
             self.incoming.send_after(ticket, b"%d" % self._count, parts, kind)
-        self._recorded = False
+        self._recorded, self._instead = False, None
         if kind == INTERIM:
             return
         self.incoming, self._parts, self._count, self._unblock = None, [], 0, b""

@@ -487,6 +487,10 @@ def _unescaped(found: re.Match[bytes]) -> bytes:
 
 def encode_command(argv: Words) -> bytes:
     """Encode a command as clients send it."""
+    if len(argv) > THRESHOLDS.many_arguments:  # without a loop in Python, because this cannot pause
+        sizes_and_words: list[object] = [0] * (2 * len(argv))
+        sizes_and_words[::2], sizes_and_words[1::2] = map(len, argv), argv
+        return (b"*%d\r\n" % len(argv) + b"$%d\r\n%b\r\n" * len(argv)) % tuple(sizes_and_words)
     parts = [b"*%d\r\n" % len(argv)]
     for word in argv:
         if len(word) <= THRESHOLDS.joined_word_bytes:
