@@ -18,6 +18,9 @@ from tests.kit.sim.profile import Profile
 
 
 class ShortRun(Cluster):
+    operations_fail = False
+    """Whether requests may be refused because of a disk, or with an internal error."""
+
     def __init__(self, seed: int, profile: Profile, rng: Random) -> None:
         super().__init__(seed, profile=profile)
         self.faults = Faults(self, rng)

@@ -158,4 +158,6 @@ class DynamoConnection(Connection):
             return Trouble.UNKNOWN
         if status >= 500 and "unknown error" not in error:
             return Trouble.REFUSED
+        if self._cluster.operations_fail and "ProvisionedThroughputExceededException" in error:
+            return Trouble.REFUSED  # another request has spoiled the batch
         raise Violation(f"{self.node.id} has answered with an error that no fault explains: {status} {error}")

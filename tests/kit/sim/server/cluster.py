@@ -65,9 +65,6 @@ def draw(rng: Random) -> Profile:
 
 
 class ServerCluster(ShortRun):
-    operations_fail = False
-    """Whether requests may be refused because of a disk, or with an internal error."""
-
     def __init__(self, seed: int) -> None:
         rng = Random(f"server/{seed}")
         super().__init__(seed, draw(rng), rng)
