@@ -70,7 +70,8 @@ async def test_connections_that_wait_at_the_leader_are_checked_rarely(
     peer.send("BLPOP k 0")
     await waits(cluster)
     hub = cluster.nodes["n2"].server.hub
-    await eventually(lambda: not hub.waiting)
+    (session,) = hub.clients.values()
+    await eventually(lambda: not hub.waiting and session.link.forwarder._next_check is not None)
 
 
 async def test_a_client_that_disconnects_leaves_the_queue(
