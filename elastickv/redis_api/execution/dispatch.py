@@ -251,7 +251,7 @@ class Router(Routes):
             else:
                 reply = _handle(call, route)
         except Exception as error:
-            refused = isinstance(error, KvError) and error.fault is Fault.TOO_LARGE
+            refused = isinstance(error, KvError) and error.fault in (Fault.TOO_LARGE, Fault.INTERNAL)
             reply = failure(state, session, route, argv, error)
         spent = state.stopwatch_ns() - started - (state.suspended_ns - suspended)
         if state.monitors and not route.shown_first:

@@ -120,7 +120,6 @@ class FailingCluster(ServerCluster):
         """Sometimes the process is killed while it handles its first failure."""
         node, rng = self.failure.node, self._own_rng
         self.note(node.id, "fails", self.failure)
-        self.history.disturbed = self.failure.name == "state: put"
         self.counts["failed writes to the network"] += self.failure.name == "network: write"
         if self.failure.count == 1 and rng.random() < (0.5 if node.log_is_damaged else 0.1):
             self.world.after(rng.random() * 0.05, lambda: self._restart(node, node.life))

@@ -111,8 +111,6 @@ class Execution:
     request: Request
     moment: int
     settlement: Settlement
-    disturbed: bool = False
-    """A write has failed since the last report, so this request has probably been aborted."""
 
 
 class History:
@@ -120,8 +118,6 @@ class History:
         self.requests: list[Request] = []
         self.moment = count(1).__next__
         """Returns a greater number at each call. Unlike the virtual time, it orders the events of one turn."""
-        self.disturbed = False
-        """Set when the simulation lets a write of a request fail."""
         self._by_client: dict[str, list[Request]] = {}
 
     def add(self, request: Request) -> None:
@@ -140,8 +136,7 @@ class History:
             # A follower reports a transaction only when it refuses it.
             if request is not None and (request.queue is None or node.store.serving):
                 node.cluster.note(node.id, "executes", f"#{request.sent}")
-                unsettled.executions.append(Execution(request, self.moment(), unsettled, self.disturbed))
-            self.disturbed = False
+                unsettled.executions.append(Execution(request, self.moment(), unsettled))
 
         def settle_and_record():
             nonlocal unsettled

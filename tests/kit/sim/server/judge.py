@@ -66,10 +66,9 @@ class Judge:
                 return
             if first is None or objection.progress > first.progress:
                 first = objection
-            left_out = [request for request, some in options.items() if some[0] is None]
-            for request in [one.request for one in order[: objection.place + 1]] + left_out:
-                for other in options[request][1:] if request not in choices else ():
-                    untried.append(((objection.progress, -len(choices)), {**choices, request: other}))
+            for one in order[: objection.place + 1]:
+                for other in options[one.request][1:] if one.request not in choices else ():
+                    untried.append(((objection.progress, -len(choices)), {**choices, one.request: other}))
             if not untried:
                 break
             untried.sort(key=lambda each: each[0])
@@ -84,7 +83,7 @@ class Judge:
         found = surviving(request, self._committed)[::-1]
         if request.unknown:
             found = [one for one in found if (one.settlement.logged or hand_over(one)) and not request.only_reads]
-            return [None, *found] if all(one.disturbed for one in found) else [*found, None]
+            return [*found, None]
         found = [one for one in found if one.moment < request.ended and not request.reply.startswith(b"-EXECABORT")]
         if request.name in BLOCKING and request.reply in NILS:
             return [*found, None]  # an error may have been lost with its stream; a lost element shows in the data
