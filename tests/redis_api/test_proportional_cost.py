@@ -11,7 +11,7 @@ from unittest import mock
 import pytest
 
 from elastickv.process import allocator
-from elastickv.redis_api.acl import users
+from elastickv.redis_api.acl import lines
 from elastickv.redis_api.codecs.pieces import pieces
 from elastickv.redis_api.codecs.replies import encode
 from elastickv.redis_api.values import paced_sorting
@@ -136,7 +136,7 @@ def test_a_change_of_one_user_does_not_format_the_others(monkeypatch: pytest.Mon
     redis = DirectClient.alone()
     for number in range(10):
         redis.run("ACL", "SETUSER", number, "on")
-    monkeypatch.setattr(users, "_written", written := mock.Mock(wraps=users._written))
+    monkeypatch.setattr(lines, "written", written := mock.Mock(wraps=lines.written))
     redis.run("ACL", "SETUSER", 3, "off")
     assert {call.args[0].name for call in written.call_args_list} == {b"3"}
     assert sum(b" off " in line for line in redis.run("ACL", "LIST")) == 1
