@@ -312,6 +312,10 @@ class Jobs:
         except KvError as error:
             job.abort(error)
             return
+        except Exception:
+            log.exception("a request could not get a snapshot of the data")
+            job.abort(KvError(Fault.INTERNAL))
+            return
         job.ticket = ticket = store.settle() if job.leading else None
         if ticket is not None:
             ticket.wait(job)

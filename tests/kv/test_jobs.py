@@ -52,13 +52,16 @@ async def test_only_jobs_that_need_the_leadership_end_with_it(store, jobs):
     assert [await job.end() for job in both] == [Fault.NOT_LEADER, "complete"]
 
 
-async def test_a_job_without_a_snapshot_fails(store, jobs):
+@pytest.mark.parametrize(
+    ("error", "fault"), [(KvError(Fault.OVERLOAD), Fault.OVERLOAD), (MemoryError(), Fault.INTERNAL)]
+)
+async def test_a_job_without_a_snapshot_fails(store, jobs, error, fault):
     def refuse(look):
-        raise KvError(Fault.OVERLOAD)
+        raise error
 
     store.snapshot = refuse
     job = Scripted(jobs, writes=False)
-    assert (await job.end(), job.result) == (Fault.OVERLOAD, None)
+    assert (await job.end(), job.result) == (fault, None)
 
 
 async def test_a_job_that_is_shed_during_its_slice_ends_at_its_next_pause_without_an_effect(store, jobs):
