@@ -145,6 +145,8 @@ def _dumped(_: Words, reply: object) -> object:
 
 def _excused(argv: Words, ours: bytes, theirs: bytes) -> bool:
     if argv[0].upper() == b"OBJECT":
+        if (ours, theirs) == (b":1\r\n", b":2\r\n") and argv[1].upper() == b"REFCOUNT":
+            return True  # until EXEC ends, Valkey's queue of commands also refers to a value that SET has stored
         # Valkey also converts a collection for SORT, and for arguments that turn out not to be added.
         return b"listpack" in ours and (b"skiplist" in theirs or b"hashtable" in theirs)
     if argv[0].upper() in (b"SORT", b"SORT_RO"):
