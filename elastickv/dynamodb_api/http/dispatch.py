@@ -211,7 +211,10 @@ class Router:
             if undo_on_error:
                 view.undo()
             elif isinstance(error, Exception) and not isinstance(error, (ApiError, KvError)):
-                view.spoil()
+                if route.operation.write:
+                    view.spoil_all()  # before its first write, it may have changed the cached counts of the table
+                else:
+                    view.spoil()
             raise
         if undo_on_error:
             view.keep()
