@@ -20,6 +20,7 @@ from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.errors import Context, abort
 from elastickv.network.nodes import Network, Watched
 from elastickv.network.tls import Certificate, Tls
+from elastickv.network.writing import abort_after_failed_write
 from elastickv.process.tasks import cancel
 
 SERVICE: Final = "calls"
@@ -54,7 +55,10 @@ class _End(asyncio.Protocol):
             self.task.cancel()
 
     def send(self, body: bytes, **head: object) -> None:
-        self.transport.writelines((orjson.dumps({**head, "size": len(body)}) + b"\n", body))
+        try:
+            self.transport.writelines((orjson.dumps({**head, "size": len(body)}) + b"\n", body))
+        except Exception:
+            abort_after_failed_write(self.transport)
 
 
 async def call_node(

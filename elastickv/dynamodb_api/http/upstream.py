@@ -14,6 +14,7 @@ from typing import Final, cast
 from elastickv.errors import Fault, KvError
 from elastickv.kv.forwarding import connect
 from elastickv.network.tls import Tls
+from elastickv.network.writing import write_or_abort
 
 MAX_IDLE: Final = 64
 """The largest number of idle connections to one address."""
@@ -49,7 +50,7 @@ class Upstream(asyncio.Protocol):
         self._parts.clear()
         self._missing = -1
         self.response = asyncio.get_running_loop().create_future()
-        self.transport.write(data)
+        write_or_abort(self.transport, data)
         return self.response
 
     def data_received(self, data: bytes) -> None:

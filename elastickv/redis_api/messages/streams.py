@@ -23,6 +23,7 @@ from typing import Final, cast
 
 from elastickv.marks import reached
 from elastickv.network.nodes import Watched
+from elastickv.network.writing import write_or_abort
 from elastickv.redis_api.codecs.resp import INT_MAX, Parser, Words, encode_command
 from elastickv.redis_api.messages.pubsub import KINDS, Event, Kind, PubSub, RemoteSubscribers
 from elastickv.thresholds import THRESHOLDS
@@ -106,7 +107,7 @@ class Outgoing(_Stream):
         self.confirm_again()
 
     def tell_earlier_messages(self) -> None:
-        self.transport.write(encode_command([b"N", b"%d" % self.streams.pubsub.meant[self.node]]))
+        write_or_abort(self.transport, encode_command([b"N", b"%d" % self.streams.pubsub.meant[self.node]]))
 
     def connection_lost(self, error: Exception | None) -> None:
         self.release(self.asked)
@@ -228,7 +229,7 @@ class Outgoing(_Stream):
         self._held_bytes -= size
         if self._counts and (parts or not self._paused):  # invalidations that keep it paused must not starve them
             parts += self._next_counts()
-        transport.write(b"".join(parts))
+        write_or_abort(transport, b"".join(parts))
         self._largest_write = max(self.waiting_bytes - earlier, min(self._largest_write, earlier))
         waiting = self.waiting_bytes - self._largest_write
         if waiting > (SLOW_BYTES if self.awaited else SILENT_BYTES - self._count_bytes):
@@ -283,7 +284,7 @@ class Incoming(_Stream):
         self.handle(self._parser.feed(data))
 
     def reply(self, data: bytes) -> None:
-        self.transport.write(data)
+        write_or_abort(self.transport, data)
 
     def handle(self, commands: list[Words]) -> None:
         pubsub, arrived, node = self.streams.pubsub, self.streams.arrived, self.node
