@@ -15,6 +15,8 @@ running node. The verdicts:
     UNKNOWN      too few hosts can be examined             change nothing
     RESTORING    a restore or a recovery did not finish    change nothing
 
+In an existing cluster, each host gets one `Standing` (`elastickv_evidence`), and RULES says what happens to it.
+
 Nodes that are not members yet are only added when `scale` is set, which playbooks/scale.yml does. A node that has lost
 its data is only replaced when it is named, because its disk may just not be mounted. The same holds for a machine that
 returns with the data of a former cluster, whose place this one has taken in a restore or a recovery.
@@ -29,12 +31,22 @@ lost its disk from a new one.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping, Sequence
-from typing import Any
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from enum import Enum, auto
+from typing import Any, NamedTuple
 
+from ansible_collections.elastickv.cluster.plugins.filter.elastickv_evidence import (
+    Evidence,
+    Host,
+    Members,
+    Standing,
+    cluster_ids,
+    members_of,
+    standing_of,
+    voters_of,
+)
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_restore import former_clusters, unfinished_lines
 from ansible_collections.elastickv.cluster.plugins.filter.elastickv_topology import names
-from ansible_collections.elastickv.cluster.plugins.module_utils import elastickv_codes as codes
 
 FRESH, RUNNING, STOPPED, PARTIAL, INTERRUPTED, CONFLICT, UNKNOWN = (
     "FRESH", "RUNNING", "STOPPED", "PARTIAL", "INTERRUPTED", "CONFLICT", "UNKNOWN",
@@ -51,10 +63,45 @@ MEANINGS = {
     UNKNOWN: "not enough is known about the hosts",
 }
 
-Evidence = Mapping[str, Any]
-"""The state of one node: host, id, address, learner, reachable, excluded; data {state, node_id, cluster_id, format_0};
-marker {cluster_id, node_id, replaced}; container {state: absent|running|stopped}; live {reachable, cluster_id, problem,
-configuration_index, members}."""
+SCALE = "ansible-playbook elastickv.cluster.scale"
+
+
+class Action(Enum):
+    KEEP = auto()
+    ADD = auto()
+    REPLACE = auto()
+    PROMOTE = auto()
+    DEMOTE = auto()
+
+
+class Rule(NamedTuple):
+    action: Action
+    if_named: Action
+    """The action instead, if the host is in elastickv_replace."""
+    without_scale: str = ""
+    """Why playbooks other than scale.yml refuse the host."""
+
+
+_NOT_ANY_MORE = "is not a {role} of cluster {cluster_id} any more; remove it from the inventory, or add it again"
+RULES = {
+    Standing.MEMBER: Rule(Action.KEEP, Action.KEEP),
+    Standing.NEW: Rule(Action.ADD, Action.ADD, "is not a member of cluster {cluster_id} yet; add it"),
+    # Its disk may only not be mounted, so `_about_replacing` refuses it unless it is named.
+    Standing.LOST: Rule(Action.KEEP, Action.REPLACE),
+    # An interrupted replacement may have removed the member, and left its data.
+    Standing.REMOVED: Rule(Action.ADD, Action.REPLACE, _NOT_ANY_MORE),
+    Standing.HALF_ADDED: Rule(Action.ADD, Action.ADD, _NOT_ANY_MORE),
+    Standing.FUTURE_VOTER: Rule(
+        Action.PROMOTE,
+        Action.PROMOTE,
+        "is a learner, but a voter in the inventory; correct elastickv_learner, or promote it",
+    ),
+    Standing.FUTURE_LEARNER: Rule(
+        Action.DEMOTE,
+        Action.DEMOTE,
+        "is a voter, but a learner in the inventory; correct elastickv_learner, or demote it",
+    ),
+}
 
 
 def decide(
@@ -69,44 +116,44 @@ def decide(
     `replace` has the hosts whose nodes have lost their data, or have those of another cluster; these are also in
     `take_back`. `former` has the IDs of the clusters that are known to be former ones.
     """
-    returned, cluster_id = _returned(evidence, names(replace), former)
-    if refusals := _not_taken_back(evidence, returned, names(replace), cluster_id):
+    hosts, named = [Host.of(node) for node in evidence], names(replace)
+    returned, cluster_id = _returned(hosts, named, former)
+    if refusals := _not_taken_back(hosts, returned, named, cluster_id):
         return _decision(CONFLICT, cluster_id, refusals=refusals) | {"migrate": [], "take_back": []}
-    nothing = {"data": {"state": "empty"}, "marker": {}, "container": {"state": "absent"}, "live": {}}
-    evidence = [{**node, **nothing} if node["host"] in returned else node for node in evidence]
-    decision = _decide(evidence, scale, replace)
+    hosts = [host.emptied() if host.name in returned else host for host in hosts]
+    decision = _decide(hosts, scale, named)
     decision["take_back"] = returned if decision["proceed"] else []
-    old = [node["host"] for node in evidence if node["data"].get("format_0") and _data(node) == "member"]
-    return decision | {"migrate": [host for host in old if host in decision["start"]]}
+    old = [host.name for host in hosts if host.data.format_0 and host.has_data]
+    return decision | {"migrate": [name for name in old if name in decision["start"]]}
 
 
-def _returned(evidence: Sequence[Evidence], replaced: Sequence[str], former: Collection[str]) -> tuple[list[str], str]:
+# ---- hosts of former clusters ---------------------------------------------------------------------------------------
+
+
+def _returned(hosts: Sequence[Host], named: Sequence[str], former: Collection[str]) -> tuple[list[str], str]:
     """Return the hosts of other clusters, and the ID of the present one, if it is clear which that is."""
-    ids = _cluster_ids(evidence)
-    present = [cluster for cluster in ids if cluster not in former]
+    present = [cluster for cluster in cluster_ids(hosts) if cluster not in former]
     if len(present) > 1:  # after a restore by hand, only the operator knows
-        present = list(_cluster_ids([node for node in evidence if node["host"] not in replaced]).keys() - former)
+        present = list(cluster_ids([host for host in hosts if host.name not in named]).keys() - former)
     if len(present) != 1:
         return [], ""
-    others = [node for node in evidence if node["data"].get("cluster_id") != present[0]]
-    return [node["host"] for node in others if _cluster_ids([node]).keys() - present], present[0]
+    others = [host for host in hosts if host.data.cluster_id != present[0]]
+    return [host.name for host in others if cluster_ids([host]).keys() - present], present[0]
 
 
-def _not_taken_back(
-    evidence: Sequence[Evidence], returned: Sequence[str], replaced: Sequence[str], cluster_id: str
-) -> list[str]:
+def _not_taken_back(hosts: Sequence[Host], returned: Sequence[str], named: Sequence[str], cluster_id: str) -> list[str]:
     refusals = []
-    for node in (node for node in evidence if node["host"] in returned):
-        if node["host"] not in replaced:
+    for host in (host for host in hosts if host.name in returned):
+        if host.name not in named:
             refusals.append(
-                f"{node['host']}: belongs to a former cluster, whose place {cluster_id} has taken. Its clients work "
+                f"{host.name}: belongs to a former cluster, whose place {cluster_id} has taken. Its clients work "
                 "with other data, so keep them away. To move its data aside and add it to the present cluster: "
-                f"ansible-playbook elastickv.cluster.scale -e elastickv_replace={','.join(returned)}"
+                f"{SCALE} -e elastickv_replace={','.join(returned)}"
             )
-        elif not node["reachable"]:
-            refusals.append(f"{_missing(node)}, so its node cannot be stopped; {_remedy(node)}")
-    leaders = [node["live"] for node in evidence if node.get("live", {}).get("state") == "leader"]
-    if returned and not refusals and all(leader["cluster_id"] != cluster_id for leader in leaders):
+        elif not host.reachable:
+            refusals.append(f"{host.why_missing}, so its node cannot be stopped; {host.remedy}")
+    has_leader = any(host.answer.leads and host.answer.cluster_id == cluster_id for host in hosts)
+    if returned and not refusals and not has_leader:
         refusals.append(
             f"{', '.join(returned)}: cannot be added while cluster {cluster_id} has no leader; first start its nodes: "
             f"ansible-playbook elastickv.cluster.start --limit 'elastickv:!{':!'.join(returned)}'"
@@ -114,161 +161,196 @@ def _not_taken_back(
     return refusals
 
 
-def _decide(evidence: Sequence[Evidence], scale: bool, replace: str | Sequence[str]) -> dict[str, Any]:
-    replaced = names(replace)
-    seen = [node for node in evidence if node["reachable"]]
-    unreachable = [node for node in evidence if not node["reachable"]]
-    ids = _cluster_ids(evidence)
-    conflicts = _conflicts(seen, ids)
-    cluster_id = next(iter(ids), "")
-    marked = [node for node in seen if node.get("marker", {}).get("cluster_id")]
-    running = [node for node in evidence if _runs(node)]
-    missing = [node for node in seen if not _runs(node)]
-    start = [node["host"] for node in missing]
+# ---- whether there is a cluster -------------------------------------------------------------------------------------
 
-    if conflicts:
+
+def _decide(hosts: Sequence[Host], scale: bool, named: Sequence[str]) -> dict[str, Any]:
+    seen = [host for host in hosts if host.reachable]
+    cluster_id = next(iter(cluster_ids(hosts)), "")
+    if conflicts := list(_conflicts(hosts)):
         return _decision(CONFLICT, cluster_id, refusals=conflicts)
-
-    if old := [node["host"] for node in running if node["data"].get("format_0")]:
+    if old := [host.name for host in hosts if host.runs and host.data.format_0]:
         refusal = (
             f"{', '.join(old)}: run a release with data of format 0, which cannot be in one cluster with newer "
             "releases. The whole cluster has to stop once. Then this playbook migrates the data and starts it "
             "(docs/upgrades.md). To stop it: ansible-playbook elastickv.cluster.stop"
         )
-        return _decision(PARTIAL if missing else RUNNING, cluster_id, refusals=[refusal])
-
+        return _decision(RUNNING if all(host.runs for host in seen) else PARTIAL, cluster_id, refusals=[refusal])
     if not cluster_id:
-        # There is no cluster on the reachable hosts, but there may be one on the others.
-        refusals = [
-            f"{_missing(node)}, so it may have the data of an existing cluster; {_remedy(node)}, or remove the host "
-            "from the inventory"
-            for node in unreachable
-        ]
-        begun = any(_runs(node) or node["container"]["state"] != "absent" or _data(node) == "fresh" for node in seen)
-        verdict = INTERRUPTED if begun else FRESH if seen else UNKNOWN
-        return _decision(verdict, "", bootstrap=True, start=[n["host"] for n in seen], refusals=refusals)
+        return _create(hosts)
+    if not any(host.marker.cluster_id for host in seen) and not all(host.has_data for host in seen):
+        return _continue_first_deployment(hosts, cluster_id)
+    return _Cluster(hosts, cluster_id, named).decide(scale)
 
-    with_data = [node for node in seen if _data(node) == "member"]
-    complete = len(with_data) == len(seen)
-    if not marked and not complete:
-        refusals = [
-            f"{_missing(node)}, and the other hosts do not show whether the first deployment has finished; "
-            f"{_remedy(node)}"
-            for node in unreachable
-        ]
-        return _decision(UNKNOWN if unreachable else INTERRUPTED, cluster_id, start=start, refusals=refusals)
 
-    members = _members(evidence)
-    empty = [node for node in evidence if (node["reachable"] and _data(node) != "member") or _reports_loss(node)]
-    voters = {node_id for node_id, member in members.items() if member["suffrage"] == "voter"}
-    learners = [node for node in evidence if node["id"] in members.keys() - voters]
-    staying = [node for node in learners if node.get("learner")]
-    # A learner that is being added has a container, although it may have no data yet.
-    known = voters | {node["id"] for node in staying if node["container"]["state"] == "absent"}
-    lost = [node for node in empty if node["marker"].get("cluster_id") or _reports_loss(node) or node["id"] in known]
-    new = [node for node in empty if node not in lost]
-    sound = [node for node in seen if node not in empty]
-    settled = [node for node in sound if _runs(node) and node["marker"] and node["host"] not in replaced]
-    promote = [node for node in settled if node in learners and node not in staying]
-    demote = [node for node in sound if node.get("learner") and node["id"] in voters]
-    # A node that was removed, or whose addition was interrupted while it received the data.
-    removed = [n for n in evidence if members and n["id"] not in voters and n not in (*empty, *staying, *promote)]
-    lost_hosts = [node["host"] for node in lost]
-    voting = voters or {node["id"] for node in evidence if not node.get("learner")}
-    if lost and 2 * len([node for node in lost if node["id"] in voting]) >= len(voting):
-        refusal = (
-            f"{', '.join(lost_hosts)}: have lost their data. These are so many that the cluster cannot continue by "
-            "itself. If their disks are only not mounted, mount them. If the data is lost for ever, see what the "
-            "others have, and how to continue: ansible-playbook elastickv.cluster.recover"
+def _conflicts(hosts: Sequence[Host]) -> Iterator[str]:
+    seen, ids = [host for host in hosts if host.reachable], cluster_ids(hosts)
+    if len(ids) > 1:
+        where = "; ".join(f"{cluster_id} at {', '.join(places)}" for cluster_id, places in sorted(ids.items()))
+        yield (
+            f"{(seen or hosts)[0].name}: the hosts have data of more than one cluster: {where}; "
+            "correct the inventory; or, to move the data of some hosts aside and add them to the cluster of the "
+            f"others: {SCALE} -e elastickv_replace=<hosts>"
         )
-        return _decision(PARTIAL if running else STOPPED, cluster_id, refusals=[refusal])
-    refusals = [
-        f"{host}: has lost the data of cluster {cluster_id} and must not vote before it is replaced: "
-        f"ansible-playbook elastickv.cluster.scale -e elastickv_replace={','.join(lost_hosts)}"
-        for host in lost_hosts
-        if host not in replaced
-    ]
-    whole = [node for node in seen if node["host"] in replaced and node not in (*empty, *removed)]
-    refusals += [
-        f"{node['host']}: still has its data, so it is not replaced; remove {node['host']} from elastickv_replace"
-        for node in whole
-        if not node["marker"].get("replaced")
-    ]
-    refusals += [
-        f"{host}: is not in the inventory; correct elastickv_replace"
-        for host in replaced
-        if host not in {node["host"] for node in evidence}
-    ]
-    if not scale:
-        refusals += [
-            f"{node['host']}: is not a member of cluster {cluster_id} yet; add it: "
-            "ansible-playbook elastickv.cluster.scale"
-            for node in new
-        ]
-        refusals += [
-            f"{node['host']}: is not a {'member' if node.get('learner') else 'voter'} of cluster {cluster_id} any "
-            "more; remove it from the inventory, or add it again: ansible-playbook elastickv.cluster.scale"
-            for node in removed
-        ]
-        refusals += [
-            f"{node['host']}: is a {now}, but a {wanted} in the inventory; correct elastickv_learner, or {verb} it: "
-            "ansible-playbook elastickv.cluster.scale"
-            for nodes, now, wanted, verb in (
-                (promote, "learner", "voter", "promote"),
-                (demote, "voter", "learner", "demote"),
+    for host in seen:
+        if host.data.state == "foreign":
+            yield (
+                f"{host.name}: {host.data_path} is not a data directory of Elastickv ({host.data.why}); set another "
+                "path or move it away"
             )
-            for node in nodes
-        ]
-    elif demote:
-        refusals += _too_few_successors(evidence, members, voters)
-    refusals += [
-        f"{node_id}: is a member of cluster {cluster_id} at {member['address']}, but not in the inventory; add its "
-        "host there, or remove it from the cluster: "
-        f"ansible-playbook elastickv.cluster.scale -e elastickv_remove={node_id}"
-        for node_id, member in members.items()
-        if node_id not in {node["id"] for node in evidence}
-    ]
-    # An interrupted replacement may have removed the member, and left its data.
-    outside = [node for node in removed if node["reachable"] and node["id"] not in members]
-    replacing = [node["host"] for node in (*lost, *outside) if node["host"] in replaced]
-    joining = [node["host"] for node in (*new, *removed) if node["reachable"] and node["host"] not in replacing]
-    start = [host for host in start if host not in (*joining, *replacing)]
-    warnings = [f"{_missing(node)} and is not changed" for node in unreachable]
-    warnings += [f"{node['host']}: an earlier run has replaced it already" for node in whole if not refusals]
-    if not running:
-        refusals += [f"{_missing(node)} while the whole cluster is stopped; {_remedy(node)}" for node in unreachable]
-        refusals += [
-            f"{host}: cannot be added while the whole cluster is stopped; start the others first: "
-            "ansible-playbook elastickv.cluster.start"
-            for host in (*joining, *replacing)
-        ]
-        return _decision(STOPPED, cluster_id, start=start, refusals=refusals)
-    verdict = PARTIAL if start or refusals or joining or replacing else RUNNING
-    # So the leadership is transferred only once, and to a node that keeps its vote.
-    demote.sort(key=lambda node: node["live"].get("state") == "leader")
-    return _decision(
-        verdict,
-        cluster_id,
-        start=start,
-        add=joining,
-        replace=replacing,
-        promote=[node["host"] for node in promote],
-        demote=[node["host"] for node in demote],
-        refusals=refusals,
-        warnings=warnings,
-    )
+        for place, owner in (("data", host.data.node_id), ("marker", host.marker.node_id)):
+            if owner and owner != host.id:
+                yield (
+                    f"{host.name}: its {place} belongs to node {owner}, but the inventory says {host.id}; "
+                    "data can only be used with its node ID, so correct the inventory or move the data away"
+                )
+        if host.marker.unreadable:
+            yield (
+                f"{host.name}: the marker cannot be read ({host.marker.unreadable}); "
+                "restore it from another node, or check the data directory and remove the marker"
+            )
 
 
-def _too_few_successors(evidence: Sequence[Evidence], members: Collection[str], voters: Collection[str]) -> list[str]:
-    """No voter is demoted while one that is to take its place cannot be promoted."""
-    wanted = [node for node in evidence if not node.get("learner")]
-    missing = [node for node in wanted if not node["reachable"] and node["id"] not in voters]
-    return [
-        f"{_missing(node)}, so it cannot become a voter, and no voter is demoted; {_remedy(node)}, or set "
-        "elastickv_learner for it"
-        for node in missing
-        if node["id"] in members or missing == wanted
+def _create(hosts: Sequence[Host]) -> dict[str, Any]:
+    """There is no cluster on the reachable hosts, but there may be one on the others."""
+    seen = [host for host in hosts if host.reachable]
+    refusals = [
+        f"{host.why_missing}, so it may have the data of an existing cluster; {host.remedy}, or remove the host from "
+        "the inventory"
+        for host in hosts
+        if not host.reachable
     ]
+    has_begun = any(host.runs or host.container != "absent" or host.data.state == "fresh" for host in seen)
+    verdict = INTERRUPTED if has_begun else FRESH if seen else UNKNOWN
+    return _decision(verdict, "", bootstrap=True, start=[host.name for host in seen], refusals=refusals)
+
+
+def _continue_first_deployment(hosts: Sequence[Host], cluster_id: str) -> dict[str, Any]:
+    refusals = [
+        f"{host.why_missing}, and the other hosts do not show whether the first deployment has finished; {host.remedy}"
+        for host in hosts
+        if not host.reachable
+    ]
+    start = [host.name for host in hosts if host.reachable and not host.runs]
+    return _decision(UNKNOWN if refusals else INTERRUPTED, cluster_id, start=start, refusals=refusals)
+
+
+# ---- an existing cluster --------------------------------------------------------------------------------------------
+
+
+class _Cluster:
+    def __init__(self, hosts: Sequence[Host], cluster_id: str, named: Sequence[str]) -> None:
+        self.hosts, self.id, self.named = hosts, cluster_id, named
+        self.members: Members = members_of(hosts)
+        self.standing = {host.name: standing_of(host, self.members, host.name in named) for host in hosts}
+        self.unreachable = [host for host in hosts if not host.reachable]
+
+    def having(self, *standings: Standing) -> list[Host]:
+        return [host for host in self.hosts if self.standing[host.name] in standings]
+
+    def action(self, host: Host) -> Action:
+        standing = self.standing[host.name]
+        if not host.reachable and standing is not Standing.LOST:
+            return Action.KEEP
+        return RULES[standing].if_named if host.name in self.named else RULES[standing].action
+
+    def getting(self, *actions: Action) -> list[str]:
+        """The leader is demoted last, so the leadership is transferred only once, and to a node that keeps its vote."""
+        hosts = [host for host in self.hosts if self.action(host) in actions]
+        return [host.name for host in sorted(hosts, key=lambda host: host.answer.leads and Action.DEMOTE in actions)]
+
+    def decide(self, scale: bool) -> dict[str, Any]:
+        runs = any(host.runs for host in self.hosts)
+        if refusal := self._majority_lost():
+            return _decision(PARTIAL if runs else STOPPED, self.id, refusals=[refusal])
+        refusals = [
+            *self._about_replacing(),
+            *(self._too_few_successors() if scale else self._needing_scale()),
+            *self._not_in_the_inventory(),
+        ]
+        joining = self.getting(Action.ADD, Action.REPLACE)
+        start = [host.name for host in self.hosts if host.reachable and not host.runs and host.name not in joining]
+        if not runs:
+            return _decision(STOPPED, self.id, start=start, refusals=[*refusals, *self._while_stopped(joining)])
+        warnings = [f"{host.why_missing} and is not changed" for host in self.unreachable]
+        if not refusals:
+            warnings += [f"{host.name}: an earlier run has replaced it already" for host in self._named_but_whole()]
+        return _decision(
+            PARTIAL if start or refusals or joining else RUNNING,
+            self.id,
+            start=start,
+            add=self.getting(Action.ADD),
+            replace=self.getting(Action.REPLACE),
+            promote=self.getting(Action.PROMOTE),
+            demote=self.getting(Action.DEMOTE),
+            refusals=refusals,
+            warnings=warnings,
+        )
+
+    def _majority_lost(self) -> str:
+        lost = self.having(Standing.LOST)
+        voters = voters_of(self.members) or {host.id for host in self.hosts if not host.wants_learner}
+        if not lost or 2 * sum(host.id in voters for host in lost) < len(voters):
+            return ""
+        return (
+            f"{', '.join(host.name for host in lost)}: have lost their data. These are so many that the cluster cannot "
+            "continue by itself. If their disks are only not mounted, mount them. If the data is lost for ever, see "
+            "what the others have, and how to continue: ansible-playbook elastickv.cluster.recover"
+        )
+
+    def _named_but_whole(self) -> list[Host]:
+        whole = self.having(Standing.MEMBER, Standing.FUTURE_VOTER, Standing.FUTURE_LEARNER)
+        return [host for host in whole if host.reachable and host.name in self.named]
+
+    def _about_replacing(self) -> Iterator[str]:
+        lost = [host.name for host in self.having(Standing.LOST)]
+        for name in lost:
+            if name not in self.named:
+                yield (
+                    f"{name}: has lost the data of cluster {self.id} and must not vote before it is replaced: "
+                    f"{SCALE} -e elastickv_replace={','.join(lost)}"
+                )
+        for host in self._named_but_whole():
+            if not host.marker.replaced:
+                name = host.name
+                yield f"{name}: still has its data, so it is not replaced; remove {name} from elastickv_replace"
+        for name in self.named:
+            if name not in self.standing:
+                yield f"{name}: is not in the inventory; correct elastickv_replace"
+
+    def _needing_scale(self) -> Iterator[str]:
+        for standing, rule in RULES.items():
+            for host in self.having(standing) if rule.without_scale else ():
+                text = rule.without_scale.format(cluster_id=self.id, role="member" if host.wants_learner else "voter")
+                yield f"{host.name}: {text}: {SCALE}"
+
+    def _too_few_successors(self) -> Iterator[str]:
+        """No voter is demoted while one that is to take its place cannot be promoted."""
+        wanted = [host for host in self.hosts if not host.wants_learner]
+        missing = [host for host in wanted if not host.reachable and host.id not in voters_of(self.members)]
+        for host in missing if self.having(Standing.FUTURE_LEARNER) else ():
+            if host.id in self.members or missing == wanted:
+                yield (
+                    f"{host.why_missing}, so it cannot become a voter, and no voter is demoted; {host.remedy}, or set "
+                    "elastickv_learner for it"
+                )
+
+    def _not_in_the_inventory(self) -> Iterator[str]:
+        for node_id, member in self.members.items():
+            if node_id not in {host.id for host in self.hosts}:
+                yield (
+                    f"{node_id}: is a member of cluster {self.id} at {member['address']}, but not in the inventory; "
+                    f"add its host there, or remove it from the cluster: {SCALE} -e elastickv_remove={node_id}"
+                )
+
+    def _while_stopped(self, joining: Sequence[str]) -> Iterator[str]:
+        for host in self.unreachable:
+            yield f"{host.why_missing} while the whole cluster is stopped; {host.remedy}"
+        for name in joining:
+            yield (
+                f"{name}: cannot be added while the whole cluster is stopped; start the others first: "
+                "ansible-playbook elastickv.cluster.start"
+            )
 
 
 def _decision(
@@ -298,82 +380,6 @@ def _decision(
         "refusals": list(refusals),
         "warnings": list(warnings),
     }
-
-
-def _missing(node: Evidence) -> str:
-    return f"{node['host']}: {'is excluded by --limit' if node.get('excluded') else 'cannot be reached'}"
-
-
-def _remedy(node: Evidence) -> str:
-    return "omit --limit" if node.get("excluded") else "repair the connection"
-
-
-def _data(node: Evidence) -> str:
-    return str(node["data"]["state"])
-
-
-def _reports_loss(node: Evidence) -> bool:
-    """Report whether the node itself says that it has lost data.
-
-    The files do not show this: a node that was started on an empty disk gets its cluster's ID from another member.
-    """
-    return codes.problem_code(node.get("live", {})) in (codes.AMNESIAC, codes.LOST_LOG)
-
-
-def _runs(node: Evidence) -> bool:
-    return bool(node.get("live", {}).get("reachable")) or (
-        bool(node["reachable"]) and node["container"]["state"] == "running"
-    )
-
-
-def _members(evidence: Sequence[Evidence]) -> dict[str, Mapping[str, str]]:
-    """Return each member by ID, from the node with the newest configuration."""
-    live = [node["live"] for node in evidence if node.get("live", {}).get("members")]
-    if not live:
-        return {}
-    newest = max(live, key=lambda report: int(report["configuration_index"]))
-    return {member["id"]: member for member in newest["members"]}
-
-
-def _cluster_ids(evidence: Sequence[Evidence]) -> dict[str, list[str]]:
-    """Return all cluster IDs that exist on the hosts, and where."""
-    found: dict[str, list[str]] = {}
-    for node in evidence:
-        for place in ("data", "marker", "live"):
-            cluster_id = node.get(place, {}).get("cluster_id")
-            if cluster_id:
-                found.setdefault(cluster_id, []).append(f"{node['host']} ({place})")
-    return found
-
-
-def _conflicts(seen: Sequence[Evidence], ids: Mapping[str, Sequence[str]]) -> list[str]:
-    texts = []
-    if len(ids) > 1:
-        where = "; ".join(f"{cluster_id} at {', '.join(places)}" for cluster_id, places in sorted(ids.items()))
-        texts.append(
-            f"{seen[0]['host']}: the hosts have data of more than one cluster: {where}; "
-            "correct the inventory; or, to move the data of some hosts aside and add them to the cluster of the "
-            "others: ansible-playbook elastickv.cluster.scale -e elastickv_replace=<hosts>"
-        )
-    for node in seen:
-        if _data(node) == "foreign":
-            texts.append(
-                f"{node['host']}: {node.get('data_path', 'the data directory')} is not a data directory of Elastickv "
-                f"({node['data'].get('why', 'unreadable')}); set another path or move it away"
-            )
-        for place in ("data", "marker"):
-            owner = node.get(place, {}).get("node_id")
-            if owner and owner != node["id"]:
-                texts.append(
-                    f"{node['host']}: its {place} belongs to node {owner}, but the inventory says {node['id']}; "
-                    "data can only be used with its node ID, so correct the inventory or move the data away"
-                )
-        if node.get("marker", {}).get("unreadable"):
-            texts.append(
-                f"{node['host']}: the marker cannot be read ({node['marker']['unreadable']}); "
-                "restore it from another node, or check the data directory and remove the marker"
-            )
-    return texts
 
 
 def decide_for(
