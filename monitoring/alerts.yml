@@ -195,10 +195,14 @@ groups:
           runbook: docs/runbooks.md#elastickvclockwrong
 
       - alert: ElastickvCertificateExpires
-        expr: elastickv_tls_certificate_expiry_timestamp_seconds > 0 < time() + 14 * 24 * 3600
+        # The second part is for nodes of releases before 0.4.0.
+        expr: >-
+          elastickv_tls_certificate_renewal_timestamp_seconds > 0 < time()
+          or (elastickv_tls_certificate_expiry_timestamp_seconds > 0 < time() + 14 * 24 * 3600
+          unless elastickv_tls_certificate_renewal_timestamp_seconds)
         labels: {severity: warning}
         annotations:
-          summary: "A certificate in the chain of {{ $labels.node_id }} expires in less than 14 days"
+          summary: "A certificate in the chain of {{ $labels.node_id }} expires soon"
           runbook: docs/runbooks.md#elastickvcertificateexpires
 
       - alert: ElastickvArchiveIsBehind

@@ -37,6 +37,9 @@ tests:
       - {series: 'elastickv_raft_log_sync_duration_seconds_bucket{instance="a", le="+Inf"}', values: 0+100x70}
       - {series: 'elastickv_clock_difference_seconds{instance="a"}', values: "-0.01x600"}
       - {series: 'elastickv_tls_certificate_expiry_timestamp_seconds{instance="a"}', values: 0x70}
+      - {series: 'elastickv_tls_certificate_renewal_timestamp_seconds{instance="a"}', values: 0x70}
+      - {series: 'elastickv_tls_certificate_expiry_timestamp_seconds{instance="short-lived"}', values: 600000x70}
+      - {series: 'elastickv_tls_certificate_renewal_timestamp_seconds{instance="short-lived"}', values: 500000x70}
       - {series: 'elastickv_backup_verified_timestamp_seconds{instance="a"}', values: 3600x70}
       - {series: 'elastickv_redis_errors_total{instance="a", error="WRONGTYPE"}', values: 0+1000x70}
       - {series: 'elastickv_dynamodb_requests_total{instance="a", outcome="ok"}', values: 0+1000x70}
@@ -173,6 +176,8 @@ tests:
       - {series: 'elastickv_raft_member_round_trip_seconds_bucket{instance="a", member_id="n2", le="+Inf"}', values: 0+100x60}
       - {series: 'elastickv_clock_difference_seconds{instance="a", node_id="n1"}', values: "-2x60"}
       - {series: 'elastickv_tls_certificate_expiry_timestamp_seconds{instance="a", node_id="n1"}', values: 1000000x60}
+      - {series: 'elastickv_tls_certificate_expiry_timestamp_seconds{instance="b", node_id="n2"}', values: 7000000x60}
+      - {series: 'elastickv_tls_certificate_renewal_timestamp_seconds{instance="b", node_id="n2"}', values: 60x60}
       - {series: 'elastickv_redis_errors_total{instance="a", node_id="n1", error="CLUSTERDOWN"}', values: 0+60x60}
       - {series: 'elastickv_redis_errors_total{instance="a", node_id="n1", error="OOM"}', values: 0+60x60}
       - {series: 'elastickv_dynamodb_requests_total{instance="b", node_id="n2", outcome="InternalServerError"}', values: 0+60x60}
@@ -182,7 +187,7 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 30m
         exp_samples:
-          - {labels: '{alertname="ElastickvCertificateExpires"}', value: 1}
+          - {labels: '{alertname="ElastickvCertificateExpires"}', value: 2}
           - {labels: '{alertname="ElastickvClockWrong"}', value: 1}
           - {labels: '{alertname="ElastickvConnectionsRefused"}', value: 1}
           - {labels: '{alertname="ElastickvDiskAlmostFull"}', value: 1}

@@ -20,7 +20,7 @@ from elastickv.admin.playbooks import PLAIN, Playbooks
 from elastickv.problems import Code, Problem
 
 CERTIFICATE_SECONDS: Final = 14 * 86400
-"""Warn when a certificate is valid for less than this. The playbook renews it from 45 days on."""
+"""Warn when the certificate of a node of an earlier release is valid for less than this. Later ones say when."""
 BACKUP_SECONDS: Final = 2 * 86400
 """Warn when the newest verified backup is older than this. The playbook verifies one every night."""
 ARCHIVE_SECONDS: Final = 120
@@ -180,7 +180,7 @@ def _certificates(answers: Sequence[Report], now: float, playbooks: Playbooks) -
     found = []
     for report in answers:
         expires = report.get("certificate_expires")
-        if expires and expires - now < CERTIFICATE_SECONDS:
+        if expires and now > (report.get("certificate_renewal_due") or expires - CERTIFICATE_SECONDS):
             when = f"expires in {_days(expires - now)}" if expires > now else "has expired"
             if authority := report.get("certificate_authority"):
                 text = f'the certificate of the authority "{authority}" in the chain of {report["id"]} {when}'
@@ -215,6 +215,12 @@ def _archive(answers: Sequence[Report], now: float, playbooks: Playbooks) -> lis
         if until
         else "the archive cannot restore anything before its first backup is complete"
     )
+    newest = max(answers, key=lambda report: report["applied_index"])
+    for last in newest.get("archivers", {}).values():
+        if last["problem"]:
+            text += f"; on {last['machine']}: {last['problem']}"
+        elif last["machine"]:
+            text += f"; {last['machine']} has last reported {age_text(last['age_seconds'])} ago"
     return [warning(Code.ARCHIVE_BEHIND, text, "", playbooks, container=playbooks.container or "elastickv")]
 
 

@@ -132,6 +132,7 @@ class Figures:
         metrics.register_value(m.STORAGE_STATE_BYTES, lambda: group.replica.engine.size_bytes(), group_id)  # noqa: PLW0108
         metrics.register_value(m.STORAGE_RECLAIMABLE_BYTES, lambda: group.reserve.reclaimable_bytes, group_id)
         metrics.register_value(m.STORAGE_LOG_BYTES, group.replica.log.size_bytes, group_id)
+        metrics.register_value(m.TLS_RENEWAL, lambda: parts.tls.renewal_due if parts.tls is not None else 0)
         metrics.register_value(m.TLS_EXPIRY, lambda: parts.tls.expires if parts.tls is not None else 0)
         metrics.register_value(m.BACKUP_VERIFIED, lambda: parts.backup_ms / 1000)
         metrics.register_value(m.LOG_SYNC_DURATION, lambda: group.writer.durations, group_id)

@@ -174,10 +174,12 @@ class Parts:
         return {
             **with_warnings(self.soundness.facts(), self.warnings + self.redis.warnings() + self._open_apis()),
             "certificate_expires": expires,
+            "certificate_renewal_due": self.tls.renewal_due if self.tls is not None else 0,
             "certificate_authority": self.tls.expiring_authority if self.tls is not None else "",
             "backup_verified": self.backup_ms / 1000,
             "backup_failures": failures_in(self._backup_failures, self.data_dir.cluster_id),
             "archive_restorable": archived_ms and self.replica.view.corrections.unix_ms(archived_ms) / 1000,
+            "archivers": self.replica.archives.archivers(self.data_dir.cluster_id, self.control.steady_ms()),
             "atomic_transactions": True,
         }
 

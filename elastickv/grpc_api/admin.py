@@ -443,7 +443,8 @@ class RaftAdmin:
 
     async def record_archive(self, request: pb.RecordArchiveRequest, context: Context) -> pb.RecordArchiveResponse:
         def note(view: View) -> None:
-            report = archives.Report(request.cluster_id, request.unix_ms, request.needs_from, view.steady_ms)
+            sender = map(backups.short_line, (request.machine, request.process, request.problem))
+            report = archives.Report(request.cluster_id, request.unix_ms, request.needs_from, view.steady_ms, *sender)
             archives.note(view, request.id, report)
 
         if not request.forget and not (0 < len(request.id) <= 64 and len(request.cluster_id) <= 64):

@@ -5,13 +5,14 @@ A cluster may have several archives, such as one on the disk of each machine.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, fields, replace
 from typing import Final
 
 import orjson
 
 from elastickv.kv.keyspace import META
 from elastickv.kv.view import View
+from elastickv.observability.status import ArchiverReport
 
 ARCHIVES_KEY: Final = META + b"archives"
 """A JSON object with the last `Report` of each archive, by its ID."""
@@ -28,6 +29,10 @@ class Report:
     needs_from: int
     """The first log entry that the archive still needs; 0 when it needs none."""
     reported_ms: int
+    machine: str = ""
+    process: str = ""
+    problem: str = ""
+    """Why this process cannot archive. Earlier releases ignore the last three fields."""
 
 
 class Archives:
@@ -47,6 +52,19 @@ class Archives:
         times = [one.restorable_ms if one.cluster_id == cluster_id else 0 for one in self._reports.values()]
         return max(times, default=None)
 
+    def archivers(self, cluster_id: str, steady_ms: int) -> dict[str, ArchiverReport]:
+        """Return who has last reported for each archive, by its ID."""
+        return {
+            name: {
+                "machine": one.machine,
+                "process": one.process,
+                "problem": one.problem,
+                "age_seconds": (steady_ms - one.reported_ms) / 1000,
+            }
+            for name, one in self._reports.items()
+            if one.cluster_id == cluster_id
+        }
+
     def needed(self, cluster_id: str) -> list[int]:
         """Return the first log entry that each archive needs."""
         return [one.needs_from for one in self._reports.values() if one.needs_from and one.cluster_id == cluster_id]
@@ -54,6 +72,8 @@ class Archives:
 
 def note(view: View, archive_id: str, report: Report) -> None:
     known = _reports_in(view.get(ARCHIVES_KEY))
+    if report.problem and (before := known.get(archive_id)) is not None and before.cluster_id == report.cluster_id:
+        report = replace(report, restorable_ms=before.restorable_ms, needs_from=before.needs_from)
     recent = {name: one for name, one in known.items() if one.reported_ms > report.reported_ms - _SILENT_MS}
     view.put(ARCHIVES_KEY, orjson.dumps(recent | {archive_id: report}))
 
@@ -64,4 +84,5 @@ def forget(view: View) -> None:
 
 def _reports_in(record: bytes | None) -> dict[str, Report]:
     found = orjson.loads(record) if record else {}
-    return {name: Report(*(one[field.name] for field in fields(Report))) for name, one in found.items()}
+    known = {field.name for field in fields(Report)}
+    return {name: Report(**{key: one[key] for key in known & one.keys()}) for name, one in found.items()}

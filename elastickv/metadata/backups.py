@@ -22,11 +22,15 @@ def note(view: View, cluster_id: str, task: str, reason: str) -> None:
     """Record that a task has failed or, without a reason, that it has succeeded. The other task is not affected."""
     failures = failures_in(view.get(FAILURES_KEY), cluster_id)
     if reason:
-        line = " ".join("".join(each if each.isprintable() else " " for each in reason[:MOST_CHARACTERS]).split())
-        failures[task] = {"time": view.now_ms / 1000, "reason": line}
+        failures[task] = {"time": view.now_ms / 1000, "reason": short_line(reason)}
     elif failures.pop(task, None) is None:
         return
     view.put(FAILURES_KEY, orjson.dumps({"cluster_id": cluster_id, "failures": failures}))
+
+
+def short_line(text: str) -> str:
+    """Return the beginning of a text that another program has reported, as one printable line."""
+    return " ".join("".join(each if each.isprintable() else " " for each in text[:MOST_CHARACTERS]).split())
 
 
 def failures_in(record: bytes | None, cluster_id: str) -> dict[str, BackupFailure]:

@@ -109,16 +109,16 @@ class Tls:
             ) from None
         if not self._has_names(chain[0].get_info(), self._node_id):
             raise TlsError(f"the certificate in {self.files.certificate} needs the DNS name {self._node_id}")
-        self.expires, self.expiring_authority = self._first_expiry(
+        self.expires, self.expiring_authority, self.renewal_due = self._first_expiry(
             servers[Port.NODES], chain, client.get_ca_certs(binary_form=True)
         )
         self.contents, self._servers, self._clients = contents, servers, client
 
-    def _first_expiry(self, server: ssl.SSLContext, chain: list[Any], trusted: list[bytes]) -> tuple[int, str]:
-        """Return when the chain stops working, in Unix seconds, and the name of the authority that expires then. The
-        name is empty for the certificate of this node."""
+    def _first_expiry(self, server: ssl.SSLContext, chain: list[Any], trusted: list[bytes]) -> tuple[int, str, int]:
+        """Return when the chain stops working, in Unix seconds; the name of the authority that expires then, which is
+        empty for the certificate of this node; and from when on operators are warned."""
         first = min(chain, key=_expiry)
-        found = _expiry(first), "" if first is chain[0] else _subject(first.get_info())
+        found = _expiry(first), "" if first is chain[0] else _subject(first.get_info()), _renewal_due(first)
         encoded = ssl.PEM_cert_to_DER_cert(first.public_bytes())
         others = [one for one in trusted if one != encoded]
         if others and encoded in trusted:  # another certificate of the same authority may take its place
@@ -184,6 +184,12 @@ def _names(certificate: Mapping[str, Any]) -> set[str]:
 
 def _expiry(certificate: Any) -> int:
     return ssl.cert_time_to_seconds(certificate.get_info()["notAfter"])
+
+
+def _renewal_due(certificate: Any) -> int:
+    """A certificate that is meant to be short-lived gets a warning only in the last sixth of its time."""
+    lifetime = _expiry(certificate) - ssl.cert_time_to_seconds(certificate.get_info()["notBefore"])
+    return _expiry(certificate) - min(lifetime // 6, 90 * 86400)
 
 
 def _subject(certificate: Mapping[str, Any]) -> str:

@@ -368,6 +368,10 @@ TLS_EXPIRY = _gauge(
     "elastickv_tls_certificate_expiry_timestamp_seconds",
     "The earliest expiry in the chain of certificates of this node; 0 without TLS.",
 )
+TLS_RENEWAL = _gauge(
+    "elastickv_tls_certificate_renewal_timestamp_seconds",
+    "When the renewal is due: 90 days before that expiry, or a sixth of a short lifetime; 0 without TLS.",
+)
 STORAGE_DISK_FULL = _gauge(
     "elastickv_storage_disk_full",
     "1 while there is so little disk space that a leader refuses requests that add data.",

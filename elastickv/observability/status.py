@@ -11,7 +11,7 @@ _STUCK: Final = "cannot_catch_up."
 _JSON: Final = (
     "not_ready", "link_faults", "heard_members", "disputed_digests", "repairs", "agreeing_clocks", "backup_failures",
     "strangers", "leader_zones", "member_zones", "member_lags", "warning_codes", "cannot_catch_up_codes",
-    "not_ready_codes", "not_ready_faults",
+    "not_ready_codes", "not_ready_faults", "archivers",
 )  # fmt: skip
 BACKUP_TASKS: Final = ("create", "verify")
 
@@ -20,6 +20,15 @@ class Repair(TypedDict):
     time: float
     """Unix time."""
     reason: str
+
+
+class ArchiverReport(TypedDict):
+    machine: str
+    process: str
+    """Both are empty for archivers of earlier releases."""
+    problem: str
+    """Why the process cannot archive; empty when it does."""
+    age_seconds: float
 
 
 class BackupFailure(TypedDict):
@@ -85,10 +94,14 @@ class Facts(TypedDict, total=False):
     """How much of it `elastickv defrag` would return to the file system."""
     certificate_expires: float | None
     """The earliest expiry in the chain, in Unix time; 0 without TLS, None when it is unknown."""
+    certificate_renewal_due: float | None
+    """From this Unix time on, the expiry is a warning; 0 without TLS, None when it is unknown."""
     certificate_authority: str
     """The name of the authority whose certificate expires then; empty if that of the node is the first to expire."""
     archive_restorable: float | None
     """The newest time that the archive can restore, in Unix time; 0 when there is none, None without an archive."""
+    archivers: dict[str, ArchiverReport]
+    """The last report for each archive, by its ID."""
     backup_verified: float | None
     """When the newest verified backup was made, in Unix time; 0 when there is none, None when it is unknown."""
     backup_failures: dict[str, BackupFailure]
@@ -233,8 +246,10 @@ def from_stats(stats: Mapping[str, str]) -> Facts:
         "state_bytes": int(stats.get("state_bytes", "0")),
         "reclaimable_bytes": int(stats.get("reclaimable_bytes", "0")),
         "certificate_expires": time("certificate_expires"),
+        "certificate_renewal_due": time("certificate_renewal_due"),
         "certificate_authority": stats.get("certificate_authority", ""),
         "archive_restorable": time("archive_restorable"),
+        "archivers": json.loads(stats.get("archivers", "{}")),
         "backup_verified": time("backup_verified"),
         "backup_failures": json.loads(stats.get("backup_failures", "{}")),
         "atomic_transactions": stats.get("atomic_transactions") == "True",

@@ -21,7 +21,11 @@ class ArchiveSettings(SecretSettings):
     keep: float = flag("keep", duration(least=1), "168h", "how far back the cluster can be restored to any second")
     as_json: bool = flag("json", BOOLEAN, "false", "write the log as JSON, also on a terminal, and results")
     check: bool = flag(
-        "check", BOOLEAN, "false", "instead, only try whether the archive can be written; create it if there is none"
+        "check",
+        BOOLEAN,
+        "false",
+        "instead, only try whether the archive can be written, and create it if there is none; for a bucket, also "
+        "check its versioning, Object Lock and lifecycle rules",
     )
     change_password: bool = flag(
         "changePassword",
@@ -73,7 +77,9 @@ def _archive(call: Call[ArchiveSettings]) -> None:
     with closing(locations.open_store(call.operands[0])) as store:
         if settings.check:
             call.warn_unused("with --check", "every", "keep")
-            call.result({"archive": store.prepare()}, f"{store.location} can be used")
+            name = store.prepare()
+            facts, lines = store.examine()
+            call.result({"archive": name, **facts}, "\n".join([f"{store.location} can be used", *lines]))
         elif settings.change_password:
             call.warn_unused("with --changePassword", "every", "keep")
             changed = store.change_password()

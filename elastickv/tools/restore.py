@@ -30,6 +30,13 @@ class RestoreSettings(NodeSettings):
         "",
         "if the archive has several clusters: use this one, or one that had ended before it began",
     )
+    as_of: datetime | None = flag(
+        "asOf",
+        OPTIONAL_TIME,
+        "",
+        "read the archive as it was at this time, before its objects were deleted or overwritten; FILE must be in a "
+        "bucket with versioning",
+    )
     only_list: bool = flag(
         "list", BOOLEAN, "false", "restore nothing: show the times that FILE has, and requests such as FLUSHALL"
     )
@@ -55,6 +62,10 @@ def _restore(call: Call[RestoreSettings]) -> None:
     settings, file = call.settings, call.operands[0]
     if "until" in call.given and settings.until is None:
         raise UsageError("--until is empty; to restore the newest data, omit it")
+    if "asOf" in call.given and settings.as_of is None:
+        raise UsageError("--asOf is empty; to read the archive as it is now, omit it")
+    if settings.as_of and not locations.is_bucket(file):
+        raise UsageError(f"--asOf needs an archive in a bucket with versioning, and {file} is not in a bucket")
     if settings.only_list and (settings.until or settings.cluster_id):
         raise UsageError("--list shows all times of all clusters; omit --until and --cluster")
     if (settings.until or settings.only_list or settings.cluster_id) and not locations.is_archive(file):
@@ -62,10 +73,16 @@ def _restore(call: Call[RestoreSettings]) -> None:
         raise UsageError(f"{wanted} needs a directory that `elastickv archive` has written, and {file} is not one")
     if settings.only_list:
         call.warn_unused("with --list", "raftDataDir", "raftId", "address")
-        facts, text = restoring.overview(file)
+        facts, text = restoring.overview(file, settings.as_of)
     else:
         facts, text = restoring.restore(
-            file, settings.until, settings.data_dir, settings.node_id, str(settings.address), settings.cluster_id
+            file,
+            settings.until,
+            settings.data_dir,
+            settings.node_id,
+            str(settings.address),
+            settings.cluster_id,
+            settings.as_of,
         )
     call.result(facts, text)
 

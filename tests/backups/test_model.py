@@ -4,6 +4,7 @@ the data of that time. The seed chooses the steps; ELASTICKV_ARCHIVE_SEEDS is th
 import errno
 import io
 import os
+import re
 import shutil
 from collections import Counter
 from contextlib import closing, suppress
@@ -138,7 +139,7 @@ class World:
         leader = await self.cluster.leader()
         cluster_id = leader.group.replica.data_dir.cluster_id
         if self.follower is None:
-            self.follower = Follower(self.store.lock(cluster_id), self.schedule)
+            self.follower = Follower(self.store.lock(cluster_id, self.rng.choice([3, 3, 4])), self.schedule)
         follower = self.follower
         nodes = self.rng.sample(list(self.cluster.running.values()), 3)
         if (backup := follower.backup) is not None and not backup.ended:
@@ -242,7 +243,7 @@ class BucketWorld(World):
         self.proxy.fault = lambda *_: None
 
     async def damage(self):
-        if found := [name for name in self.server.names("model/") if "/entries/" in name or "/backups/" in name]:
+        if found := [name for name in self.server.names("model/") if re.search("/(entries|merged|backups)/", name)]:
             self.server.write(self.rng.choice(found), bytes(20))
             self.damaged = True
 
@@ -270,6 +271,7 @@ async def test_the_same_in_a_bucket(seed, tmp_path, monkeypatch):
     use_password(monkeypatch, "password")
     for name, value in {"save_seconds": 0, "note_seconds": 0, "start": lambda _: None}.items():
         monkeypatch.setattr(f"elastickv.tools.backups.bucket_writer.BucketWriter.{name}", value)
+    monkeypatch.setattr("elastickv.tools.backups.bucket_writer._STATUS_SECONDS", 0)
     monkeypatch.setattr("elastickv.tools.backups.bucket_writer._MERGE_COUNT", 2)
     monkeypatch.setattr("botocore.retries.standard.ExponentialBackoff.delay_amount", lambda *_: 0)
     (tmp_path / "server").mkdir()

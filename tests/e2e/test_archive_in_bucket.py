@@ -2,39 +2,39 @@
 
 import json
 import os
-import signal
+import re
+import socket
 import subprocess
 import sys
 import time
-from contextlib import ExitStack, closing
+from contextlib import closing
 from itertools import count
+from types import SimpleNamespace
 
 import pytest
-import xxhash
 
+from elastickv.admin.cluster import ask_members
+from elastickv.admin.notices import notices
 from elastickv.kv.effects import encode
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.layers import Layer
+from elastickv.metadata.archives import ARCHIVES_KEY
 from elastickv.raft.types import Entry
-from elastickv.storage.backup_file import End, Header, encode_end, encode_header, encode_pair
 from elastickv.storage.codec import Corruption
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.storage.log_archive import encode_entries
 from elastickv.tools.archive import archive
 from elastickv.tools.backups import bucket_store, bucket_writer, restore_points, restoring
 from elastickv.tools.backups.archive import Status
+from elastickv.tools.backups.bucket_timeline import read_head
 from elastickv.tools.backups.follower import Diverged, Follower, Schedule
-from elastickv.tools.backups.locations import open_store
 from elastickv.tools.backups.s3 import Objects
 from elastickv.tools.backups.store import Displaced
 from elastickv.tools.restore import restore
 from elastickv.tools.verify import verify
+from tests.kit.bucket_archives import CLUSTER, PASSWORD, add_backup, append, empty_archive, entry
 from tests.kit.certificates import Authority
-from tests.kit.object_storage import BUCKET, READ_ONLY_KEYS, Proxy, cheap_key, seaweedfs, use_password
-
-PASSWORD = "the pässword"
-CLUSTER = "c" * 32
-PREFIXES = (f"test-{number}" for number in count())
+from tests.kit.object_storage import BUCKET, READ_ONLY_KEYS, seaweedfs
 
 
 @pytest.fixture(scope="module")
@@ -48,67 +48,10 @@ def server(tmp_path_factory, authority):
         yield started
 
 
-class Place:
-    """An empty archive behind a proxy. Its writers do nothing in the background."""
-
-    def __init__(self, server, stack):
-        self.server, self.stack, self.prefix = server, stack, next(PREFIXES)
-        self.proxy = stack.enter_context(closing(Proxy(server)))
-        self.location = f"s3:http://127.0.0.1:{self.proxy.port}/{BUCKET}/{self.prefix}"
-
-    def store(self):
-        return self.stack.enter_context(closing(open_store(self.location)))
-
-    def names(self, part):
-        return [name for name in self.server.names(f"{self.prefix}/") if part in name]
-
-    def begun(self, cluster_id=CLUSTER, value=b"value"):
-        """Return the writer of a timeline that has a backup at index 10."""
-        writer = self.store().lock(cluster_id)
-        writer.discard_timeline()
-        add_backup(writer, 10, value)
-        return writer
-
-    def restored(self, location=""):
-        """Return the value in the backup, and the entries after it."""
-
-        def read(source):
-            ((_, value),) = source.reader.pairs()
-            return value, [entry for part in source.later for entry in part]
-
-        return restoring.with_source(location or self.location, None, read)
-
-
 @pytest.fixture
 def place(server, monkeypatch):
-    use_password(monkeypatch, PASSWORD)
-    monkeypatch.setattr(signal, "signal", lambda *_: None)
-    monkeypatch.setattr(bucket_writer.BucketWriter, "start", lambda _: None)
-    monkeypatch.setattr(bucket_writer, "_RENEW_SECONDS", 3600)
-    monkeypatch.setattr("botocore.retries.standard.ExponentialBackoff.delay_amount", lambda *_: 0)
-    with ExitStack() as stack:
-        made = Place(server, stack)
-        server.write(f"{made.prefix}/key.age", cheap_key(PASSWORD))
+    with empty_archive(server, monkeypatch) as made:
         yield made
-
-
-def add_backup(writer, index, value):
-    header, pair = Header(1, "0.1.0", writer.timeline.cluster_id, index, 1, index * 1000), encode_pair(b"key", value)
-    draft = writer.draft()
-    with draft.writing() as file:
-        file.write(encode_header(header) + pair + encode_end(header, End(1, xxhash.xxh3_128_hexdigest(pair))))
-    draft.add(index)
-
-
-def entry(index, text=b"secret of a user"):
-    changes = Layer()
-    changes.puts[b"k"] = text
-    return Entry(1, index, encode(changes, earliest(index * 1000)))
-
-
-def append(writer, *indexes):
-    for index in indexes:
-        writer.append(index - 1, encode_entries(index - 1, 1, [entry(index)]))
 
 
 def test_all_is_encrypted_and_read_without_writing(place, monkeypatch):
@@ -197,7 +140,7 @@ def test_errors_name_their_cause(place, authority, monkeypatch, capsys):
         return capsys.readouterr().err
 
     secure = f"s3:https://127.0.0.1:{place.server.tls_port}/{BUCKET}/{place.prefix}/"
-    assert "AWS_CA_BUNDLE can name the file of a private authority" in error(secure)
+    assert "AWS_CA_BUNDLE can name the file of a private CA" in error(secure)
     monkeypatch.setenv("AWS_CA_BUNDLE", str(authority.certificate))
     assert "contains no backup" in error(secure)
     assert "is not an archive: it has no key.age" in error(f"{secure}typo")
@@ -286,9 +229,10 @@ def test_a_damaged_end_begins_a_new_timeline(place):
     assert writer.timeline.number == 2
 
 
-def test_small_objects_are_merged_also_while_they_are_read(place, monkeypatch):
+@pytest.mark.parametrize(("format_version", "folder"), [(3, "/entries/"), (4, "/merged/")])
+def test_small_objects_are_merged_also_while_they_are_read(format_version, folder, place, monkeypatch):
     monkeypatch.setattr(bucket_writer, "_MERGE_COUNT", 10)
-    writer = place.begun()
+    writer = place.begun(format_version=format_version)
     append(writer, *range(11, 46))
     deletions = iter(range(3))
     place.proxy.fault = lambda method, _: 403 if method == "DELETE" and next(deletions, None) is None else None
@@ -300,15 +244,95 @@ def test_small_objects_are_merged_also_while_they_are_read(place, monkeypatch):
     found = list(next(parts))
     append(writer, *range(46, 56))
     writer.clean_up()
-    assert len(place.names("/entries/")) == 4 + 5
+    assert len(place.names("/entries/") + place.names("/merged/")) == 4 + 5
     found += (one for part in parts for one in part)
     assert found == list(map(entry, range(11, 56)))
 
     writer.append(20, encode_entries(20, 1, [entry(21, b"late, and of another history")]))
     assert place.restored()[1] == found
-    place.server.delete(place.names("/entries/")[0])
+    place.server.delete(place.names(folder)[0])
     with pytest.raises(Corruption, match="lacks the log entries 11 to 20"):
         place.restored()
+
+
+def test_merged_entries_are_not_listed_again_and_large_ones_are_not_copied(place, monkeypatch):
+    """The timeline begins in format 3, and the cluster is finalised."""
+    monkeypatch.setattr(bucket_writer, "_MERGE_COUNT", 3)
+    former = place.begun(format_version=3)
+    append(former, *range(11, 16))
+    former.clean_up()
+    former.close()
+    writer, large = place.store().lock(CLUSTER, 4), entry(16, bytes(2 << 20))
+    writer.append(15, encode_entries(15, 1, [large]))
+    append(writer, *range(17, 22))
+    writer.clean_up()
+    assert [re.sub(r"\b0+", "", name.split("/1/")[1]) for name in place.names("/1/") if "/backups/" not in name] == [
+        *("entries/10-13", "entries/15", "entries/19", "entries/20"),
+        *("merged/10-13=10-13", "merged/13-15", "merged/15-16=15", "merged/16-19"),
+    ]
+    place.proxy.requests.clear()
+    assert place.restored()[1] == [*map(entry, range(11, 16)), large, *map(entry, range(17, 22))]
+    lists = [path for _, path in place.proxy.requests if "entries%2F" in path]
+    assert lists
+    assert all(re.search("start-after=[^&]*15~", path) for path in lists)
+
+    add_backup(writer, 20, b"newer")
+    writer.prune(now=21, keep=1)
+    writer.clean_up()
+    assert len(place.names("/entries/") + place.names("/merged/")) == 1
+    assert place.restored() == (b"newer", [entry(21)])
+    writer.close()
+    place.store().lock(CLUSTER, 3)  # a node that lags
+    assert read_head(writer._bucket, CLUSTER)[0].format_version == 4
+
+
+def test_an_idle_cluster_writes_one_object_in_a_minute_and_replaces_none(place, monkeypatch):
+    writer, clock = place.begun(), SimpleNamespace(now=time.monotonic())
+    for module in ("follower", "bucket_writer"):
+        monkeypatch.setattr(f"elastickv.tools.backups.{module}.time", SimpleNamespace(monotonic=lambda: clock.now))
+    monkeypatch.setattr(bucket_writer, "_RENEW_SECONDS", 7)
+    append(writer, 11)
+    follower = Follower(writer, Schedule(10**6, 10**6))
+    follower.connect()
+    follower.receive(encode_entries(10, 1, [entry(11)]))
+    follower.caught_up(11_500)
+    indexes = count(12)
+
+    def five_seconds_later(key):
+        index, changes = next(indexes), Layer()
+        changes.puts[key] = b"{}"
+        clock.now += 5
+        writer.reported()
+        follower.receive(encode_entries(index - 1, 1, [Entry(1, index, encode(changes, earliest(index * 5000)))]))
+        follower.caught_up(index * 5000 + 1)
+        return index * 5000
+
+    place.proxy.requests.clear()
+    for _ in range(10 * 12):
+        assert five_seconds_later(ARCHIVES_KEY) - follower.restorable_ms <= 60_000
+    written = [path for method, path in place.proxy.requests if method != "GET"]
+    assert (len(written), len(set(written)), any("head" in path for path in written)) == (10, 10, False)
+    changed = five_seconds_later(b"a key")
+    assert follower.restorable_ms == changed - 1, "a change does not wait"
+    five_seconds_later(ARCHIVES_KEY)
+    assert restore_points.spans(place.store())[0].last_ms == follower.restorable_ms > changed
+
+
+def test_a_damaged_last_object_is_reported(place):
+    append(place.begun(), 11, 12)
+    place.server.write(place.names("/entries/")[-1], b"damaged")
+    (span,) = restore_points.spans(place.store())
+    assert (span.last_index, span.damage.endswith("it cannot be decrypted")) == (11, True)
+
+
+def test_a_process_that_reports_to_the_cluster_keeps_the_lock_without_a_request(place, monkeypatch):
+    place.begun()
+    store = place.store()
+    assert store.lock(CLUSTER, 4) is None
+    monkeypatch.setattr(bucket_store, "_LOCK_SECONDS", 0)
+    place.proxy.requests.clear()
+    assert (store.lock(CLUSTER, 4, in_use=True), place.proxy.requests) == (None, [])
+    assert store.lock(CLUSTER, 4) is not None
 
 
 def test_old_objects_and_abandoned_parts_are_deleted(place, monkeypatch):
@@ -333,8 +357,9 @@ def test_old_objects_and_abandoned_parts_are_deleted(place, monkeypatch):
 HURRIED = """
 import sys
 from elastickv import cli
-from elastickv.tools.backups import archiver, bucket_store, bucket_writer
-archiver._REPORT_SECONDS = bucket_store.BucketStore.poll_seconds = bucket_writer.BucketWriter.note_seconds = 0.3
+from elastickv.tools.backups import bucket_store, bucket_writer, reporting
+reporting._REPORT_SECONDS = bucket_store.BucketStore.poll_seconds = 0.3
+reporting._SILENT_SECONDS = bucket_writer._IDLE_SECONDS = 1
 bucket_writer._RENEW_SECONDS, bucket_store._LOCK_SECONDS = 0.5, 2.5
 sys.exit(cli.main())
 """
@@ -359,6 +384,9 @@ def test_a_cluster_is_archived_through_faults_and_restored(place, make_cluster, 
     def restorable():
         return node.status()["archive_restorable"] or 0
 
+    def warning():
+        return " ".join(each.text for each in notices(ask_members([node.address], 10), [], time.time() + 3600))
+
     def wait_for(moment):
         cluster.wait_until(lambda: restorable() > moment, "the write is archived")
 
@@ -372,6 +400,9 @@ def test_a_cluster_is_archived_through_faults_and_restored(place, make_cluster, 
         moment, seen = write(str(fault)), len(place.proxy.requests)
         cluster.wait_until(lambda seen=seen: len(place.proxy.requests) > seen + 5, "the archivers try again")
         assert restorable() < moment
+        if fault == 403:
+            reason = "on " + socket.gethostname() + ": cannot"
+            cluster.wait_until(lambda reason=reason: reason in warning(), "the warning has the machine and the reason")
     place.proxy.fault = lambda *_: None
     wait_for(moment)
     first.kill()
@@ -389,6 +420,8 @@ def test_a_cluster_is_archived_through_faults_and_restored(place, make_cluster, 
     choice = ["--until", f"{until:.3f}", "--cluster", span["cluster_id"], "--json"]
     assert restore([place.location, *choice, "--raftDataDir", str(tmp_path / "restored")], {}, lines.append) == 0
     assert json.loads(lines[1])["entries_left_out"] > 0
+    old, new = span["cluster_id"], json.loads(lines[1])["cluster_id"]
+    assert (new[:16] == old[:16], new[16:] == old[16:]) == (False, True), "the ID shows whose data it has"
     with closing(LmdbEngine(tmp_path / "restored" / "state")) as engine:
         keys = b" ".join(key for key, _ in engine.scan(b"", b"\xff"))
     assert [name in keys for name in (b"first", b"slow", b"403", b"away", b"killed", b"later")] == [True] * 5 + [False]

@@ -170,7 +170,9 @@ def test_what_needs_attention(page: Page) -> None:
             {"level": "warning", "text": WITHOUT_TLS, "remedy": "Set `elastickv_tls: true` in the inventory."},
         ]
         for node in state["summary"]["nodes"]:
-            node.update(disk_bytes=1000, disk_free_bytes=250, certificate_expires=now - 1)
+            node.update(
+                disk_bytes=1000, disk_free_bytes=250, certificate_expires=now - 1, certificate_renewal_due=now - 2
+            )
             node.update(archive_restorable=now - 200, backup_verified=now - 27.5)
             node.update(data_agreed=now - 310, comparison_overdue=True, lacks_checksums=True)
         state["summary"]["nodes"][1]["not_ready"] = [HOSTILE]

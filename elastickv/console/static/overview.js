@@ -63,6 +63,8 @@ function tiles(state) {
   const archive = Math.max(...archives);
   const certificates = answering.map((node) => node.certificate_expires).filter((value) => value !== null);
   const expires = Math.min(...certificates.filter(Boolean));
+  const renewalDue = answering.some((node) =>
+    node.certificate_expires && now > (node.certificate_renewal_due || node.certificate_expires - limits.certificate));
   const sizes = Object.values(state.figures).map(({data_bytes}) => data_bytes ?? 0);
   const agreed = Math.max(...answering.map((node) => node.data_agreed ?? 0));
   const leader = answering.find(({id}) => id === summary.leader);
@@ -81,7 +83,7 @@ function tiles(state) {
       warning(failed || (backup > 0 && now - backup >= limits.backup)))}
     ${archives.length ? tile("Archive", ago(archive), "newest restore point", warning(now - archive >= limits.archive)) : nothing}
     ${tile("Certificates", !Number.isFinite(expires) ? "no TLS" : expires > now ? `${short(expires - now)} left` : "expired", "",
-      warning(expires - now < limits.certificate))}
+      warning(renewalDue))}
   </div>`;
 }
 

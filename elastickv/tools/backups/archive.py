@@ -22,7 +22,7 @@ from itertools import chain, pairwise
 from typing import Any, BinaryIO, Final, Literal, Protocol
 
 from elastickv.kv.effects import decode
-from elastickv.kv.hybrid_clock import earliest
+from elastickv.kv.hybrid_clock import earliest, milliseconds
 from elastickv.kv.time_corrections import CORRECTIONS_KEY, Corrections
 from elastickv.raft.types import Entry, EntryKind
 from elastickv.storage.backup_file import BackupReader, Header
@@ -33,6 +33,10 @@ _log = logging.getLogger(__name__)
 
 BACKUP: Final = ".backup"
 ENTRIES: Final = ".entries"
+
+
+class InColdStorage(Corruption):
+    """A lifecycle rule has moved a file to Glacier or the like. As with a damaged one, only its data are missing."""
 
 
 class File(Protocol):
@@ -68,7 +72,7 @@ class Timeline(ABC):
         self.location = location
         self.cluster_location = cluster_location
         """A restore accepts both: for this timeline alone, and for all of its cluster."""
-        self._damaged: set[str] = set()
+        self._warnings: set[str] = set()
 
     @abstractmethod
     def files(self, suffix: str) -> Sequence[tuple[int, File]]:
@@ -95,19 +99,26 @@ class Timeline(ABC):
             except (NewerFormat, PermissionError, ConnectionError):
                 raise
             except (Corruption, OSError) as error:
-                if str(path) not in self._damaged:
-                    self._damaged.add(str(path))
-                    _log.warning("a backup is not used: %s", error)
+                self._warn_once(f"a backup is not used: {error}")
         return found
+
+    def _warn_once(self, text: str) -> None:
+        if text not in self._warnings:
+            self._warnings.add(text)
+            _log.warning("%s", text)
 
     def tail(self) -> list[Entry]:
         """Return the last entry with a timestamp, and those after it; nothing when there is none.
 
         A timestamp is unique, unlike an index and a term, which are used again after nodes were set back.
         """
-        with suppress(FileNotFoundError):  # the archiver has just merged files
+        try:
+            with suppress(FileNotFoundError):  # the archiver has just merged files
+                return self._tail()
             return self._tail()
-        return self._tail()
+        except InColdStorage as error:
+            self._warn_once(f"the end of a timeline is not known: {error}")
+            return []
 
     def _tail(self) -> list[Entry]:
         tail: list[Entry] = []
@@ -122,6 +133,11 @@ class Timeline(ABC):
                     if timestamp_of(entry):
                         return tail
         return []
+
+    def end_ms(self, before_ms: int = 0) -> int:
+        """Return the newest time, in which the last entry counts as this much older."""
+        entries = (milliseconds(timestamp_of(entry)) - before_ms for entry in self.tail())
+        return max([self.status().unix_ms, *entries, *(header.steady_ms for header, _ in self.headers())])
 
     def last_index(self) -> int:
         """Return the last log entry that was archived; 0 when there is none."""

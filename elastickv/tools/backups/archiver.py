@@ -16,8 +16,9 @@ from elastickv.admin.client import AdminClient, AdminError
 from elastickv.admin.cluster import ask_members
 from elastickv.errors import KvError
 from elastickv.pb import raftadmin_pb2 as pb
-from elastickv.tools.backups.client import STATUS_SECONDS, call_leader, candidates, receive
+from elastickv.tools.backups.client import STATUS_SECONDS, candidates, receive
 from elastickv.tools.backups.follower import Diverged, Follower, NewBackup, Schedule, Truncated
+from elastickv.tools.backups.reporting import Cluster, Reporter
 from elastickv.tools.backups.store import Displaced, Store, Writer
 
 _log = logging.getLogger(__name__)
@@ -29,9 +30,10 @@ _KEEPALIVE_SECONDS: Final = 1.5
 """A dead node is noticed after twice this time. With `_RETRY_SECONDS` and `STATUS_SECONDS`, the archive continues from
 another node after 7 seconds. The goal is to lose less than 10 seconds of writes."""
 _BACKUP_SECONDS: Final = 6 * 3600.0
-_REPORT_SECONDS: Final = 10.0
 _WAIT_SECONDS: Final = 30.0
 """While another machine archives, the nodes are asked this often to which cluster they belong."""
+_LOOK_SECONDS: Final = 2.0
+"""The same if their answers also show whether that machine still reports."""
 
 
 class Archiver:
@@ -46,6 +48,8 @@ class Archiver:
         self._credentials = credentials
         self._secret = ""
         self._follower: Follower | None = None
+        self._cluster: Cluster | None = None
+        self._reporter = Reporter()
         self._problem = ""
 
     def run(self) -> None:
@@ -54,14 +58,14 @@ class Archiver:
 
         Several machines may do this with the same store: one of them has the lock, and releases it when it fails.
         """
-        name = ""
-        while not name:
+        while not self._reporter.archive_id:
             try:
-                name = self._store.prepare()
+                self._reporter.archive_id = self._store.prepare()
             except ConnectionError as error:
                 self._warn(error)
                 time.sleep(self._store.poll_seconds)
-        threading.Thread(target=self._report_for_ever, args=(name,), name="reports", daemon=True).start()
+        threading.Thread(target=self._report_for_ever, name="reports", daemon=True).start()
+        self._problem = ""
         while True:
             self.take_turn()
             time.sleep(_RETRY_SECONDS)
@@ -69,30 +73,37 @@ class Archiver:
     def take_turn(self) -> None:
         """Wait some time for the lock, and archive until there is an error."""
         try:
-            cluster_id, _ = self._sources()
-            end = time.monotonic() + _WAIT_SECONDS
-            while (writer := self._store.lock(cluster_id)) is None:
-                if time.monotonic() > end or self._credentials()[0] not in ("", cluster_id):
-                    return
-                time.sleep(self._store.poll_seconds)
-            with closing(writer):
-                self._archive_until_error(writer)
+            cluster = self._look()
+            if (writer := self._wait_for_lock(cluster)) is not None:
+                with closing(writer):
+                    self._archive_until_error(writer, cluster)
         except (AdminError, KvError, OSError) as error:
             self._warn(error)
         finally:
             self._follower = None  # another process may continue the files
 
-    def _archive_until_error(self, writer: Writer) -> None:
+    def _wait_for_lock(self, cluster: Cluster) -> Writer | None:
+        end = time.monotonic() + (_LOOK_SECONDS if cluster.shows_archivers else _WAIT_SECONDS)
+        in_use = self._reporter.another_archives(cluster)
+        while (writer := self._store.lock(cluster.id, cluster.format_version, in_use=in_use)) is None:
+            self._problem = ""
+            time.sleep(self._store.poll_seconds)
+            if time.monotonic() > end or self._credentials()[0] not in ("", cluster.id):
+                return None
+        return writer
+
+    def _archive_until_error(self, writer: Writer, locked: Cluster) -> None:
         self._follower = follower = Follower(writer, self._schedule)
         if not self._problem:
             _log.info("this process archives cluster %s", writer.timeline.cluster_id)
         while True:
             try:
                 follower.settle_backup()
-                cluster_id, sources = self._sources()
-                if cluster_id != writer.timeline.cluster_id:
+                cluster = self._look()
+                was_finalised = cluster.format_version > locked.format_version and follower.backup is None
+                if cluster.id != locked.id or was_finalised:
                     return
-                self._archive(follower, sources)
+                self._archive(follower, cluster.sources)
             except (AdminError, KvError, OSError) as error:
                 if follower.backup is None or isinstance(error, Displaced):
                     raise
@@ -104,8 +115,7 @@ class Archiver:
             self._problem = str(error)
             _log.warning("the archive is not up to date: %s", error)
 
-    def _sources(self) -> tuple[str, list[str]]:
-        """Return the ID of the cluster, and the addresses from which it can be archived, the best first."""
+    def _look(self) -> Cluster:
         cluster_id, self._secret = self._credentials()
         nodes = [
             one for one in candidates(ask_members(self._addresses, STATUS_SECONDS, cluster_id)) if one["cluster_id"]
@@ -115,7 +125,9 @@ class Archiver:
             raise AdminError("no node can be archived: there is no leader, or no node answers")
         # The members may all be replaced while this runs.
         self._addresses += [address for address in sources if address not in self._addresses]
-        return nodes[0]["cluster_id"], sources
+        newest = max(nodes, key=lambda one: one["applied_index"])
+        self._cluster = Cluster(newest["cluster_id"], sources, newest["format_version"], newest["archivers"])
+        return self._cluster
 
     def _archive(self, follower: Follower, sources: Sequence[str]) -> None:
         """Archive from one node for some time."""
@@ -163,23 +175,8 @@ class Archiver:
         finally:
             backup.ended = True
 
-    def _report_for_ever(self, name: str) -> None:
-        """The first report, and the first with something to restore, are sent at once."""
-        sent, sent_at, problem = None, 0.0, ""
+    def _report_for_ever(self) -> None:
         while True:
             time.sleep(0.2)
-            if (follower := self._follower) is None:
-                continue
-            now = (follower.writer.timeline.cluster_id, follower.restorable_ms, follower.needs_from)
-            news = sent is None or list(map(bool, now)) != list(map(bool, sent)) or now[1] - sent[1] > 60_000
-            if now == sent or (not news and time.monotonic() < sent_at + _REPORT_SECONDS):
-                continue
-            try:
-                request = pb.RecordArchiveRequest(id=name, cluster_id=now[0], unix_ms=now[1], needs_from=now[2])
-                call_leader(self._addresses, request, pb.RecordArchiveResponse, self._secret, now[0])
-                sent, sent_at, problem = now, time.monotonic(), ""
-            except AdminError as error:
-                if str(error) != problem:
-                    problem = str(error)
-                    _log.warning("the cluster does not learn how far the archive is: %s", error)
-                time.sleep(_RETRY_SECONDS)
+            if (cluster := self._cluster) is not None:
+                self._reporter.report(self._addresses, self._secret, cluster, self._follower, self._problem)

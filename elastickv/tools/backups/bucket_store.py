@@ -6,19 +6,29 @@ import re
 import secrets
 import time
 from collections.abc import Mapping
+from dataclasses import asdict
 from functools import partial
-from typing import Final
+from typing import Any, Final
 
 from elastickv.config import UsageError
-from elastickv.tools.backups import encryption
-from elastickv.tools.backups.bucket_timeline import CLUSTERS, BucketTimeline, Head, read_head, timeline_numbers
+from elastickv.formats import Since
+from elastickv.tools.backups import bucket_check, encryption
+from elastickv.tools.backups.bucket_timeline import (
+    CLUSTERS,
+    FIRST_FORMAT,
+    BucketTimeline,
+    Head,
+    read_head,
+    timeline_numbers,
+)
 from elastickv.tools.backups.bucket_writer import BucketWriter
 from elastickv.tools.backups.encryption import KEY, Encrypted
 from elastickv.tools.backups.s3 import Location, Objects
+from elastickv.tools.backups.s3_history import PastObjects
 from elastickv.tools.backups.store import Displaced
 
-_LOCK_SECONDS: Final = 15.0
-"""The lock has expired when another process has seen the same head for this time."""
+_LOCK_SECONDS: Final = 12.0
+"""The lock has expired when another process has seen the same head, and no report to the cluster, for this time."""
 _PART_OF_ARCHIVE: Final = re.compile(rf"(.*?)(?:/{CLUSTERS}([0-9a-f]{{32}})(?:/(\d+))?)?/*", re.DOTALL)
 
 
@@ -27,14 +37,17 @@ class BucketStore:
 
     poll_seconds = 3.0
 
-    def __init__(self, location: str, environment: Mapping[str, str]) -> None:
-        """Raises UsageError."""
+    def __init__(self, location: str, environment: Mapping[str, str], as_of_ms: int | None = None) -> None:
+        """With `as_of_ms`, the archive can only be read, as it was at this time. Raises UsageError."""
         found = _PART_OF_ARCHIVE.fullmatch(location)
         assert found is not None
         root, self._only_cluster, self._only_number = found.groups("")
         self.location = location
         parsed, self._passwords = Location.parse(root), encryption.passwords_in(environment)
-        self._objects = Objects(parsed, root, environment)
+        self._is_past = as_of_ms is not None
+        self._objects = (
+            Objects(parsed, root, environment) if as_of_ms is None else PastObjects(parsed, root, environment, as_of_ms)
+        )
         self._opened: Encrypted | None = None
         self._name = secrets.token_hex(16)
         self._seen = ("", 0.0)
@@ -56,19 +69,27 @@ class BucketStore:
     def prepare(self) -> str:
         if self._only_cluster:
             raise UsageError(f"{self.location} is a part of the archive {self._objects.text}; name that")
-        is_used = self._objects.folders(CLUSTERS)  # before the key, because another process may create both
-        self._objects.try_writing()
+        clusters = self._objects.folders(CLUSTERS)  # before the key, because another process may create both
+        bucket_check.try_conditions(self._objects)
         try:
             return self._open().fingerprint
         except FileNotFoundError:
-            if is_used:
+            # Some servers also list a folder that has only deleted objects.
+            if any(self._objects.below(f"{CLUSTERS}{cluster_id}/") for cluster_id in clusters):
                 raise FileNotFoundError(
                     f"{self._objects.text} has lost its {KEY}; bring it back, or use another prefix"
                 ) from None
         encryption.create_key(self._objects, self._passwords[0])
         return self._open().fingerprint
 
-    def lock(self, cluster_id: str) -> BucketWriter | None:
+    def examine(self) -> tuple[dict[str, Any], list[str]]:
+        found = bucket_check.examine(self._objects)
+        return asdict(found), found.lines()
+
+    def lock(self, cluster_id: str, format_version: int = 0, *, in_use: bool = False) -> BucketWriter | None:
+        if in_use:
+            self._seen = "", 0.0
+            return None
         bucket = self._open()
         head, version = read_head(bucket, cluster_id)
         if head.writer not in ("", self._name):
@@ -80,13 +101,16 @@ class BucketStore:
             self._opened = None
             return None
         try:
-            writer = BucketWriter(bucket, cluster_id, Head(self._name, head.statuses), version)
+            wanted = Since.QUIET_ARCHIVES if format_version >= Since.QUIET_ARCHIVES else FIRST_FORMAT
+            own = Head(self._name, head.statuses, max(head.format_version, wanted))
+            writer = BucketWriter(bucket, cluster_id, own, version)
         except Displaced:
             return None
         writer.start()
         return writer
 
     def change_password(self) -> bool:
+        bucket_check.try_conditions(self._objects)
         return encryption.change_password(self._objects, self._passwords)
 
     def close(self) -> None:
@@ -97,5 +121,11 @@ class BucketStore:
             try:
                 self._opened = Encrypted(self._objects, self._passwords)
             except FileNotFoundError:
-                raise FileNotFoundError(f"{self._objects.text} is not an archive: it has no {KEY}") from None
+                text = (
+                    f"was not an archive at that time, or the bucket has not kept the versions: there is no {KEY}"
+                    if self._is_past
+                    else f"is not an archive: it has no {KEY}; if it was deleted from a bucket with versioning, "
+                    "`elastickv restore --asOf TIME` reads the archive as it was before"
+                )
+                raise FileNotFoundError(f"{self._objects.text} {text}") from None
         return self._opened

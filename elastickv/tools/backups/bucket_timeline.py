@@ -5,9 +5,14 @@ clusters/<cluster ID>/
     head                         JSON: which process has the lock, and the status of each timeline
     <number>/                    a timeline; the present one has the highest number
         entries/<index>          the log entries after the entry `index`
-        entries/<index>-<last>   several of these objects in one, which replaces them
+        entries/<index>-<last>   format 3: several of these objects in one, which replaces them
+        merged/<index>-<last>    the same from format 4 on
+        merged/<index>-<last>=<name>   empty: these entries stay in entries/<name>
         backups/<index>-<draft>  the number of parts, a line feed, and the first bytes of a backup
         parts/<draft>/<number>   the rest of it
+
+`merged/` names all entries up to its end, so only the end of `entries/` is ever listed. In a bucket with versioning,
+the part before has a delete marker for each second of writes, and servers take long to skip these.
 """
 
 from __future__ import annotations
@@ -22,7 +27,7 @@ from typing import TYPE_CHECKING, BinaryIO, Final, Literal
 import orjson
 
 from elastickv.storage.codec import Corruption, load_object
-from elastickv.tools.backups.archive import BACKUP, Status, Timeline
+from elastickv.tools.backups.archive import BACKUP, InColdStorage, Status, Timeline
 from elastickv.tools.backups.encryption import Encrypted
 from elastickv.tools.backups.s3 import Listed
 
@@ -31,7 +36,8 @@ if TYPE_CHECKING:
 
 CLUSTERS: Final = "clusters/"
 PART_BYTES: Final = 8 << 20
-_FORMAT_VERSION: Final = 3
+FIRST_FORMAT: Final = 3
+"""The first format with archives in buckets."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,9 +45,11 @@ class Head:
     writer: str = ""
     """Empty if no process has the lock."""
     statuses: dict[int, Status] = field(default_factory=dict)
+    format_version: int = FIRST_FORMAT
+    """It only rises after `finalize`, because earlier releases refuse a higher one."""
 
     def encode(self) -> bytes:
-        record = {"version": _FORMAT_VERSION, "writer": self.writer, "timelines": self.statuses}
+        record = {"version": self.format_version, "writer": self.writer, "timelines": self.statuses}
         return orjson.dumps(record, option=orjson.OPT_NON_STR_KEYS)
 
 
@@ -55,7 +63,8 @@ def read_head(bucket: Encrypted, cluster_id: str) -> tuple[Head, str]:
     if data is None:
         return Head("unknown"), version
     record = load_object(data, f"{bucket.objects.text}/{name}")
-    return Head(record["writer"], {int(key): Status.of(one) for key, one in record["timelines"].items()}), version
+    statuses = {int(key): Status.of(one) for key, one in record["timelines"].items()}
+    return Head(record["writer"], statuses, record["version"]), version
 
 
 def timeline_numbers(bucket: Encrypted, cluster_id: str) -> list[int]:
@@ -69,7 +78,13 @@ class Entries:
     listed: Listed
     after: int
     last: int
-    """0 unless it was merged."""
+    """0 unless it was merged, or has a pointer."""
+    pointer: str = ""
+    """The empty object in merged/ that names this one."""
+
+    @property
+    def is_in_merged(self) -> bool:
+        return bool(self.pointer) or "/merged/" in self.listed.name
 
     def __str__(self) -> str:
         return f"{self.bucket.objects.text}/{self.listed.name}"
@@ -79,6 +94,8 @@ class Entries:
 
     def unlink(self) -> None:
         self.bucket.objects.delete(self.listed.name)
+        if self.pointer:
+            self.bucket.objects.delete(self.pointer)
 
 
 @dataclass(frozen=True, slots=True)
@@ -155,8 +172,16 @@ class BucketTimeline(Timeline):
 
     def entries(self) -> tuple[list[Entries], list[Entries]]:
         """Return the objects that count, and those that a merged one has replaced."""
-        named = self._named("entries/", r"(\d+)(?:-(\d+))?")
-        found = [Entries(self._bucket, one, int(name[1]), int(name[2] or 0)) for one, name in named]
+        found = [self._merged(one, name) for one, name in self._named("merged/", r"(\d+)-(\d+)(?:=([\d-]+))?")]
+        # The deletion of what the last one has replaced may have been interrupted.
+        start = f"{found[-1].after - 1:016}~" if found and found[-1].after else ""
+        named = self._named("entries/", r"(\d+)(?:-(\d+))?", start)
+        pointed_at = {one.listed.name for one in found}
+        found += [
+            Entries(self._bucket, one, int(name[1]), int(name[2] or 0))
+            for one, name in named
+            if one.name not in pointed_at
+        ]
         valid: list[Entries] = []
         replaced: list[Entries] = []
         merged_to = 0
@@ -166,12 +191,28 @@ class BucketTimeline(Timeline):
         return valid, replaced
 
     def status(self) -> Status:
-        return self._head().statuses.get(self.number, Status())
+        try:
+            return self._head().statuses.get(self.number, Status())
+        except InColdStorage as error:
+            self._warn_once(f"the status of a timeline is not known: {error}")
+            return Status()
 
     def read(self, files: Sequence[Entries]) -> Iterator[bytes]:
+        """Raises Corruption after the last file if that one is damaged, because no later one shows the gap."""
+        content: bytes | None = b""
         with closing(self._bucket.get_all(file.listed for file in files)) as contents:
-            yield from (content or b"" for content in contents)
+            for content in contents:
+                yield content or b""
+        if content is None:
+            raise Corruption(f"{files[-1]} is damaged: it cannot be decrypted")
 
-    def _named(self, folder: str, pattern: str) -> list[tuple[Listed, re.Match[str]]]:
-        listed = sorted(self._bucket.objects.below(self.folder + folder), key=lambda one: one.name)
+    def _merged(self, listed: Listed, name: re.Match[str]) -> Entries:
+        if not name[3]:
+            return Entries(self._bucket, listed, int(name[1]), int(name[2]))
+        target = Listed(f"{self.folder}entries/{name[3]}", PART_BYTES, listed.modified)
+        return Entries(self._bucket, target, int(name[1]), int(name[2]), listed.name)
+
+    def _named(self, folder: str, pattern: str, after: str = "") -> list[tuple[Listed, re.Match[str]]]:
+        folder = self.folder + folder
+        listed = sorted(self._bucket.objects.below(folder, after and folder + after), key=lambda one: one.name)
         return [(one, found) for one in listed if (found := re.fullmatch(pattern, one.name.rpartition("/")[2]))]

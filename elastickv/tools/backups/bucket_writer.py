@@ -3,6 +3,9 @@
 A process that has lost the lock may not know this yet, and its requests may arrive late. So nothing depends on clocks:
 `head` is only replaced if it is still the one that the process wrote, and the object with the entries after an index
 is only created if there is none. What else it writes or deletes is right for every process.
+
+The lock only avoids wasted work. Its owner shows that it is alive by its reports to the cluster, which cost nothing. If
+they fail, and before format 4, it replaces `head` every few seconds instead.
 """
 
 from __future__ import annotations
@@ -14,11 +17,14 @@ import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from functools import partial
 from itertools import pairwise
-from typing import TYPE_CHECKING, BinaryIO, Final, cast
+from typing import TYPE_CHECKING, BinaryIO, Final, NoReturn, cast
 
 from elastickv.errors import KvError
+from elastickv.formats import Since
+from elastickv.storage.codec import Corruption
 from elastickv.storage.log_archive import records_in
 from elastickv.tools.backups.archive import Status
 from elastickv.tools.backups.bucket_timeline import (
@@ -40,9 +46,15 @@ if TYPE_CHECKING:
 _log = logging.getLogger(__name__)
 
 _RENEW_SECONDS: Final = 7.0
-"""Usually, the status renews the lock before this time."""
-_KEY_SECONDS: Final = 60.0
+"""Usually, a report or the status renews the lock before this time."""
+_CONFIRM_SECONDS: Final = 60.0
+"""How often a busy process checks that it still has the lock. After a pause, it always does."""
+_KEY_SECONDS: Final = 600.0
 """How often it is checked that the key exists."""
+_IDLE_SECONDS: Final = 60.0
+"""`status` and the alerts warn about an archive that is twice as old."""
+_STATUS_SECONDS: Final = 3600.0
+"""From format 4 on, the status is rarely written, because the last entry also tells how far a timeline reaches."""
 _BEGINNING_BYTES: Final = 4096
 _MERGE_COUNT: Final = 256
 _SMALL_BYTES: Final = 1 << 20
@@ -60,14 +72,17 @@ class BucketWriter(Writer):
         self._bucket, self._cluster_id = bucket, cluster_id
         self._head, self._version = head, version
         self._changing = threading.RLock()
-        self._written_at = self._key_seen_at = time.monotonic()
+        self._renewed_at = self._confirmed_at = self._appended_at = self._key_seen_at = time.monotonic()
+        self._is_quiet = head.format_version >= Since.QUIET_ARCHIVES
+        if self._is_quiet:
+            self.idle_seconds, self.note_seconds, self.check_seconds = _IDLE_SECONDS, _STATUS_SECONDS, _STATUS_SECONDS
         self._closed = threading.Event()
         self._pruning: tuple[float, float] | None = None
         self._unmerged = _MERGE_COUNT  # the process before may have left some
         self._write_head(head)
         # An earlier head may have been damaged.
         known = dict.fromkeys(timeline_numbers(bucket, cluster_id), Status()) | head.statuses
-        self._head = Head(head.writer, known)
+        self._head = replace(head, statuses=known)
         self.timeline = self._timeline(max(known, default=0))
 
     def start(self) -> None:
@@ -97,22 +112,27 @@ class BucketWriter(Writer):
 
     def append(self, after: int, records: bytes) -> None:
         self._renew()
+        self._confirm()
+        self._check_key()
         name = f"{self.timeline.folder}entries/{after:016}"
         try:
             self._bucket.put(name, records, "")
         except Conflict as error:
             if self._bucket.read(name) != records:
                 raise Displaced(str(error)) from None
+        self._appended_at = time.monotonic()
         self._unmerged += 1
 
     def close_entries(self) -> None:
         """Each object is complete."""
 
     def note(self, status: Status) -> None:
-        if time.monotonic() > self._key_seen_at + _KEY_SECONDS:
-            self._bucket.key_has_changed()
-            self._key_seen_at = time.monotonic()
+        self._check_key()
         self._set_status(self.timeline.number, status)
+
+    def reported(self) -> None:
+        if self._is_quiet:
+            self._renewed_at = time.monotonic()
 
     def draft(self) -> _Draft:
         return _Draft(self._bucket, self.timeline.folder, self._closed)
@@ -122,7 +142,7 @@ class BucketWriter(Writer):
 
     def close(self) -> None:
         with self._changing, suppress(OSError, KvError):  # otherwise, the lock expires
-            self._write_head(Head("", self._head.statuses))
+            self._write_head(replace(self._head, writer=""))
         self._closed.set()
 
     def clean_up(self) -> None:
@@ -148,17 +168,30 @@ class BucketWriter(Writer):
                     problem = str(error)
                     _log.warning("the archive is not maintained: %s", error)
 
+    def _check_key(self) -> None:
+        if time.monotonic() > self._key_seen_at + _KEY_SECONDS:
+            self._bucket.key_has_changed()
+            self._key_seen_at = time.monotonic()
+
     # the head
+
+    def _confirm(self) -> None:
+        now = time.monotonic()
+        has_paused = now > max(self._appended_at, self._confirmed_at) + _RENEW_SECONDS
+        if has_paused or now > self._confirmed_at + _CONFIRM_SECONDS:
+            if read_head(self._bucket, self._cluster_id)[0].writer != self._head.writer:
+                self._give_up()
+            self._confirmed_at = now
 
     def _renew(self) -> None:
         with self._changing:
-            if self._closed.is_set() or time.monotonic() > self._written_at + _RENEW_SECONDS:
+            if self._closed.is_set() or time.monotonic() > self._renewed_at + _RENEW_SECONDS:
                 self._write_head(self._head)
 
     def _set_status(self, number: int, status: Status | None) -> None:
         with self._changing:
             statuses = {key: one for key, one in (self._head.statuses | {number: status}).items() if one is not None}
-            self._write_head(Head(self._head.writer, statuses))
+            self._write_head(replace(self._head, statuses=statuses))
 
     def _write_head(self, head: Head) -> None:
         for _ in range(3):
@@ -172,10 +205,13 @@ class BucketWriter(Writer):
                 if found.writer != self._head.writer:  # otherwise, only the answer to a request was lost
                     break
             else:
-                self._head, self._written_at = head, began
+                self._head, self._renewed_at, self._confirmed_at = head, began, began
                 if not head.writer:
                     self._closed.set()
                 return
+        self._give_up()
+
+    def _give_up(self) -> NoReturn:
         self._closed.set()
         raise Displaced(f"another process has taken over the archive of cluster {self._cluster_id}")
 
@@ -185,14 +221,18 @@ class BucketWriter(Writer):
         valid, replaced = timeline.entries()
         for one in replaced:
             one.unlink()
-        for group, last in _groups(valid):
-            contents = list(timeline.read(group))
-            ends = [max((r.previous_index + len(r.entries) for r in records_in(data)), default=0) for data in contents]
-            if self._closed.is_set() or ends != [*(one.after for one in group[1:]), last]:
-                continue  # one is damaged or missing
-            self._bucket.put(f"{timeline.folder}entries/{group[0].after:016}-{last:016}", b"".join(contents))
-            for one in group:
-                one.unlink()
+        for group, last in _groups([one for one in valid if not one.is_in_merged]):
+            if self._closed.is_set():
+                return
+            if len(group) > 1 and (content := _joined(timeline, group, last)):
+                folder = "merged" if self._is_quiet else "entries"
+                self._bucket.put(f"{timeline.folder}{folder}/{group[0].after:016}-{last:016}", content)
+                for one in group:
+                    one.unlink()
+            elif self._is_quiet:
+                for one, end in zip(group, [*(one.after for one in group[1:]), last], strict=True):
+                    name = one.listed.name.rpartition("/")[2]
+                    self._bucket.put(f"{timeline.folder}merged/{one.after:016}-{one.last or end:016}={name}", b"")
 
     def _remove_abandoned_drafts(self, timeline: BucketTimeline) -> None:
         parts = self._bucket.objects.below(f"{timeline.folder}parts/")  # first, because a backup may be added
@@ -204,21 +244,28 @@ class BucketWriter(Writer):
 
 
 def _groups(objects: Sequence[Entries]) -> Iterator[tuple[list[Entries], int]]:
-    """Yield small objects that follow each other and will not become more, with their last entry."""
+    """Divide the objects into groups that will not grow, and yield each with its last entry. A large one is alone."""
 
     def is_small(one: Entries) -> bool:
         return not one.last and one.listed.size < _SMALL_BYTES
 
     group: list[Entries] = []
     for one, following in pairwise(objects):
-        if not is_small(one):
-            continue
         group.append(one)
         is_full = len(group) >= _MERGE_COUNT or sum(each.listed.size for each in group) >= PART_BYTES
-        if is_full or not is_small(following):
-            if len(group) > 1:
-                yield group, following.after
+        if is_full or not is_small(one) or not is_small(following):
+            yield group, following.after
             group = []
+
+
+def _joined(timeline: BucketTimeline, group: Sequence[Entries], last: int) -> bytes:
+    """Return the content of all these objects; nothing if one is damaged or missing."""
+    try:
+        contents = list(timeline.read(group))
+    except Corruption:
+        return b""
+    ends = [max((r.previous_index + len(r.entries) for r in records_in(data)), default=0) for data in contents]
+    return b"".join(contents) if ends == [*(one.after for one in group[1:]), last] else b""
 
 
 class _Draft(io.RawIOBase):

@@ -57,11 +57,16 @@ def call_leader(
     addresses: Sequence[str], request: Message, answer: type[Message], secret: str, cluster_id: str = ""
 ) -> None:
     """Raises AdminError."""
+    with AdminClient(leader_address(addresses, cluster_id), STATUS_SECONDS, secret) as client:
+        client.call(request, answer)
+
+
+def leader_address(addresses: Sequence[str], cluster_id: str = "") -> str:
+    """Raises AdminError."""
     leader = leader_of(ask_members(addresses, STATUS_SECONDS, cluster_id))
     if leader is None:
         raise AdminError("there is no leader")
-    with AdminClient(leader["address"], STATUS_SECONDS, secret) as client:
-        client.call(request, answer)
+    return leader["address"]
 
 
 def candidates(reports: Sequence[Report]) -> list[Report]:

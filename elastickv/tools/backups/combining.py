@@ -55,7 +55,7 @@ def combine(state_from: Path, log_from: Path, path: Path, address: str) -> direc
             raise DataDirectoryError(f"the log of {log_from} does not continue the state of {state_from}: {reason}")
         for entries in directories.entries_after(mark, log):
             mark = directories.apply(engine, mark, entries)
-        directories.begin_cluster(made, engine, mark, address)
+        directories.begin_cluster(made, engine, mark, address, sound.cluster_id)
     return directories.inspect(path)
 
 

@@ -9,6 +9,7 @@ of the archive. Timestamps of writes that are lost are unknown, so only correct 
 
 from __future__ import annotations
 
+import re
 import secrets
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -113,7 +114,7 @@ def restore(
             mark = apply(engine, mark, entries)
         engine.refresh()
         engine.write(WriteBatch(mark, _clock_records(engine, mark, newest_timestamp, corrections)))
-        begin_cluster(directory, engine, mark, address)
+        begin_cluster(directory, engine, mark, address, header.cluster_id)
     return inspect(path)
 
 
@@ -197,8 +198,8 @@ def _require_empty(path: Path) -> None:
         )
 
 
-def begin_cluster(directory: DataDirectory, engine: Engine, mark: Applied, address: str) -> None:
-    """Make this node the only voter of a new cluster, whose data is in the engine."""
+def begin_cluster(directory: DataDirectory, engine: Engine, mark: Applied, address: str, origin: str) -> None:
+    """Make this node the only voter of a new cluster. The engine has the data of the cluster `origin`."""
     index, term, format_version = mark.index, mark.term, mark.conf_state.format_version
     if format_version > SUPPORTED.newest:
         raise DataDirectoryError(newer("the log", format_version, None))
@@ -211,7 +212,13 @@ def begin_cluster(directory: DataDirectory, engine: Engine, mark: Applied, addre
         log.persist(HardState(term, commit=index), snapshot=SnapshotMeta(index, term, state))
     directory.set_log_began()
     directory.set_format(format_version)
-    directory.begin_cluster(secrets.token_hex(16), secrets.token_hex(32).encode())
+    directory.begin_cluster(_descendant_of(origin), secrets.token_hex(32).encode())
+
+
+def _descendant_of(origin: str) -> str:
+    """Return a new cluster ID with the same second half. So the playbooks see in any list of backups which clusters
+    were made from each other's data, and which one has begun empty."""
+    return secrets.token_hex(8) + (origin[16:] if re.fullmatch("[0-9a-f]{32}", origin) else secrets.token_hex(8))
 
 
 # -- inspect and recover ----------------------------------------------------------------------------------------------
@@ -353,7 +360,7 @@ def recover(path: Path, address: str) -> Contents:
             mark = apply(engine, mark, entries)
         mark = replace(mark, term=max(mark.term, log.initial_state()[0].term) + 1)
         log.close()
-        begin_cluster(directory, engine, mark, address)
+        begin_cluster(directory, engine, mark, address, directory.cluster_id)
         directory.clear_lost()
     return inspect(path)
 

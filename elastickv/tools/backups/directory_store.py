@@ -19,7 +19,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import AbstractContextManager, suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import IO, BinaryIO, Final
+from typing import IO, Any, BinaryIO, Final
 
 import orjson
 
@@ -139,6 +139,9 @@ class _Writer(Writer):
     def draft(self) -> _Draft:
         return _Draft(self.timeline, self.timeline.directory.with_suffix(".next"))
 
+    def reported(self) -> None:
+        """The file system knows who has the lock."""
+
     def close(self) -> None:
         self.close_entries()
         self._lock.close()
@@ -174,7 +177,11 @@ class DirectoryStore:
                     write_file(path, f"{secrets.token_hex(8)}\n".encode())
         return path.read_text(errors="replace").strip() or "unnamed"
 
-    def lock(self, cluster_id: str) -> Writer | None:
+    def examine(self) -> tuple[dict[str, Any], list[str]]:
+        return {}, []
+
+    def lock(self, cluster_id: str, format_version: int = 0, *, in_use: bool = False) -> Writer | None:
+        """The files are the same in all formats, and the file system knows who has the lock."""
         # The shared lock is kept between turns, or an earlier release on a machine that returns could take it for ever.
         former, self._shared = self._shared, _locked(self._directory / "lock", fcntl.LOCK_SH)
         if former is not None:

@@ -8,6 +8,8 @@ first line of an object's plain text is its name, so none can take the place of 
 from __future__ import annotations
 
 import hashlib
+import logging
+import re
 import threading
 import time
 from collections import deque
@@ -21,13 +23,18 @@ from typing import Final, TypeVar
 import pyrage
 
 from elastickv.config import UsageError, secret_files
+from elastickv.config.text_files import unquoted
 from elastickv.storage.codec import Corruption
 from elastickv.tools.backups.s3 import CONNECTIONS, Conflict, Listed, Objects
+
+_log = logging.getLogger(__name__)
 
 T = TypeVar("T")
 
 KEY: Final = "key.age"
 _PASSWORD: Final = "ELASTICKV_ARCHIVE_PASSWORD"
+_LEAST_WORK_FACTOR: Final = 18
+"""scrypt then needs 256 MB."""
 _AHEAD_BYTES: Final = 32 << 20
 _PATIENCE_SECONDS: Final = 60.0
 """A long transfer goes on if the server is back within this time."""
@@ -47,8 +54,41 @@ def passwords_in(environment: Mapping[str, str]) -> list[str]:
 def create_key(objects: Objects, password: str) -> None:
     """If another process does this at the same time, one of both keys stays."""
     with suppress(Conflict):
-        identity = f"{pyrage.x25519.Identity.generate()}\n".encode()
-        objects.put(KEY, pyrage.passphrase.encrypt(identity, password), "")
+        objects.put(KEY, _wrapped(f"{pyrage.x25519.Identity.generate()}\n".encode(), password), "")
+
+
+def _wrapped(identity: bytes, password: str) -> bytes:
+    if _bare(password) != password:
+        _log.warning("the password of the archive includes its quotes, or what looks like the name of a variable")
+    # age chooses the cost of scrypt by one short measurement, which a busy moment spoils.
+    attempts: list[bytes] = []
+    while len(attempts) < 3 and not (attempts and _work_factor(attempts[-1]) >= _LEAST_WORK_FACTOR):
+        attempts.append(pyrage.passphrase.encrypt(identity, password))
+    best = max(attempts, key=_work_factor)
+    if _work_factor(best) < _LEAST_WORK_FACTOR:
+        _log.warning(
+            "this machine is slow or busy, so scrypt protects the password of the archive with only %d MB; use a long "
+            "random password",
+            1 << _work_factor(best) >> 10,
+        )
+    return best
+
+
+def _work_factor(key: bytes) -> int:
+    """The second line is `-> scrypt <salt> <binary logarithm of the cost>`."""
+    return int(key.split(b"\n")[1].split()[-1])
+
+
+def _bare(password: str) -> str:
+    """Return what a shell makes of a line that `docker run --env-file` or a password file passes on as it is."""
+    return unquoted(re.sub(rf"^(export\s+)?{_PASSWORD}\s*=", "", password))
+
+
+def _other_readings(password: str) -> list[str]:
+    """Return what the archive may have got instead, from someone who meant the same password."""
+    bare = _bare(password)
+    readings = (bare, f'"{bare}"', f"'{bare}'", f"{_PASSWORD}={bare}")
+    return [reading for reading in readings if reading != password]
 
 
 def change_password(objects: Objects, passwords: Sequence[str]) -> bool:
@@ -61,11 +101,11 @@ def change_password(objects: Objects, passwords: Sequence[str]) -> bool:
             return changed
         changed = True
         with suppress(Conflict):
-            objects.put(KEY, pyrage.passphrase.encrypt(identity, passwords[0]), version)
+            objects.put(KEY, _wrapped(identity, passwords[0]), version)
 
 
 def _open_key(objects: Objects, data: bytes, passwords: Sequence[str]) -> tuple[bytes, str]:
-    for password in passwords:
+    for password in [*passwords, *_other_readings(passwords[0])]:
         # age refuses a key that takes much longer than a second. It measures this, so a busy moment can mislead it.
         for _ in range(5):
             try:
@@ -88,7 +128,12 @@ class Encrypted:
         """Raises FileNotFoundError if there is no key."""
         self.objects = objects
         self._key, _ = objects.get(KEY)
-        identity, _ = _open_key(objects, self._key, passwords)
+        identity, password = _open_key(objects, self._key, passwords)
+        if password not in passwords:
+            _log.warning(
+                "the password of the archive differs from the given one by quotes or the name of the variable; "
+                "`elastickv archive --changePassword` makes it the given one"
+            )
         self._identity = pyrage.x25519.Identity.from_str(identity.decode().strip())
         self._recipient = self._identity.to_public()
         self.fingerprint = hashlib.sha256(str(self._recipient).encode()).hexdigest()[:16]

@@ -8,11 +8,15 @@ from __future__ import annotations
 import logging
 import time
 from collections import deque
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
 from elastickv.admin.client import AdminError
-from elastickv.raft.types import Entry
+from elastickv.kv.effects import decode
+from elastickv.kv.hybrid_clock import milliseconds
+from elastickv.metadata.archives import ARCHIVES_KEY
+from elastickv.raft.types import Entry, EntryKind
 from elastickv.storage.backup_file import Header
 from elastickv.storage.codec import Corruption
 from elastickv.storage.log_archive import decode_entries
@@ -25,10 +29,9 @@ _UNSAVED_BYTES: Final = 8 << 20
 _OVERDUE_SECONDS: Final = 0.5
 """Entries are saved when the node has sent all that it has. For a busy one, they wait this much longer."""
 _WHY: Final = "; were the nodes set back to an older copy of their disks?"
-_CHECK_MS: Final = 60_000
-"""How often the backups are checked."""
 _FIRST_RETRY_MS: Final = 1000
-"""A failed backup is repeated so long after it began. Each further failure doubles this, up to `_CHECK_MS`."""
+_LAST_RETRY_MS: Final = 60_000
+"""A failed backup is repeated so long after it began. Each further failure doubles the time, up to the last."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,10 +81,14 @@ class Follower:
         self._unsaved = bytearray()
         """The records after the entry `_saved`, up to `_last`."""
         self._saved = self._last
-        self._overdue_at = self._save_at = self._note_at = 0.0
+        self._saved_ms = _time_before(self._tail)
+        """The saved entries have all changes up to this time."""
+        self._has_changes = False
+        """Whether there is more in `_unsaved` than reports of archivers."""
+        self._overdue_at = self._save_at = self._note_at = self._idle_until = 0.0
         self.needs_from = self._tail[0].index if self._tail else 0
         """The first entry that the nodes must keep; 0 before the timeline has begun."""
-        self._newest: Header | None = None
+        self._newest = self._newest_backup()
         """The newest backup that the entries continue."""
         self._check_at = 0
         self._backup_began_ms = 0
@@ -89,7 +96,7 @@ class Follower:
 
     @property
     def restorable_ms(self) -> int:
-        return self._status.unix_ms
+        return max(self._status.unix_ms, self._saved_ms if self._newest is not None else 0)
 
     def connect(self) -> int:
         """Prepare for a new connection. Return the index after which it has to begin."""
@@ -110,9 +117,11 @@ class Follower:
         self.disconnect()
         if self.backup is not None:
             self.backup.reached_ms = 0
+        if self.restorable_ms > self._status.unix_ms:  # the status says when a former timeline is deleted
+            self._note(Status(self._status.since, self._saved, self.restorable_ms))
         # If one of the next steps fails, `connect` begins again.
         self._tail, self._newest, self._check_at = [], None, 0
-        self._last = self._saved = self.needs_from = 0
+        self._last = self._saved = self._saved_ms = self.needs_from = 0
         if self.writer.timeline.files(BACKUP):
             former = self.writer.keep_timeline()
             _log.warning("a new timeline begins, because %s; the one before is in %s", reason, former)
@@ -138,13 +147,14 @@ class Follower:
                 raise Diverged(f"log entry {entry.index} of the cluster is not the one that was archived{_WHY}")
         new = [entry for entry in record.entries if entry.index > self._last]
         if new:
-            if not self._unsaved:
+            if not self._has_changes and not all(map(_is_report, new)):
+                self._has_changes = True
                 self._overdue_at = time.monotonic() + self.writer.save_seconds + _OVERDUE_SECONDS
             self._unsaved += data
             self._last = new[-1].index
             stamped = next((at for at in reversed(range(len(new))) if timestamp_of(new[at])), None)
             self._tail = new[stamped:] if stamped is not None else self._tail and self._tail + new
-            if len(self._unsaved) >= _UNSAVED_BYTES or time.monotonic() > self._overdue_at:
+            if len(self._unsaved) >= _UNSAVED_BYTES or (self._has_changes and time.monotonic() > self._overdue_at):
                 self._save()
 
     def _save(self) -> None:
@@ -157,7 +167,10 @@ class Follower:
             self._tail = []
             raise Diverged(str(error)) from None
         self._unsaved.clear()
-        self._saved = self._last
+        self._saved, self._saved_ms = self._last, _time_before(self._tail)
+        # The first report after a change is saved at once, so that the time of the change can be restored.
+        self._idle_until = 0.0 if self._has_changes else time.monotonic() + self.writer.idle_seconds
+        self._has_changes = False
         self.needs_from = self._tail[0].index if self._tail else self._last + 1
 
     def caught_up(self, unix_ms: int) -> NewBackup | None:
@@ -167,7 +180,7 @@ class Follower:
         if self._expected:
             raise Diverged(f"the cluster does not have log entry {self._expected[0].index}, which was archived{_WHY}")
         if self._unsaved:
-            if time.monotonic() < self._save_at:
+            if time.monotonic() < self._save_at or self._may_stay_idle(unix_ms):
                 return None
             self._save()
             self._save_at = time.monotonic() + self.writer.save_seconds  # also a slow store gets many entries at once
@@ -176,16 +189,14 @@ class Follower:
         self.settle_backup()
         check = unix_ms >= self._check_at
         if check:
-            headers = self.writer.timeline.headers()
-            continued = [header for header, _ in headers if header.index >= self._status.since]
-            self._newest = continued[-1] if continued else None
+            self._newest = self._newest_backup()
         if check or time.monotonic() >= self._note_at:
             restorable = unix_ms if self._newest is not None else self._end_of_former_timelines()
             self._note(Status(self._status.since, self._last, restorable))
         if not check or self.backup is not None:
             return None
         due = self._newest.steady_ms + int(self._schedule.every * 1000) if self._newest is not None else 0
-        self._check_at = unix_ms + _CHECK_MS
+        self._check_at = unix_ms + int(self.writer.check_seconds * 1000)
         if unix_ms < due:
             self._check_at = min(self._check_at, due)
             return None
@@ -201,7 +212,7 @@ class Follower:
         header = backup.header
         if header is None:
             self.backup, self._check_at = None, min(self._check_at, self._backup_began_ms + self._retry_ms)
-            self._retry_ms = min(2 * self._retry_ms, _CHECK_MS)
+            self._retry_ms = min(2 * self._retry_ms, _LAST_RETRY_MS)
         elif (
             header.cluster_id == self.writer.timeline.cluster_id
             and header.index <= backup.reached_index
@@ -216,9 +227,30 @@ class Follower:
             backup.draft.discard()
             _log.warning("a backup is repeated, because the connection to the cluster has ended when it began")
 
+    def _may_stay_idle(self, unix_ms: int) -> bool:
+        has_work = self._has_changes or self.backup is not None or unix_ms >= self._check_at
+        return not has_work and time.monotonic() < self._idle_until
+
+    def _newest_backup(self) -> Header | None:
+        continued = [header for header, _ in self.writer.timeline.headers() if header.index >= self._status.since]
+        return continued[-1] if continued else None
+
     def _end_of_former_timelines(self) -> int:
         return max((each.status().unix_ms for each in self.writer.former_timelines()), default=0)
 
     def _note(self, status: Status) -> None:
         self.writer.note(status)
         self._status, self._note_at = status, time.monotonic() + self.writer.note_seconds
+
+
+def _time_before(tail: Sequence[Entry]) -> int:
+    """Return the newest time that these last entries can restore. The next one may be of the same millisecond."""
+    return milliseconds(timestamp_of(tail[0])) - 1 if tail else 0
+
+
+def _is_report(entry: Entry) -> bool:
+    """Whether the entry only records how far an archive is. An idle cluster has no others."""
+    if entry.kind is not EntryKind.NORMAL or ARCHIVES_KEY not in entry.data:
+        return False
+    effects = decode(entry.data)
+    return not effects.ranges and list(effects.puts) == [ARCHIVES_KEY]

@@ -17,15 +17,15 @@ AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_CA_BUNDLE.
 
 
 def is_archive(text: str) -> bool:
-    return _is_bucket(text) or Path(text).is_dir()
+    return is_bucket(text) or Path(text).is_dir()
 
 
-def open_store(location: str) -> Store:
-    """Raises UsageError."""
-    if _is_bucket(location):
+def open_store(location: str, as_of_ms: int | None = None) -> Store:
+    """With `as_of_ms`, a bucket is read as it was at this time. Raises UsageError."""
+    if is_bucket(location):
         from elastickv.tools.backups.bucket_store import BucketStore
 
-        return BucketStore(location.strip(), os.environ)
+        return BucketStore(location.strip(), os.environ, as_of_ms)
     from elastickv.config import UsageError
     from elastickv.tools.backups.directory_store import DirectoryStore
 
@@ -34,5 +34,5 @@ def open_store(location: str) -> Store:
     return DirectoryStore(Path(location))
 
 
-def _is_bucket(text: str) -> bool:
+def is_bucket(text: str) -> bool:
     return text.lstrip().lower().startswith("s3:")

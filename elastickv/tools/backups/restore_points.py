@@ -115,7 +115,7 @@ def use(store: Store, until_ms: int | None, restore: Callable[[Source], T], clus
     suitable = [each for each in found if until_ms is None or _covers(each, corrections[each].steady_ms(until_ms))]
     if cluster_id:
         own = [header.steady_ms for each in found if each.cluster_id == cluster_id for header, _ in each.headers()]
-        former = [each for each in suitable if until_ms is not None and _end_of(each, 0) <= min(own, default=inf)]
+        former = [each for each in suitable if until_ms is not None and each.end_ms() <= min(own, default=inf)]
         suitable = [each for each in suitable if each.cluster_id == cluster_id] or former
     if len(clusters := {each.cluster_id: each.cluster_location for each in suitable}) > 1:
         names = ", ".join(clusters.values())
@@ -126,7 +126,7 @@ def use(store: Store, until_ms: int | None, restore: Callable[[Source], T], clus
         else f"{store.location} has no intact backup{cluster_id and ' of this cluster'}"
     )
     for archive in suitable[-1:]:
-        steady_ms = _end_of(archive, 0) if until_ms is None else corrections[archive].steady_ms(until_ms)
+        steady_ms = archive.end_ms() if until_ms is None else corrections[archive].steady_ms(until_ms)
         unix_ms = corrections[archive].unix_ms(steady_ms)
         for header, file in reversed([each for each in archive.headers() if each[0].steady_ms <= steady_ms]):
             reader = None
@@ -145,14 +145,8 @@ def use(store: Store, until_ms: int | None, restore: Callable[[Source], T], clus
     raise Corruption(problem + _offer(store))
 
 
-def _end_of(archive: Timeline, before_ms: int) -> int:
-    """Return the newest time of a timeline, in which its last entry counts as this much older."""
-    entries = (milliseconds(timestamp_of(entry)) - before_ms for entry in archive.tail())
-    return max([archive.status().unix_ms, *entries, *(header.steady_ms for header, _ in archive.headers())])
-
-
 def _covers(archive: Timeline, steady_ms: int) -> bool:
-    return any(header.steady_ms <= steady_ms for header, _ in archive.headers()) and steady_ms <= _end_of(archive, 1)
+    return any(header.steady_ms <= steady_ms for header, _ in archive.headers()) and steady_ms <= archive.end_ms(1)
 
 
 def _entries_until(archive: Timeline, backup: Header, until_ms: int | None) -> Iterator[Sequence[Entry]]:

@@ -26,17 +26,31 @@ _MOST_EVENTS = 50
 """How many of the newest events of each range the text shows."""
 
 
-def with_source(file: str, until_ms: int | None, work: Callable[[Source], T], cluster_id: str = "") -> T:
+def unix_ms(moment: datetime | None) -> int | None:
+    return None if moment is None else round(moment.timestamp() * 1e6) // 1000
+
+
+def with_source(
+    file: str, until_ms: int | None, work: Callable[[Source], T], cluster_id: str = "", as_of: datetime | None = None
+) -> T:
     """Call `work` with a backup, standard input ("-") or the data of an archive."""
     if is_archive(file):
-        with closing(open_store(file)) as store:
+        with closing(open_store(file, unix_ms(as_of))) as store:
             return restore_points.use(store, until_ms, work, cluster_id)
     with sys.stdin.buffer if file == "-" else Path(file).open("rb") as stream:
         reader = BackupReader(stream, "the backup" if file == "-" else file)
         return work(Source(reader, None, reader.header.unix_ms, reader.header.index))
 
 
-def restore(file: str, until: datetime | None, path: Path, node_id: str, address: str, cluster_id: str = "") -> Result:
+def restore(
+    file: str,
+    until: datetime | None,
+    path: Path,
+    node_id: str,
+    address: str,
+    cluster_id: str = "",
+    as_of: datetime | None = None,
+) -> Result:
     def attempt(source: Source) -> tuple[Source, directories.Contents]:
         return source, directories.restore(
             source.reader,
@@ -48,8 +62,7 @@ def restore(file: str, until: datetime | None, path: Path, node_id: str, address
             corrections=source.corrections.encode(),
         )
 
-    until_ms = None if until is None else round(until.timestamp() * 1e6) // 1000
-    source, made = with_source(file, until_ms, attempt, cluster_id)
+    source, made = with_source(file, unix_ms(until), attempt, cluster_id, as_of)
     header, end = source.reader.header, source.reader.end
     assert end is not None
     left_out = max(source.last_index - made.last_index, 0)
@@ -96,9 +109,9 @@ def _about_time(made: directories.Contents, set_back_ms: int, ahead_ms: int) -> 
         )
 
 
-def overview(location: str) -> Result:
+def overview(location: str, as_of: datetime | None = None) -> Result:
     """Describe what an archive can restore. Raises Corruption when that is nothing."""
-    with closing(open_store(location)) as store:
+    with closing(open_store(location, unix_ms(as_of))) as store:
         spans = restore_points.spans(store)
     if not spans:
         raise Corruption(f"{location} contains no backup")

@@ -2,23 +2,41 @@
 
 from __future__ import annotations
 
+import hashlib
+import math
 import re
-import secrets
-from collections.abc import Iterator, Mapping
+import threading
+import time
+from base64 import b64encode
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
-from typing import Any, Final
+from functools import partial
+from operator import methodcaller
+from typing import Any, Final, TypeVar
 
-import botocore.session
-from botocore import exceptions
+from botocore import exceptions, xform_name
 from botocore.config import Config
 from botocore.parsers import ResponseParserError
 
 from elastickv.config import UsageError
+from elastickv.tools.backups.archive import InColdStorage
+from elastickv.tools.backups.s3_credentials import connect
+
+T = TypeVar("T")
 
 CONNECTIONS: Final = 16
 _FORM: Final = "write s3:https://HOST[:PORT]/BUCKET/PREFIX, or s3://BUCKET/PREFIX for AWS"
-_REGION_IN_HOST: Final = re.compile(r"s3[.-](?:dualstack\.)?([a-z]+-[a-z-]+-\d+)\.")
+_VERBS: Final = {"GetObject": "read", "PutObject": "write", "DeleteObject": "delete"}
+_NO_KEYS: Final = "NoCredentials"
+_ABOUT_KEYS: Final = (
+    _NO_KEYS, "AccessDenied", "ExpiredToken", "InvalidAccessKeyId", "InvalidToken", "InvalidTokenId",
+    "SignatureDoesNotMatch", "Unauthorized",
+)  # fmt: skip
+_RENEW_SECONDS: Final = 5.0
+"""The least time between two readings of the access keys."""
+_THROTTLED_SECONDS: Final = 1.1
+"""Cloudflare R2 accepts one write to a name in a second."""
 _CONFIG: Final = Config(
     connect_timeout=5,
     read_timeout=10,
@@ -32,6 +50,21 @@ _CONFIG: Final = Config(
 
 class Conflict(OSError):
     """The object is not as the condition of a write demands."""
+
+
+class Refused(PermissionError):
+    def __init__(self, message: str, code: str) -> None:
+        """`code` is that of S3, such as AccessDenied."""
+        super().__init__(message)
+        self.code = code
+
+
+class Unsupported(Refused):
+    """The server does not know the operation, or one of its headers."""
+
+
+class _Throttled(ConnectionError):
+    pass
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,105 +114,142 @@ class Objects:
     def __init__(self, location: Location, text: str, environment: Mapping[str, str]) -> None:
         """`text` names the location in messages. Raises UsageError."""
         self.text = text
-        self._bucket, self._prefix = location.bucket, location.prefix
-        in_host = _REGION_IN_HOST.match(location.endpoint.partition("//")[2])
+        self.prefix = location.prefix
+        self.quoted_etags = True
+        """The form of If-Match, which `bucket_check.try_conditions` finds out."""
+        self._bucket = location.bucket
+        self._connect = partial(connect, location.endpoint, environment, _CONFIG)
+        self._renewing = threading.Lock()
+        self._renewed_at = -math.inf
         try:
-            session = botocore.session.Session()
-            region = environment.get("AWS_REGION") or (in_host and in_host[1]) or session.get_config_variable("region")
-            self._client = session.create_client(
-                "s3", region or "us-east-1", endpoint_url=location.endpoint or None, config=_CONFIG
-            )
+            self._client = self._connect()
         except (exceptions.BotoCoreError, ValueError) as error:
             # The message about a file may quote its lines.
             raise UsageError(f"{text} cannot be used: {str(error).splitlines()[0]}") from None
+        self.endpoint = str(self._client.meta.endpoint_url)
 
-    def get(self, name: str) -> tuple[bytes, str]:
-        """Return the content and its version. Raises FileNotFoundError."""
+    def get(self, name: str, version_id: str = "") -> tuple[bytes, str]:
+        """Return the content and its ETag. Raises FileNotFoundError and InColdStorage."""
+        answer = self.request("GetObject", name, **({"VersionId": version_id} if version_id else {}))
         with self._errors("read", name):
-            answer = self._client.get_object(Bucket=self._bucket, Key=self._prefix + name)
             return answer["Body"].read(), answer["ETag"]
 
     def put(self, name: str, data: bytes, replaces: str | None = None) -> str:
-        """Return the new version. `replaces` is the one that the object must have, or empty if it must not exist.
+        """Return the new ETag. `replaces` is the one that the object must have, or empty if it must not exist.
 
         Raises Conflict, also if an attempt has succeeded whose answer was lost."""
-        condition = {} if replaces is None else {"IfMatch": replaces} if replaces else {"IfNoneMatch": "*"}
+        if replaces:
+            condition = {"IfMatch": replaces if self.quoted_etags else replaces.strip('"')}
+        else:
+            condition = {} if replaces is None else {"IfNoneMatch": "*"}
         try:
-            with self._errors("write", name):
-                answer = self._client.put_object(Bucket=self._bucket, Key=self._prefix + name, Body=data, **condition)
+            return str(self.write(name, data, **condition)["ETag"])
         except FileNotFoundError as error:
             raise Conflict(str(error)) from None
-        return str(answer["ETag"])
+
+    def write(self, name: str, data: bytes, **options: str) -> Mapping[str, Any]:
+        """Like `put`, but return the whole answer."""
+        # Buckets with Object Lock demand a checksum, and all providers know this one.
+        digest = b64encode(hashlib.md5(data, usedforsecurity=False).digest()).decode()
+        send = partial(self.request, "PutObject", name, Body=data, ContentMD5=digest, **options)
+        for _ in range(2):
+            with suppress(_Throttled):
+                return send()
+            time.sleep(_THROTTLED_SECONDS)
+        return send()
 
     def delete(self, name: str) -> None:
-        with suppress(FileNotFoundError), self._errors("delete", name):
-            self._client.delete_object(Bucket=self._bucket, Key=self._prefix + name)
+        with suppress(FileNotFoundError):
+            self.request("DeleteObject", name)
 
-    def below(self, folder: str) -> list[Listed]:
-        """Return all objects whose names begin with this."""
+    def below(self, folder: str, after: str = "") -> list[Listed]:
+        """Return all objects whose names begin with `folder`, and come after the name `after`."""
+        pages = self._pages("ListObjectsV2", folder, **({"StartAfter": self.prefix + after} if after else {}))
         return [
-            Listed(one["Key"].removeprefix(self._prefix), one["Size"], one["LastModified"].timestamp())
-            for one in self._list(folder, "Contents")
+            Listed(one["Key"].removeprefix(self.prefix), one["Size"], one["LastModified"].timestamp())
+            for page in pages
+            for one in page.get("Contents", ())
         ]
 
     def folders(self, folder: str) -> list[str]:
         """Return the names that follow this one, up to the next slash."""
-        return [one["Prefix"].split("/")[-2] for one in self._list(folder, "CommonPrefixes", Delimiter="/")]
+        pages = self._pages("ListObjectsV2", folder, Delimiter="/")
+        return [one["Prefix"].split("/")[-2] for page in pages for one in page.get("CommonPrefixes", ())]
 
-    def try_writing(self) -> None:
-        """Some providers ignore conditions, and then two archivers would overwrite each other's objects."""
-        name = f"trial-{secrets.token_hex(8)}"
-        first = self.put(name, b"first")
-        try:
-            with suppress(Conflict):
-                self.put(name, b"second", first)
-            supported = self.get(name)[0] == b"second"
-            for replaces in ("", first):
-                with suppress(Conflict):
-                    self.put(name, b"third", replaces)
-                    supported = False
-        finally:
-            self.delete(name)
-        if not supported:
-            raise PermissionError(
-                f"{self.text} cannot hold an archive: its server does not support conditional writes "
-                "(If-None-Match and If-Match)"
-            )
+    def request(self, operation: str, name: str = "", **options: Any) -> Mapping[str, Any]:
+        """Call an operation of S3 for an object, or without a name for the bucket."""
+        if name:
+            options["Key"] = self.prefix + name
+        call = methodcaller(xform_name(operation), Bucket=self._bucket, **options)
+        answer: Mapping[str, Any] = self._with_present_keys(_VERBS.get(operation, "examine"), name, call)
+        return answer
 
     def close(self) -> None:
         self._client.close()
 
-    def _list(self, folder: str, kind: str, **options: str) -> list[Any]:
-        with self._errors("list", folder):
-            pages = self._client.get_paginator("list_objects_v2").paginate(
-                Bucket=self._bucket, Prefix=self._prefix + folder, **options
-            )
-            return [one for page in pages for one in page.get(kind, ())]
+    def _pages(self, operation: str, folder: str, **options: str) -> list[Mapping[str, Any]]:
+        def read(client: Any) -> list[Mapping[str, Any]]:
+            paginator = client.get_paginator(xform_name(operation))
+            return list(paginator.paginate(Bucket=self._bucket, Prefix=self.prefix + folder, **options))
+
+        return self._with_present_keys("list", folder, read)
+
+    def _with_present_keys(self, verb: str, name: str, call: Callable[[Any], T]) -> T:
+        """botocore reads a credentials file only once. So after a refusal, the file may have newer keys."""
+        client = self._client
+        try:
+            with self._errors(verb, name):
+                return call(client)
+        except Refused as error:
+            if error.code not in _ABOUT_KEYS or not self._renew(client):
+                raise
+        with self._errors(verb, name):
+            return call(self._client)
+
+    def _renew(self, refused: object) -> bool:
+        """Return whether there is a newer client than this one."""
+        with self._renewing:
+            if self._client is refused and time.monotonic() > self._renewed_at + _RENEW_SECONDS:
+                self._renewed_at = time.monotonic()
+                with suppress(exceptions.BotoCoreError, ValueError):  # the file is being written
+                    self._client = self._connect()
+            return self._client is not refused
 
     @contextmanager
     def _errors(self, verb: str, name: str) -> Iterator[None]:
-        """The messages do not have the name, so that a lasting problem is logged once."""
+        """Most messages do not have the name, so that a lasting problem is logged once."""
         what = f"cannot {verb} {self.text}"
         try:
             yield
         except exceptions.ClientError as error:
-            status, details = error.response["ResponseMetadata"]["HTTPStatusCode"], error.response.get("Error", {})
-            reason = f"{what}: {details.get('Code') or status}: {details.get('Message') or 'no reason is given'}"
-            if details.get("Code") == "NoSuchKey":
-                raise FileNotFoundError(f"{self.text}/{name} does not exist") from None
-            if status == 412:
-                raise Conflict(f"{self.text}/{name} was written by another process") from None
-            passes = (status >= 500 and status != 501) or status in (408, 409, 429)
-            raise (ConnectionError if passes or details.get("Code") == "RequestTimeout" else PermissionError)(
-                reason
-            ) from None
+            raise self._error_of(error.response, what, name) from None
         except exceptions.NoCredentialsError:
-            raise PermissionError(f"{what}: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY") from None
+            raise Refused(f"{what}: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", _NO_KEYS) from None
         except exceptions.SSLError as error:
             cause = error.kwargs["error"]
             if "EOF" in str(cause):
                 raise ConnectionError(f"{what}: {cause}") from None
-            raise PermissionError(f"{what}: {cause}; AWS_CA_BUNDLE can name the file of a private authority") from None
+            raise PermissionError(f"{what}: {cause}; AWS_CA_BUNDLE can name the file of a private CA") from None
         except (exceptions.BotoCoreError, ResponseParserError) as error:
             without_url = str(error).partition(': "')[0]
             raise ConnectionError(f"{what}: {without_url}") from None
+
+    def _error_of(self, response: Mapping[str, Any], what: str, name: str) -> Exception:
+        status, details = response["ResponseMetadata"]["HTTPStatusCode"], response.get("Error", {})
+        code = str(details.get("Code") or status)
+        reason = f"{what}: {code}: {details.get('Message') or 'no reason is given'}"
+        if code in ("NoSuchKey", "NoSuchVersion"):
+            return FileNotFoundError(f"{self.text}/{name} does not exist")
+        if code == "InvalidObjectState":
+            return InColdStorage(
+                f"{self.text}/{name} is in cold storage ({details.get('StorageClass') or 'Glacier'}); to use it, "
+                "restore the object at the provider first"
+            )
+        if status == 412:
+            return Conflict(f"{self.text}/{name} was written by another process")
+        if status == 429:
+            return _Throttled(reason)
+        if status == 501 or code == "NotImplemented":
+            return Unsupported(reason, code)
+        passes = status >= 500 or status in (408, 409) or code == "RequestTimeout"
+        return ConnectionError(reason) if passes else Refused(reason, code)

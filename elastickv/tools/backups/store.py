@@ -37,6 +37,10 @@ class Writer(ABC):
     save_seconds = 0.0
     note_seconds = 0.0
     """The pauses between two calls of `append`, and of `note`, if each one costs money."""
+    idle_seconds = 0.0
+    """The pause between two calls of `append` while the only new entries are the reports of archivers."""
+    check_seconds = 60.0
+    """How often the backups are checked."""
 
     @abstractmethod
     def former_timelines(self) -> Sequence[Timeline]: ...
@@ -72,6 +76,10 @@ class Writer(ABC):
     @abstractmethod
     def close(self) -> None: ...
 
+    @abstractmethod
+    def reported(self) -> None:
+        """The cluster has just recorded that this process archives it. Another thread calls this."""
+
     def prune(self, now: float, keep: float) -> None:
         """Delete what is not needed to restore the cluster to each moment of the last `keep` seconds."""
         self.timeline.prune(now, keep)
@@ -91,8 +99,13 @@ class Store(Protocol):
     def prepare(self) -> str:
         """Create the archive if there is none, and try to write. Return the name under which clusters know it."""
 
-    def lock(self, cluster_id: str) -> Writer | None:
-        """Return None while another process archives this cluster."""
+    def examine(self) -> tuple[dict[str, Any], list[str]]:
+        """After `prepare`, return what else is known about the place, as JSON and as lines."""
+
+    def lock(self, cluster_id: str, format_version: int = 0, *, in_use: bool = False) -> Writer | None:
+        """Return None while another process archives this cluster.
+
+        `format_version` is that of the cluster. `in_use` says that another process has just reported to it."""
 
     def change_password(self) -> bool:
         """Let only the first of the passwords open the archive. Return whether it was another one."""

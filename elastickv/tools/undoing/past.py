@@ -16,7 +16,7 @@ from elastickv.kv.view import View
 from elastickv.storage.lmdb_engine import LmdbEngine
 from elastickv.tools.backups import directories
 from elastickv.tools.backups.restore_points import Source, time_text
-from elastickv.tools.backups.restoring import with_source
+from elastickv.tools.backups.restoring import unix_ms, with_source
 
 
 class Past(NamedTuple):
@@ -44,8 +44,7 @@ def opened(file: str, until: datetime | None, cluster_id: str, scratch: Path | N
             directories.restore(source.reader, path, "undo", "localhost:1", later=source.later or ())
             return source
 
-        until_ms = None if until is None else round(until.timestamp() * 1e6) // 1000
-        source = with_source(file, until_ms, attempt, cluster_id)
+        source = with_source(file, unix_ms(until), attempt, cluster_id)
         with closing(LmdbEngine(path / "state")) as engine:
             view = View(engine, HybridClock(SystemClock()))
             view.now_ms, view.format_version = source.unix_ms, engine.applied().conf_state.format_version

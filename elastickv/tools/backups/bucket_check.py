@@ -1,0 +1,201 @@
+"""Finds out what a bucket can do, and whether its settings suit an archive (`elastickv archive --check`)."""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import Any, Final
+
+from elastickv.tools.backups.s3 import Conflict, Objects, Refused, Unsupported
+
+NONCURRENT_DAYS: Final = 7
+"""For so long, the suggested rule keeps what was deleted or overwritten."""
+_COLD_CLASSES: Final = ("GLACIER", "DEEP_ARCHIVE")
+_WITHOUT_CONDITIONS: Final = {"backblazeb2.com": "Backblaze B2", "storage.googleapis.com": "Google Cloud Storage"}
+_MANUAL: Final = "docs/object-storage.md"
+
+Rule = Mapping[str, Any]
+"""A lifecycle rule, as botocore returns it."""
+
+
+@dataclass(slots=True)
+class Findings:
+    """None means that the access keys may not ask, or that the server does not say."""
+
+    quoted_etags: bool
+    """Whether If-Match takes an ETag with its quotes. Ceph and DigitalOcean Spaces only accept it without them."""
+    versioning: bool
+    object_lock: bool | None
+    keys_delete_versions: bool | None
+    missing_lifecycle_rule: Rule | None = None
+    warnings: list[str] = field(default_factory=list)
+
+    def lines(self) -> list[str]:
+        answer = {True: "yes", False: "no", None: "unknown"}
+        facts = [
+            f"conditional writes: yes{'' if self.quoted_etags else ', with ETags without quotes'}",
+            f"versioning: {answer[self.versioning]}",
+            f"Object Lock: {answer[self.object_lock]}",
+        ]
+        if self.versioning:
+            facts.append(f"these access keys can delete old versions: {answer[self.keys_delete_versions]}")
+        return [*facts, *(f"warning: {text}" for text in self.warnings)]
+
+
+def try_conditions(objects: Objects) -> None:
+    """Find the form of conditional writes that works. Raises PermissionError if there is none.
+
+    Some providers ignore conditions, and then two archivers would overwrite each other's objects."""
+    name = _trial_name()
+    first = objects.put(name, b"first")
+    try:
+        works = _replaces(objects, name, first) and _refuses(objects, name, "") and _refuses(objects, name, first)
+    except Unsupported:
+        works = False
+    finally:
+        objects.delete(name)
+    if not works:
+        known = [provider for host, provider in _WITHOUT_CONDITIONS.items() if host in objects.endpoint]
+        raise PermissionError(
+            f"{objects.text} cannot hold an archive: {known[0] if known else 'its server'} does not support "
+            f"conditional writes (If-None-Match and If-Match). {' and '.join(_WITHOUT_CONDITIONS.values())} can hold "
+            f"the nightly backups, but the archive needs another provider or a shared directory ({_MANUAL})"
+        )
+
+
+def _trial_name() -> str:
+    return f"trial-{secrets.token_hex(8)}"
+
+
+def _replaces(objects: Objects, name: str, etag: str) -> bool:
+    for objects.quoted_etags in (True, False):
+        with suppress(Conflict):  # also if only the answer was lost
+            objects.put(name, b"second", etag)
+        if objects.get(name)[0] == b"second":
+            return True
+    return False
+
+
+def _refuses(objects: Objects, name: str, replaces: str) -> bool:
+    try:
+        objects.put(name, b"third", replaces)
+    except Conflict:
+        return True
+    return False
+
+
+def examine(objects: Objects) -> Findings:
+    """Call this after `try_conditions`. Raises PermissionError if a lifecycle rule would destroy the archive."""
+    versioning, deletes = _try_versions(objects)
+    lock = _setting(objects, "GetObjectLockConfiguration", "ObjectLockConfigurationNotFoundError")
+    locked = None if lock is None else lock.get("ObjectLockConfiguration", {}).get("ObjectLockEnabled") == "Enabled"
+    found = Findings(objects.quoted_etags, versioning, locked, deletes)
+    lifecycle = _setting(objects, "GetBucketLifecycleConfiguration", "NoSuchLifecycleConfiguration")
+    rules = [rule for rule in (lifecycle or {}).get("Rules", ()) if _concerns(rule, objects.prefix)]
+    for rule in rules:
+        if {"Days", "Date"} & {name for name, value in rule.get("Expiration", {}).items() if value}:
+            raise PermissionError(
+                f"{objects.text} cannot hold an archive: {_named(rule)} deletes current objects, and nothing can be "
+                "restored when the key is gone. Limit the rule to another prefix; the archiver deletes its old objects"
+            )
+    found.warnings += _about_cold_storage(rules)
+    if lifecycle is None:
+        found.warnings.append(
+            "the lifecycle rules cannot be read (s3:GetLifecycleConfiguration); no rule may delete current objects or "
+            "move them to Glacier"
+        )
+    if not versioning:
+        found.warnings.append(
+            f"the bucket has no versioning, so whoever has the keys of a node can destroy the archive ({_MANUAL})"
+        )
+        return found
+    if deletes:
+        found.warnings.append(
+            "these access keys can delete old versions, so whoever has them can destroy the archive; deny "
+            f"s3:DeleteObjectVersion, or use Object Lock ({_MANUAL})"
+        )
+    if missing := _missing_actions(rules):
+        found.missing_lifecycle_rule = {
+            "ID": "elastickv",
+            "Status": "Enabled",
+            "Filter": {"Prefix": objects.prefix},
+            **missing,
+        }
+        found.warnings.append(
+            f'the bucket needs a lifecycle rule for the prefix "{objects.prefix}" with '
+            f"{' and '.join(map(_action_text, missing.items()))}, or deleted objects are kept and billed for ever"
+        )
+    return found
+
+
+def _try_versions(objects: Objects) -> tuple[bool, bool | None]:
+    """Return whether a write creates a version, and whether the access keys can delete it."""
+    name = _trial_name()
+    version = objects.write(name, b"version").get("VersionId", "null")
+    if version == "null":
+        objects.delete(name)
+        return False, None
+    with suppress(Refused):
+        objects.request("DeleteObject", name, VersionId=version)
+        return True, True
+    # SeaweedFS 4.18 does not apply a policy for versions to this operation.
+    with suppress(Refused):
+        objects.request("DeleteObjects", Delete={"Objects": [{"Key": objects.prefix + name, "VersionId": version}]})
+    try:
+        objects.get(name)
+    except FileNotFoundError:
+        return True, True
+    objects.delete(name)
+    return True, False
+
+
+def _setting(objects: Objects, operation: str, absent: str) -> Mapping[str, Any] | None:
+    """Return a setting of the bucket, or None if it is unknown. `absent` is the error for one that is not set."""
+    try:
+        return objects.request(operation)
+    except Refused as error:
+        return {} if error.code == absent else None
+
+
+def _prefix_of(rule: Rule) -> str:
+    conditions = rule.get("Filter", {})
+    return str(conditions.get("And", conditions).get("Prefix", rule.get("Prefix", "")))
+
+
+def _concerns(rule: Rule, prefix: str) -> bool:
+    """Whether the rule applies to objects of the archive, which have no tags."""
+    conditions = rule.get("Filter", {})
+    if rule.get("Status") != "Enabled" or conditions.get("Tag") or conditions.get("And", {}).get("Tags"):
+        return False
+    start = _prefix_of(rule)
+    return any(name.startswith(start) or start.startswith(name) for name in (f"{prefix}key.age", f"{prefix}clusters/"))
+
+
+def _named(rule: Rule) -> str:
+    return f"the lifecycle rule {rule['ID']!r}" if rule.get("ID") else "a lifecycle rule"
+
+
+def _about_cold_storage(rules: Sequence[Rule]) -> Iterator[str]:
+    for rule in rules:
+        transitions = (*rule.get("Transitions", ()), *rule.get("NoncurrentVersionTransitions", ()))
+        if cold := [one["StorageClass"] for one in transitions if one.get("StorageClass") in _COLD_CLASSES]:
+            yield (
+                f"{_named(rule)} moves objects to {cold[0]}, where a restore cannot read them; "
+                "STANDARD_IA and GLACIER_IR can be read at once"
+            )
+
+
+def _missing_actions(rules: Sequence[Rule]) -> dict[str, Mapping[str, Any]]:
+    missing: dict[str, Mapping[str, Any]] = {}
+    if not any("NoncurrentVersionExpiration" in rule for rule in rules):
+        missing["NoncurrentVersionExpiration"] = {"NoncurrentDays": NONCURRENT_DAYS}
+    if not any(rule.get("Expiration", {}).get("ExpiredObjectDeleteMarker") for rule in rules):
+        missing["Expiration"] = {"ExpiredObjectDeleteMarker": True}
+    return missing
+
+
+def _action_text(action: tuple[str, Mapping[str, Any]]) -> str:
+    name, values = action
+    return f"{name} ({values['NoncurrentDays']} days)" if "NoncurrentDays" in values else next(iter(values))

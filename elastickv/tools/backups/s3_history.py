@@ -1,0 +1,58 @@
+"""The objects of a bucket with versioning as they were at an earlier time, before they were deleted or overwritten."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from elastickv.tools.backups.s3 import Listed, Location, Objects
+
+
+class PastObjects(Objects):
+    """Only reads. The times are those of the server, which may have only whole seconds."""
+
+    def __init__(self, location: Location, text: str, environment: Mapping[str, str], unix_ms: int) -> None:
+        super().__init__(location, text, environment)
+        self._time = unix_ms / 1000
+        self._versions: dict[str, str] = {}
+        """The ID of the version that each listed object had."""
+        self._lists: dict[tuple[str, str], list[Listed]] = {}
+
+    def get(self, name: str, version_id: str = "") -> tuple[bytes, str]:
+        if name not in self._versions:
+            self.below(name)
+        if name not in self._versions:
+            raise FileNotFoundError(f"{self.text}/{name} did not exist at that time")
+        return super().get(name, version_id or self._versions[name])
+
+    def below(self, folder: str, after: str = "") -> list[Listed]:
+        if (folder, after) not in self._lists:
+            self._lists[folder, after] = list(self._existing(folder, after))
+        return self._lists[folder, after]
+
+    def folders(self, folder: str) -> list[str]:
+        """Folders that were created later are among them, and are empty."""
+        pages = self._pages("ListObjectVersions", folder, Delimiter="/")
+        return list(
+            dict.fromkeys(one["Prefix"].split("/")[-2] for page in pages for one in page.get("CommonPrefixes", ()))
+        )
+
+    def _existing(self, folder: str, after: str) -> Iterator[Listed]:
+        newest: dict[str, Mapping[str, Any]] = {}
+        start = {"KeyMarker": self.prefix + after} if after else {}
+        for page in self._pages("ListObjectVersions", folder, **start):
+            # The newest version of a name comes first. Of a version and a deletion in one second, the version counts.
+            for one in (*page.get("Versions", ()), *page.get("DeleteMarkers", ())):
+                known = newest.get(one["Key"])
+                if one["LastModified"].timestamp() <= self._time and (known is None or _order(one) > _order(known)):
+                    newest[one["Key"]] = one
+        for key, one in newest.items():
+            if "Size" in one:
+                name = key.removeprefix(self.prefix)
+                self._versions[name] = one["VersionId"]
+                yield Listed(name, one["Size"], one["LastModified"].timestamp())
+
+
+def _order(version: Mapping[str, Any]) -> tuple[float, bool]:
+    """A delete marker has no size."""
+    return version["LastModified"].timestamp(), "Size" in version

@@ -1,0 +1,84 @@
+"""Archives in a bucket that are written without a cluster."""
+
+import signal
+from contextlib import ExitStack, closing, contextmanager
+from itertools import count
+
+import xxhash
+
+from elastickv.kv.effects import encode
+from elastickv.kv.hybrid_clock import earliest
+from elastickv.kv.layers import Layer
+from elastickv.raft.types import Entry
+from elastickv.storage.backup_file import End, Header, encode_end, encode_header, encode_pair
+from elastickv.storage.log_archive import encode_entries
+from elastickv.tools.backups import bucket_writer, restoring
+from elastickv.tools.backups.locations import open_store
+from tests.kit.object_storage import BUCKET, Proxy, cheap_key, use_password
+
+PASSWORD = "the pässword"
+CLUSTER = "c" * 32
+PREFIXES = (f"test-{number}" for number in count())
+
+
+class Place:
+    """An empty archive behind a proxy. Its writers do nothing in the background."""
+
+    def __init__(self, server, stack, bucket):
+        self.server, self.stack, self.prefix = server, stack, next(PREFIXES)
+        self.proxy = stack.enter_context(closing(Proxy(server)))
+        self.location = f"s3:http://127.0.0.1:{self.proxy.port}/{bucket}/{self.prefix}"
+
+    def store(self):
+        return self.stack.enter_context(closing(open_store(self.location)))
+
+    def names(self, part):
+        return [name for name in self.server.names(f"{self.prefix}/") if part in name]
+
+    def begun(self, cluster_id=CLUSTER, value=b"value", format_version=4):
+        """Return the writer of a timeline that has a backup at index 10."""
+        writer = self.store().lock(cluster_id, format_version)
+        writer.discard_timeline()
+        add_backup(writer, 10, value)
+        return writer
+
+    def restored(self, location="", **options):
+        """Return the value in the backup, and the entries after it."""
+
+        def read(source):
+            ((_, value),) = source.reader.pairs()
+            return value, [entry for part in source.later for entry in part]
+
+        return restoring.with_source(location or self.location, None, read, **options)
+
+
+@contextmanager
+def empty_archive(server, monkeypatch, bucket=BUCKET):
+    use_password(monkeypatch, PASSWORD)
+    monkeypatch.setattr(signal, "signal", lambda *_: None)
+    monkeypatch.setattr(bucket_writer.BucketWriter, "start", lambda _: None)
+    monkeypatch.setattr(bucket_writer, "_RENEW_SECONDS", 3600)
+    monkeypatch.setattr("botocore.retries.standard.ExponentialBackoff.delay_amount", lambda *_: 0)
+    with ExitStack() as stack:
+        made = Place(server, stack, bucket)
+        server.client.put_object(Bucket=bucket, Key=f"{made.prefix}/key.age", Body=cheap_key(PASSWORD))
+        yield made
+
+
+def add_backup(writer, index, value):
+    header, pair = Header(1, "0.1.0", writer.timeline.cluster_id, index, 1, index * 1000), encode_pair(b"key", value)
+    draft = writer.draft()
+    with draft.writing() as file:
+        file.write(encode_header(header) + pair + encode_end(header, End(1, xxhash.xxh3_128_hexdigest(pair))))
+    draft.add(index)
+
+
+def entry(index, text=b"secret of a user"):
+    changes = Layer()
+    changes.puts[b"k"] = text
+    return Entry(1, index, encode(changes, earliest(index * 1000)))
+
+
+def append(writer, *indexes):
+    for index in indexes:
+        writer.append(index - 1, encode_entries(index - 1, 1, [entry(index)]))
